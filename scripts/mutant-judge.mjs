@@ -2,6 +2,7 @@
 import { execFile } from "node:child_process";
 import {
   cpSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -27,30 +28,32 @@ export class MutantError extends Error {
 }
 
 /**
- * What each package's tests are, for its mutants: those in `first` come before the others, since mocha stops at the first failure;
- * those in a folder come first of all for what is broken in the folder of that name; `histories` is a program that is run beside them, and exits with another code than 0 when it notices.
+ * How each package's tests are run for a mutant that names none. Mocha stops at the first failure, so the files in `first`
+ * come before the others, and before those the tests in the folder that is named like the broken file's. `histories` is a
+ * program that is run beside the tests, and exits with another code than 0 when it notices.
  */
 export const SUITES = {
   store: {
-    dependencies: ["level", "fast-check"],
-    types: ["node"],
     first: ["record", "checkpoint-file", "store", "direct-writes", "checkpoint", "ranges", "collection"],
     last: ["histories", "power-loss", "contents"],
     leftOut: [],
     histories: null,
   },
   fsm: {
-    dependencies: ["@raftkv/store", "fast-check"],
-    types: [],
     first: [],
     last: [],
     leftOut: ["histories"],
     // With a seed, so that a mutant's verdict is the same every time.
     histories: ["dist-test/histories/main.js", "--runs", "150", "--seed", "5", "--no-shrink"],
   },
+  node: { first: [], last: [], leftOut: [], histories: null },
+  client: { first: [], last: [], leftOut: [], histories: null },
 };
 
-/** The mutants of a package: `{ rule, says, file, original, replacement }`, the original standing in the file exactly once. */
+/**
+ * The mutants of a package: `{ rule, says, file, original, replacement, tests? }`. The original stands in the file exactly
+ * once. Where `tests` names test files, as in `["pending"]`, only those are run.
+ */
 export async function mutantsOf(name) {
   const table = new URL(`../packages/${name}/dist-test/mutants/table.js`, import.meta.url);
   return (await import(table.href)).MUTANTS;
@@ -69,15 +72,17 @@ function misfitOf({ file, original, says }, text) {
 }
 
 /**
- * Tries mutants, several at a time. Resolves with the verdicts in their order: `{ mutant, test, histories }`, `test` the first that
- * fails or null, `histories` whether those notice, null where there are none.
+ * Tries mutants, `jobs` at a time. Resolves with the verdicts in their order: `{ mutant, test, histories }`. `test` is the first
+ * that fails, or null. `histories` says whether those notice; they are asked where no test did, or with `allHistories`, else it is null.
+ * @throws {MutantError} also when tests that a mutant names fail without it: they would seem to kill everything.
  */
-export async function judge(name, mutants, jobs, onVerdict) {
+export async function judge(name, mutants, { jobs, allHistories = false, onVerdict = () => undefined }) {
+  await demandSoundTests(name, [...new Set(mutants.flatMap(({ tests }) => tests ?? []))]);
   const verdicts = [];
   let next = 0;
   const work = async () => {
     for (let i = next++; i < mutants.length; i = next++) {
-      verdicts[i] = await tryMutant(name, mutants[i]);
+      verdicts[i] = await tryMutant(name, mutants[i], allHistories);
       onVerdict(verdicts[i]);
     }
   };
@@ -85,25 +90,56 @@ export async function judge(name, mutants, jobs, onVerdict) {
   return verdicts;
 }
 
-async function tryMutant(name, mutant) {
-  const folder = realpathSync(mkdtempSync(join(tmpdir(), `raftkv-${name}-mutant-`)));
+async function demandSoundTests(name, tests) {
+  if (tests.length === 0) return;
+  const missing = tests.filter((test) => !testsIn(join(ROOT, "packages", name)).includes(test));
+  if (missing.length > 0) throw new MutantError(`packages/${name} has no test file ${missing.join(", ")}`);
+  const failing = await inCopy(name, null, (folder) => failingTest(folder, tests));
+  if (failing !== null) throw new MutantError(`this fails without any mutant: ${failing}`);
+}
+
+function tryMutant(name, mutant, allHistories) {
   const suite = SUITES[name];
+  return inCopy(name, mutant, async (folder) => {
+    const test = await failingTest(folder, mutant.tests ?? orderedTests(suite, folder, dirname(mutant.file)));
+    const asks = suite.histories !== null && (test === null || allHistories);
+    return { mutant, test, histories: asks ? (await run(suite.histories, folder)).code !== 0 : null };
+  });
+}
+
+/** Calls `use` with the folder of a compiled copy of the package, broken by `mutant` unless that is null. */
+async function inCopy(name, mutant, use) {
+  const top = realpathSync(mkdtempSync(join(tmpdir(), `raftkv-${name}-mutant-`)));
   try {
-    await build(name, mutant, folder);
-    const test = await failingTest(suite, folder, dirname(mutant.file));
-    const histories = suite.histories === null ? null : (await run(suite.histories, folder)).code !== 0;
-    return { mutant, test, histories };
+    const folder = copyPackage(name, top);
+    if (mutant !== null) breakSource(folder, mutant);
+    await compile(folder, mutant);
+    return await use(folder);
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(top, { recursive: true, force: true });
   }
 }
 
-/** A package of its own with the broken source, the tests as they are, and the dependencies of the real one. */
-async function build(name, mutant, folder) {
+/** All else of the checkout is linked around the copy, since tests read docs, certificates and other packages by relative paths. */
+function copyPackage(name, top) {
+  const folder = join(top, "packages", name);
+  mkdirSync(folder, { recursive: true });
+  for (const parent of [".", "packages"]) {
+    for (const entry of readdirSync(join(ROOT, parent))) {
+      const path = join(top, parent, entry);
+      if (!existsSync(path)) symlinkSync(join(ROOT, parent, entry), path);
+    }
+  }
   const source = join(ROOT, "packages", name);
   for (const part of ["src", "dist-test", "package.json"]) {
     cpSync(join(source, part), join(folder, part), { recursive: true });
   }
+  // The package's own name is not in there: Node.js resolves it by the copied package.json, to the copy.
+  symlinkSync(join(source, "node_modules"), join(folder, "node_modules"));
+  return folder;
+}
+
+function breakSource(folder, mutant) {
   const file = join(folder, "src", mutant.file);
   const text = readFileSync(file, "utf8");
   const misfit = misfitOf(mutant, text);
@@ -113,17 +149,16 @@ async function build(name, mutant, folder) {
     file,
     text.replace(mutant.original, () => mutant.replacement),
   );
-  const { dependencies, types } = SUITES[name];
-  link(folder, folder, `@raftkv/${name}`);
-  for (const one of dependencies) link(folder, join(source, "node_modules", one), one);
-  for (const one of ["chai", "@types/node"]) link(folder, join(ROOT, "node_modules", one), one);
+}
+
+async function compile(folder, mutant) {
   const compilerOptions = {
     rootDir: "src",
     outDir: "dist",
     composite: false,
     declaration: false,
     declarationMap: false,
-    types,
+    types: ["node"],
     // What a replacement leaves unused is not what is wrong with it.
     noUnusedLocals: false,
     noUnusedParameters: false,
@@ -133,23 +168,25 @@ async function build(name, mutant, folder) {
   writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(config));
   const tsc = join(dirname(createRequire(import.meta.url).resolve("typescript/package.json")), "bin/tsc");
   const { code, output } = await run([tsc, "-p", folder], folder);
-  if (code !== 0) throw new MutantError(`"${mutant.says}": it does not compile:\n${output}`);
+  if (code !== 0) throw new MutantError(`"${mutant?.says ?? "the copy"}": it does not compile:\n${output}`);
 }
 
-function link(folder, target, name) {
-  const path = join(folder, "node_modules", name);
-  mkdirSync(dirname(path), { recursive: true });
-  symlinkSync(realpathSync(target), path);
-}
-
-async function failingTest({ first, last, leftOut }, folder, part) {
-  // With those in folders, as `tables/parts`.
-  const there = readdirSync(join(folder, "dist-test"), { recursive: true })
+/** The names of a package's test files; of those in folders as `tables/parts`. */
+function testsIn(folder) {
+  return readdirSync(join(folder, "dist-test"), { recursive: true })
     .filter((name) => name.endsWith(".test.js"))
     .map((name) => name.slice(0, -".test.js".length));
+}
+
+function orderedTests({ first, last, leftOut }, folder, part) {
+  const there = testsIn(folder);
   const near = there.filter((name) => part !== "." && name.startsWith(`${part}/`));
   const others = there.filter((name) => ![...near, ...first, ...last, ...leftOut].includes(name));
-  const files = [...near, ...first, ...others, ...last].map((name) => join("dist-test", `${name}.test.js`));
+  return [...near, ...first, ...others, ...last];
+}
+
+async function failingTest(folder, tests) {
+  const files = tests.map((name) => join("dist-test", `${name}.test.js`));
   const mocha = join(ROOT, "node_modules/mocha/bin/mocha.js");
   const options = ["--no-config", "--bail", "--exit", "--reporter", "json", "--timeout", "60000"];
   const { code, output } = await run([mocha, ...options, ...files], folder);

@@ -1,4 +1,4 @@
-// `npm run store:mutants`, `npm run fsm:mutants`: each rule broken on purpose, and a test must notice.
+// `npm run store:mutants`, and the same for `fsm`, `node` and `client`: each rule broken on purpose, and a test must notice.
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { MutantError, judge, misfits, mutantsOf } from "./mutant-judge.mjs";
@@ -41,7 +41,8 @@ export async function mutants(name, args) {
     return 3;
   }
   try {
-    return report(await judge(name, chosen, jobs, tell), values.table === true);
+    const withTable = values.table === true;
+    return report(await judge(name, chosen, { jobs, allHistories: withTable, onVerdict: tell }), withTable);
   } catch (error) {
     if (!(error instanceof MutantError)) throw error;
     process.stderr.write(`error: ${error.message}\n`);

@@ -17,7 +17,7 @@ describe("The tests of the state machine", function () {
 
   it("notice a rule that is broken, and so do the histories", async () => {
     const chosen = (await mutantsOf("fsm")).filter(({ says }) => SHORT_LIST.includes(says));
-    const verdicts = await judge("fsm", chosen, 1, () => undefined);
+    const verdicts = await judge("fsm", chosen, { jobs: 1, allHistories: true });
     for (const { mutant, test, histories } of verdicts) {
       expect([test === null, histories], mutant.says).to.deep.equal([false, true]);
     }

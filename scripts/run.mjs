@@ -29,9 +29,11 @@ const TASKS = {
   "bench:store": (args) => compiled("bench/dist/store.js", args),
   sim: (args) => compiled("packages/raft/dist-test/sim/main.js", args),
   "sim:mutants": (args) => compiled("packages/raft/dist-test/sim/mutants/main.js", args),
-  "store:mutants": async (args) => (await import("./mutants.mjs")).mutants("store", args),
+  "store:mutants": (args) => mutants("store", args),
+  "node:mutants": (args) => mutants("node", args),
+  "client:mutants": (args) => mutants("client", args),
   "fsm:histories": (args) => compiled("packages/fsm/dist-test/histories/main.js", args),
-  "fsm:mutants": async (args) => (await import("./mutants.mjs")).mutants("fsm", args),
+  "fsm:mutants": (args) => mutants("fsm", args),
   "bench:core": (args) => compiled("packages/raft/dist-test/bench/core.js", args),
   "bench:checker": (args) => compiled("bench/dist/checker.js", args),
   jepsen: (args) => compiled("tests/jepsen-lite/dist/jepsen.js", args),
@@ -55,6 +57,10 @@ const TASKS = {
   lint: async () => (await import("./lint.mjs")).lint(),
   format: (args) => run(join("node_modules", ".bin", "oxfmt"), args),
 };
+
+async function mutants(name, args) {
+  return (await import("./mutants.mjs")).mutants(name, args);
+}
 
 function compiled(path, args) {
   if (existsSync(path)) return run(process.execPath, [path, ...args]);
