@@ -1,28 +1,17 @@
+// `npm test`. Without arguments all files run side by side, in several processes; with arguments, in one mocha.
 import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { availableParallelism } from "node:os";
 import { run } from "./child.mjs";
+import { MOCHA } from "./suite/batch.mjs";
+import { batchesOf, compiledPath, recordTimes, recordedTimes, testFiles } from "./suite/plan.mjs";
+import { runPool } from "./suite/pool.mjs";
 
-/** Most of these start nodes, and wait for them. With those of `packages/cli`, which do so as well, they would take twice as long as the others. */
-const NODE_SPECS = ["packages/node/dist-test/**/*.test.js", "tests/*/dist/**/*.test.js"];
-/** Most of these compute, in one thread. */
-const PART_SPECS = [
-  "packages/!(node)/dist-test/**/*.test.js",
-  "bench/dist/**/*.test.js",
-  "tests/support/*.test.mjs",
-  "scripts/*.test.mjs",
-];
-
-/** All tests, in two halves that can run at the same time. */
-export const HALVES = [NODE_SPECS, PART_SPECS];
-
-/** `packages/raft/test/core/election.test.ts` -> the file that mocha can run. */
-function compiledPath(argument) {
-  if (!argument.endsWith(".ts")) return argument;
-  return argument
-    .replace(/(^|\/)test\//, "$1dist-test/")
-    .replace(/(^|\/)src\//, "$1dist/")
-    .replace(/\.ts$/, ".js");
-}
+/** Half of the tests wait for nodes and timers, so a processor has room for more than one process. */
+const WORKERS_PER_PROCESSOR = 2;
+/** Each process, and some that it starts, takes one of the 24 blocks of ports that `freePorts` has. */
+const WORKERS_MAX = 8;
+/** Above the longest time that mocha gives one of our tests. */
+const SILENCE_SECONDS = 660;
 
 /** Options of mocha behind which a value stands as an argument of its own: that is no file of ours. */
 const TAKES_VALUE =
@@ -51,21 +40,62 @@ export function mochaArguments(args) {
     );
   }
   const given = args.map((argument, index) => (isPath(argument, index) ? compiledPath(argument) : argument));
-  return args.some(isPath) ? given : [...given, ...HALVES.flat()];
+  return args.some(isPath) ? given : [...given, ...testFiles()];
+}
+
+/** @throws {Error} the variable is set, and no whole number from 1. */
+function wholeNumber(env, name, otherwise) {
+  const text = env[name]?.trim() ?? "";
+  if (text === "") return otherwise;
+  if (!/^[1-9]\d*$/.test(text)) throw new Error(`${name} is "${text}", but must be a whole number from 1`);
+  return Number(text);
+}
+
+/** How all tests are run, by the variables that docs/testing.md lists. */
+export function poolSettings(env) {
+  const workers = Math.min(WORKERS_MAX, availableParallelism() * WORKERS_PER_PROCESSOR);
+  return {
+    workers: wholeNumber(env, "RAFTKV_TEST_WORKERS", workers),
+    silenceMs: 1000 * wholeNumber(env, "RAFTKV_TEST_SILENCE_SECONDS", SILENCE_SECONDS),
+  };
+}
+
+/** Runs all tests, and resolves with the totals of `runPool`. */
+export async function testAll(settings = poolSettings(process.env)) {
+  const files = testFiles();
+  console.log(`${files.length} test files, in ${settings.workers} processes at a time`);
+  const totals = await runPool(batchesOf(files, recordedTimes()), {
+    ...settings,
+    args: ["--forbid-only"],
+    // Node.js 20 reads that file at each start, for 0.1 s, and no test goes to a registry.
+    env: { ...process.env, NODE_EXTRA_CA_CERTS: "" },
+    say: console.log,
+  });
+  if (process.env.RAFTKV_TEST_RECORD_TIMES === "1" && totals.failed.length === 0) recordTimes(totals.seconds);
+  return totals;
+}
+
+/** What failed stands at the end once more, since some logs keep only the last lines. Returns the exit code. */
+export function sumUp({ passed, skipped, failed }) {
+  for (const { title, error } of failed) console.log(`\nfailed: ${title}\n${error}\n`);
+  if (skipped > 0) console.log(`${skipped} skipped`);
+  console.log(`${passed} passed, ${failed.length} failed`);
+  return failed.length === 0 ? 0 : 1;
 }
 
 /**
  * Runs all tests, or those that the arguments name: test files (source or compiled), mocha's own options.
- * Resolves with mocha's exit code, or with 2 when a file is named that is not there. The options are those of `run`.
+ * Resolves with 0 when all passed, and with 2 when an argument or a variable is wrong.
  */
-export async function test(args, options = {}) {
-  let given;
+export async function test(args) {
+  let start;
   try {
-    given = mochaArguments(args);
+    const [given, settings] = [mochaArguments(args), poolSettings(process.env)];
+    start = () =>
+      args.length === 0 ? testAll(settings).then(sumUp) : run(process.execPath, [MOCHA, ...given]);
   } catch (error) {
     console.error(`error: ${error.message}`);
     return 2;
   }
-  const mocha = join("node_modules", "mocha", "bin", "mocha.js");
-  return run(process.execPath, [mocha, ...given], options);
+  return start();
 }

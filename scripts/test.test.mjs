@@ -1,20 +1,22 @@
 import { expect } from "chai";
-import { readdirSync } from "node:fs";
-import { HALVES, mochaArguments, test } from "./test.mjs";
+import { testFiles } from "./suite/plan.mjs";
+import { mochaArguments, poolSettings, test } from "./test.mjs";
 
 describe("npm test", () => {
   it("runs everything when no file is named, whatever options of mocha are", () => {
     const everything = mochaArguments([]);
-    expect(everything).to.deep.equal(HALVES.flat());
+    expect(everything).to.deep.equal(testFiles());
     expect(mochaArguments(["--grep", "W3/W4"])).to.deep.equal(["--grep", "W3/W4", ...everything]);
     expect(mochaArguments(["--bail"])).to.deep.equal(["--bail", ...everything]);
   });
 
-  it("takes each package in one of two halves, a new one too", () => {
-    const [nodes, parts] = HALVES.map((specs) => specs.find((spec) => spec.startsWith("packages/")));
-    const [, named] = /^packages\/([a-z]+)\//.exec(nodes);
-    expect(readdirSync("packages")).to.include(named);
-    expect(parts).to.equal(nodes.replace(named, `!(${named})`));
+  it("refuses a number of workers that is none", () => {
+    expect(poolSettings({ RAFTKV_TEST_WORKERS: " 3", RAFTKV_TEST_SILENCE_SECONDS: "2" })).to.deep.equal({
+      workers: 3,
+      silenceMs: 2_000,
+    });
+    for (const text of ["0", "many", "1.5"])
+      expect(() => poolSettings({ RAFTKV_TEST_WORKERS: text })).to.throw(`RAFTKV_TEST_WORKERS is "${text}"`);
   });
 
   it("runs the compiled file of a source, and nothing else", () => {

@@ -1,19 +1,32 @@
-// mocha's spec report, and the totals with what failed in the file that RAFTKV_TEST_TOTALS names (scripts/ci.mjs reads it).
-import { writeFileSync } from "node:fs";
+// mocha's spec report. Where RAFTKV_TEST_EVENTS names a file, what happens goes there too, a line of JSON each:
+// scripts/suite/batch.mjs counts by them, and learns which test it was when a process hangs or dies.
+import { appendFileSync } from "node:fs";
 import Mocha from "mocha";
 
-export default class SpecWithTotals extends Mocha.reporters.Spec {
+export default class SpecWithEvents extends Mocha.reporters.Spec {
   constructor(runner, options) {
     super(runner, options);
-    const path = process.env.RAFTKV_TEST_TOTALS;
+    const path = process.env.RAFTKV_TEST_EVENTS;
     if (path === undefined) return;
-    const failed = [];
+    // Tests that start mocha themselves must not be counted by what that one runs.
+    delete process.env.RAFTKV_TEST_EVENTS;
+    const tell = (event) => appendFileSync(path, `${JSON.stringify(event)}\n`);
+    let beginMs = 0;
+    runner.on("suite", (suite) => {
+      if (suite.parent?.root !== true) return;
+      beginMs = performance.now();
+      tell({ kind: "begin", title: suite.fullTitle() });
+    });
+    runner.on("suite end", (suite) => {
+      if (suite.parent?.root === true)
+        tell({ kind: "suite", file: suite.file, ms: performance.now() - beginMs });
+    });
+    runner.on("test", (test) => tell({ kind: "begin", title: test.fullTitle() }));
+    runner.on("pass", () => tell({ kind: "pass" }));
+    runner.on("pending", (test) => tell({ kind: "skip", title: test.fullTitle() }));
     runner.on("fail", (test, error) => {
-      failed.push({ title: test.fullTitle(), error: error.stack ?? String(error) });
+      tell({ kind: "fail", title: test.fullTitle(), error: error.stack ?? String(error) });
     });
-    runner.once("end", () => {
-      const { passes, failures, pending } = runner.stats;
-      writeFileSync(path, JSON.stringify({ passes, failures, pending, failed }));
-    });
+    runner.once("end", () => tell({ kind: "end" }));
   }
 }

@@ -17,7 +17,8 @@ function runSpec(source, env = {}) {
     const { status, stdout, stderr } = spawnSync(process.execPath, [MOCHA, spec], {
       cwd: ROOT,
       encoding: "utf8",
-      env: { ...process.env, RAFTKV_TEST_TOTALS: join(folder, "totals.json"), ...env },
+      env: { ...process.env, ...env },
+      timeout: 60_000,
     });
     return { status, output: stdout + stderr };
   } finally {

@@ -1,0 +1,97 @@
+// Runs some test files in one process of mocha, and ends it when it hangs. Mocha's own timeouts are timers, so they
+// cannot end a test that blocks the event loop, in `spawnSync` or in a loop.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, relative } from "node:path";
+
+export const MOCHA = join("node_modules", "mocha", "bin", "mocha.js");
+const LOOK_EVERY_MS = 250;
+/** After SIGTERM, tests get this long to stop the nodes that they started. */
+const GRACE_MS = 5_000;
+
+/**
+ * Resolves with `{ passed, skipped, failed: [{ title, error }], seconds: { file: n }, output }`. A process that ends badly
+ * although no test failed is one failure; so is one in which no test began or ended for `silenceMs`, or that `signal` ends.
+ */
+export async function runBatch(files, { args = [], env = process.env, silenceMs, signal }) {
+  const folder = mkdtempSync(join(tmpdir(), "raftkv-tests-"));
+  const [eventsPath, outputPath] = [join(folder, "events"), join(folder, "output")];
+  try {
+    writeFileSync(eventsPath, "");
+    // A file and no pipe, which a process that a test left behind would keep open.
+    const output = openSync(outputPath, "a");
+    const child = spawn(process.execPath, [MOCHA, ...args, ...files], {
+      env: { ...env, RAFTKV_TEST_EVENTS: eventsPath },
+      stdio: ["ignore", output, output],
+      // A process group of its own, so that what the tests started ends with them.
+      detached: true,
+    });
+    closeSync(output);
+    const trouble = await watch(child, eventsPath, { silenceMs, signal });
+    return { ...resultOf(eventsPath, files, trouble), output: readFileSync(outputPath, "utf8") };
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** Resolves once the process has ended: with null when it did so with 0, else with `{ why, wasEnded }`. */
+async function watch(child, eventsPath, { silenceMs, signal }) {
+  let heard = { bytes: 0, atMs: performance.now() };
+  let ending = null;
+  const timer = setInterval(() => {
+    const nowMs = performance.now();
+    const bytes = statSync(eventsPath).size;
+    if (bytes !== heard.bytes) heard = { bytes, atMs: nowMs };
+    if (ending !== null) {
+      if (nowMs - ending.atMs > GRACE_MS) signalGroup(child, "SIGKILL");
+    } else if (signal?.aborted === true || nowMs - heard.atMs > silenceMs) {
+      const hangs = `it hangs: no test began or ended for ${silenceMs / 1000} s (RAFTKV_TEST_SILENCE_SECONDS)`;
+      ending = { why: signal?.aborted === true ? "it was interrupted" : hangs, atMs: nowMs };
+      signalGroup(child, "SIGTERM");
+    }
+  }, LOOK_EVERY_MS);
+  try {
+    const [code, endedBy] = await once(child, "exit");
+    signalGroup(child, "SIGKILL");
+    if (ending !== null) return { why: ending.why, wasEnded: true };
+    return code === 0 ? null : { why: `mocha ended with ${code ?? endedBy}`, wasEnded: false };
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+function signalGroup({ pid }, name) {
+  try {
+    process.kill(-pid, name);
+  } catch (error) {
+    // macOS says EPERM of a group that has only dead processes left.
+    if (error.code !== "ESRCH" && error.code !== "EPERM") throw error;
+  }
+}
+
+/** The events are those of tests/support/reporter.mjs. */
+function resultOf(eventsPath, files, trouble) {
+  const result = { passed: 0, skipped: [], failed: [], seconds: {} };
+  let running = files.join(" ");
+  let isComplete = false;
+  // The last line is empty, or was cut off.
+  for (const line of readFileSync(eventsPath, "utf8").split("\n").slice(0, -1)) {
+    const { kind, title, error, file, ms } = JSON.parse(line);
+    if (kind === "begin") running = title;
+    else if (kind === "pass") result.passed += 1;
+    else if (kind === "skip") result.skipped.push(title);
+    else if (kind === "fail") result.failed.push({ title, error });
+    else if (kind === "end") isComplete = true;
+    else if (kind === "suite") {
+      const name = relative(".", file);
+      result.seconds[name] = (result.seconds[name] ?? 0) + ms / 1000;
+    }
+  }
+  if (trouble === null && !isComplete)
+    result.failed.push({ title: running, error: "mocha ended with 0 before its last test" });
+  else if (trouble !== null && (trouble.wasEnded || !isComplete || result.failed.length === 0))
+    result.failed.push({ title: isComplete ? files.join(" ") : running, error: trouble.why });
+  return result;
+}

@@ -1,0 +1,48 @@
+// Runs batches of test files side by side, tells of each as it ends, and sums them up.
+import { runBatch } from "./batch.mjs";
+
+const STOPPING = ["SIGINT", "SIGTERM", "SIGHUP"];
+
+/**
+ * Resolves with `{ passed, skipped, failed: [{ title, error }], seconds: { file: n } }`. Of a batch that passed one line is
+ * said, and why it skipped what it did; of one that failed, everything that it printed.
+ */
+export async function runPool(batches, { workers, say, ...options }) {
+  const totals = { passed: 0, skipped: 0, failed: [], seconds: {} };
+  const filesTotal = batches.flat().length;
+  const waiting = [...batches];
+  let filesDone = 0;
+  // The batches have process groups of their own, which Ctrl-C does not reach.
+  const interrupted = new AbortController();
+  const stop = () => interrupted.abort();
+  const work = async () => {
+    while (waiting.length > 0 && !interrupted.signal.aborted) {
+      const files = waiting.shift();
+      const result = await runBatch(files, { ...options, signal: interrupted.signal });
+      totals.passed += result.passed;
+      totals.skipped += result.skipped.length;
+      totals.failed.push(...result.failed);
+      Object.assign(totals.seconds, result.seconds);
+      filesDone += files.length;
+      const place = `[${String(filesDone).padStart(String(filesTotal).length)}/${filesTotal} files]`;
+      say(`${place} ${describe(files, result)}`);
+    }
+  };
+  for (const name of STOPPING) process.on(name, stop);
+  try {
+    await Promise.all(Array.from({ length: workers }, work));
+  } finally {
+    for (const name of STOPPING) process.off(name, stop);
+  }
+  if (waiting.length > 0)
+    totals.failed.push({ title: `${waiting.flat().length} files`, error: "interrupted before they ran" });
+  return totals;
+}
+
+function describe(files, { passed, skipped, failed, output }) {
+  const which = files.length === 1 ? files[0] : `${files[0]} and ${files.length - 1} more`;
+  if (failed.length > 0) return `FAILED ${which}\n${output}\nagain: npm test -- ${files.join(" ")}\n`;
+  const notes = output.split("\n").filter((line) => /^\s*skipped\b|\bseeds?[ =:]+\d/i.test(line));
+  const lines = [...new Set(notes.map((line) => line.trim())), ...skipped.map((title) => `- ${title}`)];
+  return [`ok ${which}: ${passed} passed`, ...lines].join("\n    ");
+}

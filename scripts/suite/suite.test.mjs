@@ -1,0 +1,100 @@
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { expect } from "chai";
+import { batchesOf, compiledPath, testFiles } from "./plan.mjs";
+import { runPool } from "./pool.mjs";
+
+describe("the plan of a test run", () => {
+  it("has every test file that git knows", function () {
+    if (!existsSync(".git")) {
+      console.log("skipped: this is no git checkout");
+      this.skip();
+    }
+    const patterns = ["*.test.ts", "*.test.mjs", ":!examples"];
+    const known = execFileSync("git", ["ls-files", ...patterns], { encoding: "utf8", timeout: 15_000 });
+    const sources = known.split("\n").filter((path) => existsSync(path));
+    expect(sources.length).to.be.above(100);
+    expect(testFiles()).to.include.members(sources.map(compiledPath));
+  });
+
+  it("has each file once: the longest first and alone, the short ones of a package together", () => {
+    const [a, b, c, d, e] = [
+      "p/a/dist-test/1",
+      "p/a/dist-test/2",
+      "p/a/dist-test/x/3",
+      "p/b/dist/4",
+      "p/b/dist/5",
+    ];
+    expect(batchesOf([a, b, c, d, e], { [b]: 10, [e]: 40 })).to.deep.equal([[e], [b], [a, c], [d]]);
+    const many = Array.from({ length: 30 }, (_, at) => `p/a/dist-test/${at}`);
+    expect(batchesOf(many, {}).map((batch) => batch.length)).to.deep.equal([12, 12, 6]);
+  });
+});
+
+describe("a test run", function () {
+  this.timeout(120_000);
+  let folder = "";
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), "raftkv-suite-test-"));
+  });
+  afterEach(() => rmSync(folder, { recursive: true, force: true }));
+
+  /** Each source is a batch of its own. */
+  async function runAll(sources, silenceMs = 100_000) {
+    const batches = sources.map((source, at) => {
+      const path = join(folder, `${at}.test.mjs`);
+      writeFileSync(path, source);
+      return [path];
+    });
+    const said = [];
+    const totals = await runPool(batches, { workers: 2, silenceMs, say: (line) => said.push(line) });
+    return { ...totals, failed: totals.failed.map(({ title, error }) => `${title}: ${error}`), said };
+  }
+
+  it("counts what passed, failed and was skipped, and a process that ends early as a failure", async () => {
+    const { passed, skipped, failed, said } = await runAll([
+      'it("a", () => {}); it("b", function () { console.log("skipped: no moon"); this.skip(); });',
+      'it("c", () => {}); it("d", () => { throw new Error("wrong"); });',
+      'it("e", () => { process.reallyExit(0); }); it("f", () => {});',
+      'it("g", () => { process.kill(process.pid, "SIGKILL"); });',
+    ]);
+    expect({ passed, skipped }).to.deep.equal({ passed: 2, skipped: 1 });
+    expect(failed.map((line) => line.split("\n")[0])).to.have.members([
+      "d: Error: wrong",
+      "e: mocha ended with 0 before its last test",
+      "g: mocha ended with SIGKILL",
+    ]);
+    expect(said.join("\n")).to.contain("skipped: no moon").and.to.contain("again: npm test -- ");
+  });
+
+  it("ends a test that blocks the event loop, with the process that it waits for, and names it", async () => {
+    const pidFile = join(folder, "pid");
+    const source = `import { spawnSync } from "node:child_process";
+      it("waits for ever", () => { spawnSync("sh", ["-c", 'echo $$ > "$0"; exec sleep 600', ${JSON.stringify(pidFile)}]); });`;
+    // On a busy machine mocha may need longer to begin than the limit allows: then it is given more.
+    let failed = [];
+    for (let silenceMs = 2_000; !existsSync(pidFile) && silenceMs < 60_000; silenceMs *= 2)
+      ({ failed } = await runAll([source], silenceMs));
+    expect(failed).to.have.length(1);
+    expect(failed[0]).to.contain("waits for ever: it hangs");
+    const pid = readFileSync(pidFile, "utf8").trim();
+    const isGone = () => /^Z?$/.test(stateOf(pid));
+    for (let looks = 0; looks < 1_000 && !isGone(); looks += 1) await sleep(20);
+    expect(isGone(), `process ${pid} is gone`).to.equal(true);
+  });
+});
+
+/** The first letter of what `ps` says of a process; empty when there is none. */
+function stateOf(pid) {
+  try {
+    return execFileSync("ps", ["-o", "stat=", "-p", pid], { encoding: "utf8", timeout: 15_000 })
+      .trim()
+      .slice(0, 1);
+  } catch (error) {
+    if (error.status !== 1) throw error;
+    return "";
+  }
+}
