@@ -9,6 +9,7 @@ type Key = Uint8Array<ArrayBuffer>;
 
 /** raftkv does not say it, so it is not compared. */
 const NOT_TOLD = null;
+const WATCH_LIMIT_MS = 10_000;
 
 const RELATIONS = {
   EQUAL: "equals",
@@ -98,9 +99,15 @@ export class Raftkv {
         const { prev_kv: previous, start_revision: fromRevision } = request.body.create_request;
         const watch = client.watch({ prefix: bytes("") }, { fromRevision, previous });
         const events: object[] = [];
-        for await (const changes of watch.transactions()) {
-          events.push(...changes.map(toEvent));
-          if ((changes[0]?.revision ?? 0) >= request.until) break;
+        // An event that never comes then shows as a difference.
+        const limit = setTimeout(() => watch.close(), WATCH_LIMIT_MS);
+        try {
+          for await (const changes of watch.transactions()) {
+            events.push(...changes.map(toEvent));
+            if ((changes[0]?.revision ?? 0) >= request.until) break;
+          }
+        } finally {
+          clearTimeout(limit);
         }
         return { events };
       }

@@ -131,6 +131,8 @@ export class Requests {
     if (kind < 94) return { path: "lease/revoke", body: { ID: this.#lease() } };
     if (kind < 96) return { path: "lease/timetolive", body: { ID: this.#lease(), keys: true } };
     if (kind < 97) return { path: "lease/leases", body: {} };
+    // A watch is complete with the event of the latest revision, and an empty store has none.
+    if (this.#revision === 1) return { path: "kv/put", body: this.#put() };
     const all = { key: toBase64("\0"), range_end: toBase64("\0") };
     const from = Math.min(this.#pastRevision(), this.#revision);
     // At the floor etcd tells the puts and may miss a delete, raftkv tells nothing.
