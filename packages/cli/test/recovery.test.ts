@@ -37,7 +37,7 @@ describe("nodes that recover as their cluster starts", () => {
   /** @param ended of each node, and asked at every look. */
   const clusterOf = (
     clients: readonly string[],
-    ended: (name: string) => null = () => null,
+    ended: (name: string) => ReturnType<StartedNode["ended"]> = () => null,
   ): StartedCluster => {
     const state = {
       nodes: clients.map((client, at) => ({
@@ -94,6 +94,39 @@ describe("nodes that recover as their cluster starts", () => {
     expect(told[0]).to.match(/^recovering: n1 applied the log up to \d+ of 40$/);
     expect(told.length).to.be.greaterThan(STEPS / 2);
   });
+
+  for (const [how, others] of [
+    ["were removed", []],
+    [
+      "were replaced by others of their names",
+      ["n2", "n3"].map((name) => ({ name, serverId: `new ${name}` })),
+    ],
+  ] as const) {
+    it(`are waited for until they have ended, when they ${how} and do not know it yet`, async () => {
+      const members = [{ name: "n1", serverId: "s1" }, ...others];
+      const looksLeft = new Map([
+        ["n2", 3],
+        ["n3", 6],
+      ]);
+      const leaving = (name: string): Promise<string> =>
+        answering(
+          () => {
+            looksLeft.set(name, (looksLeft.get(name) ?? 0) - 1);
+            return statusOf({ name, serverId: `old ${name}`, role: "follower" });
+          },
+          () => false,
+        );
+      const staying = await answering(
+        () => statusOf({ members }),
+        () => true,
+      );
+      const cluster = clusterOf([staying, await leaving("n2"), await leaving("n3")], (name) =>
+        (looksLeft.get(name) ?? 1) > 0 ? null : { code: 77, signal: null },
+      );
+      expect(await waitUntilServing(cluster, { limitMs: 15_000, signal })).to.equal(null);
+      expect(cluster.started.map((node) => node.ended()?.code ?? null)).to.deep.equal([null, 77, 77]);
+    });
+  }
 
   it("are given up when none of them comes further", async () => {
     const client = await answering(statusOf, () => false);

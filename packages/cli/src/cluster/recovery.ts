@@ -46,6 +46,18 @@ export class Recovery {
     return this.listens || this.#said !== null;
   }
 
+  /** The members of the cluster, as this node knew them at the last look. */
+  get members(): NodeStatus["members"] {
+    return this.#status?.members ?? [];
+  }
+
+  /** Whether the cluster goes on without it. A node that missed its removal runs until a member tells it, and then ends. */
+  isLeftOutOf(members: NodeStatus["members"]): boolean {
+    const isThisNode = ({ name, serverId }: NodeStatus["members"][number]): boolean =>
+      serverId === null ? name === this.node.name : serverId === this.#status?.serverId;
+    return this.listens && members.length > 0 && !members.some(isThisNode);
+  }
+
   /** Changes as long as the node comes further, and never goes back. */
   get mark(): string {
     return `${this.#said} ${this.#status?.appliedIndex}`;

@@ -171,20 +171,28 @@ export async function waitUntilServing(
   const isRemoved = (node: StartedNode): boolean => node.ended()?.code === EXIT.removed;
   const recoveries = started.map((node) => new Recovery(directory, requireNode(state, node.name), node, tls));
   let serving = false;
+  let members: Recovery["members"] = [];
+  // A node that was removed is about to end, and must not be told of as running.
+  const hasSettled = (node: Recovery): boolean =>
+    node.hasEnded || (node.isInUse && !node.isLeftOutOf(members));
   const isSettled = (): boolean => {
     const alive = started.length - dead().length;
     // Whom the cluster has removed is not missed.
     const majority = Math.floor(started.filter((node) => !isRemoved(node)).length / 2) + 1;
     // Nodes that come up a moment after the leader serves are waited for too, so that none is left unrecorded.
-    return alive < majority || (serving && recoveries.every((node) => node.hasEnded || node.isInUse));
+    return alive < majority || (serving && recoveries.every(hasSettled));
   };
   await waitUntil(
     async () => {
       for (const recovery of recoveries) {
         if (recovery.hasEnded) continue;
         await recovery.look(PROBE_TIMEOUT_MS);
-        if (recovery.listens && !serving)
-          serving = (await probeReady(recovery.node.client, PROBE_TIMEOUT_MS, tls)).ok;
+        if (!recovery.listens || serving) continue;
+        serving = (await probeReady(recovery.node.client, PROBE_TIMEOUT_MS, tls)).ok;
+        if (!serving) continue;
+        // A node that is ready has applied all that is committed, so its members are the cluster's.
+        await recovery.look(PROBE_TIMEOUT_MS);
+        members = recovery.members;
       }
       const line = serving ? null : recoveryLine(recoveries);
       if (line !== null) onRecovering(line);
