@@ -1,7 +1,8 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { getRequest, putRequest } from "@raftkv/protocol";
+import { connect } from "@raftkv/client";
+import { getRequest } from "@raftkv/protocol";
 import type { NodeStatus } from "@raftkv/node";
 import { metric } from "./support/metric.js";
 import { TestNodes, until } from "./support/nodes.js";
@@ -61,13 +62,14 @@ describe("replicas are compared in the background (promise 4)", function () {
     await nodes.leader();
   }
 
+  /** Through the client library, which asks again when leadership moves meanwhile. */
   async function put(count: number): Promise<void> {
-    const client = await RawClient.greeted(nodes.endpoint((await nodes.leader()).name));
-    const requests = Array.from({ length: count }, (_, at) =>
-      putRequest(at + 1, 0, Buffer.from(`key ${at}`), Buffer.from(`value ${at}`), 0, false),
-    );
-    for (const [id, reply] of await client.ask(requests)) expect(reply, `put ${id}`).to.include({ op: 1 });
-    client.close();
+    const client = await connect({ endpoints: nodes.endpoints, timeoutMs: 30_000 });
+    try {
+      await Promise.all(Array.from({ length: count }, (_, at) => client.put(`key ${at}`, `value ${at}`)));
+    } finally {
+      await client.close();
+    }
   }
 
   const compared = (name: string, above: number): Promise<number> =>
