@@ -28,7 +28,7 @@ export function testFiles() {
     .flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)))
     .filter((path) => /\.test\.(?:ts|mjs)$/.test(path))
     .map(compiledPath)
-    .sort();
+    .sort((left, right) => (left < right ? -1 : 1));
 }
 
 /** Seconds by file, as they were measured last. They only decide the order: wrong ones make a run longer, and nothing else. */

@@ -51,7 +51,7 @@ describe("a test run", function () {
     });
     const said = [];
     const totals = await runPool(batches, { workers: 2, silenceMs, say: (line) => said.push(line) });
-    return { ...totals, failed: totals.failed.map(({ title, error }) => `${title}: ${error}`), said };
+    return { ...totals, failed: totals.failed.map(({ title, error }) => [title, error].join(": ")), said };
   }
 
   it("counts what passed, failed and was skipped, and a process that ends early as a failure", async () => {
