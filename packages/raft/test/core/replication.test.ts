@@ -300,6 +300,17 @@ describe("replication (thesis §3.5, §10.2.1)", () => {
     expect(a.status.uncommittedBytes).to.equal(0);
   });
 
+  it("of proposals that come together none is taken behind one that the cap refuses, however small (R14)", () => {
+    const cluster = new Cluster(["a", "b", "c"], { options: { uncommittedBytesMax: 150 } });
+    const a = cluster.elect("a");
+    const large = "x".repeat(100);
+    cluster.propose("a", "u", "v", large, "y", "z");
+    const refused = a.rejected.map((one) => (one.kind === "proposal" ? one.proposal.text : null));
+    expect(refused).to.deep.equal([large, "y", "z"]);
+    cluster.settle();
+    expect(a.applied).to.deep.equal(["", "u", "v"]);
+  });
+
   it("a follower refuses proposals and names the leader; a server without a leader says so", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.propose("b", "x");

@@ -163,6 +163,27 @@ describe("a bit that flips (W2, W3)", function () {
     expect(await failure(openLog({ fileSystem: disk.mount() }))).to.be.instanceOf(WalCorruptError);
   });
 
+  it("in several batches in a row is noticed by the first whole one behind them", async () => {
+    const written = new SimulatedDisk();
+    const log = await openLog({ fileSystem: written.mount() });
+    for (let index = 1; index <= 6; index += 1) await commit(log, batch([entry(index)]));
+    await log.close();
+    const path = written.files()[0] ?? "";
+    for (const damaged of [
+      [2, 3],
+      [2, 3, 4],
+      [5, 6],
+    ]) {
+      const disk = written.clone();
+      const bytes = disk.contents(path);
+      for (const index of damaged) bytes[bytes.indexOf(`1/1/${index} `)] = 0;
+      disk.put(path, bytes);
+      const error = await failure(openLog({ fileSystem: disk.mount() }));
+      expect(error, `entries ${damaged.join(", ")}`).to.be.instanceOf(WalCorruptError);
+      expect((error as WalCorruptError).found).to.match(/a whole batch follows at byte \d+/);
+    }
+  });
+
   it("in a batch that was zeroed altogether is noticed by the batch behind it", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });

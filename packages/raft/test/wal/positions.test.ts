@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { logIndex } from "raft-ts";
 import { Positions } from "../../dist/wal/positions.js";
+import type { Mark } from "../../dist/wal/positions.js";
 
 const STRIDE_BYTES = 64 * 1024;
 const SEGMENT_BYTES = 256 * STRIDE_BYTES;
@@ -19,4 +20,26 @@ describe("the marks of a long log", () => {
     const gaps = marks.slice(1).map(({ index }, at) => index - (marks[at]?.index ?? 0));
     expect(Math.max(...gaps)).to.be.at.most(16);
   });
+
+  for (const [segments, segmentBytes] of [
+    ["large", SEGMENT_BYTES],
+    ["small", STRIDE_BYTES],
+  ] as const) {
+    it(`keep every place where entries were written again when they are thinned, in ${segments} segments (R15)`, () => {
+      const positions = new Positions();
+      const rewritten: Mark[] = [];
+      for (let index = 1; index <= ENTRIES; index += 1) {
+        const at = (index - 1) * STRIDE_BYTES;
+        const place = { segment: Math.floor(at / segmentBytes), offset: at % segmentBytes, record: 0 };
+        positions.note(logIndex(index), logIndex(index - 1), place);
+        if (index % 1_001 !== 0) continue;
+        const again = { ...place, record: 1 };
+        positions.note(logIndex(index), logIndex(index), again);
+        rewritten.push({ ...again, index: logIndex(index), boundary: true });
+      }
+      const marks = positions.covering(logIndex(1), logIndex(ENTRIES + 1));
+      expect(marks.length).to.be.at.most(16_384);
+      expect(marks.slice(1).filter(({ boundary }) => boundary)).to.deep.equal(rewritten);
+    });
+  }
 });

@@ -158,6 +158,24 @@ describe("opening", () => {
     await again.close();
   });
 
+  it("hands over every configuration between the base and the end, where several go at either side (R21)", async () => {
+    const disk = new SimulatedDisk();
+    const log = await openLog({ fileSystem: disk.mount() });
+    const configurations = [1, 2, 3, 4, 5, 6].map((index) =>
+      encodeFrame(
+        { group: GROUP, term: term(1), index: logIndex(index), kind: "configuration" },
+        Buffer.from(`c${index}`),
+      ),
+    );
+    await commit(log, batch(configurations));
+    await commit(log, batch([entry(5, 2)]));
+    await commit(log, batch([], { base: base(2, 1) }));
+    await log.close();
+    const again = await openLog({ fileSystem: disk.mount() });
+    expect(names(again.shapes(GROUP)?.configurations ?? [])).to.deep.equal(["1/3", "1/4"]);
+    await again.close();
+  });
+
   it("refuses options that cannot be, saying what can", async () => {
     for (const options of [
       { segmentBytes: 100 },
