@@ -43,6 +43,19 @@ describe("What falls due", () => {
     expect(queue.first()).to.equal(stays);
   });
 
+  it("keeps its order when so many are removed that it clears them out", () => {
+    for (const every of [3, 5, 7]) {
+      const queue = new DueQueue<Item>();
+      // The times are in another order than the ids, and some are equal.
+      const items = Array.from({ length: 300 }, (_, id) => item(id, (id * 37) % 101));
+      for (const one of items) queue.add(one);
+      for (const one of items) if (one.id % every !== 0) queue.remove(one);
+      expect(queue.places).to.be.below(items.length);
+      const left = items.filter(({ gone }) => !gone).toSorted((a, b) => a.dueMs - b.dueMs || a.id - b.id);
+      expect(ids(queue.due(100, 1_000)), `one of ${every} stays`).to.deep.equal(ids(left));
+    }
+  });
+
   it("is what a sorted list says, whatever is added, moved on and removed", () => {
     const change = record({ kind: constantFrom("add", "move", "remove"), which: nat(20), ms: nat(50) });
     assert(

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import type { CommandResult } from "@raftkv/fsm";
 import { TestLog } from "./support/log.js";
-import { bytes, del, put, putWith, removeDirectories, txn } from "./support/machine.js";
+import { bytes, del, entries, put, putWith, removeDirectories, txn } from "./support/machine.js";
 
 const CLOCK = { kind: "clock" } as const;
 
@@ -153,6 +153,89 @@ describe("A lease", () => {
       { kind: "clock", leases: [large], sessions, deleted: 5 },
       { kind: "clock", leases: [], sessions, deleted: 0 },
     ]);
+  });
+
+  /** So many leases that fall due at 100, each with two keys. */
+  async function grantWithTwoKeys(count: number): Promise<number[]> {
+    const first = log.store.applied.index + 1;
+    const leases = Array.from({ length: count }, (_, at) => first + at);
+    const grants = leases.map(() => ({ kind: "leaseGrant", ttlMs: 100 }) as const);
+    const puts = leases.flatMap((lease) =>
+      ["a", "b"].map((key) => putWith(`${key}${lease}`, "v", { lease })),
+    );
+    await log.machine.apply(entries(first, [...grants, ...puts]));
+    return leases;
+  }
+
+  // The keys of 32 leases are looked for at a time.
+  for (const count of [2, 33, 70]) {
+    it(`F5: ${count} that fall due together go in one entry, each with its keys, and a later one stays`, async () => {
+      const leases = await grantWithTwoKeys(count);
+      const later = await log.grantLease(101);
+      await log.apply(putWith("stays", "v", { lease: later }));
+      const { revision } = log.store;
+      const ended = await log.apply(CLOCK, { stampMs: 100 });
+      expect(ended).to.deep.equal({ kind: "clock", leases, sessions: [], deleted: 2 * count });
+      expect([log.store.keys, log.store.revision]).to.deep.equal([1, revision + 1]);
+      expect(log.machine.leases().map(({ lease }) => lease)).to.deep.equal([later]);
+    });
+  }
+
+  it("F5: the keys of all that go in one entry count against its limit together, however many leases that are", async () => {
+    await log.apply({ kind: "settingsChange", settings: { leaseExpiryKeysMax: 80 } });
+    const leases = await grantWithTwoKeys(50);
+    expect(await log.apply(CLOCK, { stampMs: 100 })).to.deep.include({
+      leases: leases.slice(0, 40),
+      deleted: 80,
+    });
+    expect(await log.apply(CLOCK)).to.deep.include({ leases: leases.slice(40), deleted: 20 });
+  });
+
+  it("F5: a keep-alive renews every one that it names, each by its own time to live, and no other", async () => {
+    const leases = [await log.grantLease(100), await log.grantLease(200), await log.grantLease(300)];
+    await log.grantLease(400);
+    await log.apply({ kind: "leaseKeepAlive", leases: [77, ...leases] }, { stampMs: 60 });
+    expect(log.machine.leases().map(({ remainingMs }) => remainingMs)).to.deep.equal([100, 200, 300, 340]);
+  });
+
+  it("F5: the first entry of a term renews every lease and every session, each by its own time to live", async () => {
+    const leases = [await log.grantLease(200), await log.grantLease(100), await log.grantLease(200)];
+    const sessions = [await log.openSession(200), await log.openSession(100), await log.openSession(200)];
+    await log.apply(put("k", "v"), { stampMs: 90 });
+    await log.nextTerm();
+    for (const [stampMs, due] of [
+      [189, []],
+      [190, [1]],
+      [289, []],
+      [290, [0, 2]],
+    ] as const) {
+      expect(await log.apply(CLOCK, { stampMs }), `at ${stampMs}`).to.deep.include({
+        leases: due.map((at) => leases[at]),
+        sessions: due.map((at) => sessions[at]),
+      });
+    }
+    expect([log.machine.leasesCount, log.machine.sessionsCount]).to.deep.equal([0, 0]);
+  });
+
+  it("that is full refuses a transaction, wherever it stands among the leases that gain keys", async () => {
+    await log.apply({ kind: "settingsChange", settings: { leaseKeysMax: 1 } });
+    const [full, one, other] = [await log.grantLease(), await log.grantLease(), await log.grantLease()];
+    await log.apply(putWith("k", "v", { lease: full }));
+    const attach = (leases: readonly number[]): Promise<CommandResult> =>
+      log.apply(
+        txn(
+          [],
+          leases.map((lease) => putWith(`k${lease}`, "v", { lease })),
+        ),
+      );
+    for (const leases of [
+      [full, one, other],
+      [one, full, other],
+      [one, other, full],
+    ])
+      expect(await attach(leases), leases.join()).to.include({ code: "TOO_LARGE" });
+    expect(log.store.keys).to.equal(1);
+    expect(await attach([one, other])).to.include({ kind: "txn" });
   });
 
   it("have no more keys than the settings allow: by a put, by a transaction, after a restart", async () => {

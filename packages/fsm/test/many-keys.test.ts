@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import type { Command, OpResult } from "@raftkv/fsm";
+import type { Command, Delete, OpResult } from "@raftkv/fsm";
 import { TestLog } from "./support/log.js";
 import {
   bytes,
@@ -14,6 +14,8 @@ import {
 } from "./support/machine.js";
 
 const KEYS = 10_000;
+/** A transaction notes the keys of a range that it deletes one by one up to 1,000. */
+const LARGE = 1_001;
 const name = (i: number): string => `k${100_000 + i}`;
 
 describe("An entry that deletes many keys", function () {
@@ -146,5 +148,51 @@ describe("An entry that deletes many keys", function () {
     expect(await log.apply(txn([], [delRange("x", "z"), attached]))).to.include({ code: "TOO_LARGE" });
     expect(await log.apply(txn([], [delRange("k", "l"), attached]))).to.include({ kind: "txn" });
     expect(await log.apply({ kind: "leaseRevoke", lease })).to.include({ deleted: 1 });
+  });
+
+  /** Three ranges, each of so many keys that a transaction remembers it as a whole; and their deletes. */
+  async function threeLargeRanges(): Promise<Delete[]> {
+    await putAll(3 * LARGE, 0);
+    return [0, 1, 2].map((at) => delRange(name(at * LARGE), name((at + 1) * LARGE)));
+  }
+
+  it("a transaction sees nothing of any of several large ranges that it has deleted", async () => {
+    const deletes = await threeLargeRanges();
+    const keys = [0, 1, 2].map((at) => name(at * LARGE + 1));
+    const result = await log.apply(
+      txn(
+        [],
+        [
+          ...deletes,
+          ...keys.map((key) => get(key)),
+          get("k", "l", { countOnly: true }),
+          ...keys.map((key) => putWith(key, "new", { wantPrevious: true })),
+        ],
+      ),
+    );
+    const nothing = { kind: "get", entries: [], more: false, count: 0 };
+    expect(result).to.have.deep.property("results", [
+      ...deletes.map(() => ({ kind: "delete", deleted: LARGE, previous: [] })),
+      ...keys.map(() => nothing),
+      nothing,
+      ...keys.map(() => ({ kind: "put", previous: null })),
+    ]);
+    expect(log.store.keys).to.equal(3);
+    expect(keys.map((key) => log.store.get(bytes(key))?.version)).to.deep.equal([1, 1, 1]);
+  });
+
+  it("a full lease has room for what a transaction deletes of it, in whichever of several large ranges that is", async () => {
+    await log.apply({ kind: "settingsChange", settings: { leaseKeysMax: 1 } });
+    const lease = await log.grantLease();
+    for (const at of [0, 1, 2]) {
+      const deletes = await threeLargeRanges();
+      await log.apply(putWith(name(at * LARGE), "v", { lease }));
+      const attached = putWith("new", "v", { lease });
+      expect(await log.apply(txn([], [...deletes.toSpliced(at, 1), attached]))).to.include({
+        code: "TOO_LARGE",
+      });
+      expect(await log.apply(txn([], [...deletes, attached]))).to.include({ kind: "txn" });
+      await log.apply(del("new"));
+    }
   });
 });

@@ -138,6 +138,44 @@ describe("A session (F3)", () => {
     expect(await log.apply(put("k", "5"), { session, number: 5 })).to.have.property("kind", "put");
   });
 
+  it("F3: of two chains that take turns, one fails and the other goes on: each batch by the one that it names", async () => {
+    await log.apply(putWith("a", "1", { lease: 999 }), { session, number: 1 });
+    await log.apply(put("b", "2"), { session, number: 2 });
+    for (const number of [3, 5, 7]) {
+      const failing = { session, number, predecessor: number - 2 };
+      expect(await log.apply(put("a", `${number}`), failing)).to.deep.equal(
+        refusal("PREDECESSOR_FAILED", { predecessor: number - 2 }),
+      );
+      const sound = { session, number: number + 1, predecessor: number - 1 };
+      expect(await log.apply(put("b", `${number + 1}`), sound)).to.have.property("kind", "put");
+    }
+    expect(["a", "b"].map((key) => log.store.get(bytes(key))?.version ?? 0)).to.deep.equal([0, 4]);
+  });
+
+  it("F3: a batch waits for its own predecessor, though those of another chain with later numbers are applied", async () => {
+    for (const number of [2, 4, 6])
+      await log.apply(put("b", "v"), { session, number, predecessor: number - 2 });
+    const chained = (number: number): Promise<CommandResult> =>
+      log.apply(put("a", `${number}`), { session, number, predecessor: number - 2 });
+    for (const number of [3, 5, 7])
+      expect(await chained(number)).to.deep.equal(refusal("OUT_OF_ORDER", { predecessor: number - 2 }));
+    await log.apply(put("a", "1"), { session, number: 1 });
+    for (const number of [3, 5, 7]) expect(await chained(number)).to.have.property("kind", "put");
+    expect(log.store.get(bytes("a"))?.version).to.equal(4);
+  });
+
+  it("F3: what another session confirms, fails at or closes leaves its answers and its chain alone", async () => {
+    const other = await log.openSession();
+    const first = await log.apply(put("k", "1"), { session, number: 1 });
+    await log.apply(putWith("x", "1", { lease: 999 }), { session: other, number: 1 });
+    const second = { session, number: 2, predecessor: 1 };
+    expect(await log.apply(put("k", "2"), second)).to.have.property("kind", "put");
+    await log.apply(put("x", "2"), { session: other, number: 3, answeredBelow: 3 });
+    await log.apply({ kind: "sessionClose" }, { session: other });
+    expect(await log.apply(put("k", "1"), { session, number: 1 })).to.deep.equal(first);
+    expect(log.store.get(bytes("k"))?.version).to.equal(2);
+  });
+
   it("F3: a false compare is no failure", async () => {
     const never = {
       range: { start: bytes("k"), end: null },
@@ -233,6 +271,39 @@ describe("A session (F3)", () => {
     await log.apply(reading, { session: other, number: 3 });
     expect(await log.apply(reading, { session: other, number: 3 })).to.have.property("kind", "txn");
   });
+
+  for (const restarted of [false, true]) {
+    const when = restarted ? "after a restart" : "without a restart";
+
+    it(`F1: that is closed gives back the bytes of its own answers and no more, ${when}`, async () => {
+      await log.apply(put("k", "v".repeat(1_000)));
+      await log.apply({ kind: "settingsChange", settings: { allResultBytesMax: 2_500 } });
+      const [closed, third] = [await log.openSession(), await log.openSession()];
+      const reading = txn([], [get("k")]);
+      for (const one of [session, closed]) await log.apply(reading, { session: one, number: 1 });
+      if (restarted) await log.restart();
+      await log.apply({ kind: "sessionClose" }, { session: closed });
+      const retried: string[] = [];
+      for (const number of [1, 2]) {
+        await log.apply(reading, { session: third, number });
+        retried.push((await log.apply(reading, { session: third, number })).kind);
+      }
+      expect(retried).to.deep.equal(["txn", "notKept"]);
+    });
+
+    it(`F1: that is closed gives back what it spans itself and no more, ${when}`, async () => {
+      await log.apply({ kind: "settingsChange", settings: { allResultsMax: 10, sessionsMax: 10 } });
+      const [closed, third] = [await log.openSession(), await log.openSession()];
+      await log.apply(put("k", "v"), { session, number: 4 });
+      await log.apply(put("k", "v"), { session: closed, number: 5 });
+      if (restarted) await log.restart();
+      await log.apply({ kind: "sessionClose" }, { session: closed });
+      expect(await log.apply(put("k", "v"), { session: third, number: 7 })).to.deep.equal(
+        refusal("OVERLOADED", { allResultsMax: 10 }),
+      );
+      expect(await log.apply(put("k", "v"), { session: third, number: 6 })).to.have.property("kind", "put");
+    });
+  }
 
   it("that is not open is refused: never opened, closed, or expired", async () => {
     const expired = (id: number): unknown => refusal("SESSION_EXPIRED", { session: id });

@@ -101,7 +101,8 @@ describe("The results of a session", () => {
     expect([results.span, results.room]).to.deep.equal([10_000, 16_384]);
     results.forgetBelow(9_990);
     expect([results.span, results.room]).to.deep.equal([11, 16]);
-    expect(results.get(9_995)).to.have.property("revision", 9_995);
+    for (let number = 9_990; number <= 10_000; number++)
+      expect(results.get(number)).to.have.property("revision", number);
   });
 
   it("are what a map says, whatever is set and forgotten, and so after being written and read", () => {

@@ -198,6 +198,14 @@ describe("A transaction, as in etcd", () => {
     expect(results[7]).to.include({ kind: "delete", deleted: 2 });
   });
 
+  it("a range that it reads has a write of its own, wherever that stands among writes elsewhere", async () => {
+    for (const at of [0, 1, 2]) {
+      const writes = [put("x", "v"), put("y", "v")].toSpliced(at, 0, put("m", `${at}`));
+      const results = resultsOf(await carryOut(txn([], [...writes, get("m", "n")])));
+      expect(found(results.at(-1))).to.equal(`m=${at} c6 m${6 + at} v${1 + at}`);
+    }
+  });
+
   it("all its writes share one revision", async () => {
     const changes: string[] = [];
     log.store.onChanges = (list) => {
