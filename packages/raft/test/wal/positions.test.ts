@@ -25,7 +25,7 @@ describe("the marks of a long log", () => {
     ["large", SEGMENT_BYTES],
     ["small", STRIDE_BYTES],
   ] as const) {
-    it(`keep every place where entries were written again when they are thinned, in ${segments} segments (R15)`, () => {
+    it(`keep every place where entries were written again when they are thinned, in ${segments} segments (W2)`, () => {
       const positions = new Positions();
       const rewritten: Mark[] = [];
       for (let index = 1; index <= ENTRIES; index += 1) {

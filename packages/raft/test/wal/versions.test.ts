@@ -47,12 +47,13 @@ const OVERWRITES: readonly { what: string; appends: readonly LogBatch[]; left: r
     appends: [
       batch(entries(4, 7, 2), { hardState: hardState(2, "b"), base: base(1, 1) }),
       batch(entries(5, 7, 3), { hardState: hardState(3, "c"), base: base(2, 1) }),
+      batch(entries(6, 7, 4)),
     ],
-    left: ["1/3", "2/4", "3/5", "3/6"],
+    left: ["1/3", "2/4", "3/5", "4/6"],
   },
 ];
 
-describe("several versions of an entry in one batch (R15)", () => {
+describe("several versions of an entry in one batch (W2)", () => {
   /** Writes the appends as one batch, and reads the log from each entry on, before and after a restart. */
   async function expectLeft(
     disk: SimulatedDisk,
@@ -89,7 +90,8 @@ describe("several versions of an entry in one batch (R15)", () => {
       await commit(log, batch(entries(1, 2, 1, 16_384 - log.stats().bytes - 200, groupId(3))));
       expect(log.stats().segments).to.equal(1);
       await expectLeft(disk, log, appends, left);
-      expect(disk.contents(disk.files()[0] ?? "").includes("1/1/4 ")).to.equal(false);
+      const first = appends[0]?.entries[0]?.bytes ?? "";
+      expect(disk.contents(disk.files()[1] ?? "").includes(first), "in the second segment").to.equal(true);
     });
   }
 });
