@@ -28,6 +28,12 @@ export const MUTANTS: readonly Mutant[] = [
     "(a.atMs === b.atMs && a.item.id < b.item.id)",
     "(a.atMs === b.atMs && a.item.id > b.item.id && a.item.dueMs > b.item.dueMs)",
   ]),
+  mutant(
+    "F1",
+    "the order of several that stay is lost when those that are gone are cleared out",
+    "due-queue.ts",
+    ["for (const { item: one } of left) this.add(one);", "this.#heap = left;"],
+  ),
   mutant("F1", "a restart counts the answers that are kept anew, from nothing", "sessions.ts", [
     "      this.#keptBytes += session.results.bytes;\n",
     "",
@@ -61,6 +67,10 @@ export const MUTANTS: readonly Mutant[] = [
   mutant("F1", "a lease takes any number of keys by a transaction", "txn.ts", [
     "    if (gain > 0 && leases",
     "    if (gain < 0 && leases",
+  ]),
+  mutant("F1", "of several leases in a transaction one that has room lets a full one gain keys", "txn.ts", [
+    "<= leaseKeysMax) continue;",
+    "<= leaseKeysMax) return null;",
   ]),
   mutant("F1", "keys that are taken off a lease count on", "leases.ts", [
     "    lease.keys += change;",
@@ -169,6 +179,18 @@ export const MUTANTS: readonly Mutant[] = [
     '"SESSION_EXPIRED", "OVERLOADED"]);',
     '"SESSION_EXPIRED", "OVERLOADED", "PREDECESSOR_FAILED"]);',
   ]),
+  mutant(
+    "F3",
+    "of several chains in a session a batch goes by the last answer, not by its predecessor's",
+    "sessions.ts",
+    ["session.results.get(predecessor)", "session.results.get(session.results.end - 1)"],
+  ),
+  mutant(
+    "F3",
+    "of several chains in a session one lets a batch of another overtake its predecessor",
+    "sessions.ts",
+    ["!results.has(predecessor)", "predecessor >= results.end"],
+  ),
   mutant("F3", "a command of a session that has expired is carried out", "sessions.ts", [
     '    if (session === null) return refused("SESSION_EXPIRED", { session: envelope.session });\n',
     "    if (session === null) return null;\n",
@@ -181,6 +203,12 @@ export const MUTANTS: readonly Mutant[] = [
     "    this.#keptBytes -= session.results.bytes;\n",
     "",
   ]),
+  mutant(
+    "F1",
+    "of several sessions one that is closed gives back the room of all their answers",
+    "sessions.ts",
+    ["this.#keptBytes -= session.results.bytes;", "this.#keptBytes = 0;"],
+  ),
   mutant("F3", "sessions are not in the checkpoint", "machine-state.ts", [
     "this.sessions.slices(sliceBytes)",
     "new Sessions().slices(sliceBytes)",
@@ -246,6 +274,14 @@ export const MUTANTS: readonly Mutant[] = [
     "changes: deletions(batch, keys), conclude: () => expire(",
     "changes: [].values(), conclude: () => expire(",
   ]),
+  mutant("F5", "of several leases that end together the first alone takes its keys along", "decision.ts", [
+    "leases.flatMap(",
+    "leases.slice(0, 1).flatMap(",
+  ]),
+  mutant("F5", "of several dozen leases that end together the later ones leave their keys", "loading.ts", [
+    "loaded[at] ?? []",
+    "loaded[from + at] ?? []",
+  ]),
   mutant("F5", "the leader's log time goes back", "log-clock.ts", [
     "Math.max(this.#lastMs, base.logTimeMs + elapsedMs)",
     "base.logTimeMs + elapsedMs",
@@ -266,6 +302,12 @@ export const MUTANTS: readonly Mutant[] = [
     "written === undefined ? this.#before.get(key) : this.#afterWrites(written)",
     "written === undefined || written.puts > 0 ? this.#before.get(key) : this.#afterWrites(written)",
   ]),
+  mutant(
+    "–",
+    "of several large ranges that a transaction deletes it sees the last alone as gone",
+    "txn-view.ts",
+    ["this.#emptied.some(", "this.#emptied.slice(-1).some("],
+  ),
   mutant("–", "a compare over a range holds when it does for one key", "loading.ts", [
     "if (!compareHolds(compare, entry)) return false;",
     "if (compareHolds(compare, entry)) return true;",

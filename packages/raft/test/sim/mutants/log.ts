@@ -1,7 +1,10 @@
 import { logMutant, nodeMutant } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
 
-/** The log: W1 to W12, and the acknowledgement that is gated on it (C8). All run over the real log, unless a test is named. */
+/**
+ * The log: W1 to W12, the acknowledgement that is gated on it (C8), and its part of R15. All run over the real log, unless
+ * a test is named.
+ */
 export const LOG_MUTANTS: readonly Mutant[] = [
   logMutant(
     "W1",
@@ -55,6 +58,30 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     "what a batch says of itself, and terms and votes, are taken as they stand",
   ),
   logMutant(
+    "W2",
+    "first of several versions in a batch",
+    "reader.ts",
+    ["record >= firstRecord && ", ""],
+    "an entry of another leader is read where its replacement stands in the same batch",
+    ["wal/versions.test.js"],
+  ),
+  logMutant(
+    "W2",
+    "state of several groups counted as one",
+    "appender.ts",
+    ["controlParts * CONTROL_RECORDS", "Math.min(controlParts, 1) * CONTROL_RECORDS"],
+    "in the first batch of a segment a mark points before its record, at an entry that was replaced",
+    ["wal/versions.test.js"],
+  ),
+  logMutant(
+    "W2",
+    "one of several boundaries thinned out",
+    "positions.ts",
+    ["mark.boundary || before === undefined", "before === undefined"],
+    "a long log forgets where entries were written again, and gives those that were replaced",
+    ["wal/positions.test.js"],
+  ),
+  logMutant(
     "W3",
     "cut not synced",
     "repair.ts",
@@ -80,6 +107,14 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     "recovery.ts",
     ["    if (survey.batchAt !== null)\n", "    if (survey.batchAt === -1)\n"],
     "damage in the middle of the last segment cuts off all that follows, acknowledged or not",
+  ),
+  logMutant(
+    "W3",
+    "search ends at the second of several damaged batches",
+    "segment-cursor.ts",
+    ["batchAt: offset + at };\n", "batchAt: offset + at };\n        if (offset + at > from) break;\n"],
+    "damage that reaches over two batches is taken for a torn tail, and all that follows is cut off",
+    ["wal/crash.test.js"],
   ),
   logMutant(
     "W3",
@@ -157,6 +192,14 @@ export const LOG_MUTANTS: readonly Mutant[] = [
       "    while ((this.#marks[covered]?.index ?? Infinity) <= index + 1) covered += 1;",
     ],
     "the segment with the first entry above the base goes along with those below it",
+  ),
+  logMutant(
+    "W5",
+    "first of several groups checked for missing segments",
+    "recovery.ts",
+    ["of this.#groups.values())", "of [...this.#groups.values()].slice(0, 1))"],
+    "a log opens although the oldest entries of its second group are gone",
+    ["wal/groups.test.js"],
   ),
   logMutant(
     "W6",
@@ -331,5 +374,29 @@ export const LOG_MUTANTS: readonly Mutant[] = [
       "    if (last !== undefined) this.durability.advance(this.#lastSeq);",
     ],
     "appends that are still in the queue count as durable with the batch before",
+  ),
+  logMutant(
+    "R15",
+    "last of several overwrites remembered",
+    "group-tail.ts",
+    ["const overwrite of this.#overwrites)", "const overwrite of this.#overwrites.slice(-1))"],
+    "once an earlier append is durable, entries are read from the disk that a queued one replaces",
+    ["wal/versions.test.js"],
+  ),
+  logMutant(
+    "R15",
+    "later of several overwrites raises what is stable",
+    "group-tail.ts",
+    ["logIndex(Math.min(this.#stable, from))", "from"],
+    "a second overwrite further on makes readable again what the first one replaces",
+    ["wal/versions.test.js"],
+  ),
+  logMutant(
+    "R15",
+    "first of several overwrites counted",
+    "group-tail.ts",
+    ["this.#rewrites += 1;", "this.#rewrites = 1;"],
+    "a read that is under way gives what was replaced meanwhile, from the second change of leader on",
+    ["wal/versions.test.js"],
   ),
 ];

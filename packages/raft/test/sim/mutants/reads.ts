@@ -58,6 +58,14 @@ export const READ_MUTANTS: readonly Mutant[] = [
     ["  leaderReads.round = null;\n  leaderReads.waiting = [];", "  leaderReads.waiting = [];"],
     "a round of an earlier leadership is confirmed in a later one",
   ),
+  testedMutant(
+    "R18",
+    "one of several kinds of read in a round",
+    "read-index.ts",
+    ["[...waiting, ...waitingForMajority]", "waitingForMajority"],
+    "plain reads are never answered when they wait together with one that no lease may grant",
+    ["core/several-reads.test.js"],
+  ),
   mutant(
     "R19",
     "lease from the answer's time",

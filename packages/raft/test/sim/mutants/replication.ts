@@ -1,4 +1,4 @@
-import { mutant } from "./mutant.js";
+import { mutant, testedMutant } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
 
 /** Replication and commit: R9 to R17. */
@@ -135,12 +135,31 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     ["    state.uncommittedBytes = 0;\n", ""],
     "what an earlier leadership left uncommitted counts for the next",
   ),
+  testedMutant(
+    "R14",
+    "one of several proposals skipped",
+    "propose.ts",
+    ["proposal.bytes)) break;", "proposal.bytes)) continue;"],
+    "a small proposal behind one that the cap refuses is counted, and the large one is appended in its place",
+    ["core/replication.test.js"],
+  ),
   mutant(
     "R15",
     "writes claim what was overwritten",
     "outbox.ts",
     ["for (const write of this.#pending) if (write.lastIndex > last) write.lastIndex = last;", ""],
     "a completed write is matched to an index: the ack of a suffix that was overwritten counts for its replacement",
+  ),
+  testedMutant(
+    "R15",
+    "last of several writes cut",
+    "outbox.ts",
+    [
+      "of this.#pending) if (write.lastIndex > last)",
+      "of this.#pending.slice(-1)) if (write.lastIndex > last)",
+    ],
+    "an older write that is under way counts for the entries that replaced its own",
+    ["core/outbox.test.js"],
   ),
   mutant(
     "R15",
