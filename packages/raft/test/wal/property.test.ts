@@ -194,7 +194,7 @@ class Run {
 }
 
 describe("the log against a model, with crashes at random (W1 to W11)", function () {
-  this.timeout(0);
+  this.timeout(60_000 + 2_000 * SEEDS.length);
 
   it(`recovers what was acknowledged, whole batches only, in ${SEEDS.length} runs`, async () => {
     let crashes = 0;
