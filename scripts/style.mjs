@@ -1,6 +1,7 @@
-// The rules of this house that no tool has: small files, boundaries between the packages, a pure core.
+// The rules of this house that no tool has: small files, boundaries between the packages, a pure core, rules that are defined.
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
+import { ruleProblems } from "./rule-names.mjs";
 
 const SOURCE_LINES_MAX = 400;
 const TEST_LINES_MAX = 600;
@@ -129,5 +130,5 @@ function coreProblems(root) {
 
 /** Everything that breaks a rule, one line each, with the file it is in. */
 export function styleProblems(root = ".") {
-  return [...fileProblems(root), ...boundaryProblems(root), ...coreProblems(root)];
+  return [...fileProblems(root), ...boundaryProblems(root), ...coreProblems(root), ...ruleProblems(root)];
 }

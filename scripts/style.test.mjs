@@ -34,6 +34,7 @@ describe("the style check", () => {
       join(ROOT, "packages/raft/src/core/tsconfig.json"),
       join(root, "packages/raft/src/core/tsconfig.json"),
     );
+    put("docs/rules.md", readFileSync(join(ROOT, "docs/rules.md")));
   });
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 
@@ -126,6 +127,54 @@ describe("the style check", () => {
     mkdirSync(join(root, "packages/extra"));
     const named = styleProblems(root).map((problem) => problem.split(" ", 1)[0]);
     expect(named).to.have.members(["packages/store/src/a.d.ts", "packages/store/src/b.js", "packages/extra"]);
+  });
+
+  describe("of rules that are cited", () => {
+    // These names are put together, or this file would cite them itself.
+    const [raft, log, store, machine, client, runtime] = "RWSFCJ".split("").map((letter) => `${letter}97`);
+    const undefinedAt = (where, name) => `${where} cites ${name}, which docs/rules.md does not define`;
+
+    for (const [path, line, name] of [
+      ["packages/raft/src/core/a.ts", `// One vote a term (R5, ${raft}).`, raft],
+      ["packages/store/test/deep/a.test.ts", `it("returns to D (${store})", () => {});`, store],
+      ["packages/raft/test/core/scripts/a.txt", `# R1-${raft}`, raft],
+      ["tests/jepsen-lite/src/shim.c", `/* ${log}: synced first */`, log],
+      ["docs/decisions/0009-a.md", `| a | \`${machine}\` |`, machine],
+      ["README.md", `See ${client}.`, client],
+      ["contrib/systemd/a@.service", `# W1/${runtime}`, runtime],
+    ]) {
+      it(`names one that the page does not define, in ${path}`, () => {
+        put(path, `\n${line}\n`);
+        expect(styleProblems(root)).to.deep.equal([undefinedAt(`${path}:2`, name)]);
+      });
+    }
+
+    it("takes a row of the page for a definition, and no other mention there", () => {
+      put("packages/raft/src/a.ts", `// ${raft} ${log}\n`);
+      put("docs/rules.md", `| ${raft} | It holds. | Because of ${log}. |\r\n| ${store} | | |\r\n`);
+      expect(styleProblems(root)).to.have.members([
+        undefinedAt("packages/raft/src/a.ts:1", log),
+        undefinedAt("docs/rules.md:1", log),
+        undefinedAt("docs/rules.md:2", store),
+      ]);
+    });
+
+    it("names a rule that is defined twice, and a page that is gone", () => {
+      put("docs/rules.md", "| R1 | One thing. | Why. |\n| R1 | Another. | Why. |\n");
+      expect(styleProblems(root)).to.deep.equal(["docs/rules.md:2 defines R1 a second time"]);
+      rmSync(join(root, "docs/rules.md"));
+      expect(styleProblems(root)).to.deep.equal(["docs/rules.md is missing"]);
+    });
+
+    it("takes nothing else for a rule, and reads nothing that was built or installed", () => {
+      put(
+        "packages/raft/src/a.ts",
+        `// V8, C0, W3C, 0x${machine}, %${client}, #${client}, ${raft}_MAX, a${log}\n`,
+      );
+      for (const folder of ["dist", "dist-test", "node_modules"]) put(`packages/raft/${folder}/a.js`, raft);
+      put("tests/certificates/a.pem", `+${raft}/`);
+      expect(styleProblems(root)).to.deep.equal([]);
+    });
   });
 });
 
