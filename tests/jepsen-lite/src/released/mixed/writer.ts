@@ -1,0 +1,81 @@
+import type { Client } from "@raftkv/client";
+import { expect } from "chai";
+import type { Build } from "../build.js";
+
+const TIMEOUT_MS = 120_000;
+
+/** A client of one build that writes ever new keys, one after the other, and watches them come. */
+export class Writer {
+  readonly client: Client;
+  readonly #prefix: string;
+  /** The revision of each acknowledged put; the key is its place here. */
+  readonly #acknowledged: number[] = [];
+  readonly #watched: number[] = [];
+  readonly #stopWatching = new AbortController();
+  readonly #writing: Promise<void>;
+  #stopped = false;
+  /** Why a put or the watch has failed; null while none has. */
+  failure: unknown = null;
+
+  private constructor(client: Client, prefix: string) {
+    this.client = client;
+    this.#prefix = prefix;
+    const fail = (error: unknown): void => {
+      if (!this.#stopWatching.signal.aborted) this.failure ??= error;
+    };
+    this.#writing = this.#write().catch(fail);
+    this.#watch().catch(fail);
+  }
+
+  static async start(build: Build, endpoints: string[], prefix: string): Promise<Writer> {
+    const { connect } = await build.load("@raftkv/client");
+    return new Writer(await connect({ endpoints, timeoutMs: TIMEOUT_MS }), prefix);
+  }
+
+  get puts(): number {
+    return this.#acknowledged.length;
+  }
+
+  get hasSeenAll(): boolean {
+    return this.#watched.length >= this.#acknowledged.length;
+  }
+
+  /** Resolves when the last put has its answer. */
+  stop(): Promise<void> {
+    this.#stopped = true;
+    return this.#writing;
+  }
+
+  /** Every put is there, was carried out once and at the revision that was acknowledged, and was seen once. */
+  async expectKept(): Promise<void> {
+    const { entries } = await this.client.getRange({ prefix: this.#prefix });
+    const wanted = this.#acknowledged.map(
+      (revision, at) => `${this.#keyOf(at)}=${at} at ${revision}, version 1`,
+    );
+    const found = entries.map((kv) => `${kv.key}=${kv.text()} at ${kv.modRevision}, version ${kv.version}`);
+    expect(found, "the acknowledged puts").to.deep.equal(wanted);
+    expect(this.#watched, "the revisions that the watch saw").to.deep.equal(this.#acknowledged);
+  }
+
+  async close(): Promise<void> {
+    this.#stopped = true;
+    this.#stopWatching.abort();
+    await this.client.close();
+  }
+
+  #keyOf(at: number): string {
+    return `${this.#prefix}${String(at).padStart(8, "0")}`;
+  }
+
+  async #write(): Promise<void> {
+    for (let at = 0; !this.#stopped; at += 1) {
+      this.#acknowledged.push((await this.client.put(this.#keyOf(at), String(at))).revision);
+    }
+  }
+
+  async #watch(): Promise<void> {
+    const options = { fromRevision: 1, signal: this.#stopWatching.signal };
+    for await (const { revision } of this.client.watch({ prefix: this.#prefix }, options))
+      this.#watched.push(revision);
+  }
+}

@@ -1,0 +1,160 @@
+import { mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { connect } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
+import { decodeNodeFrame } from "@raftkv/protocol";
+import { expect } from "chai";
+import { TODAY } from "./build.js";
+import { startProcess } from "./node-process.js";
+import type { NodeProcess } from "./node-process.js";
+import { complaintOf, runTool } from "./run-tool.js";
+import { ARCHIVE, NODE_FLAGS } from "./stored/carried.js";
+import type { Expected } from "./stored/carried.js";
+import { readContents, statusOf } from "./stored/contents.js";
+import type { Contents } from "./stored/contents.js";
+import { exchange } from "./stored/raw-frames.js";
+
+async function withClient<T>(endpoint: string, use: (client: Client) => Promise<T>): Promise<T> {
+  const client = await connect({ endpoints: [endpoint], timeoutMs: 60_000 });
+  try {
+    return await use(client);
+  } finally {
+    await client.close();
+  }
+}
+
+async function expectContents(endpoint: string, expected: Contents): Promise<void> {
+  const { logFormat, ...found } = await withClient(endpoint, (client) => readContents(client, endpoint));
+  // A later build may raise the format that is in force.
+  expect(logFormat).to.be.at.least(expected.logFormat ?? Infinity);
+  for (const [name, value] of Object.entries(found)) {
+    expect(value, name).to.deep.equal(expected[name as keyof Contents]);
+  }
+}
+
+describe("what the released commit stored", function () {
+  this.timeout(180_000);
+  let folder = "";
+  let expected: Expected;
+
+  before(async function () {
+    folder = mkdtempSync(join(tmpdir(), "raftkv-stored-"));
+    const complaint = complaintOf("tar", ["--version"], folder);
+    if (complaint !== null) {
+      process.stderr.write(`skipped: tar is needed to unpack ${ARCHIVE} (${complaint})\n`);
+      this.skip();
+    }
+    await runTool("tar", ["-xzf", ARCHIVE], folder);
+    expected = JSON.parse(readFileSync(join(folder, "expected.json"), "utf8")) as Expected;
+  });
+  after(() => rmSync(folder, { recursive: true, force: true }));
+
+  it("is of the released formats, with sorted tables, compacted history, and a log behind the checkpoint", () => {
+    const group = join(folder, "n1", "groups", "1");
+    const [first = "", second = ""] = readFileSync(join(group, "checkpoint"), "latin1").split("\n");
+    expect(first).to.match(/^raftkv-checkpoint 5 /);
+    const checkpoint = JSON.parse(second) as Record<"revision" | "floor" | "generation", number>;
+    const { revision, floor, logFormat } = expected.directory.contents;
+    expect(logFormat).to.equal(5);
+    expect(checkpoint.revision).to.be.below(revision - 50);
+    expect(checkpoint.floor).to.be.within(2, floor - 1);
+    const tables = readdirSync(join(group, `store-${checkpoint.generation}`, "tables"));
+    expect(tables.filter((name) => name.endsWith(".table"))).to.have.length.above(1);
+    expect(expected.snapshot.inspection).to.include({ format: 1 });
+  });
+
+  describe("a data directory whose node was killed", () => {
+    let node: NodeProcess | null = null;
+    const start = async (): Promise<string> => {
+      node ??= await startProcess(TODAY, { dataDir: join(folder, "n1"), init: false, flags: NODE_FLAGS });
+      return node.endpoint;
+    };
+    after(() => node?.kill());
+
+    it("opens as the same member, with every key, change, lease and route (S3)", async () => {
+      const endpoint = await start();
+      const { clusterId, serverId, contents } = expected.directory;
+      await expectContents(endpoint, contents);
+      const status = await statusOf(endpoint);
+      expect(status).to.include({ clusterId, serverId });
+      expect(status.leaderLeases, "leader leases were on").not.to.equal(null);
+    });
+
+    for (const [name, where] of [
+      ["inCheckpoint", "checkpoint"],
+      ["inLog", "log"],
+    ] as const) {
+      it(`gives a retry the first answer, from a session in its ${where} (F3)`, async () => {
+        const endpoint = await start();
+        const { path, hello, request, answer } = expected.directory.unconfirmed[name];
+        const frames = [hello, request].map((frame) => Buffer.from(frame, "hex"));
+        const [, again = Buffer.alloc(0)] = await exchange({ endpoint, path }, frames);
+        expect(decodeNodeFrame(again)).to.deep.equal(decodeNodeFrame(Buffer.from(answer, "hex")));
+        expect(await statusOf(endpoint)).to.include({ revision: expected.directory.contents.revision });
+      });
+    }
+
+    it("takes writes and a checkpoint, and has old and new after another kill", async () => {
+      const endpoint = await start();
+      const { revision, hashes } = expected.directory.contents;
+      await withClient(endpoint, (client) => client.put("key/0001", "in today's checkpoint"));
+      const checkpoint = await TODAY.command([
+        "admin",
+        "checkpoint",
+        "--endpoints",
+        endpoint,
+        "--timeout=60s",
+      ]);
+      expect(checkpoint.exitCode, checkpoint.stderr).to.equal(0);
+      const written = await withClient(endpoint, async (client) => {
+        await client.put("key/0002", "in today's log");
+        return readContents(client, endpoint);
+      });
+      expect(written.revision).to.equal(revision + 2);
+      await node?.kill();
+      node = null;
+      const restarted = await start();
+      await expectContents(restarted, written);
+      const old = await statusOf(restarted, `?hash=true&revision=${revision}`);
+      expect(old.hash).to.equal(hashes[revision]);
+    });
+  });
+
+  describe("a saved snapshot", () => {
+    it("is inspected with the same hashes and counts (S10)", async () => {
+      const answer = await TODAY.command(["snapshot", "inspect", join(folder, "saved.snap"), "--json"]);
+      expect(answer.exitCode, answer.stderr).to.equal(0);
+      expect(JSON.parse(answer.stdout)).to.deep.include(expected.snapshot.inspection);
+    });
+
+    it("is restored with every key, change, lease and route (S10)", async () => {
+      const [listenClient = "", listenPeer = ""] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+      const dataDir = join(folder, "restored");
+      const member = ["--name", "r1", "--data-dir", dataDir, "--initial-cluster", `r1=${listenPeer}`];
+      const answer = await TODAY.command([
+        "snapshot",
+        "restore",
+        join(folder, "saved.snap"),
+        "--control",
+        ...member,
+      ]);
+      expect(answer.exitCode, answer.stderr).to.equal(0);
+      const settings = {
+        name: "r1",
+        dataDir,
+        listenClient,
+        listenPeer,
+        logLevel: "silent",
+        walSegmentBytes: "1MiB",
+      };
+      const node = await startNode(parseNodeOptions(settings, {}));
+      try {
+        await expectContents(node.endpoint, expected.snapshot.contents);
+      } finally {
+        await node.close();
+      }
+    });
+  });
+});

@@ -1,0 +1,85 @@
+import type { Client, KeyValue } from "@raftkv/client";
+import type { NodeStatus } from "@raftkv/node";
+
+const ANSWER_MS_MAX = 60_000;
+const EVERYTHING = { prefix: new Uint8Array() };
+
+/** What clients can see of a cluster, in a form that JSON keeps. Bytes are hex digits. */
+export interface Contents {
+  readonly revision: number;
+  /** The oldest revision that can be read. */
+  readonly floor: number;
+  readonly logFormat: number | null;
+  /** Key, value, create revision, modify revision, version and lease of every key. */
+  readonly keys: readonly string[];
+  /** The node's hash of all keys, at some revisions from the floor to the newest. */
+  readonly hashes: Readonly<Record<string, string | null>>;
+  /** Every change behind the floor, as a watch tells it. */
+  readonly changes: readonly string[];
+  readonly leases: readonly string[];
+  readonly catalog: readonly string[];
+}
+
+const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
+
+function lineOf(kv: KeyValue<Uint8Array>): string {
+  return `${hex(kv.key)} ${hex(kv.value)} ${kv.createRevision} ${kv.modRevision} ${kv.version} ${kv.lease}`;
+}
+
+export async function statusOf(endpoint: string, query = ""): Promise<NodeStatus> {
+  const signal = AbortSignal.timeout(ANSWER_MS_MAX);
+  return (await (await fetch(`http://${endpoint}/v1/status${query}`, { signal })).json()) as NodeStatus;
+}
+
+/** Reads all of it. Nobody may write meanwhile, and the newest revision must have changed a key. */
+export async function readContents(client: Client, endpoint: string): Promise<Contents> {
+  const { revision, entries } = await client.getRange(EVERYTHING);
+  const floor = await floorOf(client, revision);
+  const hashes: Record<string, string | null> = {};
+  for (const part of [0, 0.25, 0.5, 0.75, 1]) {
+    const at = floor + Math.round((revision - floor) * part);
+    hashes[at] = (await statusOf(endpoint, `?hash=true&revision=${at}`)).hash;
+  }
+  const leases: string[] = [];
+  for (const { lease, ttlMs } of await client.leases()) {
+    leases.push(`${lease} ${ttlMs} ${(await client.leaseStatus(lease)).keys.map(hex).join(" ")}`);
+  }
+  const { version, routes } = await client.catalog();
+  const catalog = routes.map(({ routeId, start, end, groupId }) => {
+    return `${version} ${routeId} ${hex(start)} ${end === null ? "none" : hex(end)} ${groupId}`;
+  });
+  const changes = await changesOf(client, { floor, revision });
+  const { logFormat } = await statusOf(endpoint);
+  return { revision, floor, logFormat, keys: entries.map(lineOf), hashes, changes, leases, catalog };
+}
+
+/** The floor is found by halving, as the revision below which reads are refused. */
+async function floorOf(client: Client, revision: number): Promise<number> {
+  let [low, high] = [1, revision];
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    try {
+      await client.get("", { revision: middle });
+      high = middle;
+    } catch (error) {
+      if ((error as { code?: string }).code !== "COMPACTED") throw error;
+      low = middle + 1;
+    }
+  }
+  return low;
+}
+
+async function changesOf(
+  client: Client,
+  { floor, revision }: Pick<Contents, "floor" | "revision">,
+): Promise<string[]> {
+  const changes: string[] = [];
+  const signal = AbortSignal.timeout(ANSWER_MS_MAX);
+  for await (const event of client.watch(EVERYTHING, { fromRevision: floor + 1, signal })) {
+    changes.push(
+      `${event.revision} ${event.kind} ${event.kind === "put" ? lineOf(event.kv) : hex(event.key)}`,
+    );
+    if (event.revision === revision) break;
+  }
+  return changes;
+}

@@ -1,0 +1,130 @@
+import { createHash } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type * as Library from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import { until } from "../../harness/until.js";
+import type { Build } from "../build.js";
+import { startProcess } from "../node-process.js";
+import { NODE_FLAGS } from "./carried.js";
+import type { Expected, UnconfirmedWrite } from "./carried.js";
+import { readContents, statusOf } from "./contents.js";
+import { exchange } from "./raw-frames.js";
+
+const YEAR_SECONDS = 365 * 24 * 3600;
+const KEYS = 200;
+/** The store merges eight sorted tables into one, and each checkpoint writes one. */
+const ROUNDS = 10;
+const ODD_KEYS = ["", "00", "61", "6100", "61ff", "ff", "ffff", "c328", "80", "81", "f09f9880"];
+
+/**
+ * Has a build write `n1/`, `saved.snap` and `expected.json` into `folder`. The node is killed with SIGKILL, so the last
+ * writes stand in its log alone.
+ */
+export async function writeStored(build: Build, folder: string): Promise<void> {
+  const library = await build.load("@raftkv/client");
+  const node = await startProcess(build, { dataDir: join(folder, "n1"), init: true, flags: NODE_FLAGS });
+  const { endpoint } = node;
+  const command = async (...args: string[]): Promise<string> => {
+    const { exitCode, stdout, stderr } = await build.command(args, { env: { RAFTKV_ENDPOINTS: endpoint } });
+    if (exitCode !== 0) throw new Error(`raftkv ${args.join(" ")} ended with ${exitCode}: ${stderr}`);
+    return stdout;
+  };
+  const client = await library.connect({ endpoints: [endpoint], timeoutMs: 60_000 });
+  try {
+    await until("the newest format of the log is in force", async () =>
+      (await statusOf(endpoint)).logFormat === 5 ? true : null,
+    );
+    const revisions: number[] = [];
+    for (let round = 0; round < ROUNDS; round += 1) {
+      revisions.push(await writeRound(library, client, round));
+      if (round === 6) await client.compact(revisions[3] ?? 0);
+      await command("admin", "checkpoint");
+    }
+    await splitCatalog(client, "m");
+    const inCheckpoint = await writeUnconfirmed(build, endpoint, "in the checkpoint");
+    const file = join(folder, "saved.snap");
+    await command("snapshot", "save", file);
+    const inspection = JSON.parse(await command("snapshot", "inspect", file, "--json")) as Record<
+      string,
+      unknown
+    >;
+    delete inspection["file"];
+    const snapshot = { inspection, contents: await readContents(client, endpoint) };
+    await command("admin", "checkpoint");
+
+    await writeRound(library, client, ROUNDS);
+    await client.compact(revisions[5] ?? 0);
+    await client.revokeLease((await client.leases())[0]?.lease ?? 0);
+    await splitCatalog(client, "t");
+    await command("admin", "leases", "on");
+    const inLog = await writeUnconfirmed(build, endpoint, "in the log");
+    const { clusterId, serverId } = await statusOf(endpoint);
+    const contents = await readContents(client, endpoint);
+    const directory = { clusterId, serverId, contents, unconfirmed: { inCheckpoint, inLog } };
+    const expected: Expected = { directory, snapshot };
+    writeFileSync(join(folder, "expected.json"), JSON.stringify(expected, null, 1));
+  } finally {
+    await node.kill();
+    await client.close();
+  }
+}
+
+/** Writes of every kind. Returns the last revision. */
+async function writeRound(library: typeof Library, client: Client, round: number): Promise<number> {
+  const { compare, del, get, put } = library;
+  const keyAt = (at: number): string => `key/${String(at).padStart(4, "0")}`;
+  // Puts that come together are stored as packs.
+  const some = Array.from({ length: KEYS }, (_, at) => at).filter((at) => at % (1 + (round % 3)) === 0);
+  await Promise.all(some.map((at) => client.put(keyAt(at), `value ${at} of round ${round}`)));
+  for (const [at, key] of ODD_KEYS.entries()) {
+    const value = createHash("sha256").update(`${round} ${at}`).digest();
+    await client.put(Buffer.from(key, "hex"), value.subarray(0, at * 3));
+  }
+  // A large value stands in the history alone, and the sorted tables point to it.
+  await client.put(`large/${round % 4}`, `round ${round} `.repeat(2_500));
+  await client.put(`long/${"k".repeat(1_000)}/${round % 2}`, "a long key");
+  await client.delete(keyAt(round * 7));
+  await client.delete({ prefix: `key/01${round % 10}` });
+  const lease = await client.lease({ ttlSeconds: YEAR_SECONDS + round });
+  lease.stop();
+  for (const key of [`leased/${round}`, "leased/passed on"]) await client.put(key, "", { lease: lease.id });
+  if (round % 4 === 3) await client.revokeLease(lease.id);
+  const { revision } = await client
+    .txn()
+    .if(compare("turn").version.equals(0))
+    .then(put("turn", `${round}`), put(`txn/${round}`, "then"))
+    .else(del("turn"), put(`txn/${round}`, "else"), get({ prefix: "txn/" }))
+    .commit();
+  return revision;
+}
+
+async function splitCatalog(client: Client, at: string): Promise<void> {
+  const { version } = await client.catalog();
+  await client.changeCatalog(version, [
+    { routeId: 0, start: new Uint8Array(), end: Buffer.from(at), groupId: 1 },
+    { routeId: 0, start: Buffer.from(at), end: null, groupId: 1 },
+  ]);
+}
+
+/** The client library confirms its answers, so this session is spoken by hand. */
+async function writeUnconfirmed(build: Build, endpoint: string, value: string): Promise<UnconfirmedWrite> {
+  const protocol = await build.load("@raftkv/protocol");
+  const address = { endpoint, path: protocol.CLIENT_PATH };
+  const versions = { versionMin: protocol.PROTOCOL_VERSION_MIN, versionMax: protocol.PROTOCOL_VERSION_MAX };
+  const hello = Buffer.from(protocol.encodeHello({ ...versions, clusterId: null, clientName: "released" }));
+  const open = protocol.encodeRequests([protocol.sessionOpenRequest(1, 0, YEAR_SECONDS * 1000)], null);
+  const [, opened = Buffer.alloc(0)] = await exchange(address, [hello, Buffer.from(open)]);
+  const frame = protocol.decodeNodeFrame(opened);
+  const reply = frame.kind === "replies" ? frame.replies[0] : undefined;
+  if (reply === undefined || !("session" in reply)) throw new Error(`no session: ${JSON.stringify(frame)}`);
+  const write = protocol.putRequest(2, 0, Buffer.from("turn"), Buffer.from(value), 0, true);
+  const request = Buffer.from(protocol.encodeRequests([write], { session: reply.session, answeredBelow: 2 }));
+  const [, answer = Buffer.alloc(0)] = await exchange(address, [hello, request]);
+  return {
+    path: address.path,
+    hello: hello.toString("hex"),
+    request: request.toString("hex"),
+    answer: answer.toString("hex"),
+  };
+}

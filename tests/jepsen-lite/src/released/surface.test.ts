@@ -1,0 +1,35 @@
+import { readFileSync } from "node:fs";
+import { expect } from "chai";
+import { TODAY } from "./build.js";
+import { Facts } from "./surface/facts.js";
+import { PARTS } from "./surface/parts.js";
+
+describe("today's build still has what a program written against the released commit uses", function () {
+  this.timeout(180_000);
+
+  for (const { what, file, read } of PARTS) {
+    it(what, async () => {
+      const released = Facts.parse(readFileSync(file, "utf8"));
+      expect(released.size, `facts in ${file}`).to.be.greaterThan(100);
+      const missing = released.missingIn(await read(TODAY));
+      expect(missing, `gone since the release:\n${missing.join("\n")}\n`).to.have.length(0);
+    });
+  }
+});
+
+describe("the comparison of two surfaces", () => {
+  const released = Facts.parse("raftkv kv get: --json --revision=\r\nClient: get put\r\n");
+
+  it("names each word and each subject that is gone", () => {
+    expect(
+      released.missingIn(Facts.parse("raftkv kv get: --json --revision\nOther: get put\n")),
+    ).to.deep.equal(["raftkv kv get: --revision=", "Client: get put"]);
+  });
+
+  it("lets a build have more", () => {
+    const today = Facts.parse(released.toString());
+    today.add("Client", ["scan"]);
+    today.add("Stream", ["read"]);
+    expect(released.missingIn(today)).to.deep.equal([]);
+  });
+});

@@ -1,0 +1,136 @@
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Build } from "../build.js";
+import { runTool } from "../run-tool.js";
+import { Facts, fieldsOf } from "./facts.js";
+
+const ANSWER_MS_MAX = 60_000;
+
+const ROUTES = [
+  "GET /health",
+  "HEAD /health",
+  "GET /ready",
+  "HEAD /ready",
+  "GET /metrics",
+  "GET /v1/status",
+  "GET /v1/status?hash=true",
+  "GET /v1/status?hash=true&revision=2",
+  "GET /v1/status?hash=true&revision=x",
+  "GET /v1/snapshot",
+  "GET /v1/snapshot?consistency=serializable",
+  "POST /v1/admin/checkpoint",
+  "GET /v1/admin/checkpoint",
+];
+
+/** They run in this order, each with `--json`. LEASE and FILE stand for what differs from run to run. */
+const COMMANDS = [
+  "kv put a 1",
+  "kv put a 2 --prev",
+  "kv get a",
+  "kv get missing",
+  "kv get a --revision 1000",
+  "kv range a --prefix",
+  "kv range a --prefix --count-only",
+  "kv watch a --from-revision 2 --count 1",
+  "kv txn",
+  "kv del a --prev",
+  "kv put a",
+  "lease grant 1h",
+  "kv put held 1 --lease LEASE",
+  "lease ttl LEASE",
+  "lease list",
+  "lease keep-alive LEASE --once",
+  "lease revoke LEASE",
+  "kv put late 1 --lease LEASE",
+  "member list",
+  "member remove nobody",
+  "routes list",
+  "status",
+  "health",
+  "admin checkpoint",
+  "admin hash",
+  "admin compact 3",
+  "kv get a --revision 2",
+  "snapshot save FILE",
+  "snapshot inspect FILE",
+];
+const TRANSACTION = 'version("a") = "0"\n\nput a 3\n\nget a\nput b 1\ndel c\n';
+
+/** What a running node answers: status and fields of routes, exit codes and fields of commands, and its metrics. */
+export async function answerFacts(build: Build): Promise<Facts> {
+  const facts = new Facts();
+  const node = await (await build.load("@raftkv/node")).startNode();
+  const folder = mkdtempSync(join(tmpdir(), "raftkv-answers-"));
+  try {
+    await askCommands(facts, build, { endpoint: node.endpoint, file: join(folder, "saved.snap") });
+    await askVariables(facts, build, { endpoint: node.endpoint, folder });
+    for (const route of ROUTES) await askRoute(facts, node.endpoint, route);
+    return facts;
+  } finally {
+    await node.close();
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+async function askCommands(
+  facts: Facts,
+  build: Build,
+  { endpoint, file }: { readonly endpoint: string; readonly file: string },
+): Promise<void> {
+  const values: Record<string, string> = { FILE: file };
+  for (const command of COMMANDS) {
+    const args = command.split(" ").map((word) => values[word] ?? word);
+    if (command !== "snapshot inspect FILE") args.push("--timeout", `${ANSWER_MS_MAX}ms`);
+    const { exitCode, stdout, stderr } = await build.command([...args, "--json"], {
+      env: { RAFTKV_ENDPOINTS: endpoint },
+      input: TRANSACTION,
+    });
+    const printed = JSON.parse(stdout === "" ? stderr : stdout) as {
+      lease?: number;
+      error?: { code: string };
+    };
+    if (command.startsWith("lease grant")) values["LEASE"] = String(printed.lease);
+    const code = printed.error === undefined ? [] : [printed.error.code];
+    facts.add(`raftkv ${command} --json`, [`exit=${exitCode}`, ...code, ...fieldsOf(printed)]);
+  }
+}
+
+/** Help texts name the command's variables too, so only their effect shows that they still count. */
+async function askVariables(
+  facts: Facts,
+  build: Build,
+  { endpoint, folder }: { readonly endpoint: string; readonly folder: string },
+): Promise<void> {
+  const timeout = `--timeout=${ANSWER_MS_MAX}ms`;
+  for (const name of ["RAFTKV_CACERT", "RAFTKV_CERT", "RAFTKV_KEY"]) {
+    const env = { RAFTKV_ENDPOINTS: endpoint, [name]: join(folder, "missing.pem") };
+    const { exitCode } = await build.command(["member", "list", timeout], { env });
+    facts.add(`${name} names no file`, [`exit=${exitCode}`]);
+  }
+  // `lock` handles signals and has a child, so it gets a process of its own.
+  const lock = [build.executable, "lock", "l", `--endpoints=http://${endpoint}`, timeout];
+  await runTool(process.execPath, [...lock, "--", "sh", "-c", "env > variables"], folder);
+  const variables = readFileSync(join(folder, "variables"), "utf8");
+  facts.add("the command of raftkv lock gets", variables.match(/^RAFTKV_LOCK_\w+/gm) ?? []);
+}
+
+async function askRoute(facts: Facts, endpoint: string, route: string): Promise<void> {
+  const [method = "", path = ""] = route.split(" ");
+  const signal = AbortSignal.timeout(ANSWER_MS_MAX);
+  const response = await fetch(`http://${endpoint}${path}`, { method, signal });
+  const body = await response.text();
+  const type = response.headers.get("content-type")?.split(";")[0] ?? "none";
+  const fields = type === "application/json" && body !== "" ? fieldsOf(JSON.parse(body)) : [];
+  facts.add(route, [String(response.status), type, ...fields]);
+  if (path === "/metrics") readMetrics(facts, body);
+}
+
+/** Kinds and labels of our own metrics. Those of the process come from a library, and differ from system to system. */
+function readMetrics(facts: Facts, text: string): void {
+  for (const [, name = "", kind = ""] of text.matchAll(/^# TYPE (raftkv_\w+) (\w+)$/gm)) {
+    const labels =
+      new RegExp(`^${name}(?:_bucket)?\\{(.*)\\}`, "m").exec(text)?.[1]?.match(/\w+=(?=")/g) ?? [];
+    facts.add(`metric ${name}`, [kind, ...labels]);
+  }
+}

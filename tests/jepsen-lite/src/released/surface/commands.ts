@@ -1,0 +1,49 @@
+import type { Build } from "../build.js";
+import { Facts } from "./facts.js";
+
+/** An option's line begins with its names; its description may go on over further lines. */
+const OPTION = /^ {2}(?:(-\w), | {4})(--[\w-]+)(.*(?:\n {8,}.*)*)/gm;
+
+/** Every command, with its arguments, flags and their choices, as `--help` shows them. */
+export async function commandFacts(build: Build): Promise<Facts> {
+  const facts = new Facts();
+  const waiting = ["raftkv"];
+  for (const command of waiting) {
+    const {
+      exitCode,
+      stdout: help,
+      stderr,
+    } = await build.command([...command.split(" ").slice(1), "--help"]);
+    if (exitCode !== 0) throw new Error(`${command} --help ended with ${exitCode}: ${stderr}`);
+    facts.add(command, flagsIn(help));
+    const list = /^Commands:\n(?<lines>(?: .*\n)+)/m.exec(help)?.groups?.["lines"] ?? "";
+    for (const [, name = "", usage = ""] of list.matchAll(
+      new RegExp(`^ {2}${command} ([\\w-]+)((?: [<[][\\w.-]+[>\\]])*)`, "gm"),
+    )) {
+      facts.add(command, [name]);
+      facts.add(`${command} ${name}`, argumentCounts(usage));
+      // The help of `completion` is the script itself.
+      if (name !== "completion") waiting.push(`${command} ${name}`);
+    }
+  }
+  return facts;
+}
+
+/** `--json` is a switch, `--timeout=` takes a value, `--order=ascending` takes that one; `?` says that it may be left out. */
+function flagsIn(help: string): string[] {
+  return [...help.matchAll(OPTION)].flatMap(([, short, long = "", rest = ""]) => {
+    const choices = /\[choices:([^\]]*)\]/.exec(rest)?.[1]?.match(/[\w-]+/g) ?? [];
+    return [
+      ...(short === undefined ? [] : [short]),
+      rest.includes("[boolean]") ? long : `${long}=`,
+      ...(rest.includes("[required]") ? [] : [`${long}?`]),
+      ...choices.map((choice) => `${long}=${choice}`),
+    ];
+  });
+}
+
+/** `<name> [value]` takes 1 or 2 arguments. */
+function argumentCounts(usage: string): string[] {
+  const required = usage.split("<").length - 1;
+  return Array.from({ length: usage.split("[").length }, (_, more) => String(required + more));
+}

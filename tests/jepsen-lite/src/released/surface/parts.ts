@@ -1,0 +1,29 @@
+import { join } from "node:path";
+import { CARRIED } from "../build.js";
+import type { Build } from "../build.js";
+import { answerFacts } from "./answers.js";
+import { commandFacts } from "./commands.js";
+import type { Facts } from "./facts.js";
+import { codeFacts, exportFacts, variableFacts } from "./names.js";
+import { typeFacts } from "./types.js";
+
+export interface Part {
+  readonly what: string;
+  /** Where the facts of the released commit stand. */
+  readonly file: string;
+  readonly read: (build: Build) => Facts | Promise<Facts>;
+}
+
+function part(name: string, what: string, read: Part["read"]): Part {
+  return { what, file: join(CARRIED, `${name}.txt`), read };
+}
+
+/** All that a program can be written against. The same code reads it from the released build and from today's. */
+export const PARTS: readonly Part[] = [
+  part("exports", "packages, their paths and their exports", exportFacts),
+  part("types", "types, methods, arguments and options", typeFacts),
+  part("commands", "commands, their arguments and their flags", commandFacts),
+  part("variables", "a node's variables, and the keys of its file of settings", variableFacts),
+  part("codes", "error codes and exit codes", codeFacts),
+  part("answers", "routes, metrics, and the command's answers and variables", answerFacts),
+];
