@@ -31,6 +31,7 @@ export class Channel {
         dispatcher.lost(connection, error);
         watches.left(connection);
       },
+      gone: (error) => dispatcher.gone(error),
       superseded: (connection) => {
         dispatcher.superseded(connection);
         watches.left(connection);

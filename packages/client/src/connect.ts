@@ -1,4 +1,3 @@
-import type { RaftKvError } from "@raftkv/protocol";
 import { Channel } from "./channel.js";
 import { Client } from "./client.js";
 import { toSettings } from "./options.js";
@@ -6,10 +5,12 @@ import type { ConnectOptions } from "./options.js";
 import { unavailable } from "./outcome.js";
 
 /**
- * Connects to a cluster, and resolves as soon as one node has taken us. The leader is looked for on the way and
- * afterwards: a cluster that has none at the moment still serves serializable gets.
+ * Connects to a cluster, and resolves when one node has taken us and the other endpoints have had a moment to say that
+ * they are of the same cluster. The leader is looked for on the way and afterwards: a cluster that has none at the moment
+ * still serves serializable gets.
  * @throws {RaftKvError} INVALID_ARGUMENT; UNAVAILABLE: no endpoint answered within `timeoutMs`, with what each said;
- *   WRONG_CLUSTER, UNSUPPORTED_VERSION, TLS_FAILED: every endpoint refused for good. Or the signal's reason.
+ *   WRONG_CLUSTER, UNSUPPORTED_VERSION, TLS_FAILED: every endpoint refused for good; MIXED_CLUSTERS: they are of
+ *   several clusters, and there is no `clusterId`. Or the signal's reason.
  */
 export async function connect(options: ConnectOptions): Promise<Client> {
   const settings = toSettings(options);
@@ -21,26 +22,39 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   const client = new Client(channel);
   try {
     await new Promise<void>((resolve, reject) => {
+      const startedAt = performance.now();
+      let lastCall: NodeJS.Timeout | undefined;
       const end = (): void => {
         clearTimeout(timer);
+        clearTimeout(lastCall);
         signal?.removeEventListener("abort", onAbort);
         onChange = () => {};
+      };
+      const succeed = (): void => {
+        end();
+        finder.otherClusters.connected();
+        resolve();
       };
       const fail = (error: unknown): void => {
         end();
         reject(error);
       };
-      const timer = setTimeout(() => fail(unavailable(finder, settings.timeoutMs)), settings.timeoutMs);
+      const timer = setTimeout(() => {
+        if (finder.limits === null) fail(unavailable(finder, settings.timeoutMs));
+        else succeed();
+      }, settings.timeoutMs);
       const onAbort = (): void => fail(signal?.reason);
       signal?.addEventListener("abort", onAbort, { once: true });
       onChange = () => {
-        const refusal: RaftKvError | null = finder.refusalOfAll;
-        if (finder.limits !== null) {
-          end();
-          resolve();
-        } else if (refusal !== null) fail(refusal);
+        const refusal = finder.limits === null ? finder.refusalOfAll : finder.otherClusters.mixture;
+        if (refusal !== null) fail(refusal);
+        else if (finder.limits === null) return;
+        else if (finder.hasHeardAll) succeed();
+        // Where the first one was slow to answer, the machine or the network is, and the others get as long again.
+        else lastCall ??= setTimeout(succeed, Math.max(settings.headStartMs, performance.now() - startedAt));
       };
-      finder.seek();
+      if (settings.clusterId === null) finder.askAll();
+      else finder.seek();
     });
   } catch (error) {
     await client.close();

@@ -32,6 +32,8 @@ export class ConnectionPool {
   readonly #connections = new Map<string, Connection>();
   /** `performance.now()` before which no second endpoint is tried beside the one being dialled. */
   #nextDialAt = 0;
+  /** Those of `dialAll` that have neither answered nor failed. */
+  readonly #unheard = new Set<Connection>();
   #timer: NodeJS.Timeout | null = null;
   #closed = false;
   readonly #isTaken = (address: string): boolean => this.#connections.has(address);
@@ -53,6 +55,11 @@ export class ConnectionPool {
   get openHome(): Connection | null {
     const home = this.home === null ? undefined : this.#connections.get(this.home);
     return home !== undefined && home.isOpen && !home.isSuperseded ? home : null;
+  }
+
+  /** Whether every endpoint of `dialAll` has said which cluster it is of, or has failed. */
+  get hasHeardAll(): boolean {
+    return this.#unheard.size === 0;
   }
 
   /** Whether there is a connection to an address, or one is being made. */
@@ -91,6 +98,19 @@ export class ConnectionPool {
     this.#wakeUp(leader);
   }
 
+  /** Dials all endpoints at once, to hear which cluster each is of. None of them is dropped before it has said so. */
+  dialAll(): void {
+    for (const { address } of this.endpoints.candidates(performance.now(), this.#isTaken))
+      this.#dial(address);
+    for (const connection of this.#connections.values()) this.#unheard.add(connection);
+  }
+
+  /** A node of the cluster has taken the client. */
+  opened(connection: Connection): void {
+    this.#unheard.delete(connection);
+    this.endpoints.welcomed(connection.address);
+  }
+
   /** A node has just won an election, so it is alive: whatever came of its address before does not count. */
   elected({ address, name }: LeaderHint): void {
     this.endpoints.forgive(address);
@@ -99,9 +119,12 @@ export class ConnectionPool {
   }
 
   /** A connection is down. */
-  lost({ address }: Connection, error: RaftKvError): void {
+  lost(connection: Connection, error: RaftKvError): void {
+    const { address, welcome } = connection;
     this.#connections.delete(address);
+    this.#unheard.delete(connection);
     this.endpoints.failed(address, error);
+    if (welcome !== null && error.code !== "WRONG_CLUSTER") this.endpoints.forgetMisses();
     this.#nextDialAt = 0;
   }
 
@@ -161,7 +184,7 @@ export class ConnectionPool {
   #dropSpare(leader: Connection, standby: Connection | null): void {
     for (const connection of this.#connections.values()) {
       if (connection === leader || connection === standby || connection.address === this.home) continue;
-      if (connection.inFlight.size > 0) continue;
+      if (connection.inFlight.size > 0 || this.#unheard.has(connection)) continue;
       this.#connections.delete(connection.address);
       this.#owner.left(connection);
       void connection.close();

@@ -28,7 +28,7 @@ import type {
 } from "@raftkv/protocol";
 import { WebSocket } from "ws";
 import type { RawData } from "ws";
-import { dialErrorOf, refusedUpgrade } from "./dial-errors.js";
+import { closeErrorOf, dialErrorOf, refusedUpgrade } from "./dial-errors.js";
 import type { Settings } from "./options.js";
 import type { PendingRequest } from "./pending-request.js";
 import type { Session } from "./session.js";
@@ -139,11 +139,10 @@ export class Connection {
       this.#lastError = error;
     });
     this.#socket.on("close", (code, reason) => {
-      const said = reason.length > 0 ? `: ${reason.toString("utf8")}` : "";
       const error = this.#lastError;
       this.fail(
         error === null
-          ? new RaftKvError("UNAVAILABLE", `the connection was closed with ${code}${said}`)
+          ? closeErrorOf(code, reason.toString("utf8"))
           : dialErrorOf(error, secureDial !== null),
       );
     });

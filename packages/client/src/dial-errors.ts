@@ -1,14 +1,25 @@
 import type { IncomingMessage } from "node:http";
-import { RaftKvError, isHangUp, tlsFaultOf, tlsFaultOfAnswer } from "@raftkv/protocol";
+import { CLOSE_TRY_LATER, RaftKvError, isHangUp, tlsFaultOf, tlsFaultOfAnswer } from "@raftkv/protocol";
 import type { TlsFault } from "@raftkv/protocol";
 
 type HttpAnswer = Pick<IncomingMessage, "statusCode" | "statusMessage">;
 
-/** What an upgrade is refused with, in words for whoever gave the address. */
-const REFUSALS: Readonly<Record<number, string>> = {
-  421: "it is a node's address for other nodes: clients have one of their own",
-  503: "the node has as many clients as it takes",
-};
+/** The code of a WebSocket that ended without a closing frame (RFC 6455, §7.4.1). */
+const CLOSE_ABNORMAL = 1006;
+
+/** The node has said that it has too many clients. */
+export class NoRoomError extends RaftKvError {
+  constructor() {
+    super("UNAVAILABLE", "the node has as many clients as it takes (--max-connections)");
+  }
+}
+
+/** The node ended the connection and did not say why. */
+export class HangUpError extends RaftKvError {
+  constructor(message: string, cause?: unknown) {
+    super("UNAVAILABLE", message, { cause });
+  }
+}
 
 /** What is wrong, and what helps, in words for whoever gave the options of `connect`. */
 function inWords({ kind, why }: TlsFault): string {
@@ -26,9 +37,26 @@ function inWords({ kind, why }: TlsFault): string {
 export function dialErrorOf(error: Error, isSecure: boolean): RaftKvError {
   const fault = tlsFaultOf(error);
   if (fault !== null) return tlsError(fault, error);
-  const isMute = !isSecure && isHangUp(error);
-  const hint = isMute ? ": if it speaks TLS only, give tls.ca, or https:// in front of its address" : "";
-  return new RaftKvError("UNAVAILABLE", `${error.message}${hint}`, { cause: error });
+  const { code } = error as NodeJS.ErrnoException;
+  if (code !== "ECONNRESET" && code !== "EPIPE" && !isHangUp(error))
+    return new RaftKvError("UNAVAILABLE", error.message, { cause: error });
+  // Node.js blames TLS for a connection that ends during its handshake, but a node that refuses TLS says why.
+  if (isSecure)
+    return new HangUpError(
+      `the node hung up (${code}): it may have too many clients, or be going down`,
+      error,
+    );
+  const hint = isHangUp(error)
+    ? ": if it speaks TLS only, give tls.ca, or https:// in front of its address"
+    : "";
+  return new HangUpError(`${error.message}${hint}`, error);
+}
+
+/** What it means that the node closed a WebSocket. */
+export function closeErrorOf(code: number, reason: string): RaftKvError {
+  if (code === CLOSE_TRY_LATER && reason.includes("too many clients")) return new NoRoomError();
+  const message = `the connection was closed with ${code}${reason === "" ? "" : `: ${reason}`}`;
+  return code === CLOSE_ABNORMAL ? new HangUpError(message) : new RaftKvError("UNAVAILABLE", message);
 }
 
 /** What was answered over HTTP; null when it is not about TLS. */
@@ -40,7 +68,11 @@ export function tlsErrorOfAnswer({ statusCode = 0, statusMessage = "" }: HttpAns
 /** Whoever is there does not speak the client protocol, or not with this client. */
 export function refusedUpgrade(answer: HttpAnswer): RaftKvError {
   const { statusCode = 0 } = answer;
-  const why = REFUSALS[statusCode] ?? `no raftkv client address: HTTP ${statusCode}`;
+  if (statusCode === 503) return new NoRoomError();
+  const why =
+    statusCode === 421
+      ? "it is a node's address for other nodes: clients have one of their own"
+      : `no raftkv client address: HTTP ${statusCode}`;
   return tlsErrorOfAnswer(answer) ?? new RaftKvError("UNAVAILABLE", why);
 }
 

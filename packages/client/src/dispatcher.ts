@@ -157,6 +157,18 @@ export class Dispatcher implements SessionTransport {
     }
   }
 
+  /**
+   * No node of the cluster is left, so everything ends with `error`, or with OUTCOME_UNKNOWN where it may have been carried
+   * out before (C1). Later requests wait for the next try of an endpoint: the cluster may be back by then.
+   */
+  gone(error: RaftKvError): void {
+    this.#queue.clear();
+    this.#delays.drain();
+    for (const request of this.#deadlines.drain()) {
+      this.#fail(request, request.mayBeDone ? unknownOutcome("the cluster was replaced", error) : error);
+    }
+  }
+
   /** Ends everything: what may have been carried out with OUTCOME_UNKNOWN, the rest with CLOSED (C4). */
   close(): void {
     this.#closed = true;
@@ -251,6 +263,8 @@ export class Dispatcher implements SessionTransport {
   }
 
   #fail(request: PendingRequest, error: unknown): void {
+    // The end of one request may have ended this one: a session that cannot be opened takes its writes with it.
+    if (request.ended) return;
     request.connection?.inFlight.delete(request.id);
     this.#end(request, error);
     request.reject(error);

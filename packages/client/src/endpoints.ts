@@ -1,5 +1,6 @@
 import type { EndpointReport, ErrorCode, MemberAddress, RaftKvError } from "@raftkv/protocol";
 import { backoffMs } from "./backoff.js";
+import { HangUpError, NoRoomError } from "./dial-errors.js";
 
 const REDIAL_MS = { first: 50, last: 1_000 };
 
@@ -23,6 +24,10 @@ export interface Endpoint {
   said: string;
   /** The refusal that another try will not change: of another cluster, with no version in common, or for want of TLS or trust. */
   refusal: RaftKvError | null;
+  /** Its last word was that it has too many clients. */
+  isFull: boolean;
+  /** A try has failed since the client last lost a node of its cluster. Older failures say nothing about now. */
+  isMissed: boolean;
 }
 
 /** The addresses known, and how they did. */
@@ -55,15 +60,30 @@ export class Endpoints {
     const endpoint = this.get(address);
     endpoint.retryAt = performance.now() + backoffMs(endpoint.failures, REDIAL_MS);
     endpoint.failures += 1;
-    endpoint.said = error.message;
+    // A node that is overrun cuts some connections before it can answer them: what it said before is the reason.
+    if (!endpoint.isFull || !(error instanceof HangUpError)) {
+      endpoint.said = error.message;
+      endpoint.isFull = error instanceof NoRoomError;
+    }
     endpoint.refusal = FOR_GOOD.has(error.code) ? error : null;
+    endpoint.isMissed = true;
+  }
+
+  /** A node of the cluster was there until now, so each address has to be tried again before the cluster counts as gone. */
+  forgetMisses(): void {
+    for (const endpoint of this.#byAddress.values()) endpoint.isMissed = false;
+  }
+
+  /** A node of the cluster has taken the client there. */
+  welcomed(address: string): void {
+    const endpoint = this.get(address);
+    endpoint.refusal = null;
+    endpoint.isFull = false;
   }
 
   /** It answered as a node should. */
   succeeded(address: string): void {
-    const endpoint = this.get(address);
-    endpoint.failures = 0;
-    endpoint.refusal = null;
+    this.get(address).failures = 0;
   }
 
   /** A node was just seen to be alive there: whatever came of it before does not count. */
@@ -103,6 +123,20 @@ export class Endpoints {
     return first;
   }
 
+  /** The given endpoints at which a node of another cluster was found. */
+  strangers(): readonly Endpoint[] {
+    return [...this.#byAddress.values()].filter(isStranger);
+  }
+
+  /**
+   * Whether every given endpoint is of another cluster, and no address that was learned leads to ours. A given one that
+   * is down, or whose certificate is refused, may be ours still. One that was learned need only fail: the members that
+   * `force-new-cluster` leaves out never come back.
+   */
+  areAllStrangers(): boolean {
+    return [...this.#byAddress.values()].every((one) => one.isMissed && (!one.given || isStranger(one)));
+  }
+
   reports(): readonly EndpointReport[] {
     return [...this.#byAddress.values()].map(({ address, said }) => ({ address, said }));
   }
@@ -116,6 +150,8 @@ export class Endpoints {
       retryAt: 0,
       said: "no answer yet",
       refusal: null,
+      isFull: false,
+      isMissed: false,
     };
     this.#byAddress.set(address, endpoint);
     if (!given) this.#forgetOldest();
@@ -126,4 +162,8 @@ export class Endpoints {
     const learned = [...this.#byAddress.values()].filter((endpoint) => !endpoint.given);
     for (const { address } of learned.slice(0, -LEARNED_MAX)) this.#byAddress.delete(address);
   }
+}
+
+function isStranger({ given, refusal }: Endpoint): boolean {
+  return given && refusal?.code === "WRONG_CLUSTER";
 }

@@ -16,6 +16,7 @@ import type { ConnectionPoolOwner } from "./connection-pool.js";
 import type { Connection } from "./connection.js";
 import type { LeaderFinderOwner } from "./leader-finder-owner.js";
 import type { Settings } from "./options.js";
+import { OtherClusters } from "./other-clusters.js";
 import { wantedWaitMs } from "./retry.js";
 
 /** A helper that has answered nothing for so long is passed over. */
@@ -34,6 +35,7 @@ export type Route = "write" | "linearizable" | "range" | "serializable";
  * of request. When one endpoint alone was given, gets are served there.
  */
 export class LeaderFinder implements ConnectionPoolOwner {
+  readonly otherClusters: OtherClusters;
   readonly #owner: LeaderFinderOwner;
   readonly #pool: ConnectionPool;
   #leader: LeaderHint | null = null;
@@ -45,6 +47,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
   constructor(settings: Settings, owner: LeaderFinderOwner) {
     this.#owner = owner;
     this.#pool = new ConnectionPool(settings, this);
+    this.otherClusters = new OtherClusters(this.#pool, settings);
   }
 
   /** Limits that the last node to take us told; null before the first did. */
@@ -60,6 +63,16 @@ export class LeaderFinder implements ConnectionPoolOwner {
   /** Set when no given endpoint will ever take us. */
   get refusalOfAll(): RaftKvError | null {
     return this.#pool.endpoints.refusalOfAll();
+  }
+
+  /** Whether every endpoint of `askAll` has answered, or failed. */
+  get hasHeardAll(): boolean {
+    return this.#pool.hasHeardAll;
+  }
+
+  /** Asks all endpoints at once which cluster they are of. */
+  askAll(): void {
+    this.#pool.dialAll();
   }
 
   /**
@@ -140,6 +153,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     }
     // A node whose cluster has not formed is of none yet, and says nothing about which one it will be.
     if (welcome.clusterId !== "") this.#pool.clusterId = welcome.clusterId;
+    this.#pool.opened(connection);
     this.#limits = welcome.limits;
     const endpoint = this.#pool.endpoints.get(connection.address);
     endpoint.nodeName = welcome.nodeName;
@@ -171,6 +185,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     if (leader === null && this.#leaderConnection() === connection) this.#leader = null;
     this.#learn(leader, connection);
     this.#leaveLeaderless();
+    if (leader !== null && connection.welcome?.clusterId === "") this.#greetAgain(connection);
     this.seek();
     this.#owner.tryAgain();
   }
@@ -191,6 +206,9 @@ export class LeaderFinder implements ConnectionPoolOwner {
     if (this.#leader !== null && this.#isLeader(connection, this.#leader)) this.#leader = null;
     this.#pool.lost(connection, error);
     this.#owner.lost(connection, error);
+    this.otherClusters.tell();
+    const { gone } = this.otherClusters;
+    if (gone !== null) this.#owner.gone(gone);
     this.seek();
     this.#owner.tryAgain();
   }
@@ -208,6 +226,15 @@ export class LeaderFinder implements ConnectionPoolOwner {
   close(): Promise<void> {
     if (this.#helperTimer !== null) clearTimeout(this.#helperTimer);
     return this.#pool.close();
+  }
+
+  /**
+   * The node's cluster has formed since its welcome, and only a welcome says which one it is. A client that never learned
+   * that would go on in whichever cluster comes to these addresses next. No write is made unknown for it (C1).
+   */
+  #greetAgain(connection: Connection): void {
+    if (connection.inFlight.values().some((request) => !request.isRepeatable)) return;
+    connection.fail(new RaftKvError("UNAVAILABLE", "its cluster has just formed"));
   }
 
   /** Takes a hint over, unless it is stale. */

@@ -14,15 +14,23 @@ export interface ConnectOptions {
   readonly tls?: TlsOptions | (() => TlsOptions);
   /** Deadline of the connecting itself, and of every request that names none. 5,000 ms. */
   readonly timeoutMs?: number;
-  /** Refuse nodes of any other cluster. Without it the first node that answers decides. */
+  /** Refuse nodes of any other cluster. Without it the endpoints must all be of one, which is the client's from then on. */
   readonly clusterId?: string;
+  /**
+   * Called when an endpoint turns out to be of another cluster after `connect` has resolved; once for each, and never with
+   * `clusterId`. The client does not use that endpoint. Without it the process emits a warning.
+   */
+  readonly onMixedClusters?: (reason: RaftKvError) => void;
   /** Ends the connecting. It does not close a client that is connected. */
   readonly signal?: AbortSignal;
   /** How this client is called in the nodes' logs. */
   readonly clientName?: string;
   /** How long one attempt may take, from dialling to the node's welcome. 2,000 ms. */
   readonly connectTimeoutMs?: number;
-  /** How long one attempt is left alone before the next endpoint is tried beside it. 150 ms. */
+  /**
+   * How long one attempt is left alone before the next endpoint is tried beside it, and how long `connect` waits after
+   * the first welcome for the other endpoints to name their cluster. 150 ms.
+   */
   readonly headStartMs?: number;
   /** A connection on which nothing was heard for this long, pings included, is given up. 2,500 ms. */
   readonly silenceTimeoutMs?: number;
@@ -69,6 +77,7 @@ export interface Settings {
   readonly secureDial: (() => SecureDial) | null;
   readonly timeoutMs: number;
   readonly clusterId: string | null;
+  readonly onMixedClusters: (reason: RaftKvError) => void;
   readonly clientName: string;
   readonly connectTimeoutMs: number;
   readonly headStartMs: number;
@@ -96,6 +105,7 @@ export function toSettings(options: ConnectOptions): Settings {
     secureDial: tls === null ? null : toSecureDial(tls),
     timeoutMs: toMilliseconds("timeoutMs", options.timeoutMs, 5_000),
     clusterId: clusterId === null ? null : toText("clusterId", clusterId),
+    onMixedClusters: toCallback("onMixedClusters", options.onMixedClusters) ?? warn,
     clientName: toText("clientName", clientName),
     connectTimeoutMs: toMilliseconds("connectTimeoutMs", options.connectTimeoutMs, 2_000),
     headStartMs: toMilliseconds("headStartMs", options.headStartMs, 150),
@@ -105,6 +115,10 @@ export function toSettings(options: ConnectOptions): Settings {
     sessions: options.sessions ?? true,
     sessionTtlMs: toMilliseconds("sessionTtlMs", options.sessionTtlMs, 60_000),
   };
+}
+
+function warn({ code, message }: RaftKvError): void {
+  process.emitWarning(message, { type: "RaftKvWarning", code });
 }
 
 /** @throws {RaftKvError} INVALID_ARGUMENT. A timer of 2^31 ms or more would fire at once (J), so it is refused. */

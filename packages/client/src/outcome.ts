@@ -44,7 +44,7 @@ export function expired(
   if (refusal === null && finder.connectionFor(request.call.route) !== null) {
     return new RaftKvError("TIMEOUT", `nothing could be sent within ${timeoutMs} ms`);
   }
-  return unavailable(finder, timeoutMs);
+  return finder.otherClusters.gone ?? unavailable(finder, timeoutMs);
 }
 
 /** It came to the right node each time, which had no room for it: more is known than that nobody could serve. */

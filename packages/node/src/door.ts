@@ -1,6 +1,7 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import { Server as TlsServer } from "node:tls";
 import { CERTIFICATE_REFUSED, LinkProgress } from "@raftkv/protocol";
 import { HttpTurns } from "./http-turns.js";
 import { refuseUpgrade } from "./refuse-upgrade.js";
@@ -40,6 +41,10 @@ const HEAD_ERRORS: Readonly<Record<string, string>> = {
   HPE_HEADER_OVERFLOW: "431 Request Header Fields Too Large",
 };
 
+/** What a client hears that the node has no room for. */
+const TOO_MANY_CONNECTIONS =
+  "HTTP/1.1 503 Too Many Connections\r\nconnection: close\r\nretry-after: 1\r\n\r\n";
+
 /** Requests of one connection that may wait for their answers: most clients wait for each one before they send the next. */
 const PIPELINED_MAX = 16;
 
@@ -54,6 +59,8 @@ export class Door {
   readonly #options: DoorOptions;
   /** In the order in which they came. */
   readonly #waiting = new Set<Duplex>();
+  /** Those that would not understand HTTP: TLS is still to be agreed on them, or they were upgraded. */
+  readonly #withoutHttp = new WeakSet<Duplex>();
   readonly #asking = new Map<Socket, Asking>();
   /** How many requests of a connection have no answer yet, those among them that are refused. */
   readonly #pipelined = new WeakMap<Socket, number>();
@@ -69,7 +76,11 @@ export class Door {
     const { handshakeMs } = this.#options;
     server.headersTimeout = handshakeMs;
     server.requestTimeout = handshakeMs;
-    server.on("connection", (socket: Socket) => this.#entered(socket));
+    const isSecure = server instanceof TlsServer;
+    server.on("connection", (socket: Socket) => {
+      if (isSecure) this.#withoutHttp.add(socket);
+      this.#entered(socket);
+    });
     server.on("secureConnection", (socket: Socket) => this.#secured(socket));
     server.on("clientError", (error: NodeJS.ErrnoException, socket: Duplex) => this.#noHttp(error, socket));
     server.on("request", (request, response) => this.#request(request, response));
@@ -137,6 +148,7 @@ export class Door {
 
   #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
     if (socket.destroyed) return;
+    this.#withoutHttp.add(socket);
     const refusal = this.#certificateRefusal(socket) ?? this.#pageRefusal(request);
     if (refusal === null) this.#options.onUpgrade(request, socket, head);
     else refuseUpgrade(socket, `HTTP/1.1 403 ${refusal}\r\nconnection: close\r\n\r\n`);
@@ -222,6 +234,9 @@ export class Door {
     this.#options.onTurnedAway();
     this.#options.lines.warn(why, { remote: remoteOf(oldest as Socket) }, `cut the oldest of ${why}`);
     this.#waiting.delete(oldest);
+    // A client would take a silent end for a node that wants TLS. The answer is not waited for: the file is needed now.
+    if (this.#options.who === "clients" && oldest.writable && !this.#withoutHttp.has(oldest))
+      oldest.write(TOO_MANY_CONNECTIONS);
     oldest.destroy();
   }
 

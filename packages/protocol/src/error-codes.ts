@@ -232,6 +232,14 @@ export const ERRORS = {
     meaning:
       "a certificate is refused, the node's or the client's own, or the node speaks no TLS; the message says which",
   },
+  MIXED_CLUSTERS: {
+    wire: null,
+    retryable: false,
+    outcomeKnown: true,
+    exitCode: 2,
+    fact: null,
+    meaning: "the endpoints are nodes of more than one cluster; the message says which is of which",
+  },
   CLOSED: {
     wire: null,
     retryable: false,
@@ -245,7 +253,7 @@ export const ERRORS = {
 export type ErrorCode = keyof typeof ERRORS;
 
 /** Those that travel: all but the ones that a client makes for itself. */
-export type WireErrorCode = Exclude<ErrorCode, "TLS_FAILED" | "CLOSED">;
+export type WireErrorCode = Exclude<ErrorCode, "TLS_FAILED" | "MIXED_CLUSTERS" | "CLOSED">;
 
 /** What is said of each code, by a name that is not narrowed to the table. */
 const KINDS: Readonly<Record<ErrorCode, ErrorKind>> = ERRORS;

@@ -114,6 +114,11 @@ export function answerHello(
       `node ${node.nodeName} speaks ${PROTOCOL_VERSION_MIN} to ${PROTOCOL_VERSION_MAX}`;
     return refuse(new RaftKvError("UNSUPPORTED_VERSION", message));
   }
+  if (hello.clusterId !== null && node.clusterId === "") {
+    // It may be about to join the cluster that the client wants, so this refusal is not for good.
+    const message = `node ${node.nodeName} is of no cluster yet, the client wants ${hello.clusterId}`;
+    return refuse(new RaftKvError("UNAVAILABLE", message));
+  }
   if (hello.clusterId !== null && hello.clusterId !== node.clusterId) {
     const message = `node ${node.nodeName} is of cluster ${node.clusterId}, the client wants ${hello.clusterId}`;
     return refuse(new RaftKvError("WRONG_CLUSTER", message));

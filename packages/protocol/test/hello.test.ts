@@ -74,6 +74,14 @@ describe("the handshake", () => {
     expect(read).to.have.nested.property("error.message").that.includes("c1").and.includes("c2");
   });
 
+  it("a node that is of no cluster yet refuses whoever wants one, but not for good: it may join that one", () => {
+    const unformed = { ...node, clusterId: "" };
+    const read = decodeHelloAnswer(answerHello({ ...hello, clusterId: "c2" }, unformed).bytes);
+    expect(read).to.have.nested.property("error.code", "UNAVAILABLE");
+    expect(read).to.have.nested.property("error.message").that.includes("of no cluster yet");
+    expect(answerHello({ ...hello, clusterId: null }, unformed).answer.accepted).to.equal(true);
+  });
+
   it("fields that a newer version put behind are passed over", () => {
     const longer = packr.pack(["raftkv", 1, 3, null, "app", "from the future", [1, 2]]);
     expect(decodeHello(longer)).to.deep.equal({ ...hello, versionMax: 3 });

@@ -56,7 +56,7 @@ describe("reply frames", () => {
   it("carry every code that travels, with its facts", () => {
     const none = { floor: null, revision: null, lease: null, version: null };
     for (const code of Object.keys(ERRORS) as ErrorCode[]) {
-      if (code === "CLOSED" || code === "TLS_FAILED") continue;
+      if (code === "CLOSED" || code === "TLS_FAILED" || code === "MIXED_CLUSTERS") continue;
       const { retryable, fact } = ERRORS[code];
       const facts = { leader, retryAfterMs: 5, limit: 6 };
       const [full, bare] = roundTrip(

@@ -27,6 +27,7 @@ import type {
   Hello,
   LeaderHint,
   Limits,
+  MemberAddress,
   ReplyFacts,
   SessionPlace,
   WireErrorCode,
@@ -69,8 +70,12 @@ interface SeenFrame {
 /** A scripted node over real sockets: it speaks the protocol, and does what the test says. */
 export class FakeNode {
   readonly name: string;
-  readonly clusterId: string;
+  clusterId: string;
   leader: LeaderHint | null;
+  /** Where the members are, as its welcome says. */
+  members: readonly MemberAddress[] = [];
+  /** It ends each new connection at once, and keeps its port so that no other test is given that. */
+  isDown = false;
   script: Script;
   /** Frames in the order in which they came. */
   readonly frames: SeenFrame[] = [];
@@ -97,6 +102,7 @@ export class FakeNode {
       this.dialled += 1;
       this.#sockets.add(socket);
       socket.on("close", () => this.#sockets.delete(socket));
+      if (this.isDown) socket.resetAndDestroy();
     });
     const upgrades = new WebSocketServer({
       server: this.#server,
@@ -153,6 +159,12 @@ export class FakeNode {
     for (const socket of this.#sockets) socket.resetAndDestroy();
   }
 
+  /** From now on a node of another cluster is at its address; with an empty id, one whose cluster has not formed. */
+  become(clusterId: string): void {
+    this.clusterId = clusterId;
+    this.cut();
+  }
+
   /** Stops reading and answering, with the sockets left open, as SIGSTOP does. */
   freeze(): void {
     for (const socket of this.#sockets) socket.pause();
@@ -204,7 +216,7 @@ export class FakeNode {
       nodeName,
       leader,
       limits: this.#limits,
-      members: [],
+      members: this.members,
     });
     client.send(reply);
     if (answer.accepted) this.#clients.add(client);

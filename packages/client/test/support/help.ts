@@ -75,7 +75,7 @@ export async function deadAddress(): Promise<string> {
 }
 
 /** An address whose connections `take` is given, until the test is over. */
-async function listening(take: (socket: Socket) => void): Promise<string> {
+export async function listening(take: (socket: Socket) => void): Promise<string> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     sockets.add(socket);
