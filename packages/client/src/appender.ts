@@ -54,7 +54,8 @@ interface Waiter {
 /**
  * One ordered stream of batches, each of them atomic. Several are under way at the same time, and the cluster carries
  * them out in the order in which they were accepted, each once, over reconnects and changes of the leader. When one
- * fails nothing behind it is carried out, and the appender has come to its end.
+ * fails the appender has come to its end, and no batch is carried out unless all before it were. Behind one that ends with
+ * OUTCOME_UNKNOWN those that were sent already may still succeed; each is told its own outcome.
  *
  * Callbacks run one at a time, in that order (C3). A batch that is refused before it is accepted (INVALID_ARGUMENT,
  * TOO_LARGE, TIMEOUT) never was in the stream, and does it no harm.

@@ -1,0 +1,124 @@
+import { put } from "@raftkv/client";
+import type { Appender, RaftKvError } from "@raftkv/client";
+import { Op } from "@raftkv/protocol";
+import { expect } from "chai";
+import { fakeCluster } from "./support/fake-cluster.js";
+import type { FakeState } from "./support/fake-state.js";
+import { holdBack } from "./support/held-requests.js";
+import { cleanUp, failure, until } from "./support/help.js";
+
+const NO_SUCH_LEASE = 999;
+
+/** What a batch ends with: `done`, or the code. */
+function outcomeOf(appender: Appender, value: string): Promise<string> {
+  return appender.append([put("k", value)]).then(
+    () => "done",
+    (error: RaftKvError) => error.code,
+  );
+}
+
+function written({ history }: FakeState): string[] {
+  return history.map((event) => (event.kind === "put" ? Buffer.from(event.value).toString() : ""));
+}
+
+describe("batches behind one that was refused (F3)", () => {
+  afterEach(cleanUp);
+
+  for (const [before, behind] of [
+    [0, 1],
+    [0, 3],
+    [2, 2],
+  ] as const) {
+    it(`are not carried out when they are sent again after it has failed: ${before} before it, ${behind} behind`, async () => {
+      const cluster = await fakeCluster();
+      const appender = (await cluster.connect()).appender({ pipelineSize: 8 });
+      const batches = holdBack(cluster, Op.txn);
+      const earlier = Array.from({ length: before }, () => outcomeOf(appender, "before"));
+      const refused = failure(appender.append([put("k", "", { lease: NO_SUCH_LEASE })]), "LEASE_NOT_FOUND");
+      const later = Array.from({ length: behind }, () => outcomeOf(appender, "behind"));
+      await batches.arrived(before + 1 + behind);
+      batches.serve(before + 1);
+      await refused;
+      // The first copies of those behind it are lost with the connection.
+      batches.stop();
+      cluster.leader.cut();
+      expect(await Promise.all(earlier)).to.deep.equal(Array(before).fill("done"));
+      expect(await Promise.all(later)).to.deep.equal(Array(behind).fill("CLOSED"));
+      expect(written(cluster.state)).to.deep.equal(Array(before).fill("before"));
+    });
+  }
+});
+
+describe("batches behind one that ends with OUTCOME_UNKNOWN (C1, F3)", () => {
+  afterEach(cleanUp);
+
+  /** The first batch has timed out at a node that stands still. Two more are there, and a fourth waits for room. */
+  async function firstTimedOut() {
+    const cluster = await fakeCluster();
+    const client = await cluster.connect();
+    await client.put("k", "0");
+    const batches = holdBack(cluster, Op.txn);
+    const appender = client.appender({ pipelineSize: 3, batchTimeoutMs: 1_000 });
+    const outcomes = [outcomeOf(appender, "1")];
+    await batches.arrived(1);
+    // All batches of an appender have the same time, so those that are to outlive the first need a clock that is ahead.
+    const now = performance.now.bind(performance);
+    performance.now = () => now() + 600_000;
+    try {
+      outcomes.push(...["2", "3", "4"].map((value) => outcomeOf(appender, value)));
+    } finally {
+      Reflect.deleteProperty(performance, "now");
+    }
+    await batches.arrived(3);
+    expect(await outcomes[0]).to.equal("OUTCOME_UNKNOWN");
+    return { cluster, appender, batches, outcomes };
+  }
+
+  it("that were sent succeed when it was carried out after all; those that were not are CLOSED", async () => {
+    const { cluster, appender, batches, outcomes } = await firstTimedOut();
+    batches.serve(3);
+    expect(await Promise.all(outcomes)).to.deep.equal(["OUTCOME_UNKNOWN", "done", "done", "CLOSED"]);
+    expect(await outcomeOf(appender, "5")).to.equal("CLOSED");
+    await failure(appender.flush(), "OUTCOME_UNKNOWN");
+    expect(written(cluster.state)).to.deep.equal(["0", "1", "2", "3"]);
+  });
+
+  it("are CLOSED, and not carried out, when they come to the cluster without it", async () => {
+    const { cluster, batches, outcomes } = await firstTimedOut();
+    batches.drop(1);
+    batches.serve(2);
+    expect(await Promise.all(outcomes)).to.deep.equal(["OUTCOME_UNKNOWN", "CLOSED", "CLOSED", "CLOSED"]);
+    expect(written(cluster.state)).to.deep.equal(["0"]);
+  });
+
+  it("are unknown as well when a copy of them may still arrive behind it", async () => {
+    const { cluster, batches, outcomes } = await firstTimedOut();
+    batches.stop();
+    cluster.leader.cut();
+    const unknown = Array<string>(3).fill("OUTCOME_UNKNOWN");
+    expect(await Promise.all(outcomes)).to.deep.equal([...unknown, "CLOSED"]);
+    expect(written(cluster.state)).to.deep.equal(["0"]);
+  });
+});
+
+describe("several that wait for room in an appender", () => {
+  afterEach(cleanUp);
+
+  it("keep their places and their order when one between them gives up", async () => {
+    const cluster = await fakeCluster();
+    const appender = (await cluster.connect()).appender({ pipelineSize: 1 });
+    const batches = holdBack(cluster, Op.txn);
+    const impatient = new AbortController();
+    void outcomeOf(appender, "1");
+    void outcomeOf(appender, "2");
+    const givenUp = appender.append([put("k", "3")], () => {}, { signal: impatient.signal });
+    void outcomeOf(appender, "4");
+    await batches.arrived(1);
+    impatient.abort("enough");
+    expect(await givenUp.catch((reason: unknown) => reason)).to.equal("enough");
+    batches.stop();
+    batches.serve(1);
+    await until("the others are carried out", () => cluster.state.revision === 3);
+    expect(written(cluster.state)).to.deep.equal(["1", "2", "4"]);
+  });
+});
