@@ -1,7 +1,8 @@
 import type { Client } from "@raftkv/client";
 import type { Context } from "./context.js";
 import { parseDuration } from "./duration.js";
-import { findEndpoints, stoppedHint, wantedCluster } from "./endpoints.js";
+import { findEndpoints, namedCluster, stoppedHint, wantedCluster } from "./endpoints.js";
+import type { ClusterIdArgument } from "./endpoints.js";
 import { CliError } from "./errors.js";
 import { EXIT, isExitCode } from "./exit-codes.js";
 import { findTls, inOptions } from "./tls.js";
@@ -11,7 +12,7 @@ import type { TlsArguments } from "./tls.js";
 const FRAME_BYTES_MAX = 384 * 1024 * 1024;
 
 /** What every command that talks to a cluster takes; see commands/options.ts. */
-export interface ClusterOptions extends TlsArguments {
+export interface ClusterOptions extends TlsArguments, ClusterIdArgument {
   readonly timeout: string;
   readonly json: boolean;
 }
@@ -28,7 +29,8 @@ export async function withClient<T>(
 ): Promise<T> {
   const timeoutMs = parseDuration("--timeout", options.timeout);
   const endpoints = findEndpoints(options.endpoints, context.env, context.cwd);
-  const clusterId = wantedCluster(options.endpoints, context.env, context.cwd);
+  const clusterId =
+    namedCluster(options, context.env) ?? wantedCluster(options.endpoints, context.env, context.cwd);
   const tls = findTls(options, context);
   // Not loaded by those whose command line is wrong, nor for a help text.
   const { RaftKvError, connect } = await import("@raftkv/client");
@@ -43,6 +45,7 @@ export async function withClient<T>(
       maxFrameBytes: FRAME_BYTES_MAX,
       // While the local cluster is stopped another one may have its ports: nothing may be written there, or deleted.
       ...(clusterId === null ? {} : { clusterId }),
+      onMixedClusters: ({ message }) => context.err.write(`warning: ${inFlags(message)}\n`),
       // Read again for each connection: a lock may be held for longer than a certificate lasts.
       ...(tls === null ? {} : { tls: () => findTls(options, context) ?? tls }),
     });
@@ -52,7 +55,7 @@ export async function withClient<T>(
     if (!(error instanceof RaftKvError)) throw error;
     const { code, exitCode } = error;
     const said = error.message.replace(`within ${leftMs} ms`, `within ${options.timeout.trim()}`);
-    const message = inOptions(said);
+    const message = inFlags(said);
     const isOut = code === "UNAVAILABLE" || code === "WRONG_CLUSTER";
     const hint = isOut ? stoppedHint(options.endpoints, context.env, context.cwd) : null;
     throw new CliError(
@@ -63,4 +66,11 @@ export async function withClient<T>(
   } finally {
     await client?.close();
   }
+}
+
+/** The client library speaks of its own options, and to a program. */
+function inFlags(message: string): string {
+  return inOptions(message)
+    .replace("with clusterId", "with --cluster-id")
+    .replace("connect anew", "run the command again");
 }

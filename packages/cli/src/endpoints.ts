@@ -53,6 +53,27 @@ function localCluster(
   return option === undefined && variable === "" ? findCluster(folder) : null;
 }
 
+/** What every command that talks to a cluster takes to name it; see commands/options.ts. */
+export interface ClusterIdArgument {
+  readonly clusterId?: string | undefined;
+}
+
+/**
+ * The id that the user gave: by the option, else by RAFTKV_CLUSTER_ID; null when by neither. Quotes stay around an id
+ * that comes out of an env file or of `jq`, and are no part of it.
+ * @throws {CliError} USAGE: the option is empty, as when the shell variable that was to fill it is not set.
+ */
+export function namedCluster(
+  { clusterId }: ClusterIdArgument,
+  env: Readonly<Record<string, string | undefined>>,
+): string | null {
+  const text = clusterId === undefined ? (env["RAFTKV_CLUSTER_ID"] ?? "") : unescapeText(clusterId);
+  const id = text.trim().replace(/^(["'])(.*)\1$/, "$2");
+  if (id !== "") return id.toLowerCase();
+  if (clusterId === undefined) return null;
+  throw usageError("--cluster-id is empty, but must be the clusterId that `raftkv status --json` shows");
+}
+
 /** The id of the cluster that is meant, when it is the local one; null when it is not, or has no id yet. */
 export function wantedCluster(...from: Parameters<typeof localCluster>): string | null {
   const directory = localCluster(...from);

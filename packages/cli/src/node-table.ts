@@ -3,11 +3,15 @@ import { normalAddress } from "./address.js";
 import { probeStatus } from "./cluster/probe.js";
 import type { Probe } from "./cluster/probe.js";
 import type { Endpoint } from "./endpoints.js";
-import { usageError } from "./errors.js";
+import { CliError, usageError } from "./errors.js";
+import { EXIT } from "./exit-codes.js";
 import type { Tls } from "./tls.js";
 
 /** To hash so many keys takes a node half a second, and ten million of them minutes. */
 const QUICKLY_HASHED_KEYS = 20_000;
+
+/** A node that takes longer to say which cluster it is of does not hold up a command that needs only one node. */
+const WHICH_CLUSTER_MS = 1_000;
 
 /** One node as `raftkv status` shows it: what it says of itself, or why it says nothing. */
 export interface NodeRow {
@@ -106,19 +110,42 @@ export async function readNodeRows(
 
 /**
  * Endpoints that were mixed up give one table of two clusters, in which nothing may be compared.
- * @throws {CliError} MIXED_CLUSTERS, naming who is where.
+ * @param wanted the id of the cluster that the user has named, if any.
+ * @throws {CliError} MIXED_CLUSTERS; WRONG_CLUSTER: some are not of the wanted one. Both name who is where.
  */
-export function demandOneCluster(rows: readonly NodeRow[]): void {
+export function demandOneCluster(rows: readonly NodeRow[], wanted: string | null = null): void {
   const clusters = new Map<string, string[]>();
   for (const { endpoint, name, status } of rows) {
     const id = status?.clusterId ?? null;
-    if (id === null) continue;
+    if (id === null || id === wanted) continue;
     clusters.set(id, [...(clusters.get(id) ?? []), `${name ?? ""} (${endpoint})`]);
   }
-  if (clusters.size <= 1) return;
-  const parts = [...clusters].map(([id, names]) => `${names.join(", ")} of cluster ${id}`);
-  throw usageError(
-    `the endpoints are of ${clusters.size} clusters, not one: ${parts.join("; ")}`,
-    "MIXED_CLUSTERS",
+  const parts = [...clusters].map(([id, names]) => `${names.join(", ")} of cluster ${id}`).join("; ");
+  if (wanted !== null && clusters.size > 0)
+    throw new CliError("WRONG_CLUSTER", EXIT.refused, `cluster ${wanted} is wanted, and there is ${parts}`);
+  if (clusters.size > 1)
+    throw usageError(`the endpoints are of ${clusters.size} clusters, not one: ${parts}`, "MIXED_CLUSTERS");
+}
+
+/**
+ * The endpoints of a command that takes whichever answers first, with those that are known to be of another cluster than
+ * `wanted` at the end.
+ * @throws {CliError} MIXED_CLUSTERS: they are of several, and none is wanted.
+ */
+export async function endpointsOfOneCluster(
+  endpoints: readonly Endpoint[],
+  wanted: string | null,
+  { timeoutMs, tls }: Question,
+): Promise<readonly Endpoint[]> {
+  if (endpoints.length === 1) return endpoints;
+  const question = { timeoutMs: Math.min(timeoutMs, WHICH_CLUSTER_MS), tls: tls ?? null };
+  const rows = await Promise.all(
+    endpoints.map(async (one) => rowOf(one, await askNode(one.address, question))),
   );
+  if (wanted === null) {
+    demandOneCluster(rows);
+    return endpoints;
+  }
+  const strangers = endpoints.filter((_, at) => (rows[at]?.status?.clusterId ?? wanted) !== wanted);
+  return [...endpoints.filter((one) => !strangers.includes(one)), ...strangers];
 }

@@ -3,7 +3,7 @@ import { probeHealth, probeReady } from "../cluster/probe.js";
 import type { Heading } from "../commands.js";
 import type { Chosen, Context } from "../context.js";
 import { parseDuration } from "../duration.js";
-import { findEndpoints, stoppedHint } from "../endpoints.js";
+import { findEndpoints, namedCluster, stoppedHint } from "../endpoints.js";
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
@@ -40,6 +40,7 @@ async function healthOf(row: NodeRow, timeoutMs: number, tls: Tls | null): Promi
 async function run(context: Context, argv: ClusterOptions): Promise<ExitCode> {
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
+  const wanted = namedCluster(argv, context.env);
   const tls = findTls(argv, context);
   const nodes = await readNodeRows(endpoints, { timeoutMs, tls });
   const rows = await Promise.all(nodes.map((node) => healthOf(node, timeoutMs, tls)));
@@ -48,7 +49,7 @@ async function run(context: Context, argv: ClusterOptions): Promise<ExitCode> {
     const cells = rows.map((row) => [row.name, row.endpoint, row.healthy, row.ready, row.reason]);
     await sayTable(context, ["name", "client", "healthy", "ready", "why not"], cells);
   }
-  demandOneCluster(nodes);
+  demandOneCluster(nodes, wanted);
   if (rows.every((row) => row.ready)) return EXIT.done;
   if (rows.some((row) => row.reachable)) {
     const bad = rows.filter((row) => !row.ready).map((row) => row.name ?? row.endpoint);

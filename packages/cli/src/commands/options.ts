@@ -38,6 +38,10 @@ export function endpointOptions<T>(parser: Argv<T>) {
   const local = "else the cluster in .raftkv here or above";
   return parser
     .option("endpoints", textOption("client addresses, HOST:PORT,…", `$RAFTKV_ENDPOINTS, ${local}`))
+    .option(
+      "cluster-id",
+      textOption("talk to no other cluster; `status --json` shows the id", "$RAFTKV_CLUSTER_ID"),
+    )
     .option("cacert", textOption("talk over TLS, and trust this CA: a file in PEM", "$RAFTKV_CACERT"))
     .option("cert", textOption("the certificate to show to nodes that want one", "$RAFTKV_CERT"))
     .option("tls-key", textOption("its private key", "$RAFTKV_KEY"));

@@ -2,7 +2,7 @@ import type { Argv } from "yargs";
 import type { Heading } from "../commands.js";
 import type { Chosen, Context } from "../context.js";
 import { parseDuration } from "../duration.js";
-import { findEndpoints, stoppedHint } from "../endpoints.js";
+import { findEndpoints, namedCluster, stoppedHint } from "../endpoints.js";
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
@@ -82,6 +82,7 @@ export function statusCommand(parser: Argv, context: Context, chosen: Chosen, he
       chosen.action = async (): Promise<ExitCode> => {
         const timeoutMs = parseDuration("--timeout", argv.timeout);
         const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
+        const wanted = namedCluster(argv, context.env);
         const tls = findTls(argv, context);
         const rows = await readNodeRows(endpoints, { timeoutMs, hash: argv.hash || "quick", tls });
         if (argv.json) sayJson(context, rows.map(json));
@@ -96,7 +97,7 @@ export function statusCommand(parser: Argv, context: Context, chosen: Chosen, he
             if (hashAlarm !== null) context.err.write(`alarm of ${name}: ${hashAlarm}\n`);
           }
         }
-        demandOneCluster(rows);
+        demandOneCluster(rows, wanted);
         if (rows.some((row) => row.reachable)) return EXIT.done;
         const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
         const message = `no node answers${hint === null ? "" : `; ${hint}`}`;
