@@ -24,9 +24,11 @@ export async function connect(options: ConnectOptions): Promise<Client> {
     await new Promise<void>((resolve, reject) => {
       const startedAt = performance.now();
       let lastCall: NodeJS.Timeout | undefined;
+      let lastLook: NodeJS.Immediate | undefined;
       const end = (): void => {
         clearTimeout(timer);
         clearTimeout(lastCall);
+        clearImmediate(lastLook);
         signal?.removeEventListener("abort", onAbort);
         onChange = () => {};
       };
@@ -34,6 +36,10 @@ export async function connect(options: ConnectOptions): Promise<Client> {
         end();
         finder.otherClusters.connected();
         resolve();
+      };
+      // Where this process stood still, an answer may have come in time and is not read yet.
+      const afterReading = (): void => {
+        lastLook = setImmediate(succeed);
       };
       const fail = (error: unknown): void => {
         end();
@@ -51,7 +57,11 @@ export async function connect(options: ConnectOptions): Promise<Client> {
         else if (finder.limits === null) return;
         else if (finder.hasHeardAll) succeed();
         // Where the first one was slow to answer, the machine or the network is, and the others get as long again.
-        else lastCall ??= setTimeout(succeed, Math.max(settings.headStartMs, performance.now() - startedAt));
+        else
+          lastCall ??= setTimeout(
+            afterReading,
+            Math.max(settings.headStartMs, performance.now() - startedAt),
+          );
       };
       if (settings.clusterId === null) finder.askAll();
       else finder.seek();
