@@ -2,8 +2,8 @@ import { RaftKvError } from "@raftkv/protocol";
 import type { LeaseGrantReply, LeaseKeepAliveReply, Limits } from "@raftkv/protocol";
 import { leaseGrantCall, leaseKeepAliveCall, leaseRevokeCall } from "./calls/rare-calls.js";
 import type { Dispatcher } from "./dispatcher.js";
-import { Lease } from "./lease.js";
-import type { AttachOptions, LeaseOptions } from "./lease.js";
+import { Lease, toMarginPercent } from "./lease.js";
+import type { AttachOptions, Granted, LeaseOptions } from "./lease.js";
 import { toCallback, toMilliseconds, toSignal, toTtlMs } from "./options.js";
 import type { RequestOptions } from "./options.js";
 import { closedError, unknownOutcome } from "./outcome.js";
@@ -34,12 +34,14 @@ export class LeaseKeeper {
     // Nothing types a call from JavaScript: `lease()` arrives here as well.
     const ttlMs = toTtlMs((options as LeaseOptions | undefined)?.ttlSeconds ?? Number.NaN);
     toCallback("onLost", options.onLost);
+    const marginPercent = toMarginPercent(options.marginPercent);
     const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);
     const sentAt = performance.now();
     const reply = await this.#dispatcher.submit(leaseGrantCall(ttlMs), timeoutMs, toSignal(options.signal));
-    const granted = { ...(reply as LeaseGrantReply), sentAt };
+    const granted = { ...(reply as LeaseGrantReply), sentAt, marginPercent };
     const tookMs = performance.now() - sentAt;
-    if (tookMs < (granted.ttlMs * 2) / 3) return this.#keep(granted, options.onLost);
+    const untilLostMs = granted.ttlMs * (1 - marginPercent / 100);
+    if (tookMs < (untilLostMs * 2) / 3) return this.#keep(granted, options.onLost);
     // It waited, as for a leader, and may have been granted just now: counted from the call it would be lost before it is kept alive once.
     const leftMs = Math.max(1, Math.ceil(timeoutMs - tookMs));
     return this.attach(granted.lease, { ...options, timeoutMs: leftMs });
@@ -48,6 +50,7 @@ export class LeaseKeeper {
   /** Keeps a lease alive that was granted to somebody else. @throws {RaftKvError} LEASE_NOT_FOUND. */
   async attach(lease: number, options: AttachOptions): Promise<Lease> {
     toCallback("onLost", options.onLost);
+    const marginPercent = toMarginPercent(options.marginPercent);
     const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);
     const sentAt = performance.now();
     const call = leaseKeepAliveCall([lease]);
@@ -57,7 +60,7 @@ export class LeaseKeeper {
       toSignal(options.signal),
     )) as LeaseKeepAliveReply;
     const [ttlMs = 0] = reply.ttlsMs;
-    if (ttlMs > 0) return this.#keep({ lease, ttlMs, sentAt }, options.onLost);
+    if (ttlMs > 0) return this.#keep({ lease, ttlMs, sentAt, marginPercent }, options.onLost);
     throw new RaftKvError("LEASE_NOT_FOUND", `there is no lease ${lease}`, { lease });
   }
 
@@ -83,10 +86,7 @@ export class LeaseKeeper {
     for (const lease of this.#leases) lease.lose(closedError());
   }
 
-  #keep(
-    granted: { readonly lease: number; readonly ttlMs: number; readonly sentAt: number },
-    onLost: AttachOptions["onLost"],
-  ): Lease {
+  #keep(granted: Granted, onLost: AttachOptions["onLost"]): Lease {
     // The answer was there, and the client was closed before whoever asked had it. The lease ends by itself.
     if (this.#closed) throw unknownOutcome("the client was closed", closedError());
     const lease = new Lease(this, granted, onLost ?? null);

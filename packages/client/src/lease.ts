@@ -3,7 +3,16 @@ import type { LeaseKeeper } from "./lease-keeper.js";
 import { callListener } from "./listener.js";
 import type { RequestOptions } from "./options.js";
 
-export interface AttachOptions extends RequestOptions {
+/** Of whatever holds a lease: locks and elections take it too. */
+export interface MarginOption {
+  /**
+   * A lease that could not be kept alive counts as lost when this share of its time is still left, so that its holder can stop before
+   * somebody else begins. From 1 to 50; 10.
+   */
+  readonly marginPercent?: number | undefined;
+}
+
+export interface AttachOptions extends RequestOptions, MarginOption {
   /** Called once when the lease is lost, with the reason. Not after `revoke`, nor when the client is closed: that was wanted. */
   readonly onLost?: (reason: RaftKvError) => void;
 }
@@ -13,6 +22,27 @@ export interface LeaseOptions extends AttachOptions {
   readonly ttlSeconds: number;
 }
 
+/** What the cluster said of a lease, and how it is to be held. */
+export interface Granted {
+  readonly lease: number;
+  readonly ttlMs: number;
+  /** `performance.now()` as it was asked for. */
+  readonly sentAt: number;
+  readonly marginPercent?: number;
+}
+
+const MARGIN_PERCENT = 10;
+/** A lease is renewed when a third of its time has passed, and the answer needs time too. */
+const MARGIN_PERCENT_MAX = 50;
+
+/** @throws {RaftKvError} INVALID_ARGUMENT. */
+export function toMarginPercent(value: number | undefined): number {
+  if (value === undefined) return MARGIN_PERCENT;
+  if (Number.isFinite(value) && value >= 1 && value <= MARGIN_PERCENT_MAX) return value;
+  const message = `marginPercent is ${String(value)}: allowed is from 1 to ${MARGIN_PERCENT_MAX}`;
+  throw new RaftKvError("INVALID_ARGUMENT", message);
+}
+
 /**
  * A lease: keys that were put with it end with it. It keeps itself alive until it is revoked, or the client closes.
  * When that does not succeed in time, or the cluster does not know it any more, it is lost, for good.
@@ -20,6 +50,8 @@ export interface LeaseOptions extends AttachOptions {
 export class Lease {
   readonly id: number;
   readonly ttlMs: number;
+  /** So long before its time is over it counts as lost. */
+  readonly #marginMs: number;
   readonly #keeper: LeaseKeeper;
   readonly #onLost: ((reason: RaftKvError) => void) | null;
   readonly #lost = new AbortController();
@@ -29,14 +61,11 @@ export class Lease {
   #keepTimer: NodeJS.Timeout | null = null;
   #lossTimer: NodeJS.Timeout | null = null;
 
-  /** Use `client.lease`. @param sentAt `performance.now()` as the grant was asked for. */
-  constructor(
-    keeper: LeaseKeeper,
-    granted: { readonly lease: number; readonly ttlMs: number; readonly sentAt: number },
-    onLost: ((reason: RaftKvError) => void) | null,
-  ) {
+  /** Use `client.lease`. */
+  constructor(keeper: LeaseKeeper, granted: Granted, onLost: ((reason: RaftKvError) => void) | null) {
     this.id = granted.lease;
     this.ttlMs = granted.ttlMs;
+    this.#marginMs = (granted.ttlMs * toMarginPercent(granted.marginPercent)) / 100;
     this.#keeper = keeper;
     this.#onLost = onLost;
     this.#untilMs = granted.sentAt + granted.ttlMs;
@@ -87,18 +116,18 @@ export class Lease {
     if (reason.code !== "CLOSED") callListener(() => this.#onLost?.(reason));
   }
 
-  /** A third of its time behind the last renewal it is renewed; and when its time has passed without, it is lost. */
+  /** A third of its time behind the last renewal it is renewed; and when no more than the margin is left, it is lost. */
   #rearm(): void {
     this.#clear();
     const leftMs = this.#untilMs - performance.now();
     const spentMs = this.ttlMs - leftMs;
     const keepInMs = Math.max(this.ttlMs / 10, this.ttlMs / 3 - spentMs, 1);
     this.#keepTimer = timer(keepInMs, () => this.#keeper.renew(this));
-    this.#lossTimer = timer(Math.max(1, leftMs), () => this.#expire());
+    this.#lossTimer = timer(Math.max(1, leftMs - this.#marginMs), () => this.#expire());
   }
 
   #expire(): void {
-    const leftMs = this.#untilMs - performance.now();
+    const leftMs = this.#untilMs - this.#marginMs - performance.now();
     if (leftMs > 0) {
       // Times beyond what a timer takes are waited for in parts.
       this.#lossTimer = timer(leftMs, () => this.#expire());
