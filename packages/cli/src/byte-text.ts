@@ -1,5 +1,6 @@
 import { bytesOf, unescapeText } from "./arguments.js";
 import { usageError } from "./errors.js";
+import { decodeText, encodingOf } from "./input/text.js";
 import { textOf } from "./output.js";
 
 /** How bytes are typed and printed. `raw` is as they are. */
@@ -35,10 +36,11 @@ export function textArgument(what: string, shielded: string): string {
   return text;
 }
 
-/** The bytes that standard input stands for; line breaks in what is encoded mean nothing. */
+/** The bytes that standard input stands for; line breaks and a byte-order mark in what is encoded mean nothing. */
 export function inputBytes(bytes: Buffer, encoding: Encoding): Buffer {
   if (encoding === "raw") return bytes;
-  return decodeBytes("standard input", bytes.toString("latin1").replaceAll(/\s/g, ""), encoding);
+  const text = decodeText(bytes, encodingOf(bytes)) ?? bytes.toString("latin1");
+  return decodeBytes("standard input", text.replaceAll(/\s/g, ""), encoding);
 }
 
 export function encodedBytes(bytes: Uint8Array, encoding: Encoding): Uint8Array {

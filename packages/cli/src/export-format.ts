@@ -1,5 +1,7 @@
 import { usageError } from "./errors.js";
 import type { CliError } from "./errors.js";
+import { repeatedField } from "./input/repeated-field.js";
+import { halfPairIn, hasHalfPair } from "./input/text.js";
 import type { FoundKey } from "./key-value-text.js";
 import { textOf } from "./output.js";
 
@@ -44,42 +46,64 @@ export type ExportLine =
     }
   | { readonly kind: "end"; readonly keys: number };
 
-function bad(number: number, what: string): CliError {
+export function badLine(number: number, what: string): CliError {
   return usageError(`line ${number} of the export ${what}`, "BAD_INPUT");
 }
 
-function bytesIn(fields: Readonly<Record<string, unknown>>, name: string, number: number): Buffer {
-  const { [name]: text, [`${name}Base64`]: base64 } = fields;
-  if (typeof text === "string" && base64 === undefined) return Buffer.from(text);
-  if (typeof base64 === "string" && text === undefined) {
-    const bytes = Buffer.from(base64, "base64");
-    if (bytes.toString("base64") === base64) return bytes;
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Null is as good as no field: `kv get --json` writes both, one of them null. */
+function bytesIn(fields: Fields, name: string, number: number): Buffer {
+  const text = fields[name] ?? null;
+  const base64 = fields[`${name}Base64`] ?? null;
+  if (text !== null && base64 !== null) throw badLine(number, `has both \`${name}\` and \`${name}Base64\``);
+  if (typeof text === "string") {
+    if (!hasHalfPair(text)) return Buffer.from(text);
+    throw badLine(
+      number,
+      `has ${halfPairIn(text)}, in its ${name}: bytes that are no text go in \`${name}Base64\``,
+    );
   }
-  throw bad(number, `has no ${name}: a text in \`${name}\`, or base64 in \`${name}Base64\`, is wanted`);
+  if (text !== null) throw badLine(number, `has a ${name} that is no text: write it in double quotes`);
+  if (base64 === null)
+    throw badLine(number, `has no ${name}: a text in \`${name}\`, or base64 in \`${name}Base64\`, is wanted`);
+  const bytes = typeof base64 === "string" ? Buffer.from(base64, "base64") : null;
+  if (bytes !== null && bytes.toString("base64") === base64) return bytes;
+  throw badLine(number, `has a \`${name}Base64\` that is no base64 with its padding, as in AP8=`);
 }
 
-/** @throws {CliError} BAD_INPUT, naming the line. */
-export function parseExportLine(bytes: Buffer, number: number): ExportLine {
-  const text = textOf(bytes);
-  let fields: Record<string, unknown>;
+function fieldsOf(text: string, number: number): Fields {
+  let fields: unknown;
   try {
-    if (text === null) throw new Error("it is no UTF-8 text");
-    fields = JSON.parse(text) as Record<string, unknown>;
+    fields = JSON.parse(text);
   } catch (error) {
-    throw bad(number, `is no JSON: ${(error as Error).message}`);
+    throw badLine(number, `is no JSON: ${(error as Error).message}`);
   }
   if (typeof fields !== "object" || fields === null || Array.isArray(fields))
-    throw bad(number, "is no JSON object");
+    throw badLine(number, "is no JSON object");
+  const repeated = repeatedField(text);
+  if (repeated !== null) throw badLine(number, `has the field ${JSON.stringify(repeated)} twice`);
+  return fields as Fields;
+}
+
+/** @param isFirst no line stands before it but blank ones. @throws {CliError} BAD_INPUT, naming the line. */
+export function parseExportLine(text: string, number: number, isFirst: boolean): ExportLine {
+  const fields = fieldsOf(text, number);
   const { end, format, keys, lease, revision, version } = fields;
-  if (number === 1) {
+  if (isFirst) {
     if (format !== FORMAT || typeof keys !== "number" || typeof revision !== "number")
-      throw bad(number, `is not the head of one: {"format":"${FORMAT}",…} is wanted`);
+      throw badLine(number, `is not the head of one: {"format":"${FORMAT}",…} is wanted`);
     if (version !== VERSION)
-      throw bad(number, `is of version ${JSON.stringify(version)}, this raftkv reads ${VERSION}`);
+      throw badLine(number, `is of version ${JSON.stringify(version)}, this raftkv reads ${VERSION}`);
     return { kind: "head", revision, keys };
   }
   if (end === true && typeof keys === "number") return { kind: "end", keys };
-  const hasLease = lease !== undefined && lease !== 0;
+  if (fields["key"] === undefined && fields["keyBase64"] === undefined) {
+    if (format === FORMAT) throw badLine(number, "is the head of another export: import one at a time");
+    if (end !== undefined)
+      throw badLine(number, `is not the end of one: ${endLine(7).trim()} is wanted, with the number of keys`);
+  }
+  const hasLease = (lease ?? 0) !== 0;
   return {
     kind: "entry",
     key: bytesIn(fields, "key", number),

@@ -8,11 +8,10 @@ import { withClient } from "../cluster-request.js";
 import type { ClusterOptions } from "../cluster-request.js";
 import type { Heading } from "../commands.js";
 import type { Chosen, Context } from "../context.js";
-import { usageError } from "../errors.js";
+import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { parseExportLine } from "../export-format.js";
-import { linesOf } from "../json-lines.js";
+import { ExportReader } from "../input/export-reader.js";
 import { counted, wholeNumber } from "../numbers.js";
 import { say, sayJson } from "../output.js";
 import { ProgressBar } from "../progress-bar.js";
@@ -95,7 +94,30 @@ class Batches {
   }
 }
 
-/** @throws {CliError} BAD_INPUT: it is no export, or was cut off; what came before is put by then. */
+/**
+ * Puts what the reader gives, and tells how many keys that were.
+ * @throws {CliError} BAD_INPUT: a line is wrong, or the export was cut off. All before that is put by then, whatever the size of a batch.
+ */
+async function putAll(reader: ExportReader, input: Readable, batches: Batches, progress: ProgressBar) {
+  let keys = 0;
+  try {
+    for await (const { key, value, isRepeated } of reader.entries(input)) {
+      await batches.add(key, value);
+      if (!isRepeated) keys += 1;
+      progress.at(reader.count, reader.total);
+    }
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    await batches.end();
+    const done = `${counted(keys, "key")} before it ${keys === 1 ? "was" : "were"} put`;
+    throw new CliError(error.code, error.exitCode, keys === 0 ? error.message : `${error.message}; ${done}`);
+  }
+  await batches.end();
+  if (reader.isEnded) return keys;
+  const message = `the export was cut off, or is empty: ${keys} of ${reader.total} keys were put`;
+  throw usageError(message, "BAD_INPUT");
+}
+
 async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
   const keysMax = argv.batch === undefined ? BATCH_KEYS : wholeNumber("--batch", argv.batch, 1);
   const input = inputOf(context, argv.file);
@@ -103,36 +125,20 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
     shownFrom: SHOWN_FROM_KEYS,
     format: (total) => `importing {bar} {percentage}% of ${total} keys`,
   });
-  const { keys, leftOut } = await withClient(context, argv, async (client) => {
+  // They wait for the end of the progress bar, which would draw over them.
+  const warnings: string[] = [];
+  const reader = new ExportReader((text) => warnings.push(text));
+  const keys = await withClient(context, argv, async (client) => {
     const { put } = await import("@raftkv/client");
     const batches = new Batches(client.appender({ pipelineSize: PIPELINE_SIZE }), keysMax, put);
-    let total = 0;
-    let count = 0;
-    let withLease = 0;
-    let isEnded = false;
     try {
-      for await (const { bytes, number } of linesOf(input)) {
-        if (isEnded) throw usageError(`line ${number} stands behind the export's end`, "BAD_INPUT");
-        const line = parseExportLine(bytes, number);
-        if (line.kind === "head") total = line.keys;
-        else if (line.kind === "end") isEnded = line.keys === count;
-        else {
-          // Put without its lease the key would stay for good, and a lock with it; where it is still there, it is somebody's.
-          if (line.hasLease) withLease += 1;
-          else await batches.add(line.key, line.value);
-          count += 1;
-          progress.at(count, total);
-        }
-      }
-      await batches.end();
+      return await putAll(reader, input, batches, progress);
     } finally {
       progress.end();
+      for (const text of warnings) context.err.write(`warning: ${text}\n`);
     }
-    const done = count - withLease;
-    if (isEnded) return { keys: done, leftOut: withLease };
-    throw usageError(`the export was cut off, or is empty: ${done} of ${total} keys were put`, "BAD_INPUT");
   });
-  if (leftOut > 0) context.err.write(`left out ${counted(leftOut, "key")} with a lease\n`);
+  if (reader.withLease > 0) context.err.write(`left out ${counted(reader.withLease, "key")} with a lease\n`);
   if (argv.json) sayJson(context, { keys });
   else say(context, `imported ${counted(keys, "key")}`);
   return EXIT.done;

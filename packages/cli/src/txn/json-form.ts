@@ -1,3 +1,5 @@
+import { repeatedField } from "../input/repeated-field.js";
+import { halfPairIn, hasHalfPair } from "../input/text.js";
 import { RELATIONS, TARGETS, badTxn } from "./plan.js";
 import type { ComparePlan, Keys, OperationPlan, Relation, TxnPlan } from "./plan.js";
 
@@ -26,7 +28,10 @@ function bytesIn(fields: Fields, name: string, where: string): Buffer | null {
   const text = fields[name] ?? null;
   const base64 = fields[`${name}Base64`] ?? null;
   if (text !== null && base64 !== null) throw badTxn(where, `give one of ${name} and ${name}Base64`);
-  if (typeof text === "string") return Buffer.from(text);
+  if (typeof text === "string") {
+    if (!hasHalfPair(text)) return Buffer.from(text);
+    throw badTxn(where, `${name} has ${halfPairIn(text)}: bytes that are no text go in ${name}Base64`);
+  }
   if (text !== null) throw badTxn(where, `${name} is ${JSON.stringify(text)}, but must be a text`);
   if (base64 === null) return null;
   const bytes = typeof base64 === "string" ? Buffer.from(base64, "base64") : null;
@@ -148,5 +153,7 @@ export function parseTxnJson(text: string): TxnPlan {
   } catch (error) {
     throw badTxn("as JSON", (error as Error).message);
   }
+  const repeated = repeatedField(text);
+  if (repeated !== null) throw badTxn("as JSON", `an object has the field ${JSON.stringify(repeated)} twice`);
   return planIn(value, "");
 }

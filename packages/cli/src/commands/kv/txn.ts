@@ -6,9 +6,10 @@ import { findEndpoints } from "../../endpoints.js";
 import { usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
+import { decodeText, encodingOf, whyNoText } from "../../input/text.js";
 import { keyValueJson, keyValueLine } from "../../key-value-text.js";
 import type { Encodings, FoundKey } from "../../key-value-text.js";
-import { say, sayJson, textOf } from "../../output.js";
+import { say, sayJson } from "../../output.js";
 import { readValue } from "../../standard-input.js";
 import { parseTxnJson } from "../../txn/json-form.js";
 import { txnOf } from "../../txn/plan.js";
@@ -28,9 +29,14 @@ async function readPlan(context: Context, { endpoints }: ClusterOptions): Promis
     findEndpoints(endpoints, context.env, context.cwd);
     context.err.write(HINT);
   }
-  const text = textOf(await readValue(context.input));
+  const bytes = await readValue(context.input);
+  const encoding = encodingOf(bytes);
+  const text = decodeText(bytes, encoding);
   if (text === null)
-    throw usageError("standard input is no UTF-8 text; \\xHH and base64 are there for bytes", "BAD_INPUT");
+    throw usageError(
+      `standard input ${whyNoText(encoding)}; \\xHH and base64 are there for bytes`,
+      "BAD_INPUT",
+    );
   if (text.trim() === "") throw usageError("standard input is empty: a transaction is wanted", "BAD_INPUT");
   return text.trimStart().startsWith("{") ? parseTxnJson(text) : parseTxnText(text);
 }
