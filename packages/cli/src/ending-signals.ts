@@ -1,5 +1,5 @@
 /** They end a process that does not listen for them. */
-const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+export const ENDING_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const;
 
 /**
  * Gives `body` a signal that is aborted when this process is told to end, so that it can take back what others would wait for. When it has ended the process
@@ -12,11 +12,11 @@ export async function untilToldToEnd<T>(body: (signal: AbortSignal) => Promise<T
     told.signal ??= signal;
     ending.abort(new Error(`the process was told to end with ${signal}`));
   };
-  for (const signal of SIGNALS) process.on(signal, onSignal);
+  for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
   try {
     return await body(ending.signal);
   } finally {
-    for (const signal of SIGNALS) process.off(signal, onSignal);
+    for (const signal of ENDING_SIGNALS) process.off(signal, onSignal);
     if (told.signal !== null) process.kill(process.pid, told.signal);
   }
 }

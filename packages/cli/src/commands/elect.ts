@@ -10,6 +10,7 @@ import { usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { lineOf } from "../key-value-text.js";
+import { marginOf, marginOption } from "../lock/margin.js";
 import { bytesFields, sayChunk } from "../output.js";
 import { clusterOptions, flagOption, timeoutOption } from "./options.js";
 
@@ -18,6 +19,7 @@ interface ElectArguments extends ClusterOptions {
   readonly value: string | undefined;
   readonly listen: boolean;
   readonly ttl: string;
+  readonly margin: string;
 }
 
 /** A second Ctrl-C is not heard meanwhile. What the cluster has not heard by then ends with the lease. */
@@ -44,11 +46,12 @@ async function run(context: Context, argv: ElectArguments): Promise<ExitCode> {
   const name = textArgument("NAME", argv.name);
   if (name === "") throw usageError("NAME is empty");
   const ttlSeconds = parseDuration("--ttl", argv.ttl) / 1000;
+  const marginPercent = marginOf(argv.margin);
   if (argv.listen === (argv.value !== undefined))
     throw usageError("give a VALUE to lead with, or --listen to look who leads");
   const value = textArgument("VALUE", argv.value ?? "");
   await withClient(context, argv, async (client) => {
-    const election = client.election(name, { ttlSeconds });
+    const election = client.election(name, { ttlSeconds, marginPercent });
     if (argv.listen) {
       for await (const leader of election.observe())
         await sayLeader(context, argv.json, leader.createRevision, leader.value);
@@ -77,6 +80,7 @@ export function electCommand(parser: Argv, context: Context, chosen: Chosen, hea
         .positional("value", { type: "string", describe: "what others are told of this leader" })
         .option("listen", flagOption("print who leads, now and after each change, until Ctrl-C"))
         .option("ttl", timeoutOption("10s", "how long a leader stays that has fallen silent"))
+        .option("margin", marginOption("the leadership"))
         .epilogue(
           "A line is the fencing token and the leader's value, with a tab between; with --json an object. It stands there when this one leads, which it " +
             "does until Ctrl-C. When the leadership is lost it ends with 5 (LEASE_NOT_FOUND).",

@@ -1,0 +1,194 @@
+import { spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { constants } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Lock } from "@raftkv/client";
+import type { Context } from "../context.js";
+import { ENDING_SIGNALS } from "../ending-signals.js";
+import { Guard, machineMs } from "./guard.js";
+import { processRow } from "./process-table.js";
+import { GroupWitness, hasTerminal } from "./terminal.js";
+import { Work, identify } from "./work.js";
+import type { WorkPlan } from "./work.js";
+
+/** What a shell ends with when there is no such command, and when it cannot be run. */
+const NOT_FOUND = 127;
+const NOT_EXECUTABLE = 126;
+/** Nothing tells of the end of a process that is not a child, so it is looked for. */
+const LOOK_MS = 50;
+/** What is left of a command for a shorter time is not worth a line. */
+const SAY_WAITING_MS = 1_000;
+const ORDER_MS = { least: 10, most: 1_000 };
+const MARK = "RAFTKV_LOCK_RUN";
+
+export interface HoldingOptions {
+  /** Between SIGTERM and SIGKILL. */
+  readonly graceMs: number;
+  /** As the lock was taken with. */
+  readonly marginPercent: number;
+}
+
+/** One run of a command under a lock. */
+class Holding {
+  readonly #lock: Lock;
+  readonly #context: Context;
+  readonly #options: HoldingOptions;
+  readonly #guard = new Guard((why) => this.#say(`warning: the guard against kill -9 is gone: ${why}`));
+  /** Null without a terminal, where the command has a group of its own. */
+  readonly #witness = hasTerminal() ? new GroupWitness() : null;
+  readonly #refused = new Set<number>();
+  #work: Work | null = null;
+  #marginMs = 0;
+  #wasSignalled = false;
+  #isTold = false;
+  #isKilled = false;
+  #killTimer: NodeJS.Timeout | undefined;
+  #orderTimer: NodeJS.Timeout | undefined;
+
+  constructor(lock: Lock, context: Context, options: HoldingOptions) {
+    this.#lock = lock;
+    this.#context = context;
+    this.#options = options;
+  }
+
+  async run(program: string, args: readonly string[]): Promise<number> {
+    const { key, name, token } = this.#lock;
+    const run = randomUUID();
+    const env = {
+      ...this.#context.env,
+      RAFTKV_LOCK_NAME: name,
+      RAFTKV_LOCK_TOKEN: String(token),
+      RAFTKV_LOCK_KEY: key,
+      [MARK]: run,
+    };
+    const detached = this.#witness === null;
+    const sharedSession = detached ? null : (processRow(process.pid)?.session ?? 0);
+    const plan = { mark: `${MARK}=${run}`, sharedSession };
+    this.#keepOrdering(plan);
+    const child = spawn(program, args, { stdio: "inherit", cwd: this.#context.cwd, env, detached });
+    if (child.pid === undefined) return this.#notStarted(child, program);
+    const work = new Work(identify(plan, child.pid), (pid, error) => this.#notTold(pid, error));
+    this.#work = work;
+    this.#order();
+    if (this.#lock.signal.aborted) this.lost(program);
+    const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
+    await this.#restEnded(work, program);
+    return code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
+  }
+
+  /** SIGTERM means the end. A program may take the others for something else: to read its settings again, to cancel a query. */
+  async handOn(signal: NodeJS.Signals): Promise<void> {
+    this.#wasSignalled = true;
+    const isHeard = (await this.#witness?.heard(signal)) === true;
+    this.#work?.signal(signal, isHeard ? (processRow(process.pid)?.group ?? null) : null);
+    if (signal === "SIGTERM") this.#told();
+  }
+
+  lost(program: string): void {
+    // The signal goes first, since a write to a terminal or a pipe may block.
+    this.#work?.signal("SIGTERM");
+    this.#told();
+    this.#say(`lock ${JSON.stringify(this.#lock.name)} is lost: telling ${program} with SIGTERM`);
+  }
+
+  close(): void {
+    this.#work = null;
+    clearTimeout(this.#killTimer);
+    clearInterval(this.#orderTimer);
+    this.#guard.close();
+    this.#witness?.close();
+  }
+
+  #told(): void {
+    this.#isTold = true;
+    this.#order();
+    this.#killAfterGrace();
+  }
+
+  #killAfterGrace(): void {
+    if (this.#work === null) return;
+    this.#killTimer ??= setTimeout(() => {
+      this.#isKilled = true;
+      this.#work?.signal("SIGKILL");
+    }, this.#options.graceMs);
+  }
+
+  /** What the command left behind is waited for, and killed only when somebody wanted the end. */
+  async #restEnded(work: Work, program: string): Promise<void> {
+    let sayAtMs = performance.now() + SAY_WAITING_MS;
+    while (!work.isOver()) {
+      if (this.#wasSignalled) this.#killAfterGrace();
+      // A process that was started while the others were killed one by one has not been killed.
+      if (this.#isKilled) work.signal("SIGKILL");
+      if (performance.now() >= sayAtMs) {
+        sayAtMs = Infinity;
+        const pids = work.pids.map((pid) => ` ${pid}`).join("");
+        this.#say(`${program} has ended; waiting for the processes that it started:${pids || " hidden"}`);
+      }
+      await sleep(LOOK_MS);
+    }
+  }
+
+  /** The guard acts in the middle of the margin, and by then it has heard of every renewal that came in time. */
+  #keepOrdering(plan: WorkPlan): void {
+    // What is left is at most the lease's time, so this is at most the margin.
+    this.#marginMs = (this.#lock.remainingMs * this.#options.marginPercent) / 100;
+    const everyMs = Math.min(Math.max(this.#marginMs / 4, ORDER_MS.least), ORDER_MS.most);
+    this.#orderTimer = setInterval(() => this.#order(), everyMs);
+    this.#order(plan);
+  }
+
+  #order(work: WorkPlan | undefined = this.#work?.identity): void {
+    if (work === undefined) return;
+    this.#guard.send({
+      work,
+      untilMs: machineMs() + this.#lock.remainingMs - this.#marginMs / 2,
+      graceMs: this.#options.graceMs,
+      isTold: this.#isTold,
+    });
+  }
+
+  async #notStarted(child: ChildProcess, program: string): Promise<number> {
+    const [error] = (await once(child, "error")) as [NodeJS.ErrnoException];
+    if (error.code !== "ENOENT" && error.code !== "EACCES") throw error;
+    this.#say(`error: ${program} cannot be run: ${error.message} (${error.code})`);
+    return error.code === "ENOENT" ? NOT_FOUND : NOT_EXECUTABLE;
+  }
+
+  /** The lock is held for as long as that process runs. */
+  #notTold(pid: number, error: Error): void {
+    if (!this.#refused.has(pid)) this.#say(`warning: process ${pid} could not be told: ${error.message}`);
+    this.#refused.add(pid);
+  }
+
+  #say(line: string): void {
+    this.#context.err.write(`${line}\n`);
+  }
+}
+
+/**
+ * Runs the command, and resolves when it has ended and all that it started: with its exit code or, as a shell has it, 128 + the number of the signal
+ * that ended it. When the lock is lost all of them get SIGTERM, and SIGKILL after the grace.
+ */
+export async function runHolding(
+  lock: Lock,
+  command: readonly string[],
+  context: Context,
+  options: HoldingOptions,
+): Promise<number> {
+  const [program = "", ...args] = command;
+  const holding = new Holding(lock, context, options);
+  const onSignal = (signal: NodeJS.Signals): void => void holding.handOn(signal);
+  const onLost = (): void => holding.lost(program);
+  for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
+  lock.signal.addEventListener("abort", onLost);
+  try {
+    return await holding.run(program, args);
+  } finally {
+    holding.close();
+    lock.signal.removeEventListener("abort", onLost);
+    for (const signal of ENDING_SIGNALS) process.off(signal, onSignal);
+  }
+}

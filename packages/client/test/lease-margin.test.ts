@@ -1,0 +1,78 @@
+import type { Client, RaftKvError } from "@raftkv/client";
+import { Op } from "@raftkv/protocol";
+import { expect } from "chai";
+import { fakeCluster } from "./support/fake-cluster.js";
+import { cleanUp, failure, until } from "./support/help.js";
+
+const TTL_SECONDS = 2;
+
+type Take = (client: Client) => Promise<{ readonly signal: AbortSignal }>;
+const wide = { ttlSeconds: TTL_SECONDS, marginPercent: 40 };
+
+/** What holds a lease, and the share of its time within which it must hear of the loss. */
+const HOLDERS: readonly (readonly [string, number, Take])[] = [
+  ["a lease", 0.95, (client) => client.lease({ ttlSeconds: TTL_SECONDS })],
+  ["a lock", 0.95, (client) => client.lock("a", { ttlSeconds: TTL_SECONDS })],
+  ["a lease with a wide margin", 0.65, (client) => client.lease(wide)],
+  ["a lock with a wide margin", 0.65, (client) => client.lock("b", wide)],
+  ["a leadership with a wide margin", 0.65, (client) => client.election("c", wide).campaign()],
+  [
+    "an attached lease with a wide margin",
+    0.65,
+    async (client) => {
+      const lease = await client.lease(wide);
+      lease.stop();
+      return client.attachLease(lease.id, { marginPercent: 40 });
+    },
+  ],
+];
+
+describe("the margin of a lease", function () {
+  this.timeout(30_000);
+  afterEach(cleanUp);
+
+  it("whoever cannot keep a lease alive is told before its time is over", async () => {
+    const { state, leader, connect } = await fakeCluster();
+    const client = await connect();
+    const serve = state.script();
+    leader.script = (request, node, origin) => {
+      // The first one is that of the lease which is attached, before any is due.
+      const isFirst = leader.requests.filter(({ op }) => op === Op.leaseKeepAlive).length === 1;
+      return request.op === Op.leaseKeepAlive && !isFirst ? null : serve(request, node, origin);
+    };
+    const told: Promise<readonly [string, string | undefined]>[] = [];
+    for (const [what, share, take] of HOLDERS.toReversed()) {
+      const { signal } = await take(client);
+      // Timers fire in their order however late they are, so this judges no time.
+      told.push(
+        new Promise((resolve) => {
+          const look = (): void => resolve([what, (signal.reason as RaftKvError | undefined)?.code]);
+          setTimeout(look, share * TTL_SECONDS * 1000);
+        }),
+      );
+    }
+    const expected = HOLDERS.toReversed().map(([what]) => [what, "LEASE_NOT_FOUND"]);
+    expect(await Promise.all(told)).to.deep.equal(expected);
+  });
+
+  it("the widest one leaves time to keep the lease alive", async () => {
+    const { leader, connect } = await fakeCluster();
+    const lock = await (await connect()).lock("job", { ttlSeconds: 5, marginPercent: 50 });
+    await until(
+      "it was kept alive twice",
+      () => leader.requests.filter(({ op }) => op === Op.leaseKeepAlive).length > 1,
+    );
+    expect(lock.signal.aborted).to.equal(false);
+    expect(lock.remainingMs).to.be.within(1, 5_000);
+  });
+
+  it("one that is not allowed is refused before a lease is granted", async () => {
+    const { state, connect } = await fakeCluster();
+    const client = await connect();
+    for (const marginPercent of [0, 51, Number.NaN]) {
+      await failure(client.lease({ ttlSeconds: 1, marginPercent }), "INVALID_ARGUMENT");
+      await failure(client.lock("job", { marginPercent }), "INVALID_ARGUMENT");
+    }
+    expect(state.leases.size).to.equal(0);
+  });
+});
