@@ -91,10 +91,12 @@ export function parseExportLine(text: string, number: number, isFirst: boolean):
   const fields = fieldsOf(text, number);
   const { end, format, keys, lease, revision, version } = fields;
   if (isFirst) {
-    if (format !== FORMAT || typeof keys !== "number" || typeof revision !== "number")
+    if (format !== FORMAT)
       throw badLine(number, `is not the head of one: {"format":"${FORMAT}",…} is wanted`);
     if (version !== VERSION)
       throw badLine(number, `is of version ${JSON.stringify(version)}, this raftkv reads ${VERSION}`);
+    if (typeof keys !== "number" || typeof revision !== "number")
+      throw badLine(number, "must have numbers, without quotes, in `revision` and `keys`");
     return { kind: "head", revision, keys };
   }
   if (end === true && typeof keys === "number") return { kind: "end", keys };
