@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { constants, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
@@ -174,6 +174,17 @@ describe("raftkv lock and what its command starts", function () {
     await run.until("the work ends", () => !isRunning(work));
     run.child.kill("SIGCONT");
     expect(await run.ended()).to.equal(5);
+  });
+
+  it("the guard leaves standard error blocking, which the command shares with it", async function () {
+    skipUnless(this, process.platform === "linux", "there is no /proc");
+    // When the guard has spoken it has done with that file all that it ever does.
+    const run = lock(STUBBORN, "--ttl", "1h", "--grace", "1h");
+    const work = await run.pid("work");
+    run.child.kill("SIGKILL");
+    await run.printed(/raftkv lock is gone/);
+    const [, flags = ""] = /flags:\s*(\d+)/.exec(readFileSync(`/proc/${work}/fdinfo/2`, "utf8")) ?? [];
+    expect(Number.parseInt(flags, 8) & (constants.O_NONBLOCK | constants.O_RDWR)).to.equal(constants.O_RDWR);
   });
 
   it("a command is found by its mark when raftkv was killed before it could tell the number", async function () {

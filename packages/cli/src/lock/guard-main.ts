@@ -1,9 +1,10 @@
 // The guard's process. `raftkv lock` writes orders to its standard input, and kills it when the work is over.
 // When the input ends, or the time of the last order is over, nobody keeps the lock alive any more: the guard ends the work.
+import { write } from "node:fs";
 import { createInterface } from "node:readline";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { ENDING_SIGNALS } from "../ending-signals.js";
-import { machineMs } from "./guard.js";
+import { MESSAGES_FD, machineMs } from "./guard.js";
 import type { GuardOrder } from "./guard.js";
 import { Work, findByMark } from "./work.js";
 
@@ -14,10 +15,13 @@ const holder: { order: GuardOrder | null; isGone: boolean } = { order: null, isG
 
 // A service manager tells all processes of a service at once, and may kill raftkv afterwards.
 for (const signal of ENDING_SIGNALS) process.on(signal, () => undefined);
-process.stderr.on("error", () => undefined);
 createInterface({ input: process.stdin })
   .on("line", (line) => (holder.order = JSON.parse(line) as GuardOrder))
   .on("close", () => (holder.isGone = true));
+
+function say(line: string): void {
+  write(MESSAGES_FD, `${line}\n`, () => undefined);
+}
 
 async function pause(ms: number): Promise<void> {
   await sleep(ms);
@@ -48,19 +52,23 @@ async function end(work: Work, untilMs: number, graceMs: number): Promise<void> 
 
 async function guard(): Promise<void> {
   let work: Work | null = null;
+  let wasStopped = false;
   for (let order = await abandoned(); order !== null; order = await abandoned()) {
     const identity = "pid" in order.work ? order.work : findByMark(order.work);
     if (identity === null) return;
     work ??= new Work(identity, () => undefined);
     if (work.isOver()) return;
-    // After Ctrl-Z nothing works, and raftkv hears of the loss when all go on.
-    if (!holder.isGone && work.isStopped()) {
+    // After Ctrl-Z nothing works, and when all go on raftkv gets a moment to tell of the loss itself.
+    const isStopped = work.isStopped();
+    const mayWait = isStopped || wasStopped;
+    wasStopped = isStopped;
+    if (!holder.isGone && mayWait) {
       await pause(LOOK_AT_STOPPED_MS);
       continue;
     }
     if (!order.isTold) work.signal("SIGTERM");
     const what = holder.isGone ? "is gone" : "stands still";
-    process.stderr.write(`raftkv lock ${what}: its command is ended, since the lock is not kept\n`);
+    say(`raftkv lock ${what}: its command is ended, since the lock is not kept`);
     return end(work, order.untilMs, order.graceMs);
   }
 }
