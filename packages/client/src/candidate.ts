@@ -20,6 +20,7 @@ export interface Candidacy {
   /** Of the key that stands for the place. */
   readonly value: Bytes;
   readonly ttlSeconds: number | undefined;
+  readonly marginPercent: number | undefined;
   /** What is said when the time is up: "it was not free". */
   readonly late: string;
 }
@@ -79,18 +80,21 @@ class Candidate {
   async #takeLease(): Promise<Lease> {
     const lease = this.#lease;
     if (lease !== null && lease.remainingMs > 0) return lease;
-    const signal = this.#patience;
+    const options = { signal: this.#patience, marginPercent: this.#candidacy.marginPercent };
     if (lease !== null) {
       // An answer that is still on its way would keep it alive beside the one that takes over, for good.
       lease.stop();
       try {
-        this.#lease = await this.#client.attachLease(lease.id, { signal });
+        this.#lease = await this.#client.attachLease(lease.id, options);
         return this.#lease;
       } catch (error) {
         if (!isGone(error)) throw error;
       }
     }
-    this.#lease = await this.#client.lease({ ttlSeconds: this.#candidacy.ttlSeconds ?? TTL_SECONDS, signal });
+    this.#lease = await this.#client.lease({
+      ttlSeconds: this.#candidacy.ttlSeconds ?? TTL_SECONDS,
+      ...options,
+    });
     return this.#lease;
   }
 

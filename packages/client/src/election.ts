@@ -4,13 +4,14 @@ import type { Bytes } from "./bytes.js";
 import { takeTurn } from "./candidate.js";
 import type { Client } from "./client.js";
 import type { KeyValue } from "./key-value.js";
+import type { MarginOption } from "./lease.js";
 import { compare, put } from "./operations.js";
 import { toSignal } from "./options.js";
 import type { GetOptions, RequestOptions } from "./options.js";
 import { Queue, giveUp, mayPass, pause } from "./queue.js";
 import type { Place } from "./queue.js";
 
-export interface ElectionOptions {
+export interface ElectionOptions extends MarginOption {
   /** How long a leader stays that has fallen silent. 10 s. */
   readonly ttlSeconds?: number;
 }
@@ -34,6 +35,7 @@ export class Election {
   readonly #client: Client;
   readonly #queue: Queue;
   readonly #ttlSeconds: number | undefined;
+  readonly #marginPercent: number | undefined;
   #isWaiting = false;
   /** Where this candidate led last. */
   #place: Place | null = null;
@@ -44,6 +46,7 @@ export class Election {
     this.#client = client;
     this.#queue = new Queue(client, "election", name);
     this.#ttlSeconds = options.ttlSeconds;
+    this.#marginPercent = options.marginPercent;
   }
 
   /**
@@ -59,6 +62,7 @@ export class Election {
       queue: this.#queue,
       value: toBytes("value", value),
       ttlSeconds: this.#ttlSeconds,
+      marginPercent: this.#marginPercent,
       late: `${this.#label} was not won`,
     };
     this.#isWaiting = true;

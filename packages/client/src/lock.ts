@@ -1,11 +1,12 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { takeTurn, tryTurn } from "./candidate.js";
 import type { Client } from "./client.js";
+import type { MarginOption } from "./lease.js";
 import type { RequestOptions } from "./options.js";
 import { Queue, giveUp } from "./queue.js";
 import type { Place } from "./queue.js";
 
-export interface LockOptions {
+export interface LockOptions extends MarginOption {
   /** How long the lock outlives its holder when that falls silent. 10 s. */
   readonly ttlSeconds?: number;
   /** Milliseconds after which waiting for the lock ends with TIMEOUT; without it, never. */
@@ -47,6 +48,11 @@ export class Lock {
     return this.#place.lease.signal;
   }
 
+  /** Milliseconds for which nobody else can have it, if nothing more is heard; 0 when it is lost or released. */
+  get remainingMs(): number {
+    return this.#place.lease.remainingMs;
+  }
+
   /** Gives it to the next one. One that was lost is released already. @throws {RaftKvError} as `put`: it is released when its time has passed. */
   async release(options: RequestOptions = {}): Promise<void> {
     await giveUp(this.#place.lease, options);
@@ -61,7 +67,12 @@ export async function acquire(
 ): Promise<Lock | null> {
   const queue = new Queue(client, "lock", name);
   const label = `lock ${JSON.stringify(name)}`;
-  const candidacy = { queue, value: "", ttlSeconds: options.ttlSeconds };
+  const candidacy = {
+    queue,
+    value: "",
+    ttlSeconds: options.ttlSeconds,
+    marginPercent: options.marginPercent,
+  };
   const place =
     options.wait === false
       ? await tryTurn(client, { ...candidacy, late: `nobody told whether ${label} is free` }, options)
