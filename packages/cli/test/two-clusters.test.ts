@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import { readdirSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import type { AddressInfo } from "node:net";
 import { startTestCluster } from "@raftkv/node";
@@ -88,6 +89,15 @@ describe("commands and two clusters (R25)", function () {
       expect((await run(`${line} --cluster-id ${one.id}`, one.endpoint)).code, line).to.equal(0);
     }
     expect((await run("kv get who", two.endpoint)).out.toString()).to.equal("two");
+  });
+
+  it("save no snapshot of a cluster that may not be meant, nor look after it", async () => {
+    await expectMixed("snapshot save a.snap");
+    for (const line of ["snapshot save a.snap", "admin hash", "top --once"])
+      await expectWrong(line, two.endpoint);
+    expect(readdirSync(cwd())).to.deep.equal([]);
+    expect((await run(`snapshot save a.snap --cluster-id ${two.id}`, both())).code).to.equal(0);
+    expect((await run("snapshot inspect a.snap --json", both())).out.toString()).to.include(two.id);
   });
 
   it("that wait end with WRONG_CLUSTER when the other cluster takes the address", async () => {

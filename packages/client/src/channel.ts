@@ -31,7 +31,10 @@ export class Channel {
         dispatcher.lost(connection, error);
         watches.left(connection);
       },
-      gone: (error) => dispatcher.gone(error),
+      gone: (error) => {
+        dispatcher.gone(error);
+        this.leases.loseAll(error);
+      },
       superseded: (connection) => {
         dispatcher.superseded(connection);
         watches.left(connection);

@@ -83,7 +83,12 @@ export class LeaseKeeper {
   /** The leases go on until their time has passed, but nobody keeps them alive any more. */
   close(): void {
     this.#closed = true;
-    for (const lease of this.#leases) lease.lose(closedError());
+    this.loseAll(closedError());
+  }
+
+  /** None of them can be kept alive any more, so their holders are not left to wait until their time has passed. */
+  loseAll(reason: RaftKvError): void {
+    for (const lease of this.#leases) lease.lose(reason);
   }
 
   #keep(granted: Granted, onLost: AttachOptions["onLost"]): Lease {

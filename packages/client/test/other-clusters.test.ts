@@ -114,6 +114,15 @@ describe("a client whose cluster was replaced (R25)", () => {
     node.become("cluster-b");
     await failure(drain(watch), "WRONG_CLUSTER");
   });
+
+  it("has each of its leases lost at once, since the new cluster gives their locks to others", async () => {
+    const { leader, connect: join } = await fakeCluster();
+    const client = await join(PATIENT);
+    const held = [await client.lease({ ttlSeconds: 600 }), await client.lock("job", { ttlSeconds: 600 })];
+    leader.become("cluster-b");
+    await until("both are lost", () => held.every(({ signal }) => signal.aborted));
+    for (const { signal } of held) expect(signal.reason).to.include({ code: "WRONG_CLUSTER" });
+  });
 });
 
 describe("a client whose cluster may still be there", () => {

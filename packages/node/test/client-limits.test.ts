@@ -113,7 +113,7 @@ describe("what strangers may take of a node (C7)", () => {
     expect(reply.op).to.equal(2);
   });
 
-  it("of those who are no clients yet the oldest gives way, and a client comes through", async () => {
+  it("of those who are no clients yet the oldest gives way and is told why, and a client comes through", async () => {
     const ended: number[] = [];
     const waiting = [0, 1, 2].map((at) => {
       const one = plain();
@@ -124,7 +124,7 @@ describe("what strangers may take of a node (C7)", () => {
       waiting.map(({ socket }) => new Promise<void>((resolve) => socket.once("connect", () => resolve()))),
     );
     await greeted();
-    await waiting[0]?.said;
+    expect(await waiting[0]?.said).to.match(/^HTTP\/1\.1 503 Too Many Connections\r\n/);
     expect(ended[0]).to.equal(0);
   });
 

@@ -125,7 +125,12 @@ describe("settings of TLS", () => {
       listenPeer: `127.0.0.1:${peerPort}`,
       advertisePeer: "n1.example.org:7501",
     };
-    const { remarks } = await checkStart(raw, { RAFTKV_CACERT: "ca.pem", RAFTKV_CERT: "", RAFTKV_KEY: "" });
+    const { remarks } = await checkStart(raw, {
+      RAFTKV_CLUSTER_ID: "1",
+      RAFTKV_CACERT: "ca.pem",
+      RAFTKV_CERT: "",
+      RAFTKV_KEY: "",
+    });
     expect(remarks).to.have.length(2);
     expect(remarks[0]).to.match(/expired\.pem expired on Jan +1 .*2021 GMT: clients refuse it/);
     expect(remarks[1]).to.match(/server\.pem is not for n1\.example\.org, where members connect/);

@@ -4,7 +4,7 @@ import { withClient } from "../cluster-request.js";
 import type { ClusterOptions } from "../cluster-request.js";
 import type { Chosen, Context } from "../context.js";
 import { parseDuration } from "../duration.js";
-import { findEndpoints, stoppedHint } from "../endpoints.js";
+import { findEndpoints, namedCluster, stoppedHint } from "../endpoints.js";
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
@@ -25,7 +25,7 @@ async function members(
   const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
   const rows = await readNodeRows(endpoints, { timeoutMs, hash, tls: findTls(argv, context) });
   // Before anything is done, or compared.
-  demandOneCluster(rows);
+  demandOneCluster(rows, namedCluster(argv, context.env));
   return rows;
 }
 

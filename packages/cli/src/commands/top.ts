@@ -4,7 +4,7 @@ import type { ClusterOptions } from "../cluster-request.js";
 import type { Heading } from "../commands.js";
 import type { Chosen, Context } from "../context.js";
 import { parseDuration } from "../duration.js";
-import { findEndpoints, stoppedHint } from "../endpoints.js";
+import { findEndpoints, namedCluster, stoppedHint } from "../endpoints.js";
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
@@ -32,7 +32,8 @@ async function run(context: Context, argv: TopOptions): Promise<ExitCode> {
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
   const sampler = new Sampler(endpoints, timeoutMs, findTls(argv, context));
-  if (context.out.isTTY === true && !argv.once && !argv.json) return live(context, sampler, intervalMs);
+  if (context.out.isTTY === true && !argv.once && !argv.json)
+    return live(context, sampler, intervalMs, namedCluster(argv, context.env));
   let before = await reached(sampler, context, argv);
   do {
     await sleep(intervalMs);
@@ -45,17 +46,25 @@ async function run(context: Context, argv: TopOptions): Promise<ExitCode> {
   return EXIT.done;
 }
 
-/** @throws {CliError} UNAVAILABLE; MIXED_CLUSTERS */
+/** @throws {CliError} UNAVAILABLE; MIXED_CLUSTERS; WRONG_CLUSTER */
 async function reached(sampler: Sampler, context: Context, argv: TopOptions): Promise<readonly NodeSample[]> {
   const sample = await sampler.take();
-  demandOneCluster(sample.map(({ row }) => row));
+  demandOneCluster(
+    sample.map(({ row }) => row),
+    namedCluster(argv, context.env),
+  );
   if (sample.some(({ row }) => row.reachable)) return sample;
   const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
   throw new CliError("UNAVAILABLE", EXIT.unavailable, `no node answers${hint === null ? "" : `; ${hint}`}`);
 }
 
 /** Until a key or a signal ends it; a cluster that is down is shown as such. */
-async function live(context: Context, sampler: Sampler, intervalMs: number): Promise<ExitCode> {
+async function live(
+  context: Context,
+  sampler: Sampler,
+  intervalMs: number,
+  wanted: string | null,
+): Promise<ExitCode> {
   const quit = new AbortController();
   let shown: ClusterFigures | null = null;
   const draw = (screen: Screen): void => {
@@ -76,7 +85,10 @@ async function live(context: Context, sampler: Sampler, intervalMs: number): Pro
     while (!quit.signal.aborted) {
       const now = await Promise.race([sampler.take(), aborted(quit.signal)]);
       if (now === null) break;
-      demandOneCluster(now.map(({ row }) => row));
+      demandOneCluster(
+        now.map(({ row }) => row),
+        wanted,
+      );
       shown = figuresOf(before, now);
       before = now;
       draw(screen);

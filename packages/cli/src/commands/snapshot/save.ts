@@ -17,17 +17,19 @@ import { splitAddress } from "../../address.js";
 import { probeReason } from "../../cluster/probe.js";
 import type { Context } from "../../context.js";
 import { parseDuration } from "../../duration.js";
-import { findEndpoints, stoppedHint, wantedCluster } from "../../endpoints.js";
+import { findEndpoints, namedCluster, stoppedHint, wantedCluster } from "../../endpoints.js";
+import type { ClusterIdArgument } from "../../endpoints.js";
 import { CliError, usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
+import { endpointsOfOneCluster } from "../../node-table.js";
 import { counted } from "../../numbers.js";
 import { say, sayJson } from "../../output.js";
 import { Progress } from "../../progress-lines.js";
 import { findTls, requestOver, whyNoAnswer, whyNoTls } from "../../tls.js";
 import type { Tls, TlsArguments } from "../../tls.js";
 
-export interface SaveArguments extends TlsArguments {
+export interface SaveArguments extends TlsArguments, ClusterIdArgument {
   readonly file: string;
   readonly timeout: string;
   readonly json: boolean;
@@ -41,7 +43,7 @@ const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /**
  * The file takes its name only when all of it was verified and is on the disk.
- * @throws {CliError} FILE_EXISTS, BAD_OUTPUT, UNAVAILABLE, WRONG_CLUSTER, SNAPSHOT_DAMAGED.
+ * @throws {CliError} FILE_EXISTS, BAD_OUTPUT, UNAVAILABLE, WRONG_CLUSTER, MIXED_CLUSTERS, SNAPSHOT_DAMAGED.
  */
 export async function save(context: Context, argv: SaveArguments): Promise<ExitCode> {
   const path = resolve(context.cwd, unescapeText(argv.file));
@@ -49,7 +51,9 @@ export async function save(context: Context, argv: SaveArguments): Promise<ExitC
   // In a container each process has the same number.
   const temporary = join(dirname(path), `.${basename(path)}.${randomBytes(6).toString("hex")}.tmp`);
   const timeoutMs = parseDuration("--timeout", argv.timeout);
-  const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
+  const given = findEndpoints(argv.endpoints, context.env, context.cwd);
+  const wanted = namedCluster(argv, context.env) ?? wantedCluster(argv.endpoints, context.env, context.cwd);
+  const endpoints = await endpointsOfOneCluster(given, wanted, { timeoutMs, tls: findTls(argv, context) });
   const file = openTemporary(temporary);
   const onSignal = (signal: NodeJS.Signals): void => {
     rmSync(temporary, { force: true });
@@ -61,7 +65,7 @@ export async function save(context: Context, argv: SaveArguments): Promise<ExitC
   try {
     const { response, address } = await firstThatGives(context, argv, endpoints, timeoutMs);
     const parser = await receive(context, response, { address, file, timeoutMs });
-    demandWanted(context, argv, address, parser);
+    demandWanted(context, argv, { address, wanted }, parser);
     fsyncSync(file);
     closeSync(file);
     demandFree(path, argv);
@@ -80,10 +84,9 @@ export async function save(context: Context, argv: SaveArguments): Promise<ExitC
 function demandWanted(
   context: Context,
   { endpoints }: SaveArguments,
-  address: string,
+  { address, wanted }: { readonly address: string; readonly wanted: string | null },
   { about }: SnapshotFileParser,
 ): void {
-  const wanted = wantedCluster(endpoints, context.env, context.cwd);
   if (wanted === null || about?.clusterId === wanted) return;
   const hint = stoppedHint(endpoints, context.env, context.cwd);
   throw new CliError(
