@@ -1,8 +1,8 @@
-import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
 import type { SecureContext } from "node:tls";
 import { RaftKvError } from "@raftkv/protocol";
+import { wholeCertificates } from "@raftkv/protocol/pem";
 import type { Bytes } from "./bytes.js";
 
 /** With which certificates a client talks to the nodes, each as PEM. */
@@ -27,7 +27,7 @@ export interface SecureDial {
 
 /**
  * Asked for each connection, so that a function can give renewed certificates. While it throws or gives what cannot be used, as in the
- * middle of a renewal, what it gave before goes on.
+ * middle of a renewal, what it gave before goes on, and the process gets a warning, once for each reason.
  * @throws {RaftKvError} INVALID_ARGUMENT: already what it gives first is of no use.
  */
 export function toSecureDial(tls: TlsOptions | (() => TlsOptions)): () => SecureDial {
@@ -36,11 +36,19 @@ export function toSecureDial(tls: TlsOptions | (() => TlsOptions)): () => Secure
     return () => dial;
   }
   let dial = readTls(tls());
+  let told: string | null = null;
   return () => {
     try {
       dial = readTls(tls());
-    } catch {
-      // What is wrong with it shows when the one before is refused.
+      told = null;
+    } catch (error) {
+      const why = error instanceof Error ? error.message : String(error);
+      // No call fails of it, so a warning is the only way to tell before the old certificates end.
+      if (why !== told)
+        process.emitWarning(`certificates are not renewed, the old ones stay: ${why}`, {
+          code: "RAFTKV_TLS_NOT_RENEWED",
+        });
+      told = why;
     }
     return dial;
   };
@@ -50,8 +58,8 @@ function readTls(tls: TlsOptions): SecureDial {
   if (typeof tls !== "object" || tls === null || "then" in tls)
     throw invalid("an object with ca, cert and key is wanted, or a function that returns one");
   const { rejectUnauthorized = true, serverName } = tls;
-  const ca = pemOf("ca", tls.ca);
-  const cert = pemOf("cert", tls.cert);
+  const ca = certificatesOf("ca", tls.ca);
+  const cert = certificatesOf("cert", tls.cert);
   const key = pemOf("key", tls.key);
   if ((cert === null) !== (key === null)) throw invalid("cert and key go together");
   if (serverName !== undefined && !isHostName(serverName))
@@ -79,10 +87,17 @@ function pemOf(name: string, pem: unknown): Buffer | null {
   return bytes;
 }
 
+function certificatesOf(name: string, given: unknown): Buffer | null {
+  const pem = pemOf(name, given);
+  try {
+    return pem === null ? null : wholeCertificates(pem);
+  } catch (error) {
+    throw invalid(`${name} cannot be used: ${(error as Error).message}`, error);
+  }
+}
+
 function contextOf(ca: Buffer | null, cert: Buffer | null, key: Buffer | null): SecureContext {
   try {
-    // One without a certificate would be taken, and no node trusted.
-    if (ca !== null) void new X509Certificate(ca);
     return createSecureContext({
       minVersion: "TLSv1.2",
       ...(ca === null ? {} : { ca }),

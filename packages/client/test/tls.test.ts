@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { connect } from "@raftkv/client";
 import type { ConnectOptions, TlsOptions } from "@raftkv/client";
 import { expect } from "chai";
+import { toSecureDial } from "../dist/tls-options.js";
 import { FakeNode, followingScript, servingScript } from "./support/fake-node.js";
 import type { FakeNodeOptions } from "./support/fake-node.js";
 import { cleanUp, connected, failure, until } from "./support/help.js";
@@ -33,6 +34,37 @@ describe("a client over TLS", () => {
     const client = await connected({ endpoints: [`https://${other.address}`], tls: { ca: CA } });
     expect(await client.put("k", "v")).to.deep.equal({ revision: 1 });
     expect(first.requests).to.have.length(1);
+  });
+
+  it("refuses CAs and a chain of which one certificate is damaged, naming the line", async () => {
+    const joined = (first: Buffer): string => `${first.toString().trimEnd()}${pem("other-ca").toString()}`;
+    for (const [name, tls, first] of [
+      ["ca", { ca: joined(CA) }, CA],
+      ["cert", { ca: CA, cert: joined(SERVER.cert), key: SERVER.key }, SERVER.cert],
+    ] as const) {
+      const line = first.toString().trimEnd().split("\n").length;
+      const error = await failure(connect({ endpoints: ["127.0.0.1:1"], tls }), "INVALID_ARGUMENT");
+      expect(error.message).to.contain(`${name} cannot be used: line ${line} has an END and a BEGIN`);
+    }
+  });
+
+  it("keeps its CAs when the renewed ones are damaged, and warns once, naming the line", async () => {
+    const warnings: string[] = [];
+    const hear = ({ message }: Error): void => void warnings.push(message);
+    let ca = CA;
+    const dial = toSecureDial(() => ({ ca }));
+    const before = dial();
+    ca = Buffer.concat([CA, pem("other-ca").subarray(0, 200)]);
+    process.on("warning", hear);
+    try {
+      expect(dial()).to.equal(before);
+      expect(dial()).to.equal(before);
+      await new Promise(setImmediate);
+    } finally {
+      process.off("warning", hear);
+    }
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.contain(`line ${CA.toString().split("\n").length} begins what has no -----END`);
   });
 
   it("needs no https:// where tls is given, and takes strings", async () => {

@@ -1,0 +1,50 @@
+import { X509Certificate } from "node:crypto";
+
+/** The object identifiers of MD2, MD5 and SHA-1 with RSA. Old roots have them, and some builds of OpenSSL verify none. */
+const OLD_SIGNATURES = ["02", "04", "05"].map((last) => Buffer.from(`06092a864886f70d0101${last}`, "hex"));
+/** The tag of a certificate's version, which the first version leaves out (RFC 5280, 4.1). */
+const VERSION_TAG = 0xa0;
+
+/**
+ * A CA with a changed letter may still be read, and vouches for nobody. Its signature tells, where it is a root or its issuer is
+ * among `all`. False where nothing can be proved.
+ */
+export function isAltered(certificate: X509Certificate, all: readonly X509Certificate[]): boolean {
+  if (!certificate.ca || OLD_SIGNATURES.some((old) => certificate.raw.includes(old))) return false;
+  const issuers = all.filter((issuer) => certificate.checkIssued(issuer));
+  if (issuers.length === 0) return wasRoot(certificate);
+  return !issuers.some((issuer) => certificate.verify(issuer.publicKey));
+}
+
+/** A root has its name twice. With one of them changed it looks like another CA's, but its own key signed it as it was. */
+function wasRoot({ publicKey, raw }: X509Certificate): boolean {
+  const [signed = raw] = partsOf(raw);
+  const fields = partsOf(signed);
+  const [, , issuer, , subject] = fields[0]?.[0] === VERSION_TAG ? fields.slice(1) : fields;
+  if (issuer === undefined || issuer.length !== subject?.length || issuer.equals(subject)) return false;
+  return [issuer, subject].some((name) => {
+    const mended = Buffer.from(raw);
+    for (const place of [issuer, subject]) name.copy(mended, place.byteOffset - raw.byteOffset);
+    return new X509Certificate(mended).verify(publicKey);
+  });
+}
+
+/** The values in a sequence of DER that OpenSSL has read already, each with its tag and length. */
+function partsOf(sequence: Buffer): readonly Buffer[] {
+  const parts: Buffer[] = [];
+  for (let at = extentOf(sequence, 0).content; at < sequence.length;) {
+    const { end } = extentOf(sequence, at);
+    parts.push(sequence.subarray(at, end));
+    at = end;
+  }
+  return parts;
+}
+
+/** A length below 128 is one byte; else that byte says how many follow. */
+function extentOf(der: Buffer, at: number): { readonly content: number; readonly end: number } {
+  const first = der[at + 1] ?? 0;
+  const content = at + 2 + (first < 0x80 ? 0 : first - 0x80);
+  const length =
+    first < 0x80 ? first : der.subarray(at + 2, content).reduce((sum, byte) => sum * 256 + byte, 0);
+  return { content, end: content + length };
+}
