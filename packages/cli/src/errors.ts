@@ -28,6 +28,7 @@ const EXIT_BY_CODE: Readonly<Record<string, ExitCode>> = {
   BAD_FSM_SYNC_MODE: EXIT.usage,
   DAMAGED: EXIT.dataDamaged,
   FOREIGN_DATA: EXIT.usage,
+  NOT_MOUNTED: EXIT.notYet,
   EACCES: EXIT.usage,
   ENOTDIR: EXIT.usage,
   EROFS: EXIT.usage,

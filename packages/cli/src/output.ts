@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import { visible, visibleLines } from "@raftkv/node/visible-text";
 import type { ErrorReport } from "./errors.js";
 
 /** Where a command writes. Data goes to `out`, everything that is said about it to `err`. */
@@ -21,13 +22,13 @@ export function sayBytes(output: Output, bytes: Uint8Array): void {
   if (output.out.isTTY === true) output.out.write("\n");
 }
 
-/** `error: what went wrong (CODE)`, or the same as one JSON object. */
+/** `error: what went wrong (CODE)`, or the same as one JSON object. A terminal is sent no control character. */
 export function sayError(output: Output, report: ErrorReport, json: boolean): void {
   const { code, message, exitCode, facts } = report;
   if (json) output.err.write(`${JSON.stringify({ error: { code, message, exitCode, ...facts } })}\n`);
   // What scripts were promised word by word: the answer is no, but nothing went wrong.
   else if (code === "KEY_NOT_FOUND") output.err.write(`${message}\n`);
-  else output.err.write(`error: ${message} (${code})\n`);
+  else output.err.write(`error: ${visibleLines(message)} (${code})\n`);
 }
 
 /** A cell that is not known shows as a dash, so that columns can be counted in a pipe; a boolean as `yes` or `no`. */
@@ -35,7 +36,7 @@ export type Cell = string | number | boolean | null | undefined;
 
 function cellText(cell: Cell): string {
   if (typeof cell === "boolean") return cell ? "yes" : "no";
-  return cell === null || cell === undefined || cell === "" ? "-" : String(cell);
+  return cell === null || cell === undefined || cell === "" ? "-" : visible(String(cell));
 }
 
 /** Boxes on a terminal; in a pipe, columns of plain text with two spaces between. */

@@ -1,10 +1,11 @@
 import { readFileSync } from "node:fs";
 import { request as requestInClear } from "node:http";
 import type { ClientRequest, IncomingMessage, RequestOptions } from "node:http";
-import { resolve } from "node:path";
 import type { SecureContext } from "node:tls";
+import { PemError, wholeCertificates } from "@raftkv/node/files";
 import { unescapeText } from "./arguments.js";
 import type { Context } from "./context.js";
+import { fileArgument } from "./directory-argument.js";
 import { usageError } from "./errors.js";
 
 /** What every command that talks to a cluster takes of it; see commands/options.ts. */
@@ -64,17 +65,24 @@ function pemOf(
   if (path.includes("-----BEGIN "))
     throw usageError(`${setting} must be the name of a file, not what is in it`);
   const given = `${setting} is "${path}", but must be`;
+  const file = fileArgument({ cwd, env }, setting, path);
   let pem: Buffer;
   try {
-    pem = readFileSync(resolve(cwd, path));
+    pem = readFileSync(file);
   } catch (error) {
     const { code = "EIO" } = error as NodeJS.ErrnoException;
     throw usageError(`${given} a file that can be read, and that fails with ${code}`);
   }
   // `EC PRIVATE KEY` and `TRUSTED CERTIFICATE` are kinds of them.
-  if (!new RegExp(`^-----BEGIN (?:[A-Z0-9]+ )*${kind}-----`, "m").test(pem.toString("latin1")))
+  if (!new RegExp(`-----BEGIN (?:[A-Z0-9]+ )*${kind}-----`).test(pem.toString("latin1")))
     throw usageError(`${given} a file in PEM, with a line -----BEGIN ${kind}-----`);
-  return pem;
+  try {
+    return kind === "CERTIFICATE" ? wholeCertificates(pem) : pem;
+  } catch (error) {
+    throw error instanceof PemError
+      ? usageError(`${given} a certificate in PEM, or several: ${error.message}`)
+      : error;
+  }
 }
 
 /** As `request` of node:http. */

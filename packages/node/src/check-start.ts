@@ -1,15 +1,15 @@
 import { existsSync } from "node:fs";
 import { statfs } from "node:fs/promises";
-import { createServer } from "node:http";
 import { join } from "node:path";
 import { openConfigFile } from "./config-file.js";
+import { remarksOnName } from "./data-dir/given-path.js";
+import { demandMounted, remarksOnMounts } from "./data-dir/mount-marker.js";
 import type { FileSystemSpace } from "./disk-space.js";
 import { ListenError } from "./errors.js";
 import { formatHostPort } from "./host-port.js";
 import type { HostPort } from "./host-port.js";
 import { checkDataDirectory } from "./identity.js";
 import { KNOBS } from "./knobs.js";
-import { listen } from "./listen.js";
 import { readNodeOptions } from "./options.js";
 import type { NodeOptions } from "./options.js";
 import { readQuarantine } from "./quarantine.js";
@@ -18,6 +18,7 @@ import { Settings, environmentNameOf } from "./settings.js";
 import type { Environment, RawNodeOptions } from "./settings.js";
 import { readCertificates, remarksOn } from "./tls/certificates.js";
 import type { CertificateFiles } from "./tls/certificates.js";
+import { tryAddress } from "./try-addresses.js";
 import { demandWritable } from "./writable-directory.js";
 
 const OPTIONS = [...Object.keys(SETTINGS), ...Object.keys(KNOBS)] as (
@@ -53,12 +54,15 @@ export async function checkStart(
 ): Promise<StartReport> {
   const settings = new Settings(raw, environment, openConfigFile(raw.config, environment["RAFTKV_CONFIG"]));
   const options = readNodeOptions(settings);
+  demandMounted(options.dataDir);
   const existing = demandWritable(options.dataDir, settings.nameOf("dataDir"));
   checkDataDirectory(options);
   const quarantine = readQuarantine(options.dataDir);
   if (quarantine !== null) throw quarantine;
   const remarks = [
     ...unknownVariables(environment),
+    ...remarksOnName(options.dataDir),
+    ...remarksOnMounts(options.dataDir),
     ...(await spaceRemarks(options, existing, statfsOf)),
     ...(await addressRemarks(options.listenClient)),
     ...(await addressRemarks(options.listenPeer)),
@@ -86,15 +90,13 @@ async function spaceRemarks(
 
 /** @throws {ListenError} the address is none of this machine's, or not for this user. */
 async function addressRemarks(address: HostPort): Promise<string[]> {
-  const server = createServer();
   try {
-    await listen(server, address);
+    await tryAddress(address);
   } catch (error) {
     const { cause } = error as { readonly cause?: NodeJS.ErrnoException };
     if (!(error instanceof ListenError) || cause?.code !== "EADDRINUSE") throw error;
     return [`${formatHostPort(address)} is in use now: a node that runs there must be stopped first`];
   }
-  await new Promise((resolve) => server.close(resolve));
   return [];
 }
 

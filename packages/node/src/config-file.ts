@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { resolve } from "node:path";
 import type * as Yaml from "yaml";
 import type { LineCounter, Pair, YAMLMap } from "yaml";
+import { filePath } from "./data-dir/given-path.js";
 import { KNOBS } from "./knobs.js";
 import { SETTINGS } from "./setting-table.js";
 import { ConfigurationError, flagOf, keyOf } from "./settings.js";
@@ -35,7 +35,11 @@ export class ConfigFile {
     if (problem !== undefined) {
       // Its first line says what is wrong; the others draw the place.
       const what = problem.message.split("\n", 1)[0]?.replace(/:$/, "") ?? problem.code;
-      throw new ConfigurationError(flag, path, `one map in YAML, as in "tick-ms: 10": ${what}`);
+      throw new ConfigurationError(
+        flag,
+        path,
+        `one map in YAML, as in "tick-ms: 10": ${what}${oddSpaceIn(text)}`,
+      );
     }
     const { contents } = document;
     // An empty file, or one of comments, says nothing: that is allowed.
@@ -70,7 +74,15 @@ function readText(flag: string, path: string): string {
   }
   if (bytes.length > FILE_BYTES_MAX)
     throw new ConfigurationError(flag, path, `a file of at most ${FILE_BYTES_MAX} bytes`);
-  return bytes.toString("utf8");
+  // Windows PowerShell writes UTF-16. YAML allows that, and a CR alone as a line's end; the parser knows of neither.
+  const isUtf16 = bytes[0] === 0xff && bytes[1] === 0xfe;
+  return bytes.toString(isUtf16 ? "utf16le" : "utf8").replaceAll(/\r\n?/g, "\n");
+}
+
+/** What is copied from a web page has spaces that YAML takes for letters, and that nobody sees. */
+function oddSpaceIn(text: string): string {
+  const line = text.split("\n").findIndex((content) => content.includes("\u00a0")) + 1;
+  return line === 0 ? "" : `; line ${line} has a no-break space (U+00A0)`;
 }
 
 /** As it is written: `0x10` and `1e3` are refused later on as they would be behind a flag. */
@@ -120,7 +132,8 @@ function distance(a: string, b: string): number {
 
 /** The file that `--config` or RAFTKV_CONFIG names; null when neither does. */
 export function openConfigFile(flag: string | undefined, variable: string | undefined): ConfigFile | null {
-  if (flag !== undefined) return new ConfigFile(flagOf("config"), resolve(flag));
-  if (variable === undefined || variable.trim() === "") return null;
-  return new ConfigFile("RAFTKV_CONFIG", resolve(variable));
+  const text = flag ?? variable ?? "";
+  if (flag === undefined && text.trim() === "") return null;
+  const setting = flag === undefined ? "RAFTKV_CONFIG" : flagOf("config");
+  return new ConfigFile(setting, filePath({ setting, text }));
 }

@@ -1,10 +1,18 @@
 /** What a node process exits with. The same numbers stand in docs/cli.md. */
-export const EXIT = { usage: 2, invariant: 70, storage: 74, inUse: 75, damaged: 76, removed: 77 } as const;
+export const EXIT = {
+  usage: 2,
+  notYet: 69,
+  invariant: 70,
+  storage: 74,
+  inUse: 75,
+  damaged: 76,
+  removed: 77,
+} as const;
 
 /** The data directory cannot be used as it was asked for. Says what is there and what is allowed. */
 export class DataDirectoryError extends Error {
   override readonly name = "DataDirectoryError";
-  readonly code: "NO_DATA" | "FOREIGN_DATA" | "DAMAGED" | "REMOVED" | "UNFINISHED";
+  readonly code: "NO_DATA" | "NOT_MOUNTED" | "FOREIGN_DATA" | "DAMAGED" | "REMOVED" | "UNFINISHED";
 
   constructor(code: DataDirectoryError["code"], message: string) {
     super(message);
@@ -47,16 +55,22 @@ export class ReplicaDiffersError extends Error {
   }
 }
 
+/** Why a socket cannot listen, where waiting does not help. An address, a name or a port may be there a moment later. */
+const LASTING_LISTEN_FAULTS = new Set(["EACCES", "EPERM", "EINVAL", "EAFNOSUPPORT"]);
+
 /** The process cannot listen where it was told to. */
 export class ListenError extends Error {
   override readonly name = "ListenError";
   readonly code = "LISTEN_FAILED";
   readonly address: string;
+  /** The address may be right, and not be there or free yet, as just after a boot. */
+  readonly mayPass: boolean;
 
   constructor(address: string, cause: NodeJS.ErrnoException) {
     const why = cause.code === "EADDRINUSE" ? "the port is in use" : cause.message;
     super(`cannot listen on ${address}: ${why}`, { cause });
     this.address = address;
+    this.mayPass = !LASTING_LISTEN_FAULTS.has(cause.code ?? "");
   }
 }
 
@@ -71,6 +85,7 @@ const EXIT_CODES: Readonly<Record<string, number>> = {
   WAL_FORMAT: EXIT.usage,
   NEWER_FORMAT: EXIT.usage,
   UNKNOWN_FORMAT: EXIT.usage,
+  NOT_MOUNTED: EXIT.notYet,
   WAL_LOCKED: EXIT.inUse,
   REMOVED: EXIT.removed,
   DAMAGED: EXIT.damaged,
@@ -97,7 +112,8 @@ const NETWORK_CODES = new Set([
 
 /** The exit status for an error that ends the process. What nobody expected is a bug of ours (C6, F4). */
 export function exitCodeOf(error: unknown): number {
-  const { code, syscall } = (error ?? {}) as { readonly code?: unknown; readonly syscall?: unknown };
+  const { code, mayPass, syscall } = (error ?? {}) as Readonly<Record<string, unknown>>;
+  if (mayPass === true) return EXIT.notYet;
   const known = typeof code === "string" ? EXIT_CODES[code] : undefined;
   if (known !== undefined) return known;
   // The file system said no, to the log, the store or node.json.

@@ -1,7 +1,7 @@
-import { resolve } from "node:path";
 import { MEMBERS_MAX, isMemberName } from "@raftkv/protocol/member-name";
 import { parseFsmSyncMode } from "@raftkv/store/sync-mode";
 import { openConfigFile } from "./config-file.js";
+import { directoryPath } from "./data-dir/given-path.js";
 import { HOST_PORT_ALLOWED, formatHostPort, isLoopback, isWildcard, parseHostPort } from "./host-port.js";
 import type { HostPort } from "./host-port.js";
 import { knobAllowed, parseKnob } from "./knob.js";
@@ -49,7 +49,8 @@ export const MEMBERS_ALLOWED =
 const WITNESS_SUFFIX = "/witness";
 
 function parseName(text: string): string | null {
-  return isMemberName(text) ? text : null;
+  const name = text.trim();
+  return isMemberName(name) ? name : null;
 }
 
 /** Null when it is none; see `MEMBERS_ALLOWED`. */
@@ -58,7 +59,7 @@ export function parseMembers(text: string): readonly InitialMember[] | null {
   const seen = new Set<string>();
   for (const part of text.split(",")) {
     const split = part.indexOf("=");
-    const name = parseName(part.slice(0, Math.max(split, 0)).trim());
+    const name = parseName(part.slice(0, Math.max(split, 0)));
     const place = part.slice(split + 1).trim();
     const witness = place.endsWith(WITNESS_SUFFIX);
     const address = parseHostPort(witness ? place.slice(0, -WITNESS_SUFFIX.length) : place);
@@ -77,8 +78,10 @@ function parseLogLevel(text: string): LogLevel | null {
   return LOG_LEVELS.find((level) => level === text.trim().toLowerCase()) ?? null;
 }
 
-function parseDataDir(text: string): string | null {
-  return text === "" || text.includes("\0") ? null : resolve(text);
+function readDataDir(settings: Settings): string {
+  const given = settings.given("dataDir");
+  if (given === null) throw new ConfigurationError(flagOf("dataDir"), null, "a directory");
+  return directoryPath(given, { env: settings.environment });
 }
 
 function readKnobs(settings: Settings): KnobValues {
@@ -223,7 +226,7 @@ export function readNodeOptions(settings: Settings): NodeOptions {
   const knobs = readKnobs(settings);
   checkKnobs(settings, knobs);
   const name = settings.required("name", NAME_ALLOWED, parseName);
-  const dataDir = settings.required("dataDir", "a directory", parseDataDir);
+  const dataDir = readDataDir(settings);
   const tls = readTlsOptions(settings);
   const addresses = readAddresses(settings, insecure, tls);
   const start = readStart(settings);

@@ -3,6 +3,7 @@ import { exitCodeOf } from "./errors.js";
 import { startNode } from "./start-node.js";
 import type { RunningNode } from "./running-node.js";
 import type { NodeOptions } from "./options.js";
+import { visibleLines } from "./visible-text.js";
 
 /** A clean stop that takes longer than this has hung: the log is safe without it. */
 const STOP_MS = 20_000;
@@ -39,7 +40,7 @@ export async function runNode(options: NodeOptions): Promise<never> {
     await Promise.race([stop, node.ended, crash]);
     await Promise.race([stopped(node), crash]);
   } catch (error) {
-    process.stderr.write(`error: ${describe(error)}\n`);
+    process.stderr.write(`error: ${visibleLines(describe(error))}\n`);
     process.exit(exitCodeOf(error));
   }
   process.exit(0);

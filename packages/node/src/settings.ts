@@ -1,6 +1,7 @@
 import type { ConfigFile } from "./config-file.js";
 import type { NodeOptions } from "./options.js";
 import type { TlsFileName, TlsOptions } from "./tls/options.js";
+import { visible } from "./visible-text.js";
 
 /** What the command line or a program gives, by the names of NodeOptions; `init` and `join` instead of `start`, and each file of TLS by itself. */
 export type RawNodeOptions = {
@@ -11,20 +12,20 @@ export type RawTextName = Exclude<keyof NodeOptions, "start" | keyof TlsOptions 
 export type RawFlagName = "init" | "join" | "insecure" | "witness" | "clientCertAuth";
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** A setting that cannot be used. `setting` is the flag, the variable or the place in a file that was wrong. Exit code 2. */
+/** A setting that cannot be used. `setting` is the flag, the variable or the place in a file that was wrong. Exit code 2, unless it may pass. */
 export class ConfigurationError extends Error {
   override readonly name = "ConfigurationError";
   readonly code = "BAD_CONFIGURATION";
   readonly setting: string;
   readonly value: string | null;
   readonly allowed: string;
+  /** The setting may be right, and what it names not there yet, as just after a boot. */
+  readonly mayPass: boolean;
 
-  constructor(setting: string, value: string | null, allowed: string) {
-    super(
-      value === null
-        ? `${setting} is missing: ${allowed}`
-        : `${setting} is "${value}", but must be ${allowed}`,
-    );
+  constructor(setting: string, value: string | null, allowed: string, { mayPass = false } = {}) {
+    const what = value === null ? `is missing: ${allowed}` : `is "${value}", but must be ${allowed}`;
+    super(visible(`${setting} ${what}`));
+    this.mayPass = mayPass;
     this.setting = setting;
     this.value = value;
     this.allowed = allowed;
@@ -56,12 +57,12 @@ export interface Given {
 /** A flag goes before its variable, that before the file, and an empty variable counts as none. */
 export class Settings {
   readonly #raw: RawNodeOptions;
-  readonly #environment: Environment;
+  readonly environment: Environment;
   readonly #file: ConfigFile | null;
 
   constructor(raw: RawNodeOptions, environment: Environment, file: ConfigFile | null) {
     this.#raw = raw;
-    this.#environment = environment;
+    this.environment = environment;
     this.#file = file;
   }
 
@@ -69,7 +70,7 @@ export class Settings {
     const flag = this.#raw[option];
     if (flag !== undefined) return { setting: flagOf(option), text: String(flag) };
     const setting = environmentNameOf(option);
-    const text = this.#environment[setting];
+    const text = this.environment[setting];
     if (text !== undefined && text.trim() !== "") return { setting, text };
     return this.#file?.given(option) ?? null;
   }

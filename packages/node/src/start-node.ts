@@ -1,5 +1,7 @@
 import { join } from "node:path";
 import { LogWriter } from "raft-ts";
+import { remarksOnName } from "./data-dir/given-path.js";
+import { demandMounted, markMounts, remarksOnMounts } from "./data-dir/mount-marker.js";
 import { FIRST_GROUP } from "./group/open-group.js";
 import { checkDataDirectory, createDirectory, opensAsWitness } from "./identity.js";
 import { segmentBytes } from "./limits.js";
@@ -10,6 +12,7 @@ import { Node } from "./node.js";
 import { OpeningLines } from "./opening-lines.js";
 import type { NodeOptions } from "./options.js";
 import type { NodeParts, RunningNode } from "./running-node.js";
+import { tryAddresses } from "./try-addresses.js";
 import { logWalEvent } from "./wal-events.js";
 import { demandWritable } from "./writable-directory.js";
 
@@ -18,13 +21,17 @@ import { demandWritable } from "./writable-directory.js";
  * @throws errors with a `code` that `exitCodeOf` knows; nothing is left open then.
  */
 export async function startNode(options: NodeOptions, parts: NodeParts = {}): Promise<RunningNode> {
+  // First, since a mount point without its disk is often not the node's to write to.
+  demandMounted(options.dataDir);
   demandWritable(options.dataDir);
   checkDataDirectory(options);
+  await tryAddresses(options);
   createDirectory(options.dataDir);
   const timings = new Timings();
   let node: Node | null = null;
   const place = (): LogPlace => ({ group: FIRST_GROUP, term: node?.term ?? 0 });
   const logger = createLogger(options.logLevel, options.name, place);
+  for (const remark of settleIn(options)) logger.warn(remark);
   const lines = new OpeningLines(logger);
   const log = await LogWriter.open({
     ...(parts.fileSystem === undefined ? {} : { fileSystem: parts.fileSystem }),
@@ -54,4 +61,11 @@ export async function startNode(options: NodeOptions, parts: NodeParts = {}): Pr
     throw error;
   }
   return node;
+}
+
+/** Marks the disks before anything is written to them, and returns what whoever runs the node should know of its directory. */
+function settleIn({ dataDir, start }: NodeOptions): readonly string[] {
+  const unmarked = markMounts(dataDir);
+  // Without --init and --join an empty directory is refused anyway.
+  return [...remarksOnName(dataDir), ...remarksOnMounts(dataDir), ...(start === "resume" ? [] : unmarked)];
 }

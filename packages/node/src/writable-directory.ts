@@ -12,7 +12,7 @@ import {
 import { dirname, join } from "node:path";
 import { ConfigurationError } from "./settings.js";
 
-/** What the next start would meet again. In /proc it is ENOENT. */
+/** What the next start would meet again, but for EROFS: a disk is read-only while it is checked. In /proc it is ENOENT. */
 const DENIALS = new Set(["EACCES", "EPERM", "EROFS", "ENOTDIR", "ENOENT", "ELOOP", "ENAMETOOLONG"]);
 const READ_AND_WRITE = constants.R_OK | constants.W_OK | constants.X_OK;
 
@@ -29,7 +29,7 @@ export function demandWritable(dataDir: string, setting = "--data-dir"): string 
     const code = denialOf(act);
     if (code === null || (code === "ENOENT" && mayBeMissing)) return;
     const allowed = `a directory that this user can make and write to: ${what} fails with ${code}`;
-    throw new ConfigurationError(setting, dataDir, allowed);
+    throw new ConfigurationError(setting, dataDir, allowed, { mayPass: code === "EROFS" });
   };
   const making = at === dataDir ? "making one" : `making one in ${at}`;
   const probe = join(at, `.raftkv-check-${randomBytes(6).toString("hex")}`);

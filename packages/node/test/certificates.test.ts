@@ -1,7 +1,16 @@
-import { copyFileSync, mkdtempSync, renameSync, rmSync, unlinkSync } from "node:fs";
+import {
+  appendFileSync,
+  copyFileSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  unlinkSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseNodeOptions } from "@raftkv/node";
+import type { RawNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
 import type { Logger } from "../dist/logger.js";
 import { LiveCertificates } from "../dist/tls/live-certificates.js";
@@ -30,7 +39,7 @@ describe("the certificates of an address, while the node runs", () => {
     renameSync(join(folder, "new"), join(folder, name));
   }
 
-  function open(from: string): LiveCertificates {
+  function open(from: string, more: RawNodeOptions = {}): LiveCertificates {
     put("cert", from);
     put("key", `${from}-key`);
     const options = parseNodeOptions(
@@ -42,6 +51,7 @@ describe("the certificates of an address, while the node runs", () => {
         certFile: join(folder, "cert"),
         keyFile: join(folder, "key"),
         certCheckMs: CHECK_MS,
+        ...more,
       },
       {},
     );
@@ -57,6 +67,28 @@ describe("the certificates of an address, while the node runs", () => {
       nowMs += CHECK_MS;
       live.look(nowMs);
     }
+  }
+
+  for (const [file, flag] of [
+    ["ca", "--trusted-ca-file"],
+    ["cert", "--cert-file"],
+  ] as const) {
+    it(`stay, and no node starts, when ${flag} ends in half a certificate: its line is named`, () => {
+      const path = join(folder, file);
+      const more = { clientCertAuth: true, trustedCaFile: join(folder, "ca") };
+      copyFileSync(pemFile("ca"), more.trustedCaFile);
+      const live = open("server", more);
+      const before = live.memberDial.secureContext;
+      const line = readFileSync(path, "utf8").split("\n").length;
+      appendFileSync(path, readFileSync(pemFile("other-ca")).subarray(0, 200));
+      const why = new RegExp(`${flag} is .*: line ${line} begins what has no -----END`);
+      look(live, 2);
+      expect(said).to.have.length(1);
+      expect(said[0]).to.contain("not renewed").and.match(why);
+      expect(live.memberDial.secureContext).to.equal(before);
+      const files = { certFile: join(folder, "cert"), keyFile: join(folder, "key"), ...more };
+      expect(() => parseNodeOptions({ name: "n1", dataDir: folder, ...files }, {})).to.throw(why);
+    });
   }
 
   it("are taken once all files stay as they are: a half of them is no error", () => {

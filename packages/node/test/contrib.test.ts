@@ -96,6 +96,21 @@ describe("contrib/systemd", () => {
     expect(codes).to.have.members([EXIT.usage, EXIT.invariant, EXIT.inUse, EXIT.damaged, EXIT.removed]);
   });
 
+  it("starts it again without a limit, and not in a hurry", () => {
+    expect(unit).to.match(/^Restart=on-failure$/m);
+    expect(unit).to.match(/^StartLimitIntervalSec=0$/m);
+    expect(Number(/^RestartSec=(\d+)$/m.exec(unit)?.[1])).to.be.at.least(5);
+  });
+
+  it("runs no other command than the node, whose exit status alone can prevent a restart", () => {
+    expect(unit.match(/^Exec\w+/gm)).to.deep.equal(["ExecStart"]);
+  });
+
+  it("waits for the disks of the directory that the manual names", () => {
+    const [, path = "none"] = /^RequiresMountsFor=(.*)$/m.exec(unit) ?? [];
+    expect(contrib("README.md")).to.contain(`\`data-dir: ${path.replace("%i", "n1")}\``);
+  });
+
   it("is a unit that systemd takes", function () {
     const folder = mkdtempSync(join(tmpdir(), "raftkv-unit-"));
     try {
@@ -104,6 +119,7 @@ describe("contrib/systemd", () => {
       writeFileSync(path, unit.replaceAll("/usr/local/bin/raftkv", process.execPath));
       const { error, status, stderr, stdout } = spawnSync("systemd-analyze", ["verify", "--man=no", path], {
         encoding: "utf8",
+        timeout: 60_000,
       });
       if (error !== undefined) {
         console.warn("      skipped: there is no systemd-analyze");

@@ -169,7 +169,7 @@ describe("who a node is (R25)", () => {
     await nodes.start("n1");
     const taken = { ...nodes.option("n2"), listenClient: nodes.option("n1").listenClient };
     const error = await failure(startNode(taken));
-    expect(exitCodeOf(error)).to.equal(2);
+    expect(exitCodeOf(error)).to.equal(69);
     expect(error.message).to.contain(nodes.endpoint("n1"));
   });
 

@@ -96,7 +96,7 @@ export function describeEnding({ code, signal }: Ending): string {
   if (signal !== null) return `killed by ${signal}`;
   if (code === null) return "could not be started";
   // A node answers nothing, so codes of answers are not its own: Node.js ends with 1 when it crashes.
-  const meaning = code === EXIT.usage || code >= EXIT.brokenInvariant ? exitMeaning(code) : null;
+  const meaning = code === EXIT.usage || code >= EXIT.notYet ? exitMeaning(code) : null;
   return meaning === null ? `exit code ${code}` : `exit code ${code}: ${meaning}`;
 }
 

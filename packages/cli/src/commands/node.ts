@@ -3,15 +3,17 @@ import {
   KNOBS,
   SETTINGS,
   environmentNameOf,
+  exitCodeOf,
   flagOf,
   keyOf,
   parseNodeOptions,
 } from "@raftkv/node/configuration";
-import type { KnobName, NodeOptions, RawNodeOptions, Setting } from "@raftkv/node/configuration";
+import type { KnobName, RawNodeOptions, Setting } from "@raftkv/node/configuration";
+import { visible } from "@raftkv/node/visible-text";
 import type { Argv, Options } from "yargs";
 import { unescapeText } from "../arguments.js";
 import type { Chosen, Context } from "../context.js";
-import { usageError } from "../errors.js";
+import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { withNodeErrors } from "../node-errors.js";
@@ -59,7 +61,7 @@ function rawOptions(argv: Readonly<Record<string, unknown>>): RawNodeOptions {
   return raw;
 }
 
-/** Whatever is wrong, it is the configuration that is. */
+/** Whatever is wrong, it is the configuration that is, unless it may pass. */
 async function check(context: Context, raw: RawNodeOptions): Promise<ExitCode> {
   const { checkStart } = await import("@raftkv/node");
   let report: StartReport;
@@ -68,7 +70,7 @@ async function check(context: Context, raw: RawNodeOptions): Promise<ExitCode> {
   } catch (error) {
     const { code } = error as { readonly code?: unknown };
     if (!(error instanceof Error) || typeof code !== "string") throw error;
-    throw usageError(error.message, code);
+    throw new CliError(code, exitCodeOf(error) === EXIT.notYet ? EXIT.notYet : EXIT.usage, error.message);
   }
   const { given, options, remarks, resumes } = report;
   const what = resumes
@@ -81,15 +83,18 @@ async function check(context: Context, raw: RawNodeOptions): Promise<ExitCode> {
     ["setting", "value", "from"],
     given.map(({ option, setting, text }) => [keyOf(option), text, setting]),
   );
-  for (const remark of remarks) context.err.write(`note: ${remark}\n`);
-  say(context, `${options.name} can start in ${options.dataDir}, and ${what}`);
+  for (const remark of remarks) context.err.write(`note: ${visible(remark)}\n`);
+  say(context, `${options.name} can start in ${visible(options.dataDir)}, and ${what}`);
   return EXIT.done;
 }
 
 /** Does not return: the process ends with the node. What keeps a node from starting has the node's own exit codes. */
-async function run(options: NodeOptions): Promise<never> {
-  const { runNode } = await import("@raftkv/node");
-  return withNodeErrors(() => runNode(options));
+function run(context: Context, raw: RawNodeOptions): Promise<never> {
+  return withNodeErrors(async () => {
+    const options = parseNodeOptions(raw, context.env);
+    const { runNode } = await import("@raftkv/node");
+    return runNode(options);
+  });
 }
 
 export function nodeCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
@@ -126,9 +131,7 @@ export function nodeCommands(parser: Argv, context: Context, chosen: Chosen): Ar
       },
       (argv) => {
         chosen.action = async () =>
-          argv["check"]
-            ? check(context, rawOptions(argv))
-            : run(parseNodeOptions(rawOptions(argv), context.env));
+          argv["check"] ? check(context, rawOptions(argv)) : run(context, rawOptions(argv));
       },
     )
     .demandCommand(1, "node: say start");

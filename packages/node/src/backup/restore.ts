@@ -12,6 +12,7 @@ import {
   receiveSnapshot,
 } from "@raftkv/store";
 import type { Checkpoint, SnapshotAbout, SnapshotWriter } from "@raftkv/store";
+import { demandMounted, markMounts } from "../data-dir/mount-marker.js";
 import { DataDirectoryError } from "../errors.js";
 import { FIRST_GROUP } from "../group/open-group.js";
 import { createDirectory, newRecord, saveRecord } from "../identity.js";
@@ -85,6 +86,7 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
     throw new ConfigurationError("--initial-cluster", null, "a cluster needs a member with data");
   }
   for (const { dataDir } of targets) {
+    demandMounted(resolve(dataDir));
     demandWritable(resolve(dataDir));
     await demandEmpty(dataDir);
   }
@@ -95,7 +97,10 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
       places.push({ dataDir, outermost: createDirectory(resolve(dataDir)) });
       making.push(await begin({ name, dataDir }, members));
     }
-    return await restore(options, making);
+    const restored = await restore(options, making);
+    // The node tells at its start of a marker that cannot be made.
+    for (const { dataDir } of targets) markMounts(resolve(dataDir));
+    return restored;
   } catch (error) {
     for (const { writer } of making) await writer?.abort();
     // The first may have made what all are in.

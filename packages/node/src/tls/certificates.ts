@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
 import type { SecureContext, SecureContextOptions } from "node:tls";
+import { PemError, wholeCertificates } from "@raftkv/protocol/pem";
 import { ConfigurationError } from "../settings.js";
 
 /** A file as whoever started the node has named it. */
@@ -37,18 +38,21 @@ export interface Certificates {
 const SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
 const CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
 
+/** Why a file cannot be read, where waiting does not help. One that is missing may be mounted or fetched a moment later. */
+const LASTING_FAULTS = new Set(["EACCES", "EPERM", "EISDIR", "ENOTDIR", "ELOOP", "ENAMETOOLONG"]);
+
 /** @throws {ConfigurationError} names the setting, the file, and what it must be. */
 export function readCertificates({ ca, cert, key, who }: CertificateFiles): Certificates {
-  const certPem = read(cert);
+  const certPem = certificatesIn(cert);
   const keyPem = read(key);
-  const certificate = certificateIn(cert, certPem);
+  const certificate = new X509Certificate(certPem);
   checkUsage(cert, certificate, who);
   if (!certificate.checkPrivateKey(privateKeyIn(key, keyPem)))
     throw wrong(key, `the private key of the certificate in ${cert.path}`);
   const contextOptions: SecureContextOptions = {
     cert: certPem,
     key: keyPem,
-    ...(ca === null ? {} : { ca: authoritiesIn(ca) }),
+    ...(ca === null ? {} : { ca: certificatesIn(ca) }),
     minVersion: "TLSv1.2",
     // Without tickets nobody resumes a session: whoever connects is looked at by the CA that holds now, and Node.js takes one that
     // resumes without a certificate for trusted. Connections last long, so there is nothing to be saved. Nor may another certificate take
@@ -95,25 +99,22 @@ function read(file: NamedFile): Buffer {
     bytes = readFileSync(file.path);
   } catch (error) {
     const { code = "EIO" } = error as NodeJS.ErrnoException;
-    throw wrong(file, `a file that can be read, and that fails with ${code}`);
+    const mayPass = !LASTING_FAULTS.has(code);
+    throw wrong(file, `a file that can be read, and that fails with ${code}`, { mayPass });
   }
-  if (!bytes.includes("-----BEGIN ")) throw wrong(file, "a file in PEM, with a line -----BEGIN …");
-  return bytes;
+  if (bytes.includes("-----BEGIN ")) return bytes;
+  // Whoever fetches a secret makes the file first, and fills it then.
+  throw wrong(file, "a file in PEM, with a line -----BEGIN …", { mayPass: bytes.length === 0 });
 }
 
-function certificateIn(file: NamedFile, pem: Buffer): X509Certificate {
+function certificatesIn(file: NamedFile): Buffer {
   try {
-    return new X509Certificate(pem);
+    return wholeCertificates(read(file));
   } catch (error) {
-    throw wrong(file, `a certificate in PEM: ${(error as Error).message}`);
+    throw error instanceof PemError
+      ? wrong(file, `a certificate in PEM, or several: ${error.message}`)
+      : error;
   }
-}
-
-function authoritiesIn(file: NamedFile): Buffer {
-  const pem = read(file);
-  // A file without any would be taken, and nobody let in.
-  certificateIn(file, pem);
-  return pem;
 }
 
 function privateKeyIn(file: NamedFile, pem: Buffer): KeyObject {
@@ -140,6 +141,6 @@ function contextOf(file: NamedFile, options: SecureContextOptions): SecureContex
   }
 }
 
-function wrong({ path, setting }: NamedFile, allowed: string): ConfigurationError {
-  return new ConfigurationError(setting, path, allowed);
+function wrong({ path, setting }: NamedFile, allowed: string, { mayPass = false } = {}): ConfigurationError {
+  return new ConfigurationError(setting, path, allowed, { mayPass });
 }

@@ -1,4 +1,4 @@
-import { resolve } from "node:path";
+import { filePath } from "../data-dir/given-path.js";
 import { ConfigurationError, flagOf } from "../settings.js";
 import type { Settings } from "../settings.js";
 import { readCertificates } from "./certificates.js";
@@ -65,9 +65,8 @@ function fileOf(settings: Settings, option: TlsFileName): NamedFile | null {
   // It may be a private key, and what is said here ends up in logs.
   if (text.includes("-----BEGIN "))
     throw new ConfigurationError(setting, "-----BEGIN …", "the name of a file, not what is in it");
-  if (text === "" || text.includes("\0")) throw new ConfigurationError(setting, text, "a file");
   // The process may change its own directory.
-  return { setting, path: resolve(text) };
+  return { setting, path: filePath(given) };
 }
 
 function pairOf(

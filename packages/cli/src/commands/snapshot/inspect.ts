@@ -1,8 +1,8 @@
 import { statSync } from "node:fs";
-import { resolve } from "node:path";
 import type { SnapshotFileError, SnapshotInspection } from "@raftkv/node";
 import { unescapeText } from "../../arguments.js";
 import type { Context } from "../../context.js";
+import { fileArgument } from "../../directory-argument.js";
 import { CliError, usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
@@ -15,7 +15,7 @@ const SHOWN_FROM_BYTES = 64 * MIB;
 /** @throws {CliError} BAD_INPUT: there is no such file. */
 export function snapshotPath(context: Context, shielded: string): string {
   const file = unescapeText(shielded);
-  const path = resolve(context.cwd, file);
+  const path = fileArgument(context, "FILE", file);
   try {
     if (statSync(path).isFile()) return path;
   } catch (error) {

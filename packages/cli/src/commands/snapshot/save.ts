@@ -10,12 +10,13 @@ import {
   writeFileSync,
 } from "node:fs";
 import type { IncomingMessage } from "node:http";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, dirname, join } from "node:path";
 import type { SnapshotFileParser } from "@raftkv/node";
 import { unescapeText } from "../../arguments.js";
 import { splitAddress } from "../../address.js";
 import { probeReason } from "../../cluster/probe.js";
 import type { Context } from "../../context.js";
+import { fileArgument } from "../../directory-argument.js";
 import { parseDuration } from "../../duration.js";
 import { findEndpoints, namedCluster, stoppedHint, wantedCluster } from "../../endpoints.js";
 import type { ClusterIdArgument } from "../../endpoints.js";
@@ -46,7 +47,7 @@ const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
  * @throws {CliError} FILE_EXISTS, BAD_OUTPUT, UNAVAILABLE, WRONG_CLUSTER, MIXED_CLUSTERS, SNAPSHOT_DAMAGED.
  */
 export async function save(context: Context, argv: SaveArguments): Promise<ExitCode> {
-  const path = resolve(context.cwd, unescapeText(argv.file));
+  const path = fileArgument(context, "FILE", unescapeText(argv.file));
   demandFree(path, argv);
   // In a container each process has the same number.
   const temporary = join(dirname(path), `.${basename(path)}.${randomBytes(6).toString("hex")}.tmp`);
