@@ -9,6 +9,7 @@ x-node: &node
   restart: unless-stopped
   stop_grace_period: 30s
 
+# RAFTKV_INIT is for the first start. Take it out once the cluster serves: nodes that have lost their volumes would begin an empty cluster.
 x-settings: &settings
   RAFTKV_INIT: "true"
   RAFTKV_INSECURE: "true"
