@@ -23,6 +23,7 @@ const WITH_FILE = [
   "snapshot save",
   "snapshot inspect",
   "snapshot restore",
+  "import --endpoints 127.0.0.1:1",
   "status --endpoints 127.0.0.1:1 --cacert",
 ];
 

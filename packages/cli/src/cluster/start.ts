@@ -131,6 +131,7 @@ function startUnderLock(directory: string, wish: ClusterWish, env: Environment):
 /** What the process of a node ends with when it cannot serve; a command that started it ends with the same. */
 const NODE_EXITS: readonly number[] = [
   EXIT.usage,
+  EXIT.notYet,
   EXIT.brokenInvariant,
   EXIT.storageFailed,
   EXIT.directoryInUse,

@@ -1,5 +1,4 @@
 import { createReadStream, openSync, statSync } from "node:fs";
-import { resolve } from "node:path";
 import type { Readable } from "node:stream";
 import type { Appender, Operation, RaftKvError } from "@raftkv/client";
 import type { Argv } from "yargs";
@@ -8,6 +7,7 @@ import { withClient } from "../cluster-request.js";
 import type { ClusterOptions } from "../cluster-request.js";
 import type { Heading } from "../commands.js";
 import type { Chosen, Context } from "../context.js";
+import { fileArgument } from "../directory-argument.js";
 import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
@@ -31,7 +31,7 @@ const SHOWN_FROM_KEYS = 10_000;
 function inputOf(context: Context, shielded: string): Readable {
   const file = unescapeText(shielded);
   if (file === "-") return context.input;
-  const path = resolve(context.cwd, file);
+  const path = fileArgument(context, "FILE", file);
   try {
     if (statSync(path).isDirectory()) throw usageError(`${file} is a directory`, "BAD_INPUT");
     // Opened here: a stream that cannot be opened says so while this process still connects, when nobody listens to it.
