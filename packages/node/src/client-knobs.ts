@@ -228,6 +228,21 @@ export const CLIENT_KNOBS = {
     unit: "ms",
     description: "time in which ten lines of one kind about connections are written, and the others counted",
   },
+  logUnreadBytes: {
+    default: 1 * MIB,
+    min: 4 * KIB,
+    max: 16 * MIB,
+    unit: "bytes",
+    description:
+      "log lines that wait for a reader of standard output that is behind; of more the oldest are dropped",
+  },
+  logExitWaitMs: {
+    default: 2_000,
+    min: 0,
+    max: 60_000,
+    unit: "ms",
+    description: "how long a node that ends waits for that reader to take its last lines",
+  },
   requestTimeoutMs: {
     default: 5_000,
     min: 10,

@@ -1,15 +1,14 @@
 import { createRequire } from "node:module";
 import { pino } from "pino";
-import type { Logger } from "pino";
-import type { PinoPretty } from "pino-pretty";
+import type { Logger, LoggerOptions } from "pino";
+import type * as PinoPretty from "pino-pretty";
 import type { LogLevel } from "./log-levels.js";
+import { standardOutput } from "./logging/standard-streams.js";
+import type { LogLimits } from "./logging/standard-streams.js";
 
 export type { Logger } from "pino";
 
 const require = createRequire(import.meta.url);
-
-/** More lines than this are lost while none can be written. */
-const UNWRITTEN_BYTES_MAX = 1024 * 1024;
 
 /** What every log line has beside the node's name. */
 export interface LogPlace {
@@ -17,31 +16,45 @@ export interface LogPlace {
   readonly term: number;
 }
 
-/** One JSON object a line; on a terminal lines that a person can read. `place` is asked for each line that is written. */
-export function createLogger(level: LogLevel, node: string, place: () => LogPlace): Logger {
-  const options = { level, base: { node }, mixin: place };
-  if (process.stdout.isTTY) {
-    // Loaded where it is needed: 35 ms of the start of every other node.
-    const pretty = require("pino-pretty") as typeof PinoPretty;
-    const stream = pretty({
-      colorize: true,
-      ignore: "pid,hostname,node,group,term",
-      messageFormat: "{node} group {group} term {term}: {msg}",
-      sync: true,
-    });
-    return pino(options, stream);
-  }
-  return pino(options, standardOutput());
-}
+/** Turns a line of JSON into what is written. */
+type Format = (json: string) => string;
 
 /**
- * Synchronous: the last line before an exit is the one that matters. A full disk of logs must not end a node, and with it every other that writes
- * there: what cannot be written waits for the next line.
+ * One JSON object a line; on a terminal lines that a person can read. `place` is asked for each line that is written. No line waits
+ * for its reader: a hung log service or a full disk of logs must not stop a node, and with it every other that writes there.
  */
-function standardOutput(): ReturnType<typeof pino.destination> {
-  const output = pino.destination({ dest: 1, sync: true, maxLength: UNWRITTEN_BYTES_MAX });
-  output.on("error", () => undefined);
-  // Behind a fatal line pino would try until all is written, for good, and the node would stand still meanwhile.
-  output.flushSync = () => undefined;
-  return output;
+export function createLogger(
+  level: LogLevel,
+  node: string,
+  place: () => LogPlace,
+  limits?: LogLimits,
+): Logger {
+  const options = { level, base: { node }, mixin: place };
+  const format: Format = process.stdout.isTTY ? forPeople() : (json) => json;
+  const output = standardOutput(limits);
+  if (level !== "silent") output.gapLine = gapLines(options, format);
+  return pino(options, { write: (json) => output.write(format(json)) });
+}
+
+function forPeople(): Format {
+  // Loaded where it is needed: 35 ms of the start of every other node.
+  const { prettyFactory } = require("pino-pretty") as typeof PinoPretty;
+  return prettyFactory({
+    colorize: true,
+    ignore: "pid,hostname,node,group,term",
+    messageFormat: "{node} group {group} term {term}: {msg}",
+  });
+}
+
+/** The line that tells of dropped ones looks like all others, and is written at every log level. */
+function gapLines(options: LoggerOptions, format: Format): (count: number) => string {
+  let line = "";
+  const logger = pino({ ...options, level: "warn" }, { write: (json) => (line = format(json)) });
+  return (dropped) => {
+    logger.warn(
+      { dropped },
+      `${dropped} log lines were dropped here: the log was not read, or could not be written`,
+    );
+    return line;
+  };
 }

@@ -4,6 +4,7 @@ import { Counter, Gauge, Registry, collectDefaultMetrics } from "prom-client";
 import { ReplicaDiffersError } from "./errors.js";
 import type { Group } from "./group/group.js";
 import type { HashChecksState } from "./group/hash-checks.js";
+import { droppedLines } from "./logging/standard-streams.js";
 import type { ClientTraffic } from "./metrics/client-traffic.js";
 import { registerCertificateMetric } from "./metrics/certificate-metric.js";
 import type { ShownCertificate } from "./metrics/certificate-metric.js";
@@ -131,6 +132,12 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
   });
   registerLeaseMetrics(registry, () => serving()?.group ?? null);
   registerStoreMetrics(registry, () => serving()?.store ?? null);
+  counter(
+    registry,
+    "raftkv_log_lines_dropped_total",
+    "Log lines that were dropped because nobody read them",
+    droppedLines,
+  );
   counter(registry, "raftkv_elections_stood_total", "Terms in which this node stood for election", () => {
     return serving()?.group.elections.stood ?? 0;
   });

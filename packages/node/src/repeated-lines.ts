@@ -11,7 +11,7 @@ interface Kind {
 }
 
 /**
- * Warnings that strangers can cause as often as they like. Each line is a write that the node waits for, so of one kind only the
+ * Warnings that strangers can cause as often as they like. Each line costs a write and pushes others out of sight, so of one kind only the
  * first ten in `everyMs` are written, and then one that tells how many more there were (C7).
  */
 export class RepeatedLines {
