@@ -1,7 +1,8 @@
 import { readSync } from "node:fs";
-import { mkdir, open, readFile, readdir, rename, rm, statfs } from "node:fs/promises";
+import { mkdir, open, readFile, readdir, rename, rm } from "node:fs/promises";
 import type { FileHandle } from "node:fs/promises";
 import { dirname } from "node:path";
+import { fileSystemSpace } from "./file-system-space.js";
 
 /** What the checkpoint asks of the disk; the tests break it off at every step. */
 export interface FileSystem {
@@ -78,7 +79,7 @@ export const nodeFileSystem: FileSystem = {
   },
 
   async freeBytes(path) {
-    const { bavail, bsize } = await statfs(path);
+    const { bavail, bsize } = await fileSystemSpace(path);
     return bavail * bsize;
   },
 
