@@ -8,6 +8,7 @@ import { clusterIdOf, saveRecord } from "./identity.js";
 import type { MemberRecord, NodeRecord } from "./identity.js";
 import type { NodeOptions } from "./options.js";
 import { judgePeer } from "./judge-peer.js";
+import { Whereabouts } from "./peer/whereabouts.js";
 
 /** Why a peer is not talked to. */
 export interface PeerRefusal {
@@ -43,6 +44,7 @@ export interface FormationContext {
 export class Formation {
   readonly #options: NodeOptions;
   readonly #context: FormationContext;
+  readonly #whereabouts: Whereabouts;
   #record: NodeRecord;
   /** Of the configuration in force, while that is not committed. */
   #uncommitted: Members = NONE;
@@ -62,6 +64,7 @@ export class Formation {
     this.#options = options;
     this.#context = context;
     this.#record = record;
+    this.#whereabouts = new Whereabouts(options.initialCluster);
   }
 
   get record(): NodeRecord {
@@ -128,6 +131,18 @@ export class Formation {
     return this.#answered.get(name) ?? null;
   }
 
+  /** Where a server says that it runs; null when nothing speaks against the configuration. */
+  runsAt(id: string): string | null {
+    return id === this.#record.serverId
+      ? formatHostPort(this.#options.advertisePeer)
+      : this.#whereabouts.said(id);
+  }
+
+  /** Where else a member is looked for. */
+  elsewhere(member: MemberRecord): string[] {
+    return this.#whereabouts.elsewhere(member);
+  }
+
   /** The members as they stand in a configuration's directory. */
   entries(): MemberEntry[] {
     return this.#record.members.map(({ client, name, peer, serverId: id, witness }) => ({
@@ -149,7 +164,7 @@ export class Formation {
       serverId: own,
       advertisePeer: formatHostPort(this.#options.advertisePeer),
       advertiseClient: formatHostPort(this.#options.advertiseClient),
-      members,
+      members: this.#whereabouts.asHeard(members),
       membersIndex,
       restored: restored?.source ?? null,
       logFormat: this.#context.logFormat,
@@ -219,12 +234,28 @@ export class Formation {
       this.#answered.set(peer.name, { id: serverId(id), peer: address, client });
     }
     this.#remember(peer);
+    this.#locate(peer);
     const { name, serverId: own } = this.#record;
     if (peer.members.some((known) => known.name === name && known.serverId === own)) {
       this.#confirmedBy.add(peer.name);
     }
     if (!this.formed) this.#formWhenComplete();
     return null;
+  }
+
+  /** A peer looked for another member at this address. Where members have swapped theirs, that is how they hear of each other. */
+  overhear(peer: PeerIdentity): void {
+    if (judgePeer(this, peer) === null) this.#locate(peer);
+  }
+
+  /** Only a member of this very cluster is believed where it is, and where the others are (R25). */
+  #locate(peer: PeerIdentity): void {
+    if (!this.formed || peer.clusterId !== this.#record.clusterId || this.member(peer.serverId) === null)
+      return;
+    const all = (): string => JSON.stringify(this.members.map((member) => this.elsewhere(member)));
+    const before = all();
+    this.#whereabouts.heard(peer, this.identity());
+    if (all() !== before) this.#context.onMembers();
   }
 
   /** Members that are committed behind those that have this server are without it: it was removed, and missed that (R25). */

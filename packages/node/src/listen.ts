@@ -1,10 +1,14 @@
 import type { Server } from "node:http";
+import type { AddressInfo } from "node:net";
 import { ListenError } from "./errors.js";
 import { formatHostPort } from "./host-port.js";
 import type { HostPort } from "./host-port.js";
 
-/** @throws {ListenError} names the address and why, as with a port in use. */
-export async function listen(server: Server, address: HostPort): Promise<void> {
+/**
+ * Returns the address that the server is bound to: of a name, the one that it has on this machine.
+ * @throws {ListenError} names the address and why, as with a port in use.
+ */
+export async function listen(server: Server, address: HostPort): Promise<HostPort> {
   await new Promise<void>((resolve, reject) => {
     const failed = (error: NodeJS.ErrnoException): void =>
       reject(new ListenError(formatHostPort(address), error));
@@ -14,4 +18,6 @@ export async function listen(server: Server, address: HostPort): Promise<void> {
       resolve();
     });
   });
+  const { address: host, port } = server.address() as AddressInfo;
+  return { host, port };
 }

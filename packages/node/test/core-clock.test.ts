@@ -27,7 +27,13 @@ describe("the core's clock (R8, R19)", () => {
       bodies: { clear: () => undefined },
       space: { takesEntries: true },
       checkpointer: { idle: async () => undefined, tick: () => undefined, applied: () => undefined },
-      places: { entries: () => [], member: () => null, answered: () => null, logFormatOf: () => null },
+      places: {
+        entries: () => [],
+        member: () => null,
+        answered: () => null,
+        runsAt: () => null,
+        logFormatOf: () => null,
+      },
       onConfiguration: () => undefined,
       onFailed: (error: unknown) => {
         throw error;

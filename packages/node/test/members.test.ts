@@ -86,6 +86,7 @@ function over(
       entries: () => [],
       member: () => null,
       answered: (name) => answered.get(name) ?? null,
+      runsAt: () => null,
       logFormatOf: () => formats.met,
     },
     onConfiguration: () => undefined,

@@ -53,6 +53,8 @@ export interface AcceptorOptions {
   readonly logger: Logger;
   readonly identity: () => PeerIdentity;
   readonly meet: (peer: PeerIdentity) => PeerRefusal | null;
+  /** A peer has come that looked for another member here. */
+  readonly onMisdirected: (peer: PeerIdentity) => void;
   /** A peer that is who it says has come. */
   readonly onGreeted: (peer: PeerHello) => void;
   /** A frame of a peer that is who it says. Throws a typed error when it cannot be trusted: the connection is cut (C6). */
@@ -120,13 +122,15 @@ export class PeerAcceptor {
     return this.#options.certificates?.expiresAtMs ?? null;
   }
 
-  async listen(): Promise<void> {
-    await listen(this.#http, this.#options.listen);
+  /** Returns the address that it is bound to. */
+  async listen(): Promise<HostPort> {
+    const bound = await listen(this.#http, this.#options.listen);
     this.#looker = setInterval(() => {
       const nowMs = performance.now();
       this.#options.certificates?.look(nowMs);
       this.#door.look(nowMs);
     }, LOOK_MS);
+    return bound;
   }
 
   async close(): Promise<void> {
@@ -241,8 +245,9 @@ export class PeerAcceptor {
           `${name} speaks ${PEER_VERSION_MIN} to ${PEER_VERSION_MAX}`,
       };
     }
-    if (hello.to !== name) return { code: "WRONG_NODE", message: `this is ${name}, not ${hello.to}` };
-    return this.#options.meet(hello);
+    if (hello.to === name) return this.#options.meet(hello);
+    this.#options.onMisdirected(hello);
+    return { code: "WRONG_NODE", message: `this is ${name}, not ${hello.to}` };
   }
 
   #count(peer: PeerHello, change: 1 | -1): void {

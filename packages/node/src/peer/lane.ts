@@ -165,7 +165,7 @@ export class LaneConnection {
   }
 
   #answered(socket: WebSocket, data: Buffer): void {
-    if (socket !== this.#socket || this.#up) return;
+    if (socket !== this.#socket || this.#up || this.#closed) return;
     try {
       const welcome = decodePeerWelcome(data);
       if (!welcome.accepted) {
@@ -178,6 +178,8 @@ export class LaneConnection {
         this.#refused(socket, refusal);
         return;
       }
+      // What the other said of the members may have made this connection needless.
+      if (this.#closed) return;
       this.#up = true;
       this.#complaint = null;
       this.#options.onUp(welcome);
@@ -224,8 +226,9 @@ export class LaneConnection {
     if (this.#pingTimer !== null) clearInterval(this.#pingTimer);
     const wasUp = this.#up;
     this.#up = false;
+    if (wasUp && !this.#closed) this.#options.onDown();
+    // Whoever was told may have closed it.
     if (this.#closed) return;
-    if (wasUp) this.#options.onDown();
     // Jitter keeps the members from dialling in step.
     const delay = this.#retryMs * (0.5 + Math.random());
     this.#retryMs = Math.min(this.#retryMs * 2, RETRY_MS_MAX);

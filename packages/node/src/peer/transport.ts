@@ -10,6 +10,7 @@ import type {
   StateHashMessage,
 } from "@raftkv/protocol";
 import type { Formation } from "../formation.js";
+import type { HostPort } from "../host-port.js";
 import type { MemberRecord } from "../identity.js";
 import { largestWriteBytes } from "../group/inflight-bytes.js";
 import type { Logger } from "../logger.js";
@@ -72,6 +73,7 @@ export class PeerTransport {
       logger,
       identity: () => formation.identity(),
       meet: (peer) => formation.meet(peer),
+      onMisdirected: (peer) => formation.overhear(peer),
       onGreeted: (peer) => this.#links.get(peer.name)?.lanes[peer.lane].hurry(),
       onFrame: (peer, bytes) => {
         // The handshake named another cluster, or was made before the cluster formed: not a member's word (R25).
@@ -85,8 +87,9 @@ export class PeerTransport {
     });
   }
 
-  async listen(): Promise<void> {
-    await this.#acceptor.listen();
+  /** Returns the address that it is bound to. */
+  listen(): Promise<HostPort> {
+    return this.#acceptor.listen();
   }
 
   /**
@@ -113,6 +116,10 @@ export class PeerTransport {
     }
     for (const member of wanted.values()) this.#link(member);
     if (!formation.formed) return;
+    for (const member of wanted.values()) {
+      const elsewhere = formation.elsewhere(member);
+      for (const lane of LANES) this.#links.get(member.name)?.lanes[lane].alsoAt(elsewhere);
+    }
     this.#acceptor.cut(
       (peer) =>
         peer.clusterId === record.clusterId &&
@@ -186,6 +193,16 @@ export class PeerTransport {
     for (const lane of LANES) link.lanes[lane].redial();
   }
 
+  #tellIfMoved(name: string, address: string): void {
+    const configured = this.#links.get(name)?.address ?? address;
+    if (configured === address) return;
+    this.#options.logger.warn(
+      { peer: name, address, configured },
+      `${name} answers at ${address}, and the members have it at ${configured}: ` +
+        `if it stays there, run \`raftkv member update ${name} --peer ${address}\``,
+    );
+  }
+
   #committedIdOf(name: string): string | null {
     return this.#options.formation.record.members.find((member) => member.name === name)?.serverId ?? null;
   }
@@ -212,7 +229,10 @@ export class PeerTransport {
       onRefused: (code) => {
         if (code === "REMOVED") onRemoved();
       },
-      onUp: () => logger.debug({ peer: member.name, lane }, `connected to ${member.name}`),
+      onUp: (_peer, address) => {
+        logger.debug({ peer: member.name, lane }, `connected to ${member.name}`);
+        if (lane === "control") this.#tellIfMoved(member.name, address);
+      },
       onDown: () => {
         logger.info({ peer: member.name, lane }, `lost the connection to ${member.name}`);
         const id = formation.serverIdOf(member.name);

@@ -102,7 +102,9 @@ function promote(entry: MemberEntry, force: boolean, view: MembersView): Plan {
 
 function update(entry: MemberEntry, peer: string, view: MembersView): Plan {
   if (entry.peer === peer) return DONE;
-  const taken = takenBy(peer, view);
+  // Of members that have swapped their addresses one must be first: until the next update two stand at one address.
+  const runsThere = entry.id !== null && view.runsAt(entry.id) === peer;
+  const taken = runsThere ? null : takenBy(peer, view);
   if (taken !== null) return refused("MEMBER_EXISTS", `${peer} is the address of ${taken}`);
   return changeTo([], replaced(view.directory, { ...entry, peer }));
 }

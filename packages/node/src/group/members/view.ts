@@ -24,6 +24,8 @@ export interface Places {
   member(id: string): { readonly client: string | null } | null;
   /** Who answered at the address of the member of that name, now or before; null when nobody did. */
   answered(name: string): Answered | null;
+  /** Where a server says that it runs; null when nothing speaks against the configuration. */
+  runsAt(id: string): string | null;
   /** The newest format of the log that a server understands, as it said when it was met last; it need not be a member yet. */
   logFormatOf(id: string): number | null;
 }
@@ -43,6 +45,8 @@ export interface MembersView {
   /** Whether it is known to understand the format of the log that is in force. */
   understands(id: ServerId): boolean;
   lagOf(id: ServerId): number;
+  /** See `Places.runsAt`. */
+  runsAt(id: ServerId): string | null;
 }
 
 export function viewOf(
@@ -63,6 +67,7 @@ export function viewOf(
     progressOf: (id) => byId.get(id) ?? null,
     isAlive: (id) => id === own || byId.get(id)?.recentlyActive === true,
     lagOf: (id) => (id === own ? 0 : lastIndex - (byId.get(id)?.matchIndex ?? 0)),
+    runsAt: (id) => places.runsAt(id),
   };
 }
 

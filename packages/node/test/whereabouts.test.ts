@@ -1,0 +1,53 @@
+import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
+import { expect } from "chai";
+import { Whereabouts } from "../dist/peer/whereabouts.js";
+
+const member = (name: string, peer = `${name}:7501`): PeerMember => ({
+  name,
+  serverId: `id-${name}`,
+  peer,
+  client: null,
+  witness: false,
+});
+
+function identity(name: string, more: Partial<PeerIdentity> = {}): PeerIdentity {
+  return {
+    clusterId: "c",
+    name,
+    serverId: `id-${name}`,
+    advertisePeer: `${name}:7501`,
+    advertiseClient: `${name}:7401`,
+    members: ["n1", "n2", "n3"].map((one) => member(one)),
+    membersIndex: 0,
+    restored: null,
+    logFormat: 1,
+    ...more,
+  };
+}
+
+describe("where else a member is looked for (R25)", () => {
+  const listed = [{ name: "n2", host: "listed", port: 7501, witness: false }];
+
+  it("is nowhere for one that was added and never met, whatever an old list says of its name", () => {
+    const whereabouts = new Whereabouts(listed);
+    expect(whereabouts.elsewhere(member("n2"))).to.deep.equal(["listed:7501"]);
+    expect(whereabouts.elsewhere({ ...member("n2"), serverId: null })).to.deep.equal([]);
+  });
+
+  it("is nowhere for one that has not moved, and that this node reaches through a tunnel of its own", () => {
+    const whereabouts = new Whereabouts([]);
+    const tunnel = member("n2", "tunnel:1");
+    const own = identity("n1", { members: [member("n1"), tunnel, member("n3")] });
+    for (const name of ["n2", "n3"]) whereabouts.heard(identity(name), own);
+    expect(whereabouts.elsewhere(tunnel)).to.deep.equal([]);
+  });
+
+  it("is where it said last that it is, and no longer once it is back", () => {
+    const whereabouts = new Whereabouts([]);
+    const found = ["first:1", "second:1", "n2:7501"].map((advertisePeer) => {
+      whereabouts.heard(identity("n2", { advertisePeer }), identity("n1"));
+      return whereabouts.elsewhere(member("n2"));
+    });
+    expect(found).to.deep.equal([["first:1"], ["second:1"], []]);
+  });
+});
