@@ -66,6 +66,13 @@ describe("members that come back with their data under other addresses (R25)", f
     await nodes.startAll();
   }
 
+  async function reachesAll(asked: Client): Promise<void> {
+    const { revision } = await asked.put("latest", "v", { timeoutMs: LIMIT_MS });
+    const have = async (): Promise<true | null> =>
+      (await nodes.statuses()).every((status) => status.revision >= revision) ? true : null;
+    await until("all have applied a put", have, LIMIT_MS);
+  }
+
   /** Each of them can lead both others, and a client that knows one of those finds it. */
   async function allServe(): Promise<void> {
     for (const [i, name] of NAMES.entries()) {
@@ -73,18 +80,18 @@ describe("members that come back with their data under other addresses (R25)", f
       const leads = async (): Promise<true | null> =>
         (await codeOf(asked.members.transferLeadership({ to: name }))) === "none" ? true : null;
       await until(`${name} leads`, leads, LIMIT_MS);
-      const { revision } = await asked.put(name, "v", { timeoutMs: LIMIT_MS });
-      const have = async (): Promise<true | null> =>
-        (await nodes.statuses()).every((status) => status.revision >= revision) ? true : null;
-      await until(`all have what ${name} took`, have, LIMIT_MS);
+      await reachesAll(asked);
       expect((await asked.get("k"))?.text()).to.equal("before");
     }
   }
 
   async function updateAll(): Promise<void> {
-    const { members } = await clientOf(nodes.endpoints);
+    const asked = await clientOf(nodes.endpoints);
+    const { members } = asked;
     for (const name of NAMES) await members.update(name, { peer: peerOf(name) });
     expect((await members.list()).map(({ peer }) => peer)).to.deep.equal(NAMES.map(peerOf));
+    // A member that missed the change, and then moves without a list, knows no address at which anybody is.
+    await reachesAll(asked);
   }
 
   it("find each other by --initial-cluster when all have moved, and need it no more after `member update`", async () => {
