@@ -87,6 +87,7 @@ function flushAtExit(): void {
 }
 
 function isSameFile(one: number, other: number): boolean {
+  // As bigints also because, behind a plain stat of a pipe, `realpathSync` of Node.js stops early and modules are not found.
   const [first, second] = [fstatSync(one, { bigint: true }), fstatSync(other, { bigint: true })];
   // A system that has no numbers for its pipes gives 0 to all.
   return first.ino !== 0n && first.ino === second.ino && first.dev === second.dev;
