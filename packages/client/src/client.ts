@@ -308,7 +308,7 @@ export class Client {
 
   /**
    * Replaces the whole catalog, if it still has the version that is expected.
-   * @throws {RaftKvError} CATALOG_VERSION_CONFLICT; as `put`.
+   * @throws {RaftKvError} CATALOG_VERSION_CONFLICT, UNKNOWN_GROUP; as `put`.
    */
   async changeCatalog(
     expectedVersion: number,

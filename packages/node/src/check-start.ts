@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
-import { statfs } from "node:fs/promises";
 import { join } from "node:path";
+import { fileSystemSpace } from "@raftkv/store";
 import { openConfigFile } from "./config-file.js";
 import { remarksOnName } from "./data-dir/given-path.js";
 import { demandMounted, remarksOnMounts } from "./data-dir/mount-marker.js";
@@ -50,7 +50,7 @@ export interface StartReport {
 export async function checkStart(
   raw: RawNodeOptions,
   environment: Environment,
-  statfsOf: Statfs = statfs,
+  statfsOf: Statfs = fileSystemSpace,
 ): Promise<StartReport> {
   const settings = new Settings(raw, environment, openConfigFile(raw.config, environment["RAFTKV_CONFIG"]));
   const options = readNodeOptions(settings);

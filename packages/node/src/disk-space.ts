@@ -1,13 +1,8 @@
-import { statfs } from "node:fs/promises";
+import { fileSystemSpace } from "@raftkv/store";
+import type { FileSystemSpace } from "@raftkv/store";
 import type { Logger } from "./logger.js";
 
-/** What `fs.statfs` tells of a file system, in blocks of `bsize` bytes. */
-export interface FileSystemSpace {
-  readonly bsize: number;
-  readonly blocks: number;
-  /** Free for whoever is not privileged. */
-  readonly bavail: number;
-}
+export type { FileSystemSpace } from "@raftkv/store";
 
 export interface DiskSpaceOptions {
   readonly directory: string;
@@ -70,11 +65,12 @@ export class DiskSpace {
   #hasSpare = true;
   #looking = false;
   #complained = false;
+  #toldOfGuess = false;
   #timer: NodeJS.Timeout | null = null;
 
   constructor(options: DiskSpaceOptions) {
     this.#options = options;
-    this.#statfs = options.statfs ?? statfs;
+    this.#statfs = options.statfs ?? fileSystemSpace;
   }
 
   /** Has looked once when it resolves, and looks on until `close`. */
@@ -133,7 +129,8 @@ export class DiskSpace {
     }
   }
 
-  #judge({ bsize, blocks, bavail }: FileSystemSpace): void {
+  #judge({ bsize, blocks, bavail, isGuessed }: FileSystemSpace): void {
+    if (isGuessed === true) this.#tellOfGuess(bsize);
     this.#marks = watermarks(bsize * blocks, this.#options);
     this.#freeBytes = bsize * bavail;
     const left = this.#freeBytes - COPIES * this.#options.inflightBytes();
@@ -153,6 +150,17 @@ export class DiskSpace {
       `writes are refused: ${this.#freeBytes} bytes are free in ${directory}, ${this.neededBytes} are needed`,
     );
     onFull();
+  }
+
+  #tellOfGuess(blockBytes: number): void {
+    if (this.#toldOfGuess) return;
+    this.#toldOfGuess = true;
+    const { directory, logger } = this.#options;
+    logger.warn(
+      { directory, blockBytes },
+      `the room in ${directory} may be more than it seems: its blocks are taken to have ${blockBytes} bytes, ` +
+        "since neither this Node.js nor the program stat tells their size",
+    );
   }
 
   /** Said once: what was known last stays in force. */

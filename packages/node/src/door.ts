@@ -4,7 +4,7 @@ import type { Duplex } from "node:stream";
 import { Server as TlsServer } from "node:tls";
 import { CERTIFICATE_REFUSED, LinkProgress } from "@raftkv/protocol";
 import { HttpTurns } from "./http-turns.js";
-import { refuseUpgrade } from "./refuse-upgrade.js";
+import { hasBody, refuseUpgrade } from "./refuse-upgrade.js";
 import type { RepeatedLines } from "./repeated-lines.js";
 import { certificateFault, handshakeFailure, isOver, isTlsHandshake } from "./tls/who-connects.js";
 
@@ -147,8 +147,19 @@ export class Door {
   }
 
   #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
-    if (socket.destroyed) return;
+    if (request.socket.destroyed) {
+      // What stands in for the socket would pass its error on, and nobody listens for that.
+      socket.destroy();
+      return;
+    }
     this.#withoutHttp.add(socket);
+    if (hasBody(request, socket)) {
+      const why = "an upgrade request has a body";
+      this.#options.onTurnedAway();
+      this.#options.lines.warn(why, { remote: remoteOf(request.socket) }, `refused a connection: ${why}`);
+      refuseUpgrade(socket, "HTTP/1.1 400 Upgrade With A Body\r\nconnection: close\r\n\r\n");
+      return;
+    }
     const refusal = this.#certificateRefusal(socket) ?? this.#pageRefusal(request);
     if (refusal === null) this.#options.onUpgrade(request, socket, head);
     else refuseUpgrade(socket, `HTTP/1.1 403 ${refusal}\r\nconnection: close\r\n\r\n`);

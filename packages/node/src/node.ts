@@ -13,6 +13,7 @@ import { formatHostPort } from "./host-port.js";
 import { httpRoutes } from "./http-routes.js";
 import { openRecord, removedError } from "./identity.js";
 import { segmentBytes } from "./limits.js";
+import { tellOfListening } from "./listening-lines.js";
 import type { Logger } from "./logger.js";
 import { createMetrics } from "./metrics.js";
 import { ClientTraffic } from "./metrics/client-traffic.js";
@@ -137,14 +138,11 @@ export class Node implements RunningNode {
       await this.#frontend.listener.listen();
       return;
     }
-    await this.#transport.listen();
-    await this.#frontend.listener.listen();
+    const peer = await this.#transport.listen();
+    const client = await this.#frontend.listener.listen();
     tellOfRaisedLimit(this.#options, this.#logger);
-    const { advertiseClient, advertisePeer, members } = this.#formation.identity();
-    this.#logger.info(
-      { client: advertiseClient, peer: advertisePeer, serverId: this.#formation.record.serverId },
-      `listening: clients at ${advertiseClient}, peers at ${advertisePeer}`,
-    );
+    const { members } = this.#formation.record;
+    tellOfListening(this.#options, { client, peer }, this.#formation.record, this.#logger);
     if (this.#formation.formed) this.#formed();
     else {
       this.#formation.start();

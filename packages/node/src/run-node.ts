@@ -1,5 +1,6 @@
 import { setFlagsFromString } from "node:v8";
 import { exitCodeOf } from "./errors.js";
+import { neverWaitForStandardError } from "./logging/standard-streams.js";
 import { startNode } from "./start-node.js";
 import type { RunningNode } from "./running-node.js";
 import type { NodeOptions } from "./options.js";
@@ -26,6 +27,7 @@ const COMPILER_FLAGS = "--max-inlined-bytecode-size-cumulative=4000 --max-inline
 export async function runNode(options: NodeOptions): Promise<never> {
   setFlagsFromString(COLLECTOR_FLAGS);
   setFlagsFromString(COMPILER_FLAGS);
+  neverWaitForStandardError();
   // What nobody caught is a bug of ours: the process must not go on in a state that nobody has thought of (C6), neither
   // while it starts nor while it stops.
   const crash = new Promise<never>((_resolve, reject) => {

@@ -25,6 +25,6 @@ export interface NodeParts {
   readonly fileSystem?: FileSystem;
   /** The newest format of the log that it understands; this version's by default. */
   readonly logFormat?: number;
-  /** Tells how much room the data directory has; `fs.statfs` by default. */
+  /** Tells how much room the data directory has, in blocks of `bsize` bytes; the operating system by default. */
   readonly statfs?: (path: string) => Promise<FileSystemSpace>;
 }

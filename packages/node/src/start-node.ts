@@ -30,7 +30,7 @@ export async function startNode(options: NodeOptions, parts: NodeParts = {}): Pr
   const timings = new Timings();
   let node: Node | null = null;
   const place = (): LogPlace => ({ group: FIRST_GROUP, term: node?.term ?? 0 });
-  const logger = createLogger(options.logLevel, options.name, place);
+  const logger = createLogger(options.logLevel, options.name, place, options);
   for (const remark of settleIn(options)) logger.warn(remark);
   const lines = new OpeningLines(logger);
   const log = await LogWriter.open({

@@ -244,4 +244,30 @@ describe("the operations of a node", () => {
     const gap = await client.one(catalogChangeRequest(id(), 0, version, split.slice(1)));
     expect(gap).to.deep.include({ op: 0, code: "INVALID_ARGUMENT" });
   });
+
+  for (const groups of [[1, 2], [2, 1], [7], [1, 2 ** 31, 1]]) {
+    it(`refuses routes to the groups ${groups.join(", ")}, of which one is not there, and serves all keys as before`, async () => {
+      const before = await client.one(catalogRequest(id(), 0));
+      if (before.op !== 15) throw new Error("the catalog is read");
+      const starts = ["", "h", "q"].slice(0, groups.length);
+      const routes = groups.map((groupId, i) => {
+        const end = starts[i + 1];
+        return {
+          routeId: 0,
+          start: bytes(starts[i] ?? ""),
+          end: end === undefined ? null : bytes(end),
+          groupId,
+        };
+      });
+      expect(await client.one(catalogChangeRequest(id(), 0, before.version, routes))).to.deep.include({
+        op: 0,
+        code: "UNKNOWN_GROUP",
+        retryable: false,
+        message: `a route names group ${Math.max(...groups)}, and the cluster has only group 1`,
+      });
+      const after = await client.one(catalogRequest(id(), 0));
+      expect(after).to.deep.include({ version: before.version, routes: before.routes });
+      for (const key of ["a", "k", "z"]) expect(await put(key, "v"), key).to.include({ op: 1 });
+    });
+  }
 });

@@ -2,7 +2,7 @@
 export type ErrorFact = "floor" | "revision" | "lease" | "version";
 
 export interface ErrorKind {
-  /** The code's number on the wire; null for codes that a client makes for itself. Never given to another code. */
+  /** The code's number on the wire; null for codes that have none of their own. Never given to another code. */
   readonly wire: number | null;
   /** Whether the same request may succeed if it is sent again. */
   readonly retryable: boolean;
@@ -223,6 +223,14 @@ export const ERRORS = {
     meaning:
       "leader leases cannot be switched on: a member is of an older version, or too little would be left of a lease",
   },
+  UNKNOWN_GROUP: {
+    wire: null,
+    retryable: false,
+    outcomeKnown: true,
+    exitCode: 5,
+    fact: null,
+    meaning: "a route names a group that the cluster does not have; the catalog is as it was",
+  },
   TLS_FAILED: {
     wire: null,
     retryable: false,
@@ -255,6 +263,12 @@ export type ErrorCode = keyof typeof ERRORS;
 /** Those that travel: all but the ones that a client makes for itself. */
 export type WireErrorCode = Exclude<ErrorCode, "TLS_FAILED" | "MIXED_CLUSTERS" | "CLOSED">;
 
+/**
+ * UNKNOWN_GROUP travels as INVALID_ARGUMENT with this in the place of the fact. Older clients cut the connection over a number that they do
+ * not know, and do not look at the fact of a code that has none.
+ */
+export const UNKNOWN_GROUP_MARK = 1;
+
 /** What is said of each code, by a name that is not narrowed to the table. */
 const KINDS: Readonly<Record<ErrorCode, ErrorKind>> = ERRORS;
 const CODE_OF_WIRE = new Map<number, ErrorCode>();
@@ -268,7 +282,7 @@ export function errorCodeOfWire(wire: number): ErrorCode | null {
   return CODE_OF_WIRE.get(wire) ?? null;
 }
 
-/** The number that `code` has on the wire; null when it never travels. */
+/** The number that `code` has on the wire; null when it has none of its own. */
 export function wireOfErrorCode(code: ErrorCode): number | null {
   return KINDS[code].wire;
 }

@@ -1,4 +1,4 @@
-import { errorCodeOfWire, factOfErrorCode } from "./error-codes.js";
+import { UNKNOWN_GROUP_MARK, errorCodeOfWire, factOfErrorCode } from "./error-codes.js";
 import { ProtocolError } from "./errors.js";
 import type { LeaderHint } from "./errors.js";
 import { columnsIn } from "./key-value-columns.js";
@@ -261,7 +261,7 @@ function toRefusal(fields: readonly unknown[], at: number): Refusal {
   const fact = factOfErrorCode(code);
   const none = { floor: null, revision: null, lease: null, version: null };
   return {
-    code,
+    code: code === "INVALID_ARGUMENT" && fields[at + 6] === UNKNOWN_GROUP_MARK ? "UNKNOWN_GROUP" : code,
     retryable: toBoolean(fields[at + 1], "retryable"),
     message: text(fields[at + 2], "an error's message"),
     leader: leaderFromWire(fields[at + 3]),

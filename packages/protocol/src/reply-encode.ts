@@ -1,4 +1,4 @@
-import { factOfErrorCode, wireOfErrorCode } from "./error-codes.js";
+import { UNKNOWN_GROUP_MARK, factOfErrorCode, wireOfErrorCode } from "./error-codes.js";
 import type { ErrorFact, WireErrorCode } from "./error-codes.js";
 import type { LeaderHint } from "./errors.js";
 import { WireKeyValues } from "./key-value-columns.js";
@@ -140,6 +140,10 @@ export function refusalToWire(
   { code, message, retryable }: WireRefusal,
   facts: ReplyFacts,
 ): readonly unknown[] {
+  if (code === "UNKNOWN_GROUP") {
+    const fields = refusalToWire({ code: "INVALID_ARGUMENT", message, retryable }, facts);
+    return [...fields.slice(0, -1), UNKNOWN_GROUP_MARK];
+  }
   const fact = factOfErrorCode(code);
   return [
     wireOfErrorCode(code),

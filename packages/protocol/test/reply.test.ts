@@ -53,6 +53,11 @@ describe("reply frames", () => {
     expect(missing).to.have.property("value", null);
   });
 
+  it("carry UNKNOWN_GROUP under a number that older clients know", () => {
+    const [, , wire] = errorReply(1, { code: "UNKNOWN_GROUP", message: "m", retryable: false });
+    expect(wire).to.equal(ERRORS.INVALID_ARGUMENT.wire);
+  });
+
   it("carry every code that travels, with its facts", () => {
     const none = { floor: null, revision: null, lease: null, version: null };
     for (const code of Object.keys(ERRORS) as ErrorCode[]) {

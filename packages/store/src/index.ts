@@ -18,6 +18,8 @@ export {
   StoreOpenError,
   invariant,
 } from "./errors.js";
+export { fileSystemSpace } from "./file-system-space.js";
+export type { FileSystemSpace } from "./file-system-space.js";
 export { prefixRange } from "./key-range.js";
 export type { KeyRange } from "./key-range.js";
 export type { Change, KeyValue } from "./key-value.js";

@@ -6,6 +6,7 @@ import type { ClientRequest, Limits, NodeIdentity, SessionPlace } from "@raftkv/
 import { ClientProposal } from "../group/client-proposal.js";
 import { entryBytes } from "../group/entry-bodies.js";
 import type { RequestRefusal } from "../group/log-proposal.js";
+import { FIRST_GROUP } from "../group/open-group.js";
 import { unavailable } from "../group/refusals.js";
 import type { WriteAdmission } from "./admission.js";
 import type { Asker } from "./asker.js";
@@ -147,13 +148,24 @@ export class KeyValueService {
     if (request.op === Op.txn) return null;
     try {
       validateCommand(command, this.#options.commandLimits);
-      return null;
+      return request.op === Op.catalogChange ? unknownGroup(request.routes) : null;
     } catch (error) {
       if (error instanceof InvalidCommandError) return invalid(error.message);
       if (!(error instanceof CommandTooLargeError)) throw error;
       return { code: "TOO_LARGE", message: error.message, limit: error.max };
     }
   }
+}
+
+/**
+ * The keys of a route to a group that is not there could be neither read nor written. It is refused here and not where the entry is
+ * applied, since logs that hold such a change must give the results that they always gave (F1).
+ */
+function unknownGroup(routes: readonly { readonly groupId: number }[]): RequestRefusal | null {
+  const stray = routes.find(({ groupId }) => groupId !== FIRST_GROUP);
+  if (stray === undefined) return null;
+  const message = `a route names group ${stray.groupId}, and the cluster has only group ${FIRST_GROUP}`;
+  return { code: "UNKNOWN_GROUP", message };
 }
 
 function invalid(message: string): RequestRefusal {

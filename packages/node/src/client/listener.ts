@@ -136,14 +136,16 @@ export class ClientListener {
     return this.#options.certificates?.expiresAtMs ?? null;
   }
 
-  async listen(): Promise<void> {
-    await listen(this.#http, this.#options.listen);
+  /** Returns the address that it is bound to. */
+  async listen(): Promise<HostPort> {
+    const bound = await listen(this.#http, this.#options.listen);
     this.#looker = setInterval(() => {
       const nowMs = performance.now();
       this.#options.certificates?.look(nowMs);
       this.#watchman.look(nowMs, LOOK_MS);
       this.#door.look(nowMs);
     }, LOOK_MS);
+    return bound;
   }
 
   tellLeader(leader: LeaderHint | null): void {
