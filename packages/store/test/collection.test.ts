@@ -160,7 +160,7 @@ describe("The collection of compacted history", function () {
       for (let life = 0; life < 4; life++) {
         const directory = join(root, `life-${life}`, "1");
         await layOut(remains, directory);
-        const disk = new RecordingDisk(remains.checkpoint === null ? undefined : remains);
+        const disk = new RecordingDisk(remains);
         const store = await openWithGroup(directory, { collectedPerStep: random.pick([3, 10, 40]) }, disk);
         await applyInSplits(store, operations, operations.length, random);
         await store.checkpoint(durableNow);

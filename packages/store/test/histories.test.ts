@@ -198,7 +198,7 @@ class Life {
     this.#lives += 1;
     this.#directory = join(this.#root, `${this.#lives}`, "1");
     await layOut(remains, this.#directory);
-    this.#disk = new RecordingDisk(remains.checkpoint === null ? undefined : remains);
+    this.#disk = new RecordingDisk(remains);
     return this.#open();
   }
 

@@ -14,8 +14,7 @@ import {
   whenWritten,
 } from "./support/log.js";
 import type { Model, Operation } from "./support/model.js";
-import { withSeeds } from "./support/random.js";
-import type { Random } from "./support/random.js";
+import { Random, withSeeds } from "./support/random.js";
 import { RecordingDisk, dumpRecords, layOut } from "./support/recording-disk.js";
 import type { Remains } from "./support/recording-disk.js";
 
@@ -37,7 +36,7 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", fun
       for (let life = 0; life < LIVES; life++) {
         const directory = join(root, `life-${life}`, "1");
         await layOut(remains, directory);
-        const disk = new RecordingDisk(remains.checkpoint === null ? undefined : remains);
+        const disk = new RecordingDisk(remains);
         const store = await openWithGroup(
           directory,
           {
@@ -87,6 +86,37 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", fun
     expect(opened.get(Buffer.from("a"))).to.deep.include({ modRevision: 1, value: Buffer.from("1") });
     await opened.close();
   });
+
+  for (const discarded of [[10], [40, 25], [3, 60, 30]]) {
+    it(`S3: brings back nothing of stores that were killed before their first checkpoint, at ${discarded.join(" and ")} entries`, async () => {
+      // Each entry is a revision, so whatever is left of a discarded store lies behind the checkpoint at 1.
+      const operations = Array.from({ length: 60 }, (_, i): Operation => ({
+        kind: "put",
+        key: Buffer.from(`key-${i % 7}`),
+        value: Buffer.from(`${i}`),
+      }));
+      const root = await makeDirectory();
+      const directory = join(root, "before", "1");
+      const disk = new RecordingDisk();
+      for (const entries of discarded) {
+        const killed = await openWithGroup(directory, { unsettledBytesMax: 0 }, disk);
+        await applyTo(killed, operations, entries);
+        await killed.close();
+      }
+      const store = await openWithGroup(directory, {}, disk);
+      await applyTo(store, operations, 1);
+      await store.close({ checkpoint: durableNow });
+      const random = new Random(1);
+      const after = join(root, "after", "1");
+      await layOut(disk.powerLoss(disk.events.length, directory, random), after);
+      expect(await dumpRecords(after)).to.deep.equal(await dumpRecords(directory));
+      const opened = await openWithGroup(after);
+      expect([opened.applied.index, opened.undoneChanges]).to.deep.equal([1, 0]);
+      await applyTo(opened, operations, operations.length);
+      await expectContents(opened, modelOf(operations), random);
+      await opened.close();
+    });
+  }
 
   it("S3: after a return nothing is left of what was undone", async () => {
     await withSeeds(5, async (random) => {

@@ -19,6 +19,8 @@ import type { EntrySource } from "../../dist/tables/entries.js";
 import type { Random } from "./random.js";
 
 export interface RecordedBatch {
+  /** The name of the LevelDB that it went to, as `store-2`: a store that is opened without a D file begins another one. */
+  readonly database: string;
   readonly operations: { readonly key: Buffer; readonly value: Buffer | null }[];
   sync: boolean;
   /** Of a whole table of latest versions, see `Database.addLatest`. */
@@ -41,7 +43,7 @@ export type DiskEvent =
   | { readonly kind: "renamed"; readonly name: string; readonly bytes: Buffer }
   | { readonly kind: "directorySynced"; readonly name: string };
 
-/** What a power loss left: batches that LevelDB recovers, and the D file, with the generation of the LevelDB. */
+/** What a power loss left: the D file, and the batches that the LevelDB which it names recovers. */
 export interface Remains {
   readonly batches: readonly RecordedBatch[];
   readonly checkpoint: Buffer | null;
@@ -58,9 +60,12 @@ export class RecordingDisk implements StoreDisk {
   sizesAsked = 0;
   readonly #remains: Remains;
 
-  /** `remains` is what is there when recording starts: durable by then, as LevelDB makes its logs into tables. */
+  /**
+   * `remains` is what is there when recording starts: durable by then, as LevelDB makes its logs into tables. Without a D
+   * file the opening discards all of it.
+   */
   constructor(remains: Remains = { batches: [], checkpoint: null }) {
-    this.#remains = remains;
+    this.#remains = remains.checkpoint === null ? { batches: [], checkpoint: null } : remains;
   }
 
   readonly fileSystem: FileSystem = {
@@ -85,9 +90,10 @@ export class RecordingDisk implements StoreDisk {
 
   protected async openRecorded(...[location, options]: Parameters<OpenDatabase>): Promise<Database> {
     const database = await openDatabase(location, options);
+    const name = basename(location);
     const recorded: Database = {
       location,
-      batch: () => this.#recordedBatch(database.batch()),
+      batch: () => this.#recordedBatch(name, database.batch()),
       getSync: (key) => database.getSync(key),
       getMany: (keys) => database.getMany(keys),
       iterator: (range) => database.iterator(range),
@@ -103,7 +109,7 @@ export class RecordingDisk implements StoreDisk {
         return database.latestRevision;
       },
       addLatest: (entries, revision) =>
-        this.#addLatest(entries, revision, (seen) => database.addLatest(seen, revision)),
+        this.#addLatest(name, entries, revision, (seen) => database.addLatest(seen, revision)),
       repackedChanges: (start, end, newBatch) => database.repackedChanges(start, end, newBatch),
       mergeChanges: (start, end) => database.mergeChanges(start, end),
       close: () => database.close(),
@@ -131,11 +137,12 @@ export class RecordingDisk implements StoreDisk {
 
   /** A table is there as a whole or not at all, as a batch. */
   async #addLatest(
+    database: string,
     entries: EntrySource,
     revision: number,
     effect: (seen: EntrySource) => Promise<void>,
   ): Promise<void> {
-    const batch: RecordedBatch = { operations: [], sync: true, revision };
+    const batch: RecordedBatch = { database, operations: [], sync: true, revision };
     this.events.push({ kind: "write", batch });
     await effect({
       countMax: entries.countMax,
@@ -158,8 +165,8 @@ export class RecordingDisk implements StoreDisk {
     this.events.push({ kind: "written", batch });
   }
 
-  #recordedBatch(real: DatabaseBatch): DatabaseBatch {
-    const batch: RecordedBatch = { operations: [], sync: false };
+  #recordedBatch(database: string, real: DatabaseBatch): DatabaseBatch {
+    const batch: RecordedBatch = { database, operations: [], sync: false };
     return {
       put: (key, value) => {
         if (value.length === 0) throw new Error("classic-level never frees what it takes for an empty value");
@@ -215,8 +222,14 @@ export class RecordingDisk implements StoreDisk {
       }
     }
     for (const bytes of unsynced) if (random.chance(0.5)) checkpoint = bytes;
-    return { batches, checkpoint };
+    // Without a D file the last LevelDB stands for all of them, since the opening discards whatever it finds.
+    const live = checkpoint === null ? batches.at(-1)?.database : databaseOf(checkpoint);
+    return { batches: batches.filter(({ database }) => database === live), checkpoint };
   }
+}
+
+function databaseOf(checkpoint: Buffer): string {
+  return `store-${decodeCheckpoint(checkpoint, "").generation}`;
 }
 
 /** See `barrierKey`: neither packs nor notes have such keys, and no test here removes a change of the empty key. */
@@ -231,8 +244,7 @@ function isLatest({ operations: [first] }: RecordedBatch): boolean {
 /** Puts what a power loss left into a directory, as LevelDB and the D file would be found there. */
 export async function layOut(remains: Remains, directory: string): Promise<void> {
   await mkdir(directory, { recursive: true });
-  const generation = remains.checkpoint === null ? 1 : decodeCheckpoint(remains.checkpoint, "").generation;
-  const location = join(directory, `store-${generation}`);
+  const location = join(directory, remains.checkpoint === null ? "store-1" : databaseOf(remains.checkpoint));
   const database = await openDatabase(location, {
     create: true,
     writeBufferBytes: 4 * 1024 * 1024,
