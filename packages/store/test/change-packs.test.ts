@@ -14,6 +14,7 @@ import { HeldDisk } from "./support/held-disk.js";
 import { applyTo, durableNow, modelOf, openWithGroup, whenWritten } from "./support/log.js";
 import type { KeyOperation, Operation } from "./support/model.js";
 import { Random } from "./support/random.js";
+import { until } from "./support/until.js";
 
 const OPTIONS = {
   create: false,
@@ -108,7 +109,7 @@ describe("Changes in packs", () => {
     const store = await openWithGroup(directory, {}, disk);
     const release = disk.holdWrites();
     await applyTo(store, operations, 4);
-    while (disk.writesHeld === 0) await nextTurn();
+    await until("a write is held", () => disk.writesHeld > 0);
     // All that comes from here on goes to LevelDB as one batch.
     await applyTo(store, operations, 1.5 * PACK_REVISIONS);
     const checkpoint = store.checkpoint(durableNow);

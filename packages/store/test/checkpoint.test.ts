@@ -16,6 +16,7 @@ import {
   whenWritten,
 } from "./support/log.js";
 import { Random } from "./support/random.js";
+import { until } from "./support/until.js";
 
 const STEPS = [
   "flush",
@@ -119,7 +120,7 @@ describe("A checkpoint", () => {
     });
     await new Promise((resolve) => setImmediate(resolve));
     await applyInSplits(store, operations, 150, random);
-    while (asked.length === 0) await new Promise((resolve) => setImmediate(resolve));
+    await until("the log is asked", () => asked.length > 0);
     expect(store.checkpointed?.index).to.equal(50);
     durable.open();
     expect((await made).index).to.equal(100);
@@ -229,7 +230,7 @@ describe("A checkpoint", () => {
     await whenWritten(store);
     disk.reset(0, false);
     await applyTo(store, operations, 51);
-    while (failures.length === 0) await new Promise((resolve) => setImmediate(resolve));
+    await until("the failure is told", () => failures.length > 0);
     expect(failures[0]?.message).to.include("batch sync: false failed");
     expect(() => store.get(Buffer.from("a"))).to.throw(StoreFailedError);
     for (const call of [store.hash(), store.checkpoint(durableNow)]) {
@@ -264,7 +265,7 @@ describe("A checkpoint", () => {
     await asked.promise;
     failing.reset(0, false);
     await applyTo(own, operations, 2);
-    while (told.length === 0) await new Promise((resolve) => setImmediate(resolve));
+    await until("the failure is told", () => told.length > 0);
     flushed.open();
     expect(await made).to.equal(told[0]);
     await own.close();

@@ -22,10 +22,10 @@ import {
   whenWritten,
 } from "./support/log.js";
 import type { KeyOperation, Operation } from "./support/model.js";
-import { until } from "./support/old-generations.js";
 import { withSeeds } from "./support/random.js";
 import { RecordingDisk, dumpRecords, isBarrier, layOut } from "./support/recording-disk.js";
 import type { Remains } from "./support/recording-disk.js";
+import { until } from "./support/until.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text, "latin1");
 const put = (key: string): Operation => ({ kind: "put", key: bytes(key), value: bytes("v") });
@@ -270,7 +270,7 @@ describe("The collection of compacted history", function () {
     await applyTo(store, operations, 601);
     await store.checkpoint(durableNow);
     await whenCollected(store);
-    while (tableBytesIn(directory) > before / 5) await nextTurn();
+    await until("the room is given back", () => tableBytesIn(directory) <= before / 5);
     await store.close();
   });
 
@@ -287,7 +287,7 @@ describe("The collection of compacted history", function () {
       await store.checkpoint(durableNow);
       await whenCollected(store);
       // A block is 64 KiB, and half of each may stay.
-      while (tableBytesIn(directory) > 3_000_000) await nextTurn();
+      await until("the room is given back", () => tableBytesIn(directory) <= 3_000_000);
       await store.close({ checkpoint: durableNow });
     }
   });
@@ -309,7 +309,7 @@ describe("The collection of compacted history", function () {
     for (let turn = 0; turn < 200; turn++) await nextTurn();
     expect(tableBytesIn(directory), "LevelDB would write all of it again").to.be.below(before * 1.3);
     await snapshot.close();
-    while (tableBytesIn(directory) > before / 5) await nextTurn();
+    await until("the room is given back", () => tableBytesIn(directory) <= before / 5);
     await store.close();
   });
 
@@ -335,7 +335,7 @@ describe("The collection of compacted history", function () {
     operations.push(compact);
     await applyTo(store, operations, operations.length);
     await store.checkpoint(durableNow);
-    while (room.asked === 0) await nextTurn();
+    await until("it asks for room", () => room.asked > 0);
     for (let read = 0; read < 50; read++) {
       await store.range({ range: { start: bytes(""), end: null } });
       await nextTurn();
@@ -344,7 +344,7 @@ describe("The collection of compacted history", function () {
     const before = tableBytesIn(directory);
     room.free = Number.MAX_SAFE_INTEGER;
     await store.checkpoint(durableNow);
-    while (tableBytesIn(directory) > before / 5) await nextTurn();
+    await until("the room is given back", () => tableBytesIn(directory) <= before / 5);
     await store.close();
   });
 
@@ -398,7 +398,7 @@ describe("The collection of compacted history", function () {
     const read = store.range({ range, revision: 2 });
     await applyTo(store, operations, 6);
     await store.checkpoint(durableNow);
-    while (store.collected < 2) await nextTurn();
+    await until("the collection comes to the reader", () => store.collected >= 2);
     for (let turn = 0; turn < 100; turn++) await nextTurn();
     expect(store.collected).to.equal(2);
     release();
@@ -416,7 +416,7 @@ describe("The collection of compacted history", function () {
     const held = store.hold(2);
     await applyTo(store, operations, 6);
     await store.checkpoint(durableNow);
-    while (store.collected < 2) await nextTurn();
+    await until("the collection comes to the reader", () => store.collected >= 2);
     for (let turn = 0; turn < 100; turn++) await nextTurn();
     expect(store.collected).to.equal(2);
     const range = { start: bytes(""), end: null };
@@ -440,10 +440,10 @@ describe("The collection of compacted history", function () {
     await store.checkpoint(async () => {
       release = disk.holdWrites();
       await applyTo(store, operations, 4);
-      while (disk.writesHeld === 0) await nextTurn();
+      await until("a write is held", () => disk.writesHeld > 0);
     });
     // The latest version: handed over, and not written. Both changes go behind it.
-    while (disk.removals < 1) await nextTurn();
+    await until("a removal is handed over", () => disk.removals > 0);
     await applyTo(store, operations, 5);
     release();
     await collectAndClose(store);
@@ -505,7 +505,7 @@ describe("The collection of compacted history", function () {
     await apply(busy, busy - 10_000);
     // What came since the checkpoint before, what there is to be gone through, and what lies before and behind that.
     const sizesPerLook = 4;
-    while (disk.sizesAsked < sizesPerLook) await nextTurn();
+    await until("it has looked at the sizes", () => disk.sizesAsked >= sizesPerLook);
     for (let reads = 0; reads < 20; reads++) {
       await store.range({ range: { start: bytes("a"), end: null } });
       await nextTurn();
@@ -532,7 +532,7 @@ describe("The collection of compacted history", function () {
     const release = disk.holdLookups();
     await applyTo(store, operations, 3);
     await store.checkpoint(durableNow);
-    while (disk.lookups === 0) await nextTurn();
+    await until("the deletion is looked up", () => disk.lookups > 0);
     await applyTo(store, operations, 4);
     await whenWritten(store);
     release();

@@ -9,8 +9,9 @@ import type { StoreDisk } from "../dist/options.js";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 import { FailingDisk } from "./support/failing-disk.js";
 import { applyInSplits, applyTo, durableNow, modelOf, openWithGroup, randomLog } from "./support/log.js";
-import { until, untilOldRemoved } from "./support/old-generations.js";
+import { untilOldRemoved } from "./support/old-generations.js";
 import { Random } from "./support/random.js";
+import { until } from "./support/until.js";
 
 const OLD = 40;
 const NEW = 90;

@@ -4,6 +4,7 @@ import { attachedKey, changeKey, isMark, latestKey } from "../../dist/record-key
 import type { Store } from "@raftkv/store";
 import { durableNow } from "./log.js";
 import type { Model } from "./model.js";
+import { until } from "./until.js";
 
 /**
  * Every record that LevelDB must hold once all history below `model.floor` is collected, and none besides: of each key the
@@ -41,9 +42,7 @@ function factsOf(key: string, record: Buffer): unknown {
 
 /** Resolves when everything is collected that the floor in the D file makes useless. */
 export async function whenCollected(store: Store): Promise<void> {
-  while (store.collected < (store.checkpointed?.floor ?? 0)) {
-    await new Promise((resolve) => setImmediate(resolve));
-  }
+  await until("history is collected", () => store.collected >= (store.checkpointed?.floor ?? 0));
 }
 
 /** Brings a store to an end at which nothing is left to collect, and closes it. */

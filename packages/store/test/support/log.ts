@@ -3,6 +3,7 @@ import type { MutationBatch } from "@raftkv/store";
 import type { KeyOperation, Operation } from "./model.js";
 import { Model } from "./model.js";
 import type { Random } from "./random.js";
+import { until } from "./until.js";
 
 /** Few keys, so that they are written again and again, and some that are easy to confuse (S7). */
 const AWKWARD = [
@@ -146,5 +147,5 @@ export const durableNow = (): Promise<void> => Promise.resolve();
 
 /** Resolves when LevelDB has everything. */
 export async function whenWritten(store: Store): Promise<void> {
-  while (store.unwrittenBytes > 0) await new Promise((resolve) => setImmediate(resolve));
+  await until("LevelDB has everything", () => store.unwrittenBytes === 0);
 }

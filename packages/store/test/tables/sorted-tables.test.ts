@@ -10,6 +10,7 @@ import { FileLog, layOutFiles } from "../support/file-log.js";
 import { Random, withSeeds } from "../support/random.js";
 import { ALL, expectSame, readAll, sorted, writeRandom } from "../support/tables.js";
 import type { TablesModel } from "../support/tables.js";
+import { until } from "../support/until.js";
 
 const WRITE_BUFFER_BYTES = 64 * 1024;
 
@@ -110,7 +111,7 @@ describe("Sorted tables", function () {
     const model: TablesModel = new Map();
     const tables = await open(location, true);
     for (let i = 0; i < 100; i++) await writeRandom(tables, model, random, true);
-    while ((await tableNames(location)).length > 8) await new Promise((resolve) => setImmediate(resolve));
+    await until("tables are merged", async () => (await tableNames(location)).length <= 8);
     await expectSame(tables, model, random);
     await tables.close();
   });
@@ -125,7 +126,7 @@ describe("Sorted tables", function () {
       else batch.del(key);
       await batch.write({ sync: true });
     }
-    while ((await tableNames(location)).length > 1) await new Promise((resolve) => setImmediate(resolve));
+    await until("tables are merged", async () => (await tableNames(location)).length <= 1);
     expect(await tables.approximateSize(ALL.gte, ALL.lt)).to.equal(0);
     expect(tables.getSync(key)).to.equal(undefined);
     await tables.close();
