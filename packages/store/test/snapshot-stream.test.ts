@@ -81,6 +81,32 @@ describe("A snapshot stream (S10)", function () {
     });
   });
 
+  it("stays of its own index beside others, which are opened with it or later and closed before it", async () => {
+    await withSeeds(1, async (random) => {
+      const root = await makeDirectory();
+      const operations = randomLog(random, 150);
+      const model = modelOf(operations);
+      const source = await openWithGroup(join(root, "source"), { cacheBytes: 0, headerBytesMax: 0 });
+      await applyInSplits(source, operations, 50, random);
+      const [first, twin] = await Promise.all([source.openSnapshot(), source.openSnapshot()]);
+      await applyInSplits(source, operations, 100, random);
+      const later = await source.openSnapshot();
+      for (const [at, reader] of [twin, later, first].entries()) {
+        await applyInSplits(source, operations, 130 + 10 * at, random);
+        await source.checkpoint(durableNow);
+        const target = join(root, `target-${at}`);
+        await takeIn(target, await chunksOf(reader));
+        await reader.close();
+        const installed = await openWithGroup(target);
+        const index = reader === later ? 100 : 50;
+        expect(installed.applied.index).to.equal(index);
+        expect((await installed.hash()).hash).to.equal(model.hash(model.revisionAt[index] ?? -1));
+        await installed.close();
+      }
+      await source.close();
+    });
+  });
+
   it("carries the small state, and a store without a change or an entry is one as well", async () => {
     const root = await makeDirectory();
     const source = await Store.open(join(root, "source"));

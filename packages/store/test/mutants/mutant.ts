@@ -8,6 +8,8 @@ export interface Mutant {
   /** Must stand in the file exactly once. */
   readonly original: string;
   readonly replacement: string;
+  /** The test files that are to notice it, as `tables/parts`; without them all are run. */
+  readonly tests?: readonly string[];
 }
 
 type Change = readonly [original: string, replacement: string];

@@ -1,10 +1,12 @@
 import { mutant } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
 import { MUTANTS_OF_TABLES } from "./tables.js";
+import { MUTANTS_OF_TWO } from "./two-at-once.js";
 
 /** At least one for each rule S that is the store's own; S10 has the snapshots' tests. */
 export const MUTANTS: readonly Mutant[] = [
   ...MUTANTS_OF_TABLES,
+  ...MUTANTS_OF_TWO,
   mutant("S1", "a version does not carry its key's base at the checkpoint in the D file", "predecessor.ts", [
     "if (this.modRevision <= recorded) return 0;",
     "if (this.modRevision <= Number.MAX_SAFE_INTEGER) return 0;",

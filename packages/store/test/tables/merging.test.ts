@@ -11,6 +11,7 @@ import { FileLog } from "../support/file-log.js";
 import { Random } from "../support/random.js";
 import { ALL, expectSame, readAll } from "../support/tables.js";
 import type { TablesModel } from "../support/tables.js";
+import { until } from "../support/until.js";
 
 function open(location: string, create: boolean, fileSystem = nodeFileSystem): Promise<SortedTables> {
   return SortedTables.open(location, { create, writeBufferBytes: 64 * 1024 * 1024 }, fileSystem);
@@ -64,7 +65,7 @@ describe("Merging tables", function () {
       model.delete(key.toString("hex"));
     }
     await batch.write({ sync: true });
-    while ((await tableNames(location)).length > 1) await setTimeout(10);
+    await until("tables are merged", async () => (await tableNames(location)).length <= 1);
     await expectSame(tables, model, new Random(1));
     await tables.close();
     expect(await readFile(join(location, "manifest"), "latin1")).to.contain('"entries":25000,"removals":0');
@@ -114,7 +115,7 @@ describe("Merging tables", function () {
         return {
           write: async (bytes) => {
             large.writes += 1;
-            while (!large.mayEnd && large.flushes < large.writes) await setTimeout(1);
+            await until("another flush", () => large.mayEnd || large.flushes >= large.writes);
             await file.write(bytes);
           },
           sync: () => file.sync(),
@@ -130,16 +131,16 @@ describe("Merging tables", function () {
     const tables = await open(location, true, fileSystem);
     for (let i = 0; i < 8; i++)
       await flushTable(tables, model, { keys: 9_000, valueBytes: 490, fill: i, from: 8_000 * i });
-    while (large.writes === 0) await setTimeout(1);
+    await until("the large merge writes", () => large.writes > 0);
     for (; large.flushes < 60; large.flushes += 1) {
       await flushTable(tables, model, { keys: 5, valueBytes: 10, fill: large.flushes });
-      while (!large.hasEnded && large.writes <= large.flushes) await setTimeout(1);
+      await until("the large merge goes on", () => large.hasEnded || large.writes > large.flushes);
       // Eight large ones, some small ones, and those that are being written.
       expect((await tableNames(location)).length, `${large.flushes}`).to.be.below(40);
       expect(large.hasEnded, `${large.flushes}`).to.equal(false);
     }
     large.mayEnd = true;
-    while (!large.hasEnded) await setTimeout(1);
+    await until("the large merge ends", () => large.hasEnded);
     await expectSame(tables, model, new Random(1));
     await tables.close();
   });
@@ -156,7 +157,7 @@ describe("Merging tables", function () {
       model.delete(key.toString("hex"));
       await batch.write({ sync: true });
     }
-    while ((await tableNames(location)).length > 2) await setTimeout(1);
+    await until("tables are merged", async () => (await tableNames(location)).length <= 2);
     await expectSame(tables, model, new Random(1));
     await tables.close();
   });
@@ -175,7 +176,7 @@ describe("Merging tables", function () {
     const model: TablesModel = new Map();
     const tables = await open(location, true, fileSystem);
     for (let i = 0; i < 8; i++) await flushTable(tables, model, { keys: 5, valueBytes: 9, fill: i });
-    while (merge.failures === 0) await setTimeout(1);
+    await until("the merge fails", () => merge.failures > 0);
     await setTimeout(1);
     const late = tables.batch();
     late.put(Buffer.from("Lx"), Buffer.alloc(1));
@@ -199,7 +200,7 @@ describe("Merging tables", function () {
     expect(await tableNames(location)).to.have.length(80);
     free = 1_000_000;
     await flushTable(tables, model, { keys: 5, valueBytes: 20, fill: 99 });
-    while ((await tableNames(location)).length > 1) await setTimeout(1);
+    await until("tables are merged", async () => (await tableNames(location)).length <= 1);
     await expectSame(tables, model, new Random(1));
     await tables.close();
   });
@@ -282,6 +283,19 @@ describe("Merging tables", function () {
     expect(await failureOf(open(location, false)))
       .to.be.instanceOf(StoreCorruptError)
       .with.property("file", join(location, name));
+  });
+
+  it("S8: a table stays open until the last of several scans has ended", async () => {
+    const tables = await open(await makeDirectory(), true);
+    await flushTable(tables, new Map(), { keys: 100, valueBytes: 10, fill: 1 });
+    const scans = [tables.iterator(ALL), tables.iterator(ALL), tables.iterator(ALL)];
+    await tables.close();
+    for (const scan of scans) {
+      expect(await scan.nextv(1_000)).to.have.length(100);
+      await scan.close();
+      // A second call must not let go of the table for another scan.
+      await scan.close();
+    }
   });
 
   it("S9: nothing is read or written once they are closed, except by a scan that was begun", async () => {

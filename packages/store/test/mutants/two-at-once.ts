@@ -1,0 +1,42 @@
+import { mutant } from "./mutant.js";
+import type { Mutant } from "./mutant.js";
+
+function noticedBy(test: string, ...mutants: readonly Mutant[]): Mutant[] {
+  return mutants.map((one) => ({ ...one, tests: [test] }));
+}
+
+/** Errors that show only where there are two of something: two readers, holds, snapshots or earlier stores. */
+export const MUTANTS_OF_TWO: readonly Mutant[] = [
+  ...noticedBy(
+    "several-readers",
+    mutant("S8", "a newer reader lets history be collected under an older one", "revision-pins.ts", [
+      "this.#lowest = Math.min(this.#lowest, revision);",
+      "this.#lowest = revision;",
+    ]),
+    mutant(
+      "S8",
+      "the end of a reader lets history be collected under the older of two others",
+      "revision-pins.ts",
+      ["lowest = Math.min(lowest, revision);", "lowest = revision;"],
+    ),
+    mutant("S8", "the first of two readers of one revision lets go of it for both", "revision-pins.ts", [
+      "      if (!this.#pins.delete(pin)) return;\n",
+      "      for (const other of this.#pins) if (other.revision === revision) this.#pins.delete(other);\n",
+    ]),
+    mutant("S8", "a page that is being read has no hold of its own", "readable-store.ts", [
+      "      this.assertServing();\n      return this.#reading(revision, () => readRange(this.parts, query, revision));",
+      "      this.assertServing();\n      return readRange(this.parts, query, revision);",
+    ]),
+    mutant("S8", "what was removed is merged when the first of two snapshots is closed", "revision-pins.ts", [
+      "this.#snapshots -= 1;",
+      "this.#snapshots = 0;",
+    ]),
+  ),
+  ...noticedBy(
+    "old-generations",
+    mutant("S10", "a second earlier store stays when the first cannot be removed", "old-generations.ts", [
+      "        onNotRemoved(error as Error);\n",
+      "        onNotRemoved(error as Error);\n        return;\n",
+    ]),
+  ),
+];
