@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
 import { encodeFrame, groupId, logIndex, term } from "raft-ts";
 import { Applier } from "../dist/group/applier.js";
@@ -49,6 +50,74 @@ describe("the applier", () => {
       "told 5",
       "applied 5: 1, 64 bytes",
     ]);
+  });
+
+  describe("beside snapshots (S10)", () => {
+    /** Each batch lasts until the test calls what it finds in `ends`. An entry's result names its index. */
+    function gated() {
+      const batches: string[] = [];
+      const results: unknown[] = [];
+      const ends: (() => void)[] = [];
+      const apply = async (entries: readonly { readonly index: number }[]) => {
+        batches.push(entries.map(({ index }) => index).join());
+        await new Promise<void>((resolve) => ends.push(resolve));
+        return entries.map(({ index }) => `of ${index}`);
+      };
+      const applier = new Applier({
+        group: groupId(1),
+        log: {
+          cached: (_group: number, from: number, to: number) =>
+            Array.from({ length: to - from }, (_, at) => ({
+              index: from + at,
+              term: 10 + from + at,
+              size: 1,
+            })),
+        },
+        machine: () => ({ apply }),
+        appliedIndex: logIndex(0),
+        isAwaited: () => true,
+        onResult: (...told: unknown[]) => results.push(told),
+        onApplied: () => undefined,
+        onTook: () => undefined,
+        onFailed: (error: unknown) => results.push(error),
+      } as unknown as ApplierOptions);
+      const add = (from: number, to: number): void => applier.add({ from: logIndex(from), to: logIndex(to) });
+      return { add, applier, batches, ends, results };
+    }
+
+    it("applies nothing until the last of several is installed, and goes on behind that one", async () => {
+      for (const bases of [[10], [10, 20], [10, 20, 30]]) {
+        const { add, applier, batches } = gated();
+        const last = bases.at(-1) ?? 0;
+        await Promise.all(bases.map(() => applier.suspend()));
+        add(last + 1, last + 3);
+        for (const base of bases) {
+          await nextTurn();
+          expect(batches, `before the snapshot of ${base}`).to.deep.equal([]);
+          applier.resume(logIndex(base));
+        }
+        await nextTurn();
+        expect(batches).to.deep.equal([`${last + 1},${last + 2}`]);
+      }
+    });
+
+    it("tells all who wait for the batch under way when it has ended, and each entry's own result before that", async () => {
+      const { add, applier, ends, results } = gated();
+      add(1, 3);
+      await nextTurn();
+      const idle: number[] = [];
+      for (const waiting of [applier.suspend(), applier.suspend(), applier.stop()])
+        void waiting.then(() => idle.push(results.length));
+      await nextTurn();
+      expect(idle).to.deep.equal([]);
+      ends[0]?.();
+      await nextTurn();
+      expect(idle).to.deep.equal([2, 2, 2]);
+      expect(results).to.deep.equal([
+        [1, 11, "of 1"],
+        [2, 12, "of 2"],
+      ]);
+    });
   });
 
   describe("while nobody looks at the state", () => {

@@ -76,6 +76,13 @@ describe("notices of what is committed", () => {
     expect(late).to.deep.equal(["commitNotice to b 4", "commitNotice to b 5"]);
   });
 
+  it("leave for every follower that one is held for, each with its own index", async () => {
+    const { late, sift } = notices();
+    sift(notice("b", 3), notice("c", 4), notice("d", 5));
+    await until("the held ones to leave", () => (late.length > 0 ? true : null));
+    expect(late).to.deep.equal(["commitNotice to b 3", "commitNotice to c 4", "commitNotice to d 5"]);
+  });
+
   it("leave at once before the answer to a follower that reads: it must have applied them (R18)", () => {
     const { late, sift } = notices();
     expect(sift(notice("b", 4), notice("c", 4), readIndex("b"))).to.deep.equal([

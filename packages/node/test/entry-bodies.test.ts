@@ -44,6 +44,25 @@ describe("The bodies of entries that came in one turn", () => {
     expect(shown(replaced.collect([run(1, 5, 9)]))).to.equal("1/a5 1/a6 1/a7 1/a8");
   });
 
+  it("are those of the leader that the core took, where another one brought the same indexes before or behind it", () => {
+    for (const terms of [
+      [1, 2],
+      [2, 1],
+      [1, 3, 2],
+    ]) {
+      const bodies = received(...terms.map((one): Parameters<typeof append> => [one, 5, 7, "x"]));
+      for (const taken of terms)
+        expect(shown(bodies.collect([run(taken, 5, 7)])), terms.join()).to.equal(`${taken}/x5 ${taken}/x6`);
+    }
+  });
+
+  it("change the append in the middle, where a later one goes on with another leader's entries", () => {
+    const bodies = received([1, 5, 9, "a"]);
+    bodies.receive(logIndex(5), Buffer.concat([append(1, 5, 7, "b"), append(2, 7, 9, "b")]));
+    expect(shown(bodies.collect([run(1, 5, 9)]))).to.equal("1/b5 1/b6 1/a7 1/a8");
+    expect(shown(bodies.collect([run(1, 5, 7), run(2, 7, 9)]))).to.equal("1/b5 1/b6 2/b7 2/b8");
+  });
+
   it("must be at hand when they are written", () => {
     const bodies = received([1, 5, 9, "a"], [1, 9, 10, "b"]);
     expect(() => bodies.collect([run(1, 5, 11)])).to.throw("entry 10 of term 1 is at hand");

@@ -86,6 +86,37 @@ describe("a revision that a client reads page by page (S8)", () => {
     expect(store.held).to.deep.equal([]);
   });
 
+  it("is not let go while the last of several pages is read", async () => {
+    const ends: (() => void)[] = [];
+    const pages = [1, 2, 3].map(() => {
+      store.reading = new Promise((resolve) => ends.push(resolve));
+      return read(5);
+    });
+    for (const [at, page] of pages.entries()) {
+      pass((at + 2) * MINUTE_MS);
+      expect(store.held, `with ${at} pages read`).to.deep.equal([5]);
+      ends[at]?.();
+      await page;
+    }
+    pass(10 * MINUTE_MS);
+    expect(store.held).to.deep.equal([]);
+  });
+
+  it("is held once for each client that reads it, and a client that is gone lets go of all of its own and no other", async () => {
+    const third = {};
+    for (const revision of [5, 6, 7]) await read(revision);
+    for (const revision of [6, 8]) await read(revision, other);
+    await read(6, third);
+    store.floor = 9;
+    held.disconnected(reader);
+    expect(store.held).to.have.members([6, 6, 8]);
+    held.disconnected(third);
+    expect(await read(6, other)).to.include({ revision: 6 });
+    expect(store.held).to.have.members([6, 8]);
+    held.disconnected(other);
+    expect(store.held).to.deep.equal([]);
+  });
+
   it("is let go after a day, though the client reads it without a pause: what is compacted is gone then", async () => {
     let end = (): void => undefined;
     store.reading = new Promise((resolve) => (end = resolve));

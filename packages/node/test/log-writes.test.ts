@@ -26,6 +26,7 @@ describe("writes on their way to the log", () => {
     expect(ticks(1_000)).to.equal(true);
     waiting.shift()?.(null);
     expect(ticks(100), "it has done something").to.equal(false);
+    expect(ticks(1_000), "and hangs in the second").to.equal(true);
     waiting.shift()?.(null);
     expect(ticks(1_000)).to.equal(false);
   });

@@ -8,6 +8,7 @@ import {
   encodeFrame,
   groupId,
   logIndex,
+  readFrames,
   serverId,
   term,
 } from "raft-ts";
@@ -84,6 +85,14 @@ function append(to: string, from: number, until_: number, inTerm = 3): AppendReq
   };
 }
 
+/** For each frame the peer and the indexes of the entries in it, as "b: 1 2". */
+function entriesOf(sent: readonly Sent[]): string[] {
+  return sent.map(({ peer, messages }) => {
+    const frames = messages.flatMap((one) => (one.kind === "appendRequest" ? readFrames(one.entries) : []));
+    return `${peer}: ${frames.map(({ index }) => index).join(" ")}`;
+  });
+}
+
 const ack = (to: string): Message => ({
   kind: "appendResponse",
   from: SELF,
@@ -153,6 +162,63 @@ describe("messages on their way out", () => {
     await until("the disk was read", () => (sent.length > 0 ? true : null));
     expect(sent.map(({ peer }) => peer)).to.deep.equal(["c"]);
     expect(failed).to.deep.equal([]);
+  });
+
+  it("that need the disk do not leave if only their later entries are another leader's by then (W2)", async () => {
+    const runs = [
+      { term: term(1), from: logIndex(1), to: logIndex(3) },
+      { term: term(2), from: logIndex(3), to: logIndex(5) },
+    ];
+    const wanted = append("b", 1, 5);
+    const leaves = async (terms: readonly number[]): Promise<boolean> => {
+      const onDisk = [...terms, 3].map((inTerm, at) => entry(at + 1, inTerm, 10));
+      const { sent, failed, send } = outgoing({
+        cached: () => null,
+        read: async (_group, { from, to }) => onDisk.slice(from - 1, Math.min(from + 2, to - 1)),
+      });
+      // The second append is read when the first has left or was dropped.
+      send([{ ...wanted, entries: { ...wanted.entries, runs } }, append("b", 5, 6)]);
+      await until("the second leaves", () => (entriesOf(sent).at(-1) === "b: 5" ? true : null));
+      expect(failed).to.deep.equal([]);
+      return sent.length === 2;
+    };
+    expect(await leaves([1, 1, 2, 2])).to.equal(true);
+    for (const replaced of [
+      [1, 1, 2, 4],
+      [1, 1, 4, 4],
+      [1, 4, 4, 4],
+      [1, 2, 2, 2],
+    ])
+      expect(await leaves(replaced), `with the terms ${replaced.join()} in the log`).to.equal(false);
+  });
+
+  it("carry each peer's own entries where the appends of several overlap (W2)", () => {
+    const frames = [1, 2, 3, 4].map((index) => entry(index, 3, 10));
+    const { sent, send } = outgoing({ cached: (_group, from, to) => frames.slice(from - 1, to - 1) });
+    send([append("b", 1, 4), append("c", 1, 3), append("d", 2, 4), append("e", 2, 4), append("f", 2, 5)]);
+    expect(entriesOf(sent)).to.deep.equal(["b: 1 2 3", "c: 1 2", "d: 2 3", "e: 2 3", "f: 2 3 4"]);
+  });
+
+  it("do not overtake the second of two that wait for the disk when the first has left (R12)", async () => {
+    const reads: (() => void)[] = [];
+    const { sent, send } = outgoing({
+      cached: (_group, from) => (from >= 3 ? [entry(from, 3, 10)] : null),
+      read: async (_group, { from }) => {
+        if (from === 2) await new Promise<void>((resolve) => reads.push(resolve));
+        return [entry(from, 3, 10)];
+      },
+    });
+    send([append("b", 1, 2), append("b", 2, 3), append("c", 2, 3)]);
+    await until("both peers wait for the second entry", () => (reads.length === 2 ? true : null));
+    send([append("b", 3, 4), append("c", 3, 4)]);
+    expect(entriesOf(sent)).to.deep.equal(["b: 1"]);
+    for (const read of reads) read();
+    await until("all left", () => (sent.length === 5 ? true : null));
+    const to = (peer: string): string[] => entriesOf(sent.filter((one) => one.peer === peer));
+    expect([to("b"), to("c")]).to.deep.equal([
+      ["b: 1", "b: 2", "b: 3"],
+      ["c: 2", "c: 3"],
+    ]);
   });
 
   it("do not overtake those to the same peer that wait for the disk: it would refuse them (R12)", async () => {

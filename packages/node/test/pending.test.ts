@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { logIndex, term } from "raft-ts";
 import type { ClientProposal } from "../dist/group/client-proposal.js";
+import type { LogProposal } from "../dist/group/log-proposal.js";
 import { PendingReads } from "../dist/group/pending-reads.js";
 import type { ReadLeave } from "../dist/group/pending-reads.js";
 import { PendingWrites } from "../dist/group/pending-writes.js";
@@ -55,6 +56,33 @@ describe("writes that wait (C1)", () => {
     expect(answers).to.deep.equal(["1 OUTCOME_UNKNOWN", "2 applied"]);
   });
 
+  it("are unknown as far as a snapshot reaches, its last entry included, and those behind it are answered", () => {
+    for (const last of [9, 10, 11, 12, 13]) {
+      const { answers, proposal } = told();
+      const writes = new PendingWrites();
+      writes.add(appended(10, 2, [proposal(10), proposal(11)]));
+      writes.add(appended(12, 2, [proposal(12), proposal(13)]));
+      writes.covered(logIndex(last));
+      for (let index = last + 1; index <= 13; index += 1)
+        writes.applied(logIndex(index), term(2), RESULT, () => answers.push("lost"));
+      expect(answers, `a snapshot up to ${last}`).to.have.members(
+        [10, 11, 12, 13].map((index) => `${index} ${index <= last ? "OUTCOME_UNKNOWN" : "applied"}`),
+      );
+      expect(writes.size).to.equal(0);
+    }
+  });
+
+  it("of one batch are judged one by one when another leader has kept only the first of them", () => {
+    const { answers, proposal } = told();
+    const writes = new PendingWrites();
+    writes.add(appended(5, 2, [proposal(1), proposal(2), proposal(3)]));
+    const lost = (one: LogProposal): void => one.refused(notLeader(null));
+    writes.applied(logIndex(5), term(2), RESULT, lost);
+    writes.applied(logIndex(6), term(3), null, lost);
+    writes.applied(logIndex(7), term(3), RESULT, lost);
+    expect(answers).to.deep.equal(["1 applied", "2 UNAVAILABLE", "3 UNAVAILABLE"]);
+  });
+
   it("are unknown when nobody waits any more, and those that are waited for stay", () => {
     const { answers, proposal } = told();
     const writes = new PendingWrites();
@@ -99,6 +127,54 @@ describe("reads that wait (R18)", () => {
     expect(answers).to.deep.equal(["c granted", "a granted", "b granted"]);
     reads.applied(logIndex(8));
     expect(answers).to.have.length(3);
+  });
+
+  it("each wait for their own index, however many wait and in whatever order they were granted", () => {
+    for (const indexes of [
+      [4, 8],
+      [8, 4],
+      [6, 3, 9],
+      [5, 5, 6, 2],
+    ]) {
+      const answers: string[] = [];
+      const reads = pending();
+      for (const [at, index] of indexes.entries()) {
+        reads.add(read(answers, `${at}`));
+        reads.takeTurn();
+        reads.granted(grant(at + 1, index), logIndex(1));
+      }
+      for (let applied = 2; applied <= 9; applied += 1) {
+        reads.applied(logIndex(applied));
+        const due = indexes.flatMap((index, at) => (index <= applied ? [`${at} granted`] : []));
+        expect(answers, `of ${indexes.join()} with ${applied} applied`).to.have.members(due);
+        expect(reads.size).to.equal(indexes.length - due.length);
+      }
+    }
+  });
+
+  it("that go on together are each answered under the lease that granted them (R19)", () => {
+    const nowMicros = 1_500;
+    const reads = new PendingReads({ leaseHolds: ({ leaseEndMicros }) => (leaseEndMicros ?? 0) > nowMicros });
+    const held: boolean[] = [];
+    for (const [at, leaseEndMicros] of [2_000, 1_000, null, 1_200, 3_000].entries()) {
+      reads.add({ granted: (leave) => void held.push(leave.holds()), refused: () => undefined });
+      reads.takeTurn();
+      reads.granted(grant(at + 1, 7, leaseEndMicros), logIndex(6));
+    }
+    reads.applied(logIndex(7));
+    expect(held).to.deep.equal([true, false, true, false, true]);
+  });
+
+  it("of a turn that is rejected are all refused, and those of other turns are not", () => {
+    const answers: string[] = [];
+    const reads = pending();
+    for (const names of [["a"], ["b", "c"], ["d"]]) {
+      for (const name of names) reads.add(read(answers, name));
+      reads.takeTurn();
+    }
+    reads.rejected(2);
+    for (const readId of [1, 2, 3]) reads.granted(grant(readId, 4), logIndex(4));
+    expect(answers).to.deep.equal(["b refused", "c refused", "a granted", "d granted"]);
   });
 
   it("are refused when their time is over, whatever they wait for, and those beside them are not", () => {

@@ -67,6 +67,19 @@ describe("what the core says about snapshots (R23, S10)", () => {
     expect(calls).to.deep.equal(["install", "receive"]);
   });
 
+  it("S10: is all handed on where one Ready has several tasks", () => {
+    const discard: SnapshotTask = { kind: "discard" };
+    for (const several of [
+      [discard, RECEIVE],
+      [INSTALL, RECEIVE],
+      [RECEIVE, discard, INSTALL],
+    ]) {
+      const { calls, made } = tasks();
+      made.prepare(several)(1);
+      expect(calls).to.deep.equal(several.map(({ kind }) => kind));
+    }
+  });
+
   it("S10: an installation begins with the base durable in the log, and with nothing being applied", async () => {
     for (const first of ["durable", "idle"] as const) {
       const { calls, waits, made } = tasks();

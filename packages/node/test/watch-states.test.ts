@@ -4,6 +4,7 @@ import { Op, prefixRange, singleKey } from "@raftkv/protocol";
 import type { KeyRange, WatchRequest } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
 import { Watches } from "../dist/watch/watches.js";
+import { until } from "./support/nodes.js";
 import { seededRandom } from "./support/random.js";
 import { ScriptedOutlet, ScriptedStore, nameOf } from "./support/watched-store.js";
 import type { Write } from "./support/watched-store.js";
@@ -244,6 +245,72 @@ describe("a watch between catching up and live (F6)", () => {
     watches.serve(request(1, key("a"), { wantPrevious: true }), outlet);
     write([["a", null]]);
     expect(outlet.events(1)[0]?.previous).to.deep.include({ value: small, modRevision: 1, version: 1 });
+  });
+
+  describe("beside others", () => {
+    const cancel = (watchId: number): void =>
+      watches.serve({ op: Op.watchCancel, requestId: 99, deadlineMs: 0, watchId }, outlet);
+    /** One revision that is more than a client may leave unread. */
+    const flood = (): void => write(Array.from({ length: 8 }, (_, i): Write => [`k${i}`, large]));
+
+    it("goes on when others of the same keys end, by a cancel or with their connection", () => {
+      const gone = new ScriptedOutlet();
+      const ranges = [key("a"), key("a"), prefix("a"), prefix("a")];
+      for (const on of [gone, outlet])
+        for (const [at, range] of ranges.entries()) watches.serve(request(at + 1, range), on);
+      watches.disconnected(gone);
+      cancel(1);
+      cancel(4);
+      expect(watches.size).to.equal(2);
+      write([["a", small]]);
+      expect([1, 2, 3, 4].map(seen)).to.deep.equal([[], ["1 put a"], ["1 put a"], []]);
+      expect(gone.frames).to.deep.equal([]);
+    });
+
+    it("shows what stood before if it asked for that itself, whatever the others of that change did", () => {
+      write([["a", small]]);
+      const wants = [false, true, false, true];
+      for (const [at, wantPrevious] of wants.entries())
+        watches.serve(request(at + 1, key("a"), { wantPrevious }), outlet);
+      write([["a", null]]);
+      expect(wants.map((_, at) => outlet.events(at + 1)[0]?.previous !== null)).to.deep.equal(wants);
+    });
+
+    it("goes on when its client reads again, though clients that were blocked before it still do not", async () => {
+      const silent = [new ScriptedOutlet(), new ScriptedOutlet()];
+      for (const on of [...silent, outlet]) {
+        on.reads = false;
+        watches.serve(request(1, prefix("k")), on);
+      }
+      flood();
+      expect(watches.behind).to.equal(3);
+      outlet.reads = true;
+      watches.tick(0);
+      await until("it has caught up", () => (watches.behind === silent.length ? true : null));
+      expect(seen(1)).to.have.length(8);
+      for (const on of silent) expect(on.events(1)).to.have.length.below(8);
+    });
+
+    it("that is blocked goes on after another blocked one of its connection was cancelled", async () => {
+      outlet.reads = false;
+      for (const id of [1, 2, 3]) watches.serve(request(id, prefix("k")), outlet);
+      flood();
+      cancel(2);
+      expect(watches.behind).to.equal(2);
+      outlet.reads = true;
+      await settled();
+      expect([1, 2, 3].map((id) => seen(id).length)).to.deep.equal([8, 0, 8]);
+    });
+
+    it("that is behind ends only if its own place is compacted", async () => {
+      for (let i = 0; i < 4; i += 1) write([["a", small]]);
+      store.floor = 2;
+      const places = [1, 4, 2, 3];
+      for (const from of places) watches.serve(request(from, key("a"), { fromRevision: from }), outlet);
+      await settled();
+      expect(places.filter((id) => outlet.of(id).at(-1)?.kind === "watchEnd")).to.deep.equal([1, 2]);
+      expect([seen(3), seen(4)]).to.deep.equal([["3 put a", "4 put a"], ["4 put a"]]);
+    });
   });
 
   it("sees each change once and in order, transactions whole, whatever happens to store and client", async () => {

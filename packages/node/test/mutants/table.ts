@@ -1,0 +1,81 @@
+import { mutantsIn } from "./mutant.js";
+import type { Mutant } from "./mutant.js";
+
+const reads = mutantsIn("group/pending-reads.ts", "pending");
+const writes = mutantsIn("group/pending-writes.ts", "pending");
+const compaction = mutantsIn("group/log-compaction.ts", "log-cut");
+const bodies = mutantsIn("group/entry-bodies.ts", "entry-bodies");
+const outgoing = mutantsIn("group/outgoing.ts", "outgoing");
+const applier = mutantsIn("group/applier.ts", "applier");
+const checkpointer = mutantsIn("group/checkpointer.ts", "checkpointer");
+const sender = mutantsIn("snapshot/sender.ts", "snapshot-sender");
+const holds = mutantsIn("client/held-revisions.ts", "held-revisions");
+const watches = mutantsIn("watch/watches.ts", "watch-states");
+
+/** Errors that show only where there are two of something: two reads, members, leaders, snapshots, holds or watches. */
+export const MUTANTS: readonly Mutant[] = [
+  reads("R18", "a read whose index is applied lets all others go that wait", [
+    "const ready = this.#waiting.filter(({ grant }) => grant.index <= index);",
+    "const ready = this.#waiting.some(({ grant }) => grant.index <= index) ? this.#waiting.splice(0) : [];",
+  ]),
+  reads("R19", "reads that go on together are all answered under the last one's lease", [
+    "of ready) this.#grant(grant, reads);",
+    "of ready) this.#grant(ready.at(-1)?.grant ?? grant, reads);",
+  ]),
+  writes("C1", "a write waits on behind a snapshot that ends with its own entry", [
+    "proposal.index <= index",
+    "proposal.index < index",
+  ]),
+  compaction("S4", "the log is cut behind its checkpoint when no tail is kept", [
+    "Math.min(checkpoint, appliedIndex, tail,",
+    "Math.min(appliedIndex, tail,",
+  ]),
+  compaction("R23", "the log stays for the first member only", [
+    "tail, ...forMembers)",
+    "tail, ...forMembers.slice(0, 1))",
+  ]),
+  bodies("W2", "the first of two leaders' appends is written in the place of the second", [
+    "this.#staged.length === 1 ? this.#staged[0] : undefined",
+    "this.#staged[0]",
+  ]),
+  bodies("W2", "an append that begins with the right term is written on into another leader's entries", [
+    "if (frame?.term !== term) break;",
+    "if (frame === undefined) break;",
+  ]),
+  outgoing("W2", "entries that are read from the log are sent when only the first is the leader's own", [
+    "if (frames[at]?.term !== run.term) return;",
+    "if (frames[0]?.term !== runs[0]?.term) return;",
+  ]),
+  outgoing("W2", "a member gets the entries of another one whose append begins in the same place", [
+    " && this.#last.count === frames.length",
+    "",
+  ]),
+  applier("S10", "entries are applied behind the first of two snapshots that are being installed", [
+    "this.#suspended -= 1;",
+    "this.#suspended = 0;",
+  ]),
+  checkpointer("S2", "who asks for a checkpoint during another one gets that, without what came since", [
+    "if (this.#running === null) return this.#start();",
+    "if (this.#running === null || this.#asked === null) return this.#start();",
+  ]),
+  sender("R23", "the end of one member's snapshot makes the others be forgotten", [
+    "this.#followers.delete(peer);",
+    "this.#followers.clear();",
+  ]),
+  holds("S8", "a client that is gone keeps all but its first revision held", [
+    "?.values() ?? []) held.release();",
+    "?.values() ?? []) {\n      held.release();\n      break;\n    }",
+  ]),
+  holds("S8", "a revision counts as idle when the first of two pages is read", [
+    "hold.reading -= 1;",
+    "hold.reading = 0;",
+  ]),
+  watches("F6", "a client that does not read holds up another one that reads again", [
+    "this.#options.unsentBytesMax) continue;",
+    "this.#options.unsentBytesMax) break;",
+  ]),
+  watches("F6", "a blocked watch that is cancelled takes the others of its connection along", [
+    "others?.delete(watcher) === true && others.size === 0",
+    "others?.delete(watcher) === true",
+  ]),
+];
