@@ -11,7 +11,7 @@ import { oneNodeArguments } from "./support/one-node.js";
 
 const BIN = fileURLToPath(new URL("../bin/raftkv.cjs", import.meta.url));
 const SHIM_SOURCE = fileURLToPath(new URL("../test/support/fake-statfs.c", import.meta.url));
-const STORE_FILES = new URL("../../store/dist/file-system.js", import.meta.url).href;
+const STORE_FILES = new URL("../../store/dist/disk/file-system.js", import.meta.url).href;
 const LIMIT_MS = 60_000;
 const MIB = 2 ** 20;
 const [FUSE, OVERLAY, ZFS] = [0x65735546, 0x794c7630, 0x2fc12fc1];

@@ -31,7 +31,7 @@ function storeModule<Module>(path: string): Promise<Module> {
 /** Changes the last byte of a short value behind the back of the node, which is stopped. No checksum tells it. */
 async function tamper(dataDir: string, key: string): Promise<void> {
   const { SortedTables } = await storeModule<TablesModule>("tables/sorted-tables.js");
-  const { nodeFileSystem } = await storeModule<{ readonly nodeFileSystem: unknown }>("file-system.js");
+  const { nodeFileSystem } = await storeModule<{ readonly nodeFileSystem: unknown }>("disk/file-system.js");
   const group = join(dataDir, "groups", "1");
   const store = readdirSync(group).find((name) => name.startsWith("store-")) ?? "";
   const options = { create: false, writeBufferBytes: 1_000_000 };

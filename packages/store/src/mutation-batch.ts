@@ -1,18 +1,18 @@
-import { asBuffer } from "./bytes.js";
-import type { PlacedPut } from "./change-memory.js";
-import { invariant } from "./errors.js";
-import type { History } from "./history.js";
-import { changeOf } from "./key-value.js";
-import type { Change, KeyValue } from "./key-value.js";
-import type { LatestVersions } from "./latest-versions.js";
-import { UNNOTED } from "./pack-notes.js";
-import type { Position } from "./position.js";
-import { keyValueOf, valued } from "./range.js";
-import { attachedKey } from "./record-keys.js";
-import type { Unsettled } from "./unsettled.js";
-import { isDeletion } from "./version.js";
-import type { CheckpointMarks } from "./version.js";
-import type { WriteQueue } from "./write-queue.js";
+import { asBuffer } from "./bytes/bytes.js";
+import type { PlacedPut } from "./memory/change-memory.js";
+import { invariant } from "./bytes/errors.js";
+import type { History } from "./read/history.js";
+import { changeOf } from "./record/key-value.js";
+import type { Change, KeyValue } from "./record/key-value.js";
+import type { LatestVersions } from "./memory/latest-versions.js";
+import { UNNOTED } from "./disk/pack-notes.js";
+import type { Position } from "./record/position.js";
+import { keyValueOf, valued } from "./read/range.js";
+import { attachedKey } from "./record/record-keys.js";
+import type { Unsettled } from "./memory/unsettled.js";
+import { isDeletion } from "./record/version.js";
+import type { CheckpointMarks } from "./record/version.js";
+import type { WriteQueue } from "./disk/write-queue.js";
 
 /** What a batch changes: the store's own parts, which it shares with nobody else while the batch is open. */
 export interface BatchTarget {

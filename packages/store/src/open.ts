@@ -5,17 +5,17 @@ import {
   readCheckpointAt,
   readFormat,
   temporaryPath,
-} from "./checkpoint-file.js";
-import type { Checkpoint } from "./checkpoint-file.js";
-import { levelOfLatestPath } from "./database.js";
-import { databasePath, generationsIn } from "./generations.js";
-import { levelFailure } from "./level-failure.js";
+} from "./checkpoint/checkpoint-file.js";
+import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
+import { levelOfLatestPath } from "./disk/database.js";
+import { databasePath, generationsIn } from "./disk/generations.js";
+import { levelFailure } from "./disk/level-failure.js";
 import type { StoreDisk, StoreOptions } from "./options.js";
 import { storeParts } from "./readable-store.js";
 import type { StoreParts } from "./readable-store.js";
-import { changesAfter } from "./record-keys.js";
-import { returnToCheckpoint } from "./return-to-checkpoint.js";
-import { upgradeFormat } from "./upgrade-format.js";
+import { changesAfter } from "./record/record-keys.js";
+import { returnToCheckpoint } from "./checkpoint/return-to-checkpoint.js";
+import { upgradeFormat } from "./checkpoint/upgrade-format.js";
 
 export interface OpenedStore {
   readonly parts: StoreParts;

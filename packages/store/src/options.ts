@@ -1,9 +1,9 @@
-import { openDatabase } from "./database.js";
-import type { DatabaseOptions, OpenDatabase } from "./database.js";
-import { StoreError } from "./errors.js";
-import type { StoreFailedError } from "./errors.js";
-import type { FileSystem } from "./file-system.js";
-import { nodeFileSystem } from "./file-system.js";
+import { openDatabase } from "./disk/database.js";
+import type { DatabaseOptions, OpenDatabase } from "./disk/database.js";
+import { StoreError } from "./bytes/errors.js";
+import type { StoreFailedError } from "./bytes/errors.js";
+import type { FileSystem } from "./disk/file-system.js";
+import { nodeFileSystem } from "./disk/file-system.js";
 import type { FsmSyncMode } from "./sync-mode.js";
 
 const MIB = 1024 * 1024;

@@ -1,24 +1,24 @@
-import type { Checkpoint } from "./checkpoint-file.js";
-import { Checkpointer } from "./checkpointer.js";
-import type { WhenDurable } from "./checkpointer.js";
-import { Collector } from "./collector.js";
-import { GroupAttachedError, StoreClosedError, StoreFailedError, invariant } from "./errors.js";
-import { prefixRange } from "./key-range.js";
-import type { Change } from "./key-value.js";
-import type { LoadedRange } from "./loaded-range.js";
+import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
+import { Checkpointer } from "./checkpoint/checkpointer.js";
+import type { WhenDurable } from "./checkpoint/checkpointer.js";
+import { Collector } from "./collection/collector.js";
+import { GroupAttachedError, StoreClosedError, StoreFailedError, invariant } from "./bytes/errors.js";
+import { prefixRange } from "./bytes/key-range.js";
+import type { Change } from "./record/key-value.js";
+import type { LoadedRange } from "./read/loaded-range.js";
 import { MutationBatch } from "./mutation-batch.js";
-import { OldGenerations } from "./old-generations.js";
+import { OldGenerations } from "./disk/old-generations.js";
 import { openAtCheckpoint } from "./open.js";
 import type { OpenedStore } from "./open.js";
 import { REAL_DISK, storeOptions } from "./options.js";
 import type { StoreDisk, StoreOptions } from "./options.js";
 import { ReadableStore } from "./readable-store.js";
 import type { Applied } from "./readable-store.js";
-import { Settler } from "./settler.js";
-import { collectState } from "./small-state.js";
-import type { SmallStateSlices } from "./small-state.js";
-import { SnapshotReader } from "./snapshot-reader.js";
-import { nextTurn } from "./turns.js";
+import { Settler } from "./checkpoint/settler.js";
+import { collectState } from "./checkpoint/small-state.js";
+import type { SmallStateSlices } from "./checkpoint/small-state.js";
+import { SnapshotReader } from "./snapshot/snapshot-reader.js";
+import { nextTurn } from "./bytes/turns.js";
 
 export type Mutation =
   | {

@@ -1,4 +1,4 @@
-import { InvalidFsmSyncModeError } from "./errors.js";
+import { InvalidFsmSyncModeError } from "./bytes/errors.js";
 
 /**
  * Whether writes that come out of the Raft log are synced one by one. Either way the log and the checkpoint carry

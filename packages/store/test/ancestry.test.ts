@@ -1,8 +1,8 @@
 import { expect } from "chai";
-import { stepBack } from "../dist/ancestry.js";
-import { Predecessor } from "../dist/predecessor.js";
-import { decodeRecord } from "../dist/record.js";
-import type { Version } from "../dist/version.js";
+import { stepBack } from "../dist/record/ancestry.js";
+import { Predecessor } from "../dist/record/predecessor.js";
+import { decodeRecord } from "../dist/record/record.js";
+import type { Version } from "../dist/record/version.js";
 
 /** Versions 1 … count of a key, where version i has the revision 3 * i. */
 function chain(count: number): Map<number, Version> {

@@ -1,8 +1,8 @@
 import { expect } from "chai";
-import { CapturedLayer } from "../dist/captured-layer.js";
-import { ChangePlace } from "../dist/change-place.js";
-import { UnsettledScan } from "../dist/unsettled-scan.js";
-import { ValueSlabs } from "../dist/value-slabs.js";
+import { CapturedLayer } from "../dist/memory/captured-layer.js";
+import { ChangePlace } from "../dist/record/change-place.js";
+import { UnsettledScan } from "../dist/memory/unsettled-scan.js";
+import { ValueSlabs } from "../dist/memory/value-slabs.js";
 import { Layer } from "./support/layer.js";
 import { withSeeds } from "./support/random.js";
 import { isWholeToV8 } from "./support/whole-number.js";

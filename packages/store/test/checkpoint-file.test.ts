@@ -2,7 +2,11 @@ import { expect } from "chai";
 import { CheckpointFormatError, Store, StoreCorruptError } from "@raftkv/store";
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { SNAPSHOT_HEAD_FORMAT, decodeCheckpoint, encodeCheckpoint } from "../dist/checkpoint-file.js";
+import {
+  SNAPSHOT_HEAD_FORMAT,
+  decodeCheckpoint,
+  encodeCheckpoint,
+} from "../dist/checkpoint/checkpoint-file.js";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 
 const CHECKPOINT = {

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { join } from "node:path";
-import { nodeFileSystem } from "../dist/file-system.js";
+import { nodeFileSystem } from "../dist/disk/file-system.js";
 import { StoreFailedError } from "@raftkv/store";
 import type { Store } from "@raftkv/store";
 import { makeDirectory, removeDirectories } from "./support/directory.js";

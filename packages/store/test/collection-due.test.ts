@@ -1,7 +1,7 @@
 import { expect } from "chai";
-import { CollectionDue } from "../dist/collection-due.js";
-import type { Database } from "../dist/database.js";
-import { revisionOfChange } from "../dist/record-keys.js";
+import { CollectionDue } from "../dist/collection/collection-due.js";
+import type { Database } from "../dist/disk/database.js";
+import { revisionOfChange } from "../dist/record/record-keys.js";
 
 /** Each change takes a kibibyte. */
 const CHANGE_BYTES = 1024;

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { CollectionPace } from "../dist/collection-pace.js";
+import { CollectionPace } from "../dist/collection/collection-pace.js";
 
 /** One revision is written in a millisecond, unless a test says otherwise. */
 function begun(revisions: number, settings: { writtenPerMs?: number; changesPerRevision?: number } = {}) {

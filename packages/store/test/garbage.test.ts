@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { Garbage } from "../dist/garbage.js";
+import { Garbage } from "../dist/collection/garbage.js";
 
 /** Blocks are 800 bytes then: eight changes of 100. */
 const TABLE_BYTES = 200;

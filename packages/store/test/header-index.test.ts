@@ -1,9 +1,9 @@
 import { expect } from "chai";
-import { Entry, HeaderCache } from "../dist/header-cache.js";
-import { HeaderIndex } from "../dist/header-index.js";
-import { ROOT_NUMBERS_MAX, encodeHeader, headerBytesMax } from "../dist/record.js";
-import { ValueSlabs } from "../dist/value-slabs.js";
-import type { Version } from "../dist/version.js";
+import { Entry, HeaderCache } from "../dist/memory/header-cache.js";
+import { HeaderIndex } from "../dist/memory/header-index.js";
+import { ROOT_NUMBERS_MAX, encodeHeader, headerBytesMax } from "../dist/record/record.js";
+import { ValueSlabs } from "../dist/memory/value-slabs.js";
+import type { Version } from "../dist/record/version.js";
 import type { Random } from "./support/random.js";
 import { withSeeds } from "./support/random.js";
 

@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { expect } from "chai";
-import { openLevel } from "../dist/database.js";
+import { openLevel } from "../dist/disk/database.js";
 import { REAL_DISK, storeOptions } from "../dist/options.js";
 import type { StoreDisk } from "../dist/options.js";
-import { MARK, attachedKey, changesAfter } from "../dist/record-keys.js";
+import { MARK, attachedKey, changesAfter } from "../dist/record/record-keys.js";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 import { applyTo, durableNow, openWithGroup, whenWritten } from "./support/log.js";
 import type { Operation } from "./support/model.js";

@@ -1,8 +1,8 @@
 import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { expect } from "chai";
-import { nodeFileSystem } from "../dist/file-system.js";
-import { OldGenerations } from "../dist/old-generations.js";
+import { nodeFileSystem } from "../dist/disk/file-system.js";
+import { OldGenerations } from "../dist/disk/old-generations.js";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 import { until } from "./support/until.js";
 

@@ -1,8 +1,8 @@
 import { expect } from "chai";
-import { PACK_REVISIONS } from "../dist/change-place.js";
-import type { DatabaseBatch } from "../dist/database.js";
-import { StoreCorruptError } from "../dist/errors.js";
-import { NotedPacks, PackNotes, UNNOTED, isNote } from "../dist/pack-notes.js";
+import { PACK_REVISIONS } from "../dist/record/change-place.js";
+import type { DatabaseBatch } from "../dist/disk/database.js";
+import { StoreCorruptError } from "../dist/bytes/errors.js";
+import { NotedPacks, PackNotes, UNNOTED, isNote } from "../dist/disk/pack-notes.js";
 
 const PACK_BYTES = 2_400;
 

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { StoreCorruptError } from "@raftkv/store";
-import { decodeRecord, encodeHeader, encodeLatest, headerBytesMax } from "../dist/record.js";
-import type { Version } from "../dist/version.js";
+import { decodeRecord, encodeHeader, encodeLatest, headerBytesMax } from "../dist/record/record.js";
+import type { Version } from "../dist/record/version.js";
 import { withSeeds } from "./support/random.js";
 import type { Random } from "./support/random.js";
 

@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { expect } from "chai";
-import { openLevel } from "../dist/database.js";
-import type { LevelDatabase } from "../dist/database.js";
+import { openLevel } from "../dist/disk/database.js";
+import type { LevelDatabase } from "../dist/disk/database.js";
 import { storeOptions } from "../dist/options.js";
-import { ReusedBatches, isReusable } from "../dist/reused-batches.js";
-import type { NativeBatch } from "../dist/reused-batches.js";
+import { ReusedBatches, isReusable } from "../dist/disk/reused-batches.js";
+import type { NativeBatch } from "../dist/disk/reused-batches.js";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 
 const key = (name: string): Buffer => Buffer.from(name);

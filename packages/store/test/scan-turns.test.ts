@@ -1,6 +1,6 @@
 import { expect } from "chai";
-import { isTimeLeft, scanTurn } from "../dist/scan-turns.js";
-import { nextTurn } from "../dist/turns.js";
+import { isTimeLeft, scanTurn } from "../dist/read/scan-turns.js";
+import { nextTurn } from "../dist/bytes/turns.js";
 
 describe("scans that go on at one time (C5)", () => {
   const now = performance.now.bind(performance);

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import type { Store } from "@raftkv/store";
-import { RevisionPins } from "../dist/revision-pins.js";
+import { RevisionPins } from "../dist/read/revision-pins.js";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 import { HeldDisk } from "./support/held-disk.js";
 import { applyTo, durableNow, modelOf, openWithGroup } from "./support/log.js";

@@ -3,7 +3,7 @@ import { join, relative } from "node:path";
 import { expect } from "chai";
 import { discardSnapshot, installSnapshot, receiveSnapshot, settleSnapshot } from "@raftkv/store";
 import type { LogBegin, Store } from "@raftkv/store";
-import { nodeFileSystem } from "../dist/file-system.js";
+import { nodeFileSystem } from "../dist/disk/file-system.js";
 import { REAL_DISK } from "../dist/options.js";
 import type { StoreDisk } from "../dist/options.js";
 import { makeDirectory, removeDirectories } from "./support/directory.js";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { SnapshotDamagedError, Store, installSnapshot, receiveSnapshot } from "@raftkv/store";
 import type { SnapshotReader, SnapshotWriter } from "@raftkv/store";
-import { encodeChunk } from "../dist/snapshot-chunk.js";
+import { encodeChunk } from "../dist/snapshot/snapshot-chunk.js";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 import { whenCollected } from "./support/expect-records.js";
 import { applyInSplits, applyTo, durableNow, modelOf, openWithGroup, randomLog } from "./support/log.js";

@@ -1,7 +1,7 @@
 import { expect } from "chai";
-import type { ChangePlace } from "../dist/change-place.js";
-import type { Order } from "../dist/latest-scan.js";
-import { UnsettledScan } from "../dist/unsettled-scan.js";
+import type { ChangePlace } from "../dist/record/change-place.js";
+import type { Order } from "../dist/memory/latest-scan.js";
+import { UnsettledScan } from "../dist/memory/unsettled-scan.js";
 import { Layer } from "./support/layer.js";
 import { withSeeds } from "./support/random.js";
 

@@ -1,11 +1,11 @@
 import { access, readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import { decodeCheckpoint, encodeCheckpoint } from "../dist/checkpoint-file.js";
-import { latestPath, levelOfLatestPath, openLevel } from "../dist/database.js";
-import type { DatabaseOptions, Records } from "../dist/database.js";
-import { nodeFileSystem } from "../dist/file-system.js";
-import { latestKey } from "../dist/record-keys.js";
+import { decodeCheckpoint, encodeCheckpoint } from "../dist/checkpoint/checkpoint-file.js";
+import { latestPath, levelOfLatestPath, openLevel } from "../dist/disk/database.js";
+import type { DatabaseOptions, Records } from "../dist/disk/database.js";
+import { nodeFileSystem } from "../dist/disk/file-system.js";
+import { latestKey } from "../dist/record/record-keys.js";
 import { SortedTables } from "../dist/tables/sorted-tables.js";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 import { FailingDisk } from "./support/failing-disk.js";

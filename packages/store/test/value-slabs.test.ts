@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { ValueSlabs } from "../dist/value-slabs.js";
+import { ValueSlabs } from "../dist/memory/value-slabs.js";
 import { withSeeds } from "./support/random.js";
 
 /** Writes a value as a put does, behind a header. Returns where it is. */

@@ -1,10 +1,10 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
-import { openDatabase } from "../dist/database.js";
-import type { Database } from "../dist/database.js";
+import { openDatabase } from "../dist/disk/database.js";
+import type { Database } from "../dist/disk/database.js";
 import { storeOptions } from "../dist/options.js";
-import { attachedKey } from "../dist/record-keys.js";
-import { WriteQueue } from "../dist/write-queue.js";
+import { attachedKey } from "../dist/record/record-keys.js";
+import { WriteQueue } from "../dist/disk/write-queue.js";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 import { until } from "./support/until.js";
 

@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import { nextTurn } from "../turns.js";
+import { nextTurn } from "../bytes/turns.js";
 
 /** Bytes that one turn of the event loop goes over: half a millisecond (C5). A filter of 100,000,000 keys is 128 MiB. */
 const BYTES_PER_TURN = 1024 * 1024;

@@ -1,4 +1,4 @@
-import { nextTurn } from "../turns.js";
+import { nextTurn } from "../bytes/turns.js";
 import { findEntry } from "./entries.js";
 import { hashKey } from "./key-order.js";
 import { BlockScratch } from "./table.js";

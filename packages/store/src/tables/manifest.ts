@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { StoreCorruptError, StoreError } from "../errors.js";
-import type { FileSystem } from "../file-system.js";
+import { StoreCorruptError, StoreError } from "../bytes/errors.js";
+import type { FileSystem } from "../disk/file-system.js";
 import { hex } from "./table-format.js";
 import type { TableSize } from "./table-writer.js";
 

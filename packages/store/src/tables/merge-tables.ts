@@ -1,4 +1,4 @@
-import type { FileSystem } from "../file-system.js";
+import type { FileSystem } from "../disk/file-system.js";
 import { TableCursor } from "./cursor.js";
 import { MergedCursor } from "./merged-cursor.js";
 import type { Table } from "./table.js";

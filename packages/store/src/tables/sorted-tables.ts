@@ -4,10 +4,10 @@ import type {
   IteratorOptions,
   LatestOptions,
   Records,
-} from "../database.js";
-import { StoreClosedError, StoreCorruptError, StoreOpenError } from "../errors.js";
-import type { FileSystem } from "../file-system.js";
-import { nextTurn, rested } from "../turns.js";
+} from "../disk/database.js";
+import { StoreClosedError, StoreCorruptError, StoreOpenError } from "../bytes/errors.js";
+import type { FileSystem } from "../disk/file-system.js";
+import { nextTurn, rested } from "../bytes/turns.js";
 import { EntryList, ListedEntries } from "./entries.js";
 import type { EntrySource } from "./entries.js";
 import { find, findMany } from "./look-up.js";

@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import { StoreCorruptError, StoreError } from "../errors.js";
+import { StoreCorruptError, StoreError } from "../bytes/errors.js";
 import { BloomFilter } from "./bloom-filter.js";
 import { EntryPlace } from "./entries.js";
 

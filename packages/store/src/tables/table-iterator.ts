@@ -1,5 +1,5 @@
-import type { DatabaseIterator } from "../database.js";
-import { nextTurn } from "../turns.js";
+import type { DatabaseIterator } from "../disk/database.js";
+import { nextTurn } from "../bytes/turns.js";
 import type { TableScan } from "./table-scan.js";
 
 /** Entries that one turn of the event loop goes over, removals among them: a millisecond or two (C5). */

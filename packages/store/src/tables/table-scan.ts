@@ -1,4 +1,4 @@
-import type { LatestOptions, LatestRecords } from "../database.js";
+import type { LatestOptions, LatestRecords } from "../disk/database.js";
 import { MemoryCursor, TableCursor } from "./cursor.js";
 import type { EntryCursor, Span } from "./cursor.js";
 import type { EntryView } from "./entries.js";

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
-import type { FileSystem, WritableFile } from "../file-system.js";
-import { rested } from "../turns.js";
+import type { FileSystem, WritableFile } from "../disk/file-system.js";
+import { rested } from "../bytes/turns.js";
 import { BloomFilter } from "./bloom-filter.js";
 import { copyBytes, withRoom, writeVarint } from "./entries.js";
 import type { EntryPlace, EntrySource } from "./entries.js";

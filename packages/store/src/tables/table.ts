@@ -1,5 +1,5 @@
-import { StoreCorruptError } from "../errors.js";
-import type { FileSystem, ReadableFile } from "../file-system.js";
+import { StoreCorruptError } from "../bytes/errors.js";
+import type { FileSystem, ReadableFile } from "../disk/file-system.js";
 import { BloomFilter } from "./bloom-filter.js";
 import { EntryPlace } from "./entries.js";
 import { crcInTurns, inTurns } from "./in-turns.js";

@@ -7,119 +7,129 @@ import { MUTANTS_OF_TWO } from "./two-at-once.js";
 export const MUTANTS: readonly Mutant[] = [
   ...MUTANTS_OF_TABLES,
   ...MUTANTS_OF_TWO,
-  mutant("S1", "a version does not carry its key's base at the checkpoint in the D file", "predecessor.ts", [
-    "if (this.modRevision <= recorded) return 0;",
-    "if (this.modRevision <= Number.MAX_SAFE_INTEGER) return 0;",
-  ]),
-  mutant("S1", "a version carries no base at the checkpoint that is being made", "predecessor.ts", [
+  mutant(
+    "S1",
+    "a version does not carry its key's base at the checkpoint in the D file",
+    "record/predecessor.ts",
+    [
+      "if (this.modRevision <= recorded) return 0;",
+      "if (this.modRevision <= Number.MAX_SAFE_INTEGER) return 0;",
+    ],
+  ),
+  mutant("S1", "a version carries no base at the checkpoint that is being made", "record/predecessor.ts", [
     "return pending === null || this.modRevision <= pending ? 1 : 2;",
     "return pending === null || pending >= 0 ? 1 : 2;",
   ]),
-  mutant("S1", "a latest version is written although its change is not durable", "settle.ts", [
+  mutant("S1", "a latest version is written although its change is not durable", "checkpoint/settle.ts", [
     "  await makeDurable(source);\n",
     "  await source.queue.drained();\n",
   ]),
-  mutant("S1", "what is put while latest versions are written counts as written", "unsettled.ts", [
+  mutant("S1", "what is put while latest versions are written counts as written", "memory/unsettled.ts", [
     "return modRevision > this.#upperFrom;",
     "return modRevision > 0;",
   ]),
-  mutant("S3", "changes behind a checkpoint share a record with those before it", "settler.ts", [
+  mutant("S3", "changes behind a checkpoint share a record with those before it", "checkpoint/settler.ts", [
     "    queue.cut();\n",
     "",
   ]),
-  mutant("S3", "a return leaves packs of changes where they are", "return-to-checkpoint.ts", [
+  mutant("S3", "a return leaves packs of changes where they are", "checkpoint/return-to-checkpoint.ts", [
     "      batch.del(storedKey);\n",
     "      if (storedKey.length > CHANGE_PREFIX_BYTES) batch.del(storedKey);\n",
   ]),
-  mutant("S3", "tables with later versions pass for those of the checkpoint", "return-to-checkpoint.ts", [
-    "latestRevision <= checkpoint.revision",
-    "latestRevision >= 0",
+  mutant(
+    "S3",
+    "tables with later versions pass for those of the checkpoint",
+    "checkpoint/return-to-checkpoint.ts",
+    ["latestRevision <= checkpoint.revision", "latestRevision >= 0"],
+  ),
+  mutant("S3", "tables are said to be older than they are", "checkpoint/settle.ts", [
+    "frozenRevision);",
+    "0);",
   ]),
-  mutant("S3", "tables are said to be older than they are", "settle.ts", ["frozenRevision);", "0);"]),
-  mutant("S7", "a change of the empty key is packed", "change-run.ts", [
+  mutant("S7", "a change of the empty key is packed", "disk/change-run.ts", [
     "sub === 0 && place.keyFrom < place.headerFrom",
     "sub === 0",
   ]),
-  mutant("S8", "what was removed of a pack is read", "change-packs.ts", [
+  mutant("S8", "what was removed of a pack is read", "disk/change-packs.ts", [
     "    if (removals.some(([removed]) => removed.equals(key))) continue;\n",
     "",
   ]),
-  mutant("S3", "a latest version that is in memory only is forgotten", "latest-versions.ts", [
+  mutant("S3", "a latest version that is in memory only is forgotten", "memory/latest-versions.ts", [
     "    return index.lostRevision > unsettled.settledRevision ? unsettled.find(key) : null;\n",
     "    return null;\n",
   ]),
-  mutant("S3", "a change does not know of a version that is in memory only", "latest-versions.ts", [
+  mutant("S3", "a change does not know of a version that is in memory only", "memory/latest-versions.ts", [
     "const isLost = index.lostRevision > unsettled.settledRevision;",
     "const isLost = index.lostRevision > Infinity;",
   ]),
-  mutant("S3", "an unsettled version gets a second slot", "latest-versions.ts", [
+  mutant("S3", "an unsettled version gets a second slot", "memory/latest-versions.ts", [
     "      if (unsettled.keepsSlot(before.modRevision)) this.#slotBefore = index.slot;\n",
     "",
   ]),
-  mutant("S3", "nobody is told of a header that was written over", "header-cache.ts", [
+  mutant("S3", "nobody is told of a header that was written over", "memory/header-cache.ts", [
     "    if (this.#head >= 2 * ringBytes) this.#lost(newest);\n",
     "",
   ]),
-  mutant("S3", "nobody is told of a header that the ring came up to", "header-cache.ts", [
+  mutant("S3", "nobody is told of a header that the ring came up to", "memory/header-cache.ts", [
     "    if (this.#head >= 2 * ringBytes) this.#lost(newest);\n",
     "    if (this.#head > 2 * ringBytes) this.#lost(newest);\n",
   ]),
-  mutant("S3", "nobody is told of a header whose place was taken", "header-cache.ts", [
+  mutant("S3", "nobody is told of a header whose place was taken", "memory/header-cache.ts", [
     "      this.#lost(modRevisionOf(",
     "      void (modRevisionOf(",
   ]),
-  mutant("S3", "nobody is told of a header that found no room", "header-cache.ts", [
+  mutant("S3", "nobody is told of a header that found no room", "memory/header-cache.ts", [
     "      this.#lost(entry.modRevision);\n",
     "",
   ]),
-  mutant("S3", "runs of unsettled versions are put together out of order", "sorted-slots.ts", [
+  mutant("S3", "runs of unsettled versions are put together out of order", "memory/sorted-slots.ts", [
     "      if (compareKeyPlaces(A, B) < 0) {",
     "      if ((a[fromA] ?? 0) < (b[fromB] ?? 0)) {",
   ]),
-  mutant("S7", "keys that are alike for some bytes stay as they came", "sort-by-key.ts", [
+  mutant("S7", "keys that are alike for some bytes stay as they came", "memory/sort-by-key.ts", [
     "    if (i > alikeFrom) open.push(",
     "    if (i < alikeFrom) open.push(",
   ]),
-  mutant("S3", "latest versions that a crash left among the changes stay there", "database.ts", [
+  mutant("S3", "latest versions that a crash left among the changes stay there", "disk/database.ts", [
     "    await removeLatest(changes);\n",
     "",
   ]),
-  mutant("S3", "a header is found where later ones were written over it", "header-cache.ts", [
+  mutant("S3", "a header is found where later ones were written over it", "memory/header-cache.ts", [
     "    return start !== 0 && this.#ageOf(start) < this.#ring.length;\n",
     "    return start !== 0;\n",
   ]),
-  mutant("S3", "a header stays that a later one had no room to take the place of", "header-cache.ts", [
+  mutant("S3", "a header stays that a later one had no room to take the place of", "memory/header-cache.ts", [
     "      this.#places[this.#place + 1] = 0;\n",
     "",
   ]),
-  mutant("S2", "a checkpoint does not flush LevelDB", "make-durable.ts", [
+  mutant("S2", "a checkpoint does not flush LevelDB", "disk/make-durable.ts", [
     "  await queue.drained();\n  await database.flushChanges();\n",
     "  await queue.drained();\n",
   ]),
-  mutant("S2", "nothing is written behind the flush, whose errors stay unseen", "make-durable.ts", [
+  mutant("S2", "nothing is written behind the flush, whose errors stay unseen", "disk/make-durable.ts", [
     "  await queue.barrier();\n",
     "",
   ]),
-  mutant("S2", "LevelDB's directory is not synced", "make-durable.ts", [
+  mutant("S2", "LevelDB's directory is not synced", "disk/make-durable.ts", [
     "  await queue.barrier();\n  await fileSystem.syncDirectory(database.location);\n",
     "  await queue.barrier();\n",
   ]),
-  mutant("S2", "the D file's name is not synced", "checkpoint-file.ts", [
+  mutant("S2", "the D file's name is not synced", "checkpoint/checkpoint-file.ts", [
     "  await fileSystem.syncDirectory(directory);\n",
     "",
   ]),
-  mutant("S2", "the D file is written in place", "checkpoint-file.ts", [
+  mutant("S2", "the D file is written in place", "checkpoint/checkpoint-file.ts", [
     "[checkpointPath(directory), temporaryPath(directory)]",
     "[checkpointPath(directory), checkpointPath(directory)]",
   ]),
-  mutant("S2", "a checkpoint does not wait for the node's own log", "checkpointer.ts", [
+  mutant("S2", "a checkpoint does not wait for the node's own log", "checkpoint/checkpointer.ts", [
     "      await whenDurable(sample.index);\n",
     "      void whenDurable(sample.index).catch(() => undefined);\n",
   ]),
   mutant(
     "S2",
     "a checkpoint is of the moment at which it is written, not at which it was sampled",
-    "checkpointer.ts",
+    "checkpoint/checkpointer.ts",
     [
       "writeCheckpoint(fileSystem, directory, sample)",
       "writeCheckpoint(fileSystem, directory, { ...sample, ...this.#source.sample() })",
@@ -132,27 +142,29 @@ export const MUTANTS: readonly Mutant[] = [
   mutant(
     "S1",
     "a return takes a change away before its key's latest version is restored for good",
-    "return-to-checkpoint.ts",
+    "checkpoint/return-to-checkpoint.ts",
     ["await latest.write({ sync: true });", "await latest.write({ sync: false });"],
   ),
   mutant(
     "S4",
     "a deletion's change is collected before its latest version is gone for good",
-    "collector.ts",
+    "collection/collector.ts",
     ["await queue.writeAside(batch, true);", "await queue.writeAside(batch, false);"],
   ),
-  mutant("S3", "the return restores a key from the version before, whatever D is", "version.ts", [
+  mutant("S3", "the return restores a key from the version before, whatever D is", "record/version.ts", [
     "  if (version.previous <= checkpointRevision) return version.previous;\n  for (",
     "  if (version.previous >= 0) return version.previous;\n  for (",
   ]),
-  mutant("S3", "the return leaves the index of leases as it is", "return-to-checkpoint.ts", [
+  mutant("S3", "the return leaves the index of leases as it is", "checkpoint/return-to-checkpoint.ts", [
     "    if (change.lease !== 0) batch.del(attachedKey(change.lease, keyBehindNumber(recordKey)));\n",
     "",
   ]),
-  mutant("S3", "the return does not bring back what was attached to a lease", "return-to-checkpoint.ts", [
-    "        if (base.lease !== 0) batch.put(attachedKey(base.lease, key), MARK);\n",
-    "",
-  ]),
+  mutant(
+    "S3",
+    "the return does not bring back what was attached to a lease",
+    "checkpoint/return-to-checkpoint.ts",
+    ["        if (base.lease !== 0) batch.put(attachedKey(base.lease, key), MARK);\n", ""],
+  ),
   mutant("S3", "a store without a D file goes on with the records it finds", "open.ts", [
     "Math.max(0, ...found) + 1;",
     "Math.max(1, ...found);",
@@ -165,7 +177,7 @@ export const MUTANTS: readonly Mutant[] = [
     "const recorded = (): Checkpoint | null => this.checkpointed;",
     "const recorded = (): Checkpoint | null => (this.checkpointed === null ? null : { ...this.checkpointed, floor: position.floor });",
   ]),
-  mutant("S4", "a step of the collection is not durable before the next", "collector.ts", [
+  mutant("S4", "a step of the collection is not durable before the next", "collection/collector.ts", [
     "    await writeApart(this.#source, batch);\n",
     "    await this.#source.queue.writeAside(batch, false);\n",
   ]),
@@ -173,12 +185,15 @@ export const MUTANTS: readonly Mutant[] = [
     "collected: this.#collector.collected,",
     "collected: position.floor,",
   ]),
-  mutant("S8", "what was removed keeps its room", "collector.ts", ["    await this.#merge(due);\n", ""]),
-  mutant("S8", "what was there at the opening keeps its room", "collector.ts", [
+  mutant("S8", "what was removed keeps its room", "collection/collector.ts", [
+    "    await this.#merge(due);\n",
+    "",
+  ]),
+  mutant("S8", "what was there at the opening keeps its room", "collection/collector.ts", [
     "      if (!this.#surveyed) await this.#survey();\n",
     "",
   ]),
-  mutant("S8", "what a life removed and did not merge keeps its room", "collector.ts", [
+  mutant("S8", "what a life removed and did not merge keeps its room", "collection/collector.ts", [
     "    if (!this.#surveyed) this.#running ??= this.#run();\n",
     "",
   ]),
@@ -186,15 +201,15 @@ export const MUTANTS: readonly Mutant[] = [
     "const { collected } = this.#collector;",
     "const collected = 0;",
   ]),
-  mutant("S8", "what is removed beside a snapshot is merged while that is open", "collector.ts", [
+  mutant("S8", "what is removed beside a snapshot is merged while that is open", "collection/collector.ts", [
     "    if (this.#source.pins.hasSnapshot) return null;\n",
     "",
   ]),
-  mutant("S4", "the newest version at the floor is collected", "collection-window.ts", [
+  mutant("S4", "the newest version at the floor is collected", "collection/collection-window.ts", [
     "    if (version > 0) return;\n",
     "",
   ]),
-  mutant("S8", "a pack goes as a whole when something of it is needed", "dead-changes.ts", [
+  mutant("S8", "a pack goes as a whole when something of it is needed", "collection/dead-changes.ts", [
     "return isWithin && this.#dead.ofPack(first) === this.#packed.ofPack(first);",
     "return isWithin && this.#dead.ofPack(first) !== 0;",
   ]),
@@ -202,58 +217,62 @@ export const MUTANTS: readonly Mutant[] = [
     "isPut ? superseded : UNNOTED",
     "superseded",
   ]),
-  mutant("S8", "what lies before the window is not removed where notes speak of it", "collection-window.ts", [
-    "      if (superseded !== 0 && !this.#dead.isPacked(superseded)) return false;\n",
-    "",
-  ]),
-  mutant("S8", "notes stay for good", "dead-changes.ts", ["        removals.del(note);\n", ""]),
-  mutant("S3", "notes are taken for changes", "change-packs.ts", [
+  mutant(
+    "S8",
+    "what lies before the window is not removed where notes speak of it",
+    "collection/collection-window.ts",
+    ["      if (superseded !== 0 && !this.#dead.isPacked(superseded)) return false;\n", ""],
+  ),
+  mutant("S8", "notes stay for good", "collection/dead-changes.ts", ["        removals.del(note);\n", ""]),
+  mutant("S3", "notes are taken for changes", "disk/change-packs.ts", [
     "if (!isNote(...entry)) this.#read.push(entry);",
     "this.#read.push(entry);",
   ]),
-  mutant("S3", "a value that was handed out is written over", "value-slabs.ts", [
+  mutant("S3", "a value that was handed out is written over", "memory/value-slabs.ts", [
     "    slab.isLent = true;\n",
     "",
   ]),
-  mutant("S10", "what a scan goes through is written over once it is settled", "unsettled-scan.ts", [
+  mutant("S10", "what a scan goes through is written over once it is settled", "memory/unsettled-scan.ts", [
     "    for (const { changes } of layers) changes.lend();\n",
     "",
   ]),
-  mutant("S10", "what a snapshot goes through is written over once it is settled", "captured-layer.ts", [
-    "    changes.lend();\n",
-    "",
-  ]),
+  mutant(
+    "S10",
+    "what a snapshot goes through is written over once it is settled",
+    "memory/captured-layer.ts",
+    ["    changes.lend();\n", ""],
+  ),
   mutant("S4", "a deletion is collected although its key was put meanwhile", "mutation-batch.ts", [
     "    if (leaving.size > 0) leaving.delete(nameOf(put));\n",
     "",
   ]),
-  mutant("S4", "a deletion is collected although a later version is the latest", "collector.ts", [
+  mutant("S4", "a deletion is collected although a later version is the latest", "collection/collector.ts", [
     "      if (found?.modRevision !== tombstones.get(name)) leaving.delete(name);\n",
     "",
   ]),
-  mutant("S4", "deletions are never collected", "collection-window.ts", [
+  mutant("S4", "deletions are never collected", "collection/collection-window.ts", [
     '    this.#dead.add(modRevision, change);\n    deletions.set(change.key.toString("latin1"), modRevision);\n',
     "",
   ]),
-  mutant("S4", "a read looks for a deletion that was collected", "history.ts", [
+  mutant("S4", "a read looks for a deletion that was collected", "read/history.ts", [
     "if (older === 0 || (older <= revision && version.version === 1)) return null;",
     "if (older === 0) return null;",
   ]),
-  mutant("S4", "a return demands a deletion that was collected", "return-to-checkpoint.ts", [
+  mutant("S4", "a return demands a deletion that was collected", "checkpoint/return-to-checkpoint.ts", [
     "if (revision > checkpoint.floor) return",
     "if (revision > 0) return",
   ]),
   mutant(
     "S4",
     "a return to tables as they were demands a deletion that was collected",
-    "return-to-checkpoint.ts",
+    "checkpoint/return-to-checkpoint.ts",
     ["base !== null || revision > checkpoint.floor", "base !== null || revision > 0"],
   ),
-  mutant("S5", "batches are written at once instead of one after the other", "write-queue.ts", [
+  mutant("S5", "batches are written at once instead of one after the other", "disk/write-queue.ts", [
     "    if (this.#writing !== null) return;\n    if (this.#aside",
     "    if (this.#aside",
   ]),
-  mutant("S5", "a batch is written with half an entry in it", "write-queue.ts", [
+  mutant("S5", "a batch is written with half an entry in it", "disk/write-queue.ts", [
     "    group.bytes += place.to - place.from;\n",
     "    group.bytes += place.to - place.from;\n    this.#entryOpen = false;\n    this.#writeNext();\n    this.#entryOpen = true;\n",
   ]),
@@ -261,15 +280,17 @@ export const MUTANTS: readonly Mutant[] = [
     "    this.#position = { ...this.#target.position };\n",
     "",
   ]),
-  mutant("S5", "the list of changes has what an entry writes ahead", "change-list.ts", [
+  mutant("S5", "the list of changes has what an entry writes ahead", "read/change-list.ts", [
     "    if (version.modRevision > revision) break;\n",
     "",
   ]),
-  mutant("S5", "a lease loses its keys before the entry takes effect that deletes them", "loaded-range.ts", [
-    "peekKey(source, key, position.revision)",
-    "source.latest.get(key)",
-  ]),
-  mutant("S5", "half an entry is settled, and the other half taken for settled", "settler.ts", [
+  mutant(
+    "S5",
+    "a lease loses its keys before the entry takes effect that deletes them",
+    "read/loaded-range.ts",
+    ["peekKey(source, key, position.revision)", "source.latest.get(key)"],
+  ),
+  mutant("S5", "half an entry is settled, and the other half taken for settled", "checkpoint/settler.ts", [
     "    while (queue.isOpen) await queue.handedOver();\n",
     "",
   ]),
@@ -293,15 +314,15 @@ export const MUTANTS: readonly Mutant[] = [
     "    if (this.#group !== null) throw new GroupAttachedError();\n",
     "",
   ]),
-  mutant("S7", "keys end at their first zero byte", "record-keys.ts", [
+  mutant("S7", "keys end at their first zero byte", "record/record-keys.ts", [
     "  const target = Buffer.allocUnsafe(LATEST_PREFIX_BYTES + key.length);\n  target[0] = LATEST;\n  target.set(key, LATEST_PREFIX_BYTES);\n",
     "  const length = key.indexOf(0) < 0 ? key.length : key.indexOf(0);\n  const target = Buffer.allocUnsafe(1 + length);\n  target[0] = LATEST;\n  target.set(key.subarray(0, length), 1);\n",
   ]),
-  mutant("S7", "a prefix of 0xff bytes covers only itself", "key-range.ts", [
+  mutant("S7", "a prefix of 0xff bytes covers only itself", "bytes/key-range.ts", [
     "if (length === 0) return { start: prefix, end: null };",
     "if (length === 0) return { start: prefix, end: Uint8Array.of(...prefix, 0) };",
   ]),
-  mutant("S7", "numbers in keys are little-endian", "record-keys.ts", [
+  mutant("S7", "numbers in keys are little-endian", "record/record-keys.ts", [
     "writeHalf(target, at + 5, number);",
     "target.writeUInt32LE(number % TWO_POW_32, at + 5);",
   ]),
@@ -317,11 +338,11 @@ export const MUTANTS: readonly Mutant[] = [
     "if (fromRevision <= floor) throw",
     "if (fromRevision < floor) throw",
   ]),
-  mutant("S8", "collection does not wait for reads of older revisions", "collector.ts", [
+  mutant("S8", "collection does not wait for reads of older revisions", "collection/collector.ts", [
     "recorded()?.floor ?? 0, pins.lowest, this",
     "recorded()?.floor ?? 0, this",
   ]),
-  mutant("S8", "collection does not go on when the read that held it ends", "collector.ts", [
+  mutant("S8", "collection does not go on when the read that held it ends", "collection/collector.ts", [
     "    source.pins.onRelease = () => this.wake();\n",
     "",
   ]),
@@ -329,15 +350,15 @@ export const MUTANTS: readonly Mutant[] = [
     "    this.#collector.wake();\n",
     "",
   ]),
-  mutant("S8", "a scan goes on behind its end with keys that were put in since", "unsettled-scan.ts", [
+  mutant("S8", "a scan goes on behind its end with keys that were put in since", "memory/unsettled-scan.ts", [
     "      this.#hasEnded = true;",
     "      this.#hasEnded = false;",
   ]),
-  mutant("S8", "what is loaded is of the moment at which the scan came to it", "loaded-range.ts", [
+  mutant("S8", "what is loaded is of the moment at which the scan came to it", "read/loaded-range.ts", [
     "aliveAt(source, scan.at, revision)",
     "aliveAt(source, scan.at, Infinity)",
   ]),
-  mutant("C5", "what was loaded for an entry is looked up again", "latest-versions.ts", [
+  mutant("C5", "what was loaded for an entry is looked up again", "memory/latest-versions.ts", [
     "    this.#held.set(version.key, version);\n",
     "",
   ]),
@@ -345,31 +366,41 @@ export const MUTANTS: readonly Mutant[] = [
     "    this.parts.latest.release();\n",
     "",
   ]),
-  mutant("S2", "the small state of a checkpoint is of a later moment", "checkpointer.ts", [
+  mutant("S2", "the small state of a checkpoint is of a later moment", "checkpoint/checkpointer.ts", [
     "        return this.#orFail(() => this.sample());",
     "        return this.#orFail(() => new Promise((done) => setImmediate(done)).then(() => this.sample())).then((later) => ({ ...later, ...position }));",
   ]),
-  mutant("S9", "a write that fails in the background is forgotten", "write-queue.ts", [
+  mutant("S9", "a write that fails in the background is forgotten", "disk/write-queue.ts", [
     "(error: unknown) => this.onFailure(error instanceof Error ? error : new Error(String(error))),",
     "() => this.#written(group),",
   ]),
-  mutant("S9", "a checkpoint that fails leaves the store in service", "checkpointer.ts", [
+  mutant("S9", "a checkpoint that fails leaves the store in service", "checkpoint/checkpointer.ts", [
     "      this.#source.onFailure(failure);\n",
     "",
   ]),
-  mutant("S9", "latest versions that cannot be written leave the store in service", "settler.ts", [
+  mutant("S9", "latest versions that cannot be written leave the store in service", "checkpoint/settler.ts", [
     "      this.#source.onFailure(failure);\n",
     "",
   ]),
-  mutant("S3", "a value that a range read is kept as the latest, whatever came since", "latest-versions.ts", [
-    "if (isKnown && this.#index.modRevision === version.modRevision) this.keep(version);",
-    "this.keep(version);",
-  ]),
-  mutant("S8", "a range reads the latest value of a key that has changed since", "latest-versions.ts", [
-    "if (!index.find(source, from, to) || index.modRevision !== modRevision) return null;",
-    "if (!index.find(source, from, to)) return null;",
-  ]),
-  mutant("S9", "a record with unknown flags is read", "record.ts", [
+  mutant(
+    "S3",
+    "a value that a range read is kept as the latest, whatever came since",
+    "memory/latest-versions.ts",
+    [
+      "if (isKnown && this.#index.modRevision === version.modRevision) this.keep(version);",
+      "this.keep(version);",
+    ],
+  ),
+  mutant(
+    "S8",
+    "a range reads the latest value of a key that has changed since",
+    "memory/latest-versions.ts",
+    [
+      "if (!index.find(source, from, to) || index.modRevision !== modRevision) return null;",
+      "if (!index.find(source, from, to)) return null;",
+    ],
+  ),
+  mutant("S9", "a record with unknown flags is read", "record/record.ts", [
     "if ((flags & ~KNOWN_FLAGS) !== 0 || baseCount > BASES_MAX)",
     "if (baseCount > BASES_MAX + KNOWN_FLAGS)",
   ]),

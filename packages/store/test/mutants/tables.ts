@@ -56,7 +56,7 @@ export const MUTANTS_OF_TABLES: readonly Mutant[] = [
     "keyTo - keyFrom, shared + 1)",
     "keyTo - keyFrom, shared)",
   ]),
-  mutant("S3", "the upgrade leaves the latest versions in memory", "upgrade-format.ts", [
+  mutant("S3", "the upgrade leaves the latest versions in memory", "checkpoint/upgrade-format.ts", [
     "      await latest.flush();\n",
     "",
   ]),
@@ -80,7 +80,7 @@ export const MUTANTS_OF_TABLES: readonly Mutant[] = [
     '    if (!(cause instanceof Error && "code" in cause && cause.code === "ENOENT")) throw cause;\n',
     "    if (cause instanceof Error) throw cause;\n",
   ]),
-  mutant("C6", "the checksum of the D file does not cover its format", "checkpoint-file.ts", [
+  mutant("C6", "the checksum of the D file does not cover its format", "checkpoint/checkpoint-file.ts", [
     "return format < 3 ? 0 :",
     "return format < 3_000 ? 0 :",
   ]),
@@ -96,10 +96,12 @@ export const MUTANTS_OF_TABLES: readonly Mutant[] = [
     "return this.#failure === null && super.isLoaded;",
     "return super.isLoaded;",
   ]),
-  mutant("S10", "the stream of a snapshot goes on behind what could not be read", "snapshot-reader.ts", [
-    "    if (this.#failure !== null) throw this.#failure;\n",
-    "",
-  ]),
+  mutant(
+    "S10",
+    "the stream of a snapshot goes on behind what could not be read",
+    "snapshot/snapshot-reader.ts",
+    ["    if (this.#failure !== null) throw this.#failure;\n", ""],
+  ),
   mutant("W12", "a merge takes the room that is left", "tables/sorted-tables.ts", [
     "      if (!(await this.#hasRoomFor(merged))) return;\n",
     "",

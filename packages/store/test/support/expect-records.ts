@@ -1,6 +1,6 @@
 import { expect } from "chai";
-import { decodeRecord } from "../../dist/record.js";
-import { attachedKey, changeKey, isMark, latestKey } from "../../dist/record-keys.js";
+import { decodeRecord } from "../../dist/record/record.js";
+import { attachedKey, changeKey, isMark, latestKey } from "../../dist/record/record-keys.js";
 import type { Store } from "@raftkv/store";
 import { durableNow } from "./log.js";
 import type { Model } from "./model.js";

@@ -1,8 +1,8 @@
 import { basename } from "node:path";
-import { openDatabase } from "../../dist/database.js";
-import type { Database } from "../../dist/database.js";
-import { nodeFileSystem } from "../../dist/file-system.js";
-import type { FileSystem } from "../../dist/file-system.js";
+import { openDatabase } from "../../dist/disk/database.js";
+import type { Database } from "../../dist/disk/database.js";
+import { nodeFileSystem } from "../../dist/disk/file-system.js";
+import type { FileSystem } from "../../dist/disk/file-system.js";
 import type { StoreDisk } from "../../dist/options.js";
 
 /**

@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { nodeFileSystem } from "../../dist/file-system.js";
-import type { FileSystem } from "../../dist/file-system.js";
+import { nodeFileSystem } from "../../dist/disk/file-system.js";
+import type { FileSystem } from "../../dist/disk/file-system.js";
 import type { Random } from "./random.js";
 
 /** What reached the disk of one directory, in order. A file is named by a number of its own: a name may be given again. */

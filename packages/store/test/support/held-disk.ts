@@ -1,4 +1,4 @@
-import { latestKey } from "../../dist/record-keys.js";
+import { latestKey } from "../../dist/record/record-keys.js";
 import { RecordingDisk } from "./recording-disk.js";
 
 const FIRST_LATEST = latestKey(Buffer.alloc(0));

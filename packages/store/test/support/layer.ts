@@ -1,6 +1,6 @@
-import { Predecessor } from "../../dist/predecessor.js";
-import { UnsettledLayer } from "../../dist/unsettled.js";
-import { ValueSlabs } from "../../dist/value-slabs.js";
+import { Predecessor } from "../../dist/record/predecessor.js";
+import { UnsettledLayer } from "../../dist/memory/unsettled.js";
+import { ValueSlabs } from "../../dist/memory/value-slabs.js";
 
 const NO_MARKS = { recorded: Number.MAX_SAFE_INTEGER, pending: null };
 const NOTHING = Buffer.alloc(0);

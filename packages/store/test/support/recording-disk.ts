@@ -1,11 +1,11 @@
 import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { PACK_REVISIONS } from "../../dist/change-place.js";
-import { decodeCheckpoint } from "../../dist/checkpoint-file.js";
-import { openDatabase } from "../../dist/database.js";
-import type { Database, DatabaseBatch, DatabaseIterator, OpenDatabase } from "../../dist/database.js";
-import { nodeFileSystem } from "../../dist/file-system.js";
-import type { FileSystem } from "../../dist/file-system.js";
+import { PACK_REVISIONS } from "../../dist/record/change-place.js";
+import { decodeCheckpoint } from "../../dist/checkpoint/checkpoint-file.js";
+import { openDatabase } from "../../dist/disk/database.js";
+import type { Database, DatabaseBatch, DatabaseIterator, OpenDatabase } from "../../dist/disk/database.js";
+import { nodeFileSystem } from "../../dist/disk/file-system.js";
+import type { FileSystem } from "../../dist/disk/file-system.js";
 import type { StoreDisk } from "../../dist/options.js";
 import {
   CHANGE_PREFIX_BYTES,
@@ -13,7 +13,7 @@ import {
   isMark,
   isOfLatest,
   revisionOfChange,
-} from "../../dist/record-keys.js";
+} from "../../dist/record/record-keys.js";
 import { EntryList, ListedEntries } from "../../dist/tables/entries.js";
 import type { EntrySource } from "../../dist/tables/entries.js";
 import type { Random } from "./random.js";

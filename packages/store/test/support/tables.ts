@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import type { Records } from "../../dist/database.js";
+import type { Records } from "../../dist/disk/database.js";
 import type { Random } from "./random.js";
 
 /** Behind every key that these tests use. */

@@ -1,8 +1,8 @@
 import { readFile, readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import { StoreCorruptError } from "../../dist/errors.js";
-import { nodeFileSystem } from "../../dist/file-system.js";
+import { StoreCorruptError } from "../../dist/bytes/errors.js";
+import { nodeFileSystem } from "../../dist/disk/file-system.js";
 import { EntryList, ListedEntries } from "../../dist/tables/entries.js";
 import { SortedTables } from "../../dist/tables/sorted-tables.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";

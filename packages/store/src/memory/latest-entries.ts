@@ -1,0 +1,57 @@
+import { ChangePlace } from "../record/change-place.js";
+import type { ChangeMemory } from "./change-memory.js";
+import { LATEST } from "../record/record-keys.js";
+import { markValueElsewhere } from "../record/record.js";
+import type { AscendingSlots, SortedSlots } from "./sorted-slots.js";
+import { EntryPlace, LENGTHS_BYTES_MAX, copyBytes, withRoom, writeVarint } from "../tables/entries.js";
+import type { EntrySource } from "../tables/entries.js";
+import type { UnsettledLayer } from "./unsettled.js";
+
+const FIRST_KEY = Buffer.alloc(0);
+
+/** The `L` records of a layer's keys, in their order, each made out of its change's bytes. The layer stays as it is meanwhile. */
+export class LatestEntries implements EntrySource {
+  readonly countMax: number;
+  readonly place = new EntryPlace();
+  bytes: Buffer = Buffer.alloc(0);
+  readonly from = 0;
+  readonly #changes: ChangeMemory;
+  readonly #slots: SortedSlots;
+  readonly #ascending: AscendingSlots;
+  readonly #inlineValueBytesMax: number;
+  readonly #change = new ChangePlace();
+
+  /** A larger value is left out. */
+  constructor({ changes, slots }: UnsettledLayer, inlineValueBytesMax: number) {
+    this.countMax = slots.size;
+    this.#changes = changes;
+    this.#slots = slots;
+    this.#ascending = slots.ascending(FIRST_KEY, null);
+    this.#inlineValueBytesMax = inlineValueBytesMax;
+  }
+
+  next(): boolean {
+    const slot = this.#ascending.next();
+    if (slot < 0) return false;
+    this.#changes.locate(this.#slots.address(slot), this.#change);
+    this.#write(this.#change);
+    return true;
+  }
+
+  #write({ bytes: source, keyFrom, headerFrom, valueFrom, to }: ChangePlace): void {
+    const isInline = to - valueFrom <= this.#inlineValueBytesMax;
+    const end = isInline ? to : valueFrom;
+    const keyBytes = 1 + headerFrom - keyFrom;
+    const bytes = withRoom(this.bytes, 0, LENGTHS_BYTES_MAX + 1 + end - keyFrom);
+    this.bytes = bytes;
+    const { place } = this;
+    place.keyFrom = writeVarint(bytes, writeVarint(bytes, 0, keyBytes), end - headerFrom + 1);
+    place.keyTo = place.keyFrom + keyBytes;
+    place.to = place.keyTo + end - headerFrom;
+    place.isRemoval = false;
+    bytes[place.keyFrom] = LATEST;
+    // The header and the value follow the key in both.
+    copyBytes(source, keyFrom, end, bytes, place.keyFrom + 1);
+    if (!isInline) markValueElsewhere(bytes, place.keyTo);
+  }
+}

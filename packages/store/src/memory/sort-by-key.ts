@@ -1,0 +1,130 @@
+import { endianness } from "node:os";
+import { compareKeys } from "../tables/key-order.js";
+
+/** Where a key lies. One object is filled again and again. */
+export interface KeyPlace {
+  readonly bytes: Buffer;
+  readonly keyFrom: number;
+  /** Where the key ends. */
+  readonly headerFrom: number;
+}
+
+/** Fills `place` with where the key of something lies. */
+export type Locate<Place extends KeyPlace> = (id: number, place: Place) => void;
+
+/**
+ * What is sorted at once as numbers of 64 bits: five bytes of the key, how many bytes it has from there on, up to six (the key that ends goes first), and the place among
+ * those that are sorted.
+ */
+const WINDOW_BYTES = 5;
+const MORE = WINDOW_BYTES + 1;
+const PLACE_BITS = 21;
+const LENGTH_BITS = 3;
+const PLACE_MASK = 2 ** PLACE_BITS - 1;
+/** Below it numbers are not worth their making. */
+const FEW = 24;
+const LOWER = endianness() === "LE" ? 0 : 1;
+const UPPER = 1 - LOWER;
+
+/** Those in [from, to) begin with the same `shared` bytes. */
+interface Part {
+  readonly from: number;
+  readonly to: number;
+  readonly shared: number;
+}
+
+/**
+ * Puts up to 2^21 ids in the byte order of their keys, which all differ. Comparing keys wherever they lie in memory takes a dozen look-ups for each; here a key is looked at once for
+ * every five bytes that others share with it, most often once in all, and the numbers that are made of it are sorted by V8 without a call for each pair.
+ */
+export function sortByKey<Place extends KeyPlace>(
+  ids: Uint32Array,
+  locate: Locate<Place>,
+  places: readonly [Place, Place],
+): void {
+  const open: Part[] = [{ from: 0, to: ids.length, shared: 0 }];
+  for (let part = open.pop(); part !== undefined; part = open.pop()) {
+    if (part.to - part.from < FEW) insertEach(ids, part, locate, places);
+    else sortPart(ids, part, locate, places, open);
+  }
+}
+
+function sortPart<Place extends KeyPlace>(
+  ids: Uint32Array,
+  part: Part,
+  locate: Locate<Place>,
+  places: readonly [Place, Place],
+  open: Part[],
+): void {
+  const { from, to } = part;
+  const unsorted = ids.slice(from, to);
+  const shared = sharedBytes(unsorted, part.shared, locate, places);
+  const [place] = places;
+  const numbers = new BigUint64Array(unsorted.length);
+  const words = new Uint32Array(numbers.buffer);
+  for (let i = 0; i < unsorted.length; i++) {
+    locate(unsorted[i] ?? 0, place);
+    const { bytes, headerFrom: end } = place;
+    const at = place.keyFrom + shared;
+    const byteAt = (k: number): number => (at + k < end ? (bytes[at + k] ?? 0) : 0);
+    const length = Math.min(end - at, MORE);
+    words[2 * i + UPPER] = (byteAt(0) << 24) | (byteAt(1) << 16) | (byteAt(2) << 8) | byteAt(3);
+    words[2 * i + LOWER] = (byteAt(4) << (PLACE_BITS + LENGTH_BITS)) | (length << PLACE_BITS) | i;
+  }
+  numbers.sort();
+  let alikeFrom = 0;
+  for (let i = 0; i < unsorted.length; i++) {
+    const lower = words[2 * i + LOWER] ?? 0;
+    ids[from + i] = unsorted[lower & PLACE_MASK] ?? 0;
+    const isLast =
+      i + 1 === unsorted.length ||
+      words[2 * i + UPPER] !== words[2 * i + 2 + UPPER] ||
+      lower >>> PLACE_BITS !== (words[2 * i + 2 + LOWER] ?? 0) >>> PLACE_BITS;
+    if (!isLast) continue;
+    if (i > alikeFrom) open.push({ from: from + alikeFrom, to: from + i + 1, shared: shared + WINDOW_BYTES });
+    alikeFrom = i + 1;
+  }
+}
+
+/** How many bytes all keys begin with; at least `known`. */
+function sharedBytes<Place extends KeyPlace>(
+  ids: Uint32Array,
+  known: number,
+  locate: Locate<Place>,
+  [first, other]: readonly [Place, Place],
+): number {
+  locate(ids[0] ?? 0, first);
+  let shared = first.headerFrom - first.keyFrom;
+  for (let i = 1; i < ids.length && shared > known; i++) {
+    locate(ids[i] ?? 0, other);
+    const most = Math.min(shared, other.headerFrom - other.keyFrom);
+    let at = known;
+    while (at < most && first.bytes[first.keyFrom + at] === other.bytes[other.keyFrom + at]) at += 1;
+    shared = at;
+  }
+  return shared;
+}
+
+function insertEach<Place extends KeyPlace>(
+  ids: Uint32Array,
+  { from, to }: Part,
+  locate: Locate<Place>,
+  [inserted, before]: readonly [Place, Place],
+): void {
+  for (let next = from + 1; next < to; next++) {
+    const id = ids[next] ?? 0;
+    locate(id, inserted);
+    let at = next;
+    for (; at > from; at--) {
+      locate(ids[at - 1] ?? 0, before);
+      if (compareKeyPlaces(before, inserted) < 0) break;
+      ids[at] = ids[at - 1] ?? 0;
+    }
+    ids[at] = id;
+  }
+}
+
+/** Below 0, 0 or above, as the keys' bytes are. */
+export function compareKeyPlaces(a: KeyPlace, b: KeyPlace): number {
+  return compareKeys(a.bytes, a.keyFrom, a.headerFrom, b.bytes, b.keyFrom, b.headerFrom);
+}

@@ -1,0 +1,250 @@
+import { KeyList, KeySpot } from "./key-list.js";
+import { compareKeyPlaces, sortByKey } from "./sort-by-key.js";
+import { compareKeys } from "../tables/key-order.js";
+
+const SLOTS_MIN = 1_024;
+/**
+ * So many are put in order at once, or of so many bytes: a millisecond or two (C5). Keys that differ late take longer the longer they are. It is done often enough to be
+ * compiled: 100,000 at once, every ten seconds, took 30 to 170 ms.
+ */
+const RUN_SLOTS_MAX = 8 * 1024;
+const RUN_KEY_BYTES_MAX = 1024 * 1024;
+/** Larger runs are not merged: that, too, is done at once, in 15 to 30 ms for 64 Ki, and to go over three runs takes no longer than over two. */
+const MERGED_SLOTS_MAX = 32 * 1024;
+
+/**
+ * A slot for each key that was changed, with the address of its latest change, and the byte order of their keys.
+ *
+ * What is new is put in order when somebody asks for that, or when there is much of it: it becomes a run, and a run of about the size of the one before is
+ * merged with it, so that there are few. So each key is sorted once, and merged a few times.
+ */
+export class SortedSlots {
+  readonly #keys: KeyList;
+  /** By the slots' numbers. */
+  #addresses = new Float64Array(SLOTS_MIN);
+  #size = 0;
+  /** Slots from here on are in no run; of their keys the bytes. */
+  #openFrom = 0;
+  #openKeyBytes = 0;
+  /** Numbers of slots, each run ascending by itself, and the larger ones first. */
+  #runs: Uint32Array[] = [];
+
+  constructor(keys = new KeyList()) {
+    this.#keys = keys;
+  }
+
+  /** The same as it is now, whatever is added or changed later. */
+  captured(): SortedSlots {
+    this.#close();
+    const other = new SortedSlots(this.#keys);
+    other.#addresses = this.#addresses.slice(0, this.#size);
+    other.#size = this.#size;
+    other.#openFrom = this.#size;
+    other.#runs = [...this.#runs];
+    return other;
+  }
+
+  /** Makes it empty, and keeps its memory. Nothing that was captured may be in use. */
+  clear(): void {
+    this.#keys.clear();
+    this.#size = 0;
+    this.#openFrom = 0;
+    this.#openKeyBytes = 0;
+    this.#runs = [];
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Of the key's latest change. */
+  address(slot: number): number {
+    return this.#addresses[slot] ?? 0;
+  }
+
+  /** Gives the key in source[from, to), which has none, a slot; returns its number. */
+  add(address: number, source: Buffer, from: number, to: number): number {
+    if (this.#size === this.#addresses.length) {
+      const larger = new Float64Array(2 * this.#size);
+      larger.set(this.#addresses);
+      this.#addresses = larger;
+    }
+    const slot = this.#size;
+    this.#addresses[slot] = address;
+    this.#size += 1;
+    this.#keys.add(source, from, to);
+    this.#openKeyBytes += to - from;
+    if (this.#size - this.#openFrom >= RUN_SLOTS_MAX || this.#openKeyBytes >= RUN_KEY_BYTES_MAX)
+      this.#close();
+    return slot;
+  }
+
+  /** The slot's key was changed again. */
+  move(slot: number, address: number): void {
+    this.#addresses[slot] = address;
+  }
+
+  /** The slot of a key; null when it has none. */
+  find(key: Buffer): number | null {
+    this.#close();
+    for (const run of this.#runs) {
+      const slot = run[this.#lowerBound(run, key)];
+      if (slot === undefined) continue;
+      this.#keys.locate(slot, A);
+      if (compareKeys(A.bytes, A.keyFrom, A.headerFrom, key, 0, key.length) === 0) return slot;
+    }
+    return null;
+  }
+
+  /** The addresses of the keys in [start, end), ascending; null for no end. What is added meanwhile does not come. */
+  *in(start: Buffer, end: Buffer | null): Generator<number, void, void> {
+    const slots = this.ascending(start, end);
+    for (let slot = slots.next(); slot >= 0; slot = slots.next()) yield this.address(slot);
+  }
+
+  /** The same by hand, as slots: for who takes all of them, and would spend a fifth of the time on the generator. */
+  ascending(start: Buffer, end: Buffer | null): AscendingSlots {
+    return new AscendingSlots(this.#keys, this.#rests(start, end));
+  }
+
+  /** The same, descending. */
+  *back(start: Buffer, end: Buffer | null): Generator<number, void, void> {
+    const rests = this.#rests(start, end);
+    for (;;) {
+      let greatest: Rest | null = null;
+      for (const rest of rests) {
+        if (rest.from === rest.to) continue;
+        if (greatest === null || this.#compare(rest.last, greatest.last) > 0) greatest = rest;
+      }
+      if (greatest === null) return;
+      greatest.to -= 1;
+      yield this.address(greatest.run[greatest.to] ?? 0);
+    }
+  }
+
+  #rests(start: Buffer, end: Buffer | null): Rest[] {
+    this.#close();
+    return this.#runs.map((run) => {
+      const to = end === null ? run.length : this.#lowerBound(run, end);
+      return new Rest(run, Math.min(to, this.#lowerBound(run, start)), to);
+    });
+  }
+
+  /** Makes a run of what is in none. */
+  #close(): void {
+    if (this.#openFrom === this.#size) return;
+    const run = new Uint32Array(this.#size - this.#openFrom);
+    for (let i = 0; i < run.length; i++) run[i] = this.#openFrom + i;
+    if (!this.#isAscending(run))
+      sortByKey(run, (slot, spot: KeySpot) => this.#keys.locate(slot, spot), [A, B]);
+    this.#openFrom = this.#size;
+    this.#openKeyBytes = 0;
+    let last: Uint32Array = run;
+    for (;;) {
+      const before = this.#runs.at(-1);
+      if (before === undefined || before.length >= 2 * last.length) break;
+      if (before.length + last.length > MERGED_SLOTS_MAX) break;
+      this.#runs.pop();
+      last = this.#merged(before, last);
+    }
+    this.#runs.push(last);
+  }
+
+  /** As the keys of a range come that is deleted. */
+  #isAscending(run: Uint32Array): boolean {
+    for (let i = 1; i < run.length; i++) if (this.#compare(run[i - 1] ?? 0, run[i] ?? 0) > 0) return false;
+    return true;
+  }
+
+  #merged(a: Uint32Array, b: Uint32Array): Uint32Array {
+    const both = new Uint32Array(a.length + b.length);
+    if (this.#compare(a.at(-1) ?? 0, b[0] ?? 0) < 0) {
+      both.set(a);
+      both.set(b, a.length);
+      return both;
+    }
+    let [fromA, fromB, to] = [0, 0, 0];
+    this.#keys.locate(a[0] ?? 0, A);
+    this.#keys.locate(b[0] ?? 0, B);
+    while (fromA < a.length && fromB < b.length) {
+      if (compareKeyPlaces(A, B) < 0) {
+        both[to++] = a[fromA++] ?? 0;
+        if (fromA < a.length) this.#keys.locate(a[fromA] ?? 0, A);
+      } else {
+        both[to++] = b[fromB++] ?? 0;
+        if (fromB < b.length) this.#keys.locate(b[fromB] ?? 0, B);
+      }
+    }
+    both.set(a.subarray(fromA), to);
+    both.set(b.subarray(fromB), to + a.length - fromA);
+    return both;
+  }
+
+  #lowerBound(run: Uint32Array, key: Buffer): number {
+    let low = 0;
+    let high = run.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      this.#keys.locate(run[middle] ?? 0, A);
+      if (compareKeys(A.bytes, A.keyFrom, A.headerFrom, key, 0, key.length) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  #compare(slotA: number, slotB: number): number {
+    this.#keys.locate(slotA, A);
+    this.#keys.locate(slotB, B);
+    return compareKeyPlaces(A, B);
+  }
+}
+
+const A = new KeySpot();
+const B = new KeySpot();
+
+/** Slots in the order of their keys, out of several runs. */
+export class AscendingSlots {
+  readonly #keys: KeyList;
+  readonly #rests: Rest[];
+
+  constructor(keys: KeyList, rests: readonly Rest[]) {
+    this.#keys = keys;
+    this.#rests = rests.filter(({ from, to }) => from < to);
+    for (const rest of this.#rests) keys.locate(rest.run[rest.from] ?? 0, rest.spot);
+  }
+
+  /** -1 at the end. */
+  next(): number {
+    const rests = this.#rests;
+    let least = rests[0];
+    if (least === undefined) return -1;
+    for (let i = 1; i < rests.length; i++) {
+      const rest = rests[i] as Rest;
+      if (compareKeyPlaces(rest.spot, least.spot) < 0) least = rest;
+    }
+    const slot = least.run[least.from] ?? 0;
+    least.from += 1;
+    if (least.from === least.to) rests.splice(rests.indexOf(least), 1);
+    else this.#keys.locate(least.run[least.from] ?? 0, least.spot);
+    return slot;
+  }
+}
+
+/** What is left of a run: the slots in [from, to). */
+class Rest {
+  readonly run: Uint32Array;
+  from: number;
+  to: number;
+  /** Where the key of the next slot lies, for who goes forward. */
+  readonly spot = new KeySpot();
+
+  constructor(run: Uint32Array, from: number, to: number) {
+    this.run = run;
+    this.from = from;
+    this.to = to;
+  }
+
+  get last(): number {
+    return this.run[this.to - 1] ?? 0;
+  }
+}

@@ -1,0 +1,106 @@
+import { stepBack } from "../record/ancestry.js";
+import type { Database } from "../disk/database.js";
+import { StoreCorruptError } from "../bytes/errors.js";
+import type { OwnPlace, ValuePlace } from "../memory/key-value-list.js";
+import type { ScannedKey } from "../memory/latest-scan.js";
+import type { LatestVersions } from "../memory/latest-versions.js";
+import { decodeRecord } from "../record/record.js";
+import { changeKey } from "../record/record-keys.js";
+import type { Unsettled } from "../memory/unsettled.js";
+import type { Version } from "../record/version.js";
+import type { WriteQueue } from "../disk/write-queue.js";
+
+/** Reads versions that are not the latest any more, from LevelDB or, when it has not got them yet, from memory. */
+export class History {
+  readonly #database: Database;
+  readonly #unsettled: Unsettled;
+  readonly #queue: WriteQueue;
+  readonly #latest: LatestVersions;
+
+  constructor(database: Database, unsettled: Unsettled, queue: WriteQueue, latest: LatestVersions) {
+    this.#database = database;
+    this.#unsettled = unsettled;
+    this.#queue = queue;
+    this.#latest = latest;
+  }
+
+  /** The newest version at or below `revision` of the key that `latest` is of; null when it had none by then. */
+  at(latest: Version, key: Buffer, revision: number): Version | null {
+    let version = latest;
+    while (version.modRevision > revision) {
+      const older = stepBack(version, revision);
+      // Before a key's first put stands its deletion, or nothing: the deletion need not be there any more (S4).
+      if (older === 0 || (older <= revision && version.version === 1)) return null;
+      version = this.change(version.key, key, older);
+    }
+    return version;
+  }
+
+  /** @throws {StoreCorruptError} there is no such change, or another one in its place. */
+  change(name: string, key: Buffer, revision: number): Version {
+    const unwritten = revision > this.#queue.writtenRevision ? this.#unsettled.change(key, revision) : null;
+    return unwritten ?? readChange(this.#database, name, key, revision);
+  }
+
+  /**
+   * The version with its value in memory. One too large for the record of the latest may be there all the same, which costs a scan a tenth of reading it from its
+   * change.
+   */
+  withValue(version: Version, key: Buffer): Version {
+    if (version.valueStart >= 0) return version;
+    const known = this.#latest.peek(key);
+    if (known !== null && known.valueStart >= 0 && known.modRevision === version.modRevision) return known;
+    return this.change(version.key, key, version.modRevision);
+  }
+
+  /** The value of the latest version, which a scan came to. It lies there until the next look-up. */
+  latestValue(scanned: ScannedKey): ValuePlace {
+    const { bytes, header, keyFrom, keyTo, to } = scanned;
+    if (header.valueFrom >= 0) {
+      INLINE.source = bytes;
+      INLINE.isHeld = scanned.isHeld;
+      INLINE.valueStart = header.valueFrom;
+      INLINE.valueEnd = to;
+      return INLINE;
+    }
+    const known = this.#latest.findValue(bytes, keyFrom, keyTo, header.modRevision);
+    if (known !== null) return known;
+    const { key } = scanned;
+    const read = this.change(key.toString("latin1"), key, header.modRevision);
+    this.#latest.keepValue(read);
+    return read;
+  }
+
+  /** A copy of the value. */
+  valueOf(version: Version, key: Buffer): Buffer {
+    const { source, valueStart, valueEnd } = this.withValue(version, key);
+    const value = Buffer.allocUnsafe(valueEnd - valueStart);
+    source.copy(value, 0, valueStart, valueEnd);
+    return value;
+  }
+}
+
+/** A value that lies in its record. One object is filled again and again. */
+const INLINE: OwnPlace = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0, isHeld: false };
+
+/**
+ * The change of a key at a revision, from LevelDB.
+ * @throws {StoreCorruptError} there is none, or the record is of another revision.
+ */
+export function readChange(database: Database, name: string, key: Buffer, revision: number): Version {
+  const version = findChange(database, name, key, revision);
+  if (version === null || version.modRevision !== revision) {
+    throw new StoreCorruptError(
+      database.location,
+      `the change of the key 0x${key.subarray(0, 64).toString("hex")} at revision ${revision}`,
+      version === null ? "none" : `one of revision ${version.modRevision}`,
+    );
+  }
+  return version;
+}
+
+/** The same, or null when there is none. */
+export function findChange(database: Database, name: string, key: Buffer, revision: number): Version | null {
+  const bytes = database.getSync(changeKey(revision, key));
+  return bytes === undefined ? null : decodeRecord(name, bytes, database.location);
+}

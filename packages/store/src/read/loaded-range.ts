@@ -1,0 +1,141 @@
+import type { KeyRange } from "../bytes/key-range.js";
+import { LatestScan } from "../memory/latest-scan.js";
+import type { ScanSource } from "../memory/latest-scan.js";
+import type { LatestVersions } from "../memory/latest-versions.js";
+import { attachedTo, keyBehindNumber } from "../record/record-keys.js";
+import type { Position } from "../record/position.js";
+import { aliveAt } from "./range.js";
+import { peekKey } from "./read-key.js";
+import { isTimeLeft, scanTurn } from "./scan-turns.js";
+import { nextTurn } from "../bytes/turns.js";
+import type { Version } from "../record/version.js";
+
+const KEYS_PER_TURN = 256;
+const READ_AHEAD_BYTES = 64 * 1024;
+
+/** A key that was there when the range was loaded. */
+export interface LoadedKey {
+  readonly key: Uint8Array;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  readonly lease: number;
+  /** A copy of the value; read from LevelDB unless it is small or recent. */
+  readonly value: () => Uint8Array;
+}
+
+/** What was alive in a range, in the order of the keys: for an entry that reads more than single keys. */
+export type LoadedRange = readonly LoadedKey[];
+
+/** The keys of a lease, as far as a limit allows. */
+export interface LeaseKeys {
+  readonly keys: readonly Uint8Array[];
+  readonly more: boolean;
+}
+
+/** Everything that is alive in a range at `revision`, which is the current one at the call. */
+export async function loadRange(source: ScanSource, range: KeyRange, revision: number): Promise<LoadedRange> {
+  const loaded: LoadedKey[] = [];
+  const scan = new LatestScan(source, range, { isForEntry: true });
+  try {
+    while (await scan.goOn()) {
+      for (; scan.isAtKey; scan.advance()) {
+        const version = aliveAt(source, scan.at, revision);
+        if (version !== null) loaded.push(loadedKey(source, version, scan.at.key));
+      }
+    }
+    return loaded;
+  } finally {
+    await scan.close();
+  }
+}
+
+/**
+ * The keys that are attached to a lease when it is called. Nothing may be applied until it resolves, and their versions are held then.
+ */
+export async function loadLease(
+  source: ScanSource & { readonly latest: LatestVersions },
+  lease: number,
+): Promise<LoadedRange> {
+  const { database, queue, latest } = source;
+  const iterator = database.iterator({
+    ...attachedTo(lease),
+    reverse: false,
+    highWaterMarkBytes: READ_AHEAD_BYTES,
+  });
+  const attached = new Map<string, Version>();
+  const add = (key: Buffer): void => {
+    const version = latest.get(key);
+    // It was taken off since, or LevelDB has brought back a record that was removed: it can when it merges the removal alone.
+    if (version?.lease !== lease) return;
+    latest.hold(version);
+    attached.set(version.key, version);
+  };
+  for (const recordKey of queue.attachedTo(lease)) add(keyBehindNumber(recordKey));
+  try {
+    for (;;) {
+      const records = await iterator.nextv(KEYS_PER_TURN);
+      if (records.length === 0) break;
+      for (const [recordKey] of records) add(keyBehindNumber(recordKey));
+      await nextTurn();
+    }
+  } finally {
+    await iterator.close();
+  }
+  const inOrder = [...attached.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+  const loaded: LoadedKey[] = [];
+  for (const version of inOrder) {
+    if (!isTimeLeft()) await scanTurn(true);
+    loaded.push(loadedKey(source, version, Buffer.from(version.key, "latin1")));
+  }
+  return loaded;
+}
+
+/**
+ * Keys that are attached to a lease, in their order, while entries may be applied: each was attached when it was looked at.
+ */
+export async function keysOfLease(
+  source: ScanSource & { readonly latest: LatestVersions; readonly position: Position },
+  lease: number,
+  limit: { readonly maxKeys: number; readonly maxBytes: number },
+): Promise<LeaseKeys> {
+  const { database, position, queue } = source;
+  const names = new Set<string>();
+  let bytes = 0;
+  const add = (key: Buffer): boolean => {
+    const name = key.toString("latin1");
+    if (names.has(name) || peekKey(source, key, position.revision)?.lease !== lease) return true;
+    bytes += name.length;
+    if (names.size === limit.maxKeys || bytes > limit.maxBytes) return false;
+    names.add(name);
+    return true;
+  };
+  for (const recordKey of queue.attachedTo(lease))
+    if (!add(keyBehindNumber(recordKey))) return { keys: toKeys(names), more: true };
+  const iterator = database.iterator({
+    ...attachedTo(lease),
+    reverse: false,
+    highWaterMarkBytes: READ_AHEAD_BYTES,
+  });
+  try {
+    for (;;) {
+      const records = await iterator.nextv(KEYS_PER_TURN);
+      if (records.length === 0) return { keys: toKeys(names), more: false };
+      for (const [recordKey] of records)
+        if (!add(keyBehindNumber(recordKey))) return { keys: toKeys(names), more: true };
+      await nextTurn();
+    }
+  } finally {
+    await iterator.close();
+  }
+}
+
+function toKeys(names: ReadonlySet<string>): Buffer[] {
+  return [...names].sort().map((name) => Buffer.from(name, "latin1"));
+}
+
+function loadedKey(source: ScanSource, found: Version, key: Buffer): LoadedKey {
+  const { createRevision, modRevision, version, lease } = found;
+  const value = (): Uint8Array => source.history.valueOf(found, key);
+  return { key, createRevision, modRevision, version, lease, value };
+}

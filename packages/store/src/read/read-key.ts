@@ -1,0 +1,40 @@
+import { asBuffer } from "../bytes/bytes.js";
+import type { History } from "./history.js";
+import type { KeyValue } from "../record/key-value.js";
+import type { LatestVersions } from "../memory/latest-versions.js";
+import { keyValueOf, valued } from "./range.js";
+import { isDeletion } from "../record/version.js";
+import type { Version } from "../record/version.js";
+
+/** Where single keys are read. */
+interface KeySource {
+  readonly latest: LatestVersions;
+  readonly history: History;
+}
+
+const NO_VALUE = Buffer.alloc(0);
+
+/** A key as it stood at a revision that can be read; null when it was not there. The value is a copy. */
+export function readKey(source: KeySource, key: Uint8Array, revision: number): KeyValue | null {
+  const bytes = asBuffer(key);
+  const { latest, history } = source;
+  const newest = latest.get(bytes);
+  const found = aliveBy(history, newest, bytes, revision);
+  if (found === null) return null;
+  const version = history.withValue(found, bytes);
+  // Read once more, it is in memory with its value.
+  if (version !== found && found === newest) latest.keep(version);
+  return valued(source, version, bytes);
+}
+
+/** The same with an empty value. */
+export function peekKey({ latest, history }: KeySource, key: Uint8Array, revision: number): KeyValue | null {
+  const bytes = asBuffer(key);
+  const found = aliveBy(history, latest.get(bytes), bytes, revision);
+  return found === null ? null : keyValueOf(found, bytes, NO_VALUE);
+}
+
+function aliveBy(history: History, newest: Version | null, key: Buffer, revision: number): Version | null {
+  const found = newest === null ? null : history.at(newest, key, revision);
+  return found === null || isDeletion(found) ? null : found;
+}
