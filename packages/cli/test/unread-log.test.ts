@@ -9,7 +9,7 @@ import { oneNodeArguments } from "./support/one-node.js";
 import { temporaryDirectory } from "./support/temporary.js";
 
 const BIN = fileURLToPath(new URL("../bin/raftkv.cjs", import.meta.url));
-const STREAMS = new URL("../../node/dist/logging/standard-streams.js", import.meta.url).href;
+const STREAMS = new URL("../../node/dist/log-lines/standard-streams.js", import.meta.url).href;
 const LIMIT_MS = 40_000;
 
 async function comes(what: string, look: () => Promise<boolean> | boolean): Promise<void> {

@@ -1,11 +1,11 @@
 /** What a node can be told at its start, for whoever starts one. It loads nothing of the node, which takes twenty times as long. */
 export { exitCodeOf } from "./errors.js";
-export type { Knob } from "./knob.js";
-export { KNOBS } from "./knobs.js";
-export type { KnobName, KnobValues } from "./knobs.js";
-export { MEMBERS_ALLOWED, parseMembers, parseNodeOptions } from "./options.js";
-export type { InitialMember, NodeOptions } from "./options.js";
-export { SETTINGS } from "./setting-table.js";
-export type { Setting, SettingName } from "./setting-table.js";
-export { ConfigurationError, environmentNameOf, flagOf, keyOf } from "./settings.js";
-export type { RawNodeOptions } from "./settings.js";
+export type { Knob } from "./settings/knob.js";
+export { KNOBS } from "./settings/knobs.js";
+export type { KnobName, KnobValues } from "./settings/knobs.js";
+export { MEMBERS_ALLOWED, parseMembers, parseNodeOptions } from "./settings/options.js";
+export type { InitialMember, NodeOptions } from "./settings/options.js";
+export { SETTINGS } from "./settings/setting-table.js";
+export type { Setting, SettingName } from "./settings/setting-table.js";
+export { ConfigurationError, environmentNameOf, flagOf, keyOf } from "./settings/settings.js";
+export type { RawNodeOptions } from "./settings/settings.js";

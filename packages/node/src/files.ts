@@ -2,4 +2,4 @@
 export { PemError, wholeCertificates } from "@raftkv/protocol/pem";
 export { directoryPath, filePath } from "./data-dir/given-path.js";
 export { demandMounted } from "./data-dir/mount-marker.js";
-export { ConfigurationError } from "./settings.js";
+export { ConfigurationError } from "./settings/settings.js";

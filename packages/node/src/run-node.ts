@@ -1,9 +1,9 @@
 import { setFlagsFromString } from "node:v8";
 import { exitCodeOf } from "./errors.js";
-import { neverWaitForStandardError } from "./logging/standard-streams.js";
+import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
 import { startNode } from "./start-node.js";
 import type { RunningNode } from "./running-node.js";
-import type { NodeOptions } from "./options.js";
+import type { NodeOptions } from "./settings/options.js";
 import { visibleLines } from "./visible-text.js";
 
 /** A clean stop that takes longer than this has hung: the log is safe without it. */

@@ -1,6 +1,6 @@
 import type { FileSystem } from "raft-ts";
-import type { FileSystemSpace } from "./disk-space.js";
-import type { NodeStatus } from "./status.js";
+import type { FileSystemSpace } from "./data-dir/disk-space.js";
+import type { NodeStatus } from "./http/status.js";
 
 /** A node that runs in this process. */
 export interface RunningNode {

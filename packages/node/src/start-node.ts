@@ -3,18 +3,18 @@ import { LogWriter } from "raft-ts";
 import { remarksOnName } from "./data-dir/given-path.js";
 import { demandMounted, markMounts, remarksOnMounts } from "./data-dir/mount-marker.js";
 import { FIRST_GROUP } from "./group/open-group.js";
-import { checkDataDirectory, createDirectory, opensAsWitness } from "./identity.js";
-import { segmentBytes } from "./limits.js";
-import { createLogger } from "./logger.js";
-import type { LogPlace } from "./logger.js";
+import { checkDataDirectory, createDirectory, opensAsWitness } from "./data-dir/identity.js";
+import { segmentBytes } from "./settings/limits.js";
+import { createLogger } from "./log-lines/logger.js";
+import type { LogPlace } from "./log-lines/logger.js";
 import { Timings } from "./metrics/timings.js";
 import { Node } from "./node.js";
-import { OpeningLines } from "./opening-lines.js";
-import type { NodeOptions } from "./options.js";
+import { OpeningLines } from "./log-lines/opening-lines.js";
+import type { NodeOptions } from "./settings/options.js";
 import type { NodeParts, RunningNode } from "./running-node.js";
-import { tryAddresses } from "./try-addresses.js";
-import { logWalEvent } from "./wal-events.js";
-import { demandWritable } from "./writable-directory.js";
+import { tryAddresses } from "./door/try-addresses.js";
+import { logWalEvent } from "./log-lines/wal-events.js";
+import { demandWritable } from "./data-dir/writable-directory.js";
 
 /**
  * Starts a node: locks its directory, recovers its log, listens, and takes part once its cluster has formed.

@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
 import { encodeFrame, groupId, logIndex, term } from "raft-ts";
-import { Applier } from "../dist/group/applier.js";
-import type { ApplierOptions } from "../dist/group/applier.js";
+import { Applier } from "../dist/group/replica/applier.js";
+import type { ApplierOptions } from "../dist/group/replica/applier.js";
 import { until } from "./support/nodes.js";
 
 describe("the applier", () => {

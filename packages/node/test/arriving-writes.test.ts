@@ -1,6 +1,6 @@
 import { expect } from "chai";
-import { ArrivingWrites } from "../dist/group/arriving-writes.js";
-import type { LogProposal } from "../dist/group/log-proposal.js";
+import { ArrivingWrites } from "../dist/group/writes/arriving-writes.js";
+import type { LogProposal } from "../dist/group/writes/log-proposal.js";
 import { until } from "./support/nodes.js";
 
 const WAIT_MS_MAX = 5;

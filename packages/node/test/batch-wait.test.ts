@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { BatchWait } from "../dist/group/batch-wait.js";
+import { BatchWait } from "../dist/group/writes/batch-wait.js";
 
 const MAX_MS = 5;
 const TOOK_MS = 4;

@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import { logIndex, term } from "raft-ts";
-import { ByteBudget } from "../dist/byte-budget.js";
-import type { Permitted } from "../dist/byte-budget.js";
-import type { ClientProposal } from "../dist/group/client-proposal.js";
-import type { LogProposal } from "../dist/group/log-proposal.js";
-import { PendingWrites } from "../dist/group/pending-writes.js";
+import { ByteBudget } from "../dist/pace/byte-budget.js";
+import type { Permitted } from "../dist/pace/byte-budget.js";
+import type { ClientProposal } from "../dist/group/writes/client-proposal.js";
+import type { LogProposal } from "../dist/group/writes/log-proposal.js";
+import { PendingWrites } from "../dist/group/writes/pending-writes.js";
 import { proposalOf, told } from "./support/proposals.js";
 
 interface Holder extends Permitted {

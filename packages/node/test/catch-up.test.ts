@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { CatchUp } from "../dist/group/catch-up.js";
-import { createLogger } from "../dist/logger.js";
-import { PolitePace } from "../dist/polite-pace.js";
+import { createLogger } from "../dist/log-lines/logger.js";
+import { PolitePace } from "../dist/pace/polite-pace.js";
 import { until } from "./support/nodes.js";
 
 type Append = Parameters<ConstructorParameters<typeof CatchUp>[1]>[0];

@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { parseNodeOptions } from "@raftkv/node";
 import type { RawNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
-import type { Logger } from "../dist/logger.js";
+import type { Logger } from "../dist/log-lines/logger.js";
 import { LiveCertificates } from "../dist/tls/live-certificates.js";
 import { CLIENT_MUTUAL_TLS, CLIENT_TLS, pemFile } from "./support/certificates.js";
 

@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
 import { logIndex } from "raft-ts";
-import { Checkpointer } from "../dist/group/checkpointer.js";
-import { createLogger } from "../dist/logger.js";
+import { Checkpointer } from "../dist/group/replica/checkpointer.js";
+import { createLogger } from "../dist/log-lines/logger.js";
 
 const INTERVAL_MS = 1_000;
 

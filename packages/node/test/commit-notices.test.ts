@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { logIndex, serverId, term } from "raft-ts";
 import type { Message } from "raft-ts";
-import { CommitNotices } from "../dist/group/commit-notices.js";
+import { CommitNotices } from "../dist/group/outgoing/commit-notices.js";
 import { until } from "./support/nodes.js";
 
 const SELF = serverId("a");

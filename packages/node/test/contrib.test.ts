@@ -7,7 +7,7 @@ import { SETTINGS, environmentNameOf, formatHostPort, parseNodeOptions } from "@
 import { parse } from "yaml";
 import { ERRORS } from "@raftkv/protocol";
 import { EXIT } from "../dist/errors.js";
-import { createMetrics } from "../dist/metrics.js";
+import { createMetrics } from "../dist/metrics/metrics.js";
 import { idleSource } from "./support/idle-metrics.js";
 
 const CONTRIB = new URL("../../../contrib/", import.meta.url);

@@ -3,7 +3,7 @@ import { groupId, logIndex } from "raft-ts";
 import type { RaftEvent } from "raft-ts";
 import { Group } from "../dist/group/group.js";
 import type { GroupOptions } from "../dist/group/group-options.js";
-import type { LogProposal } from "../dist/group/log-proposal.js";
+import type { LogProposal } from "../dist/group/writes/log-proposal.js";
 import { until } from "./support/nodes.js";
 import { proposalOf, told } from "./support/proposals.js";
 

@@ -1,9 +1,9 @@
 import { expect } from "chai";
 import { encodeFrame, groupId, logIndex, term } from "raft-ts";
-import { DiskSpace, watermarks } from "../dist/disk-space.js";
+import { DiskSpace, watermarks } from "../dist/data-dir/disk-space.js";
 import { HandOver } from "../dist/group/hand-over.js";
 import { needsRoom } from "../dist/group/space-for-entries.js";
-import { createLogger } from "../dist/logger.js";
+import { createLogger } from "../dist/log-lines/logger.js";
 import { until } from "./support/nodes.js";
 import { SmallDisk } from "./support/small-disk.js";
 

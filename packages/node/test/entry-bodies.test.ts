@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { encodeFrame, groupId, logIndex, term } from "raft-ts";
 import type { Frame } from "raft-ts";
-import { EntryBodies } from "../dist/group/entry-bodies.js";
+import { EntryBodies } from "../dist/group/writes/entry-bodies.js";
 
 const group = groupId(1);
 

@@ -3,11 +3,11 @@ import type { WireRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { FairShare } from "../dist/client/fair-share.js";
 import { Inbox } from "../dist/client/inbox.js";
-import { ReadTurns } from "../dist/client/read-turns.js";
-import type { Reader } from "../dist/client/read-turns.js";
-import { openFilesMax, withinFiles } from "../dist/file-limit.js";
-import { RepeatedLines } from "../dist/repeated-lines.js";
-import type { Logger } from "../dist/logger.js";
+import { ReadTurns } from "../dist/client/reads/read-turns.js";
+import type { Reader } from "../dist/client/reads/read-turns.js";
+import { openFilesMax, withinFiles } from "../dist/settings/file-limit.js";
+import { RepeatedLines } from "../dist/log-lines/repeated-lines.js";
+import type { Logger } from "../dist/log-lines/logger.js";
 
 const LIMITS = {
   frameBytes: 4 * 1024 * 1024,

@@ -6,8 +6,8 @@ import { parseNodeOptions } from "@raftkv/node";
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
 import { serverId } from "raft-ts";
 import type { Configuration, MemberEntry } from "raft-ts";
-import { Formation } from "../dist/formation.js";
-import { createDirectory, openRecord, saveRecord } from "../dist/identity.js";
+import { Formation } from "../dist/peer/formation.js";
+import { createDirectory, openRecord, saveRecord } from "../dist/data-dir/identity.js";
 
 const PEERS: Readonly<Record<string, string>> = {
   n1: "127.0.0.1:7501",

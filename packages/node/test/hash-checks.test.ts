@@ -3,9 +3,9 @@ import type { Store } from "@raftkv/store";
 import { groupId, logIndex, serverId } from "raft-ts";
 import type { Configuration, ServerId } from "raft-ts";
 import type { ReplicaDiffersError } from "../dist/errors.js";
-import { PART_LIMITS } from "../dist/group/checked-part.js";
-import { HashChecks } from "../dist/group/hash-checks.js";
-import { createLogger } from "../dist/logger.js";
+import { PART_LIMITS } from "../dist/group/replica/checked-part.js";
+import { HashChecks } from "../dist/group/replica/hash-checks.js";
+import { createLogger } from "../dist/log-lines/logger.js";
 import { until } from "./support/nodes.js";
 
 const [A, B, C] = [serverId("a"), serverId("b"), serverId("c")];

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { logIndex, serverId } from "raft-ts";
 import type { Configuration } from "raft-ts";
-import { Reports, dataMembers, dataVoters } from "../dist/group/hash-reports.js";
+import { Reports, dataMembers, dataVoters } from "../dist/group/replica/hash-reports.js";
 
 const [A, B, C, D] = ["a", "b", "c", "d"].map(serverId) as [
   ReturnType<typeof serverId>,

@@ -4,8 +4,8 @@ import type { KeysPart, Store } from "@raftkv/store";
 import { groupId, serverId } from "raft-ts";
 import type { ServerId } from "raft-ts";
 import type { ReplicaDiffersError } from "../dist/errors.js";
-import { HashChecks } from "../dist/group/hash-checks.js";
-import { createLogger } from "../dist/logger.js";
+import { HashChecks } from "../dist/group/replica/hash-checks.js";
+import { createLogger } from "../dist/log-lines/logger.js";
 import { until } from "./support/nodes.js";
 
 /** Longer than any test takes. */

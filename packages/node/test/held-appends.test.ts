@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import type { WirePeerMessage } from "@raftkv/protocol";
 import { logIndex, serverId } from "raft-ts";
-import { HeldAppends } from "../dist/group/held-appends.js";
+import { HeldAppends } from "../dist/group/outgoing/held-appends.js";
 import { until } from "./support/nodes.js";
 
 const KIB = 1024;

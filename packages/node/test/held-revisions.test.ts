@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { connect } from "@raftkv/client";
 import { CompactedError } from "@raftkv/store";
 import type { HeldRevision, RangeList, Store } from "@raftkv/store";
-import { HeldRevisions } from "../dist/client/held-revisions.js";
+import { HeldRevisions } from "../dist/client/reads/held-revisions.js";
 import { codeOf } from "./support/code-of.js";
 import { TestNodes } from "./support/nodes.js";
 

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { connect } from "@raftkv/client";
-import { HistoryRetention } from "../dist/group/history-retention.js";
+import { HistoryRetention } from "../dist/group/replica/history-retention.js";
 import { codeOf } from "./support/code-of.js";
 import { TestNodes, until } from "./support/nodes.js";
 

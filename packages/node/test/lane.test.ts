@@ -5,8 +5,8 @@ import { PEER_VERSION_MAX, encodePeerWelcome } from "@raftkv/protocol";
 import { expect } from "chai";
 import { WebSocketServer } from "ws";
 import { LaneConnection } from "../dist/peer/lane.js";
-import { createLogger } from "../dist/logger.js";
-import type { Logger } from "../dist/logger.js";
+import { createLogger } from "../dist/log-lines/logger.js";
+import type { Logger } from "../dist/log-lines/logger.js";
 import { until } from "./support/nodes.js";
 
 const unheard = {

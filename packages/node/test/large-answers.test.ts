@@ -5,9 +5,9 @@ import { Op } from "@raftkv/protocol";
 import type { GetRequest, RangeRequest } from "@raftkv/protocol";
 import type { RangeQuery } from "@raftkv/store";
 import type { Asker } from "../dist/client/asker.js";
-import { ReadQueue } from "../dist/client/read-queue.js";
-import { Reads } from "../dist/client/reads.js";
-import type { ReadsOptions } from "../dist/client/reads.js";
+import { ReadQueue } from "../dist/client/reads/read-queue.js";
+import { Reads } from "../dist/client/reads/reads.js";
+import type { ReadsOptions } from "../dist/client/reads/reads.js";
 import { Watchman } from "../dist/client/watchman.js";
 import type { ClientConnection } from "../dist/client/connection.js";
 

@@ -3,8 +3,8 @@ import { Op } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
 import { FutureRevisionError } from "@raftkv/store";
 import type { Asker } from "../dist/client/asker.js";
-import { Reads } from "../dist/client/reads.js";
-import type { ReadOperation, ReadsOptions } from "../dist/client/reads.js";
+import { Reads } from "../dist/client/reads/reads.js";
+import type { ReadOperation, ReadsOptions } from "../dist/client/reads/reads.js";
 import type { ReadLeave, ReadRequest } from "../dist/group/pending-reads.js";
 
 const HEAD = { requestId: 7, deadlineMs: 0 };

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { LineOutput } from "../dist/logging/line-output.js";
+import { LineOutput } from "../dist/log-lines/line-output.js";
 import { until } from "./support/nodes.js";
 
 /** Takes so many bytes as it has room for, and then fails with `code`. */

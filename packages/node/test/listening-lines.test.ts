@@ -3,8 +3,8 @@ import { freePorts, parseHostPort } from "@raftkv/node";
 import type { HostPort } from "@raftkv/node";
 import { expect } from "chai";
 import { pino } from "pino";
-import { listen } from "../dist/listen.js";
-import { tellOfListening } from "../dist/listening-lines.js";
+import { listen } from "../dist/door/listen.js";
+import { tellOfListening } from "../dist/log-lines/listening-lines.js";
 
 function at(host: string, port: number): HostPort {
   const address = parseHostPort(`${host}:${port}`);

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { logIndex } from "raft-ts";
-import { LogCompaction } from "../dist/group/log-compaction.js";
-import type { LogCompactionOptions, LogCompactionPolicy } from "../dist/group/log-compaction.js";
+import { LogCompaction } from "../dist/group/replica/log-compaction.js";
+import type { LogCompactionOptions, LogCompactionPolicy } from "../dist/group/replica/log-compaction.js";
 
 interface Case {
   readonly appliedIndex: number;

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import type { LogWriter, StorageWrite } from "raft-ts";
-import { LogWrites } from "../dist/group/log-writes.js";
-import type { LogWritesOptions } from "../dist/group/log-writes.js";
+import { LogWrites } from "../dist/group/writes/log-writes.js";
+import type { LogWritesOptions } from "../dist/group/writes/log-writes.js";
 
 describe("writes on their way to the log", () => {
   const write = { hardState: null, base: null, entries: [] } as unknown as StorageWrite;

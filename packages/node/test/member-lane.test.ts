@@ -1,6 +1,6 @@
 import { freePorts } from "@raftkv/node";
 import { expect } from "chai";
-import { createLogger } from "../dist/logger.js";
+import { createLogger } from "../dist/log-lines/logger.js";
 import { MemberLane } from "../dist/peer/member-lane.js";
 import { until } from "./support/nodes.js";
 import { WaitingNode } from "./support/waiting-node.js";

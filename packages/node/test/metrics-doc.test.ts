@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect } from "chai";
 import type { Registry } from "prom-client";
-import { createMetrics } from "../dist/metrics.js";
+import { createMetrics } from "../dist/metrics/metrics.js";
 import { idleSource } from "./support/idle-metrics.js";
 
 interface Row {

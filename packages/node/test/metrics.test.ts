@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { Registry } from "prom-client";
-import { createMetrics } from "../dist/metrics.js";
+import { createMetrics } from "../dist/metrics/metrics.js";
 import { DurationHistogram } from "../dist/metrics/duration-histogram.js";
 import { idleSource } from "./support/idle-metrics.js";
 

@@ -1,6 +1,6 @@
 import { expect } from "chai";
-import type { Logger } from "../dist/logger.js";
-import { OpeningLines } from "../dist/opening-lines.js";
+import type { Logger } from "../dist/log-lines/logger.js";
+import { OpeningLines } from "../dist/log-lines/opening-lines.js";
 
 describe("a node that opens a long log or a large store", () => {
   it("says every two seconds how far it is, and nothing when it is through by then", () => {

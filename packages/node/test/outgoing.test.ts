@@ -13,7 +13,7 @@ import {
   term,
 } from "raft-ts";
 import type { AppendRequest, Configuration, Frame, LogWriter, Message } from "raft-ts";
-import { Outgoing } from "../dist/group/outgoing.js";
+import { Outgoing } from "../dist/group/outgoing/outgoing.js";
 import { until } from "./support/nodes.js";
 
 const GROUP = groupId(1);

@@ -1,11 +1,11 @@
 import { expect } from "chai";
 import { logIndex, term } from "raft-ts";
-import type { ClientProposal } from "../dist/group/client-proposal.js";
-import type { LogProposal } from "../dist/group/log-proposal.js";
+import type { ClientProposal } from "../dist/group/writes/client-proposal.js";
+import type { LogProposal } from "../dist/group/writes/log-proposal.js";
 import { PendingReads } from "../dist/group/pending-reads.js";
 import type { ReadLeave } from "../dist/group/pending-reads.js";
-import { PendingWrites } from "../dist/group/pending-writes.js";
-import { notLeader } from "../dist/group/refusals.js";
+import { PendingWrites } from "../dist/group/writes/pending-writes.js";
+import { notLeader } from "../dist/group/writes/refusals.js";
 import { proposalOf, told as toldOf } from "./support/proposals.js";
 
 function told() {

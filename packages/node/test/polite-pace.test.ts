@@ -3,8 +3,8 @@ import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { PolitePace } from "../dist/polite-pace.js";
-import { processorWaitMs } from "../dist/processor-wait.js";
+import { PolitePace } from "../dist/pace/polite-pace.js";
+import { processorWaitMs } from "../dist/pace/processor-wait.js";
 
 /** A process that works in pieces of 10 ms, and rests behind each as it is told. */
 class Worked {

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import type { ServerResponse } from "node:http";
 import { FairShare } from "../dist/client/fair-share.js";
 import { PressGate } from "../dist/client/press-gate.js";
-import { HttpTurns } from "../dist/http-turns.js";
+import { HttpTurns } from "../dist/http/http-turns.js";
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

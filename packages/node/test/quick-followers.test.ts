@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { logIndex, serverId, term } from "raft-ts";
 import type { Configuration, Message } from "raft-ts";
-import { QuickFollowers } from "../dist/group/quick-followers.js";
+import { QuickFollowers } from "../dist/group/outgoing/quick-followers.js";
 
 const SELF = serverId("a");
 

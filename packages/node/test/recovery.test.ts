@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { LogWriter, encodeConfiguration, encodeFrame, groupId, logIndex, serverId, term } from "raft-ts";
 import type { Configuration, LogBase, RaftRestart } from "raft-ts";
-import { recover } from "../dist/group/recovery.js";
-import { newRecord } from "../dist/identity.js";
+import { recover } from "../dist/group/replica/recovery.js";
+import { newRecord } from "../dist/data-dir/identity.js";
 
 const GROUP = groupId(1);
 const [N1, ANOTHER] = [serverId("1111111111111111"), serverId("2222222222222222")];

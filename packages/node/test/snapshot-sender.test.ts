@@ -6,7 +6,7 @@ import type { SnapshotBody } from "@raftkv/protocol";
 import { Store } from "@raftkv/store";
 import { groupId, logIndex, serverId, term } from "raft-ts";
 import type { LogBase } from "raft-ts";
-import { createLogger } from "../dist/logger.js";
+import { createLogger } from "../dist/log-lines/logger.js";
 import { Bandwidth } from "../dist/snapshot/bandwidth.js";
 import { SnapshotSender } from "../dist/snapshot/sender.js";
 import { until } from "./support/nodes.js";

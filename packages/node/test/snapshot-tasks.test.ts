@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { logIndex, serverId, term } from "raft-ts";
 import type { LogBase, LogWriter, SnapshotTask } from "raft-ts";
-import type { Applies } from "../dist/group/applier.js";
-import { SnapshotTasks } from "../dist/group/snapshot-tasks.js";
+import type { Applies } from "../dist/group/replica/applier.js";
+import { SnapshotTasks } from "../dist/group/replica/snapshot-tasks.js";
 import type { GroupSnapshots } from "../dist/snapshot/group-snapshots.js";
 
 const CONFIGURATION = {

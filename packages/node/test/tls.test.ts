@@ -5,7 +5,7 @@ import { RaftKvError, connect } from "@raftkv/client";
 import type { ConnectOptions } from "@raftkv/client";
 import { parseNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
-import type { Logger } from "../dist/logger.js";
+import type { Logger } from "../dist/log-lines/logger.js";
 import { LaneConnection } from "../dist/peer/lane.js";
 import { LiveCertificates } from "../dist/tls/live-certificates.js";
 import { CLIENT_MUTUAL_TLS, PEER_TLS, clientTls, getSecurely, pemFile } from "./support/certificates.js";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { exitCodeOf, startNode } from "@raftkv/node";
 import { expect } from "chai";
 import { getRequest, putRequest } from "@raftkv/protocol";
-import { clusterIdOf } from "../dist/identity.js";
+import { clusterIdOf } from "../dist/data-dir/identity.js";
 import { TestNodes, until } from "./support/nodes.js";
 import { RawClient } from "./support/raw-client.js";
 

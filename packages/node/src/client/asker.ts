@@ -1,5 +1,5 @@
 import type { WireReply } from "@raftkv/protocol";
-import type { WriteOrigin } from "../group/client-proposal.js";
+import type { WriteOrigin } from "../group/writes/client-proposal.js";
 
 /** Who asks: one client's connection. */
 export interface Asker extends WriteOrigin {

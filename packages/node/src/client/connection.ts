@@ -13,18 +13,18 @@ import {
 } from "@raftkv/protocol";
 import type { EncodedEvent, LeaderHint, PackedFrame, WireReply } from "@raftkv/protocol";
 import { WebSocket } from "ws";
-import type { RequestRefusal } from "../group/log-proposal.js";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { ClientTraffic } from "../metrics/client-traffic.js";
-import type { RepeatedLines } from "../repeated-lines.js";
+import type { RepeatedLines } from "../log-lines/repeated-lines.js";
 import type { WatchOutlet } from "../watch/watcher.js";
 import type { Asker } from "./asker.js";
 import type { FairShare } from "./fair-share.js";
 import { Inbox } from "./inbox.js";
 import { KeepAlive } from "./keep-alive.js";
-import type { KeyValueService } from "./key-value-service.js";
+import type { KeyValueService } from "./services/key-value-service.js";
 import { Outbox } from "./outbox.js";
 import type { Pressing } from "./press-gate.js";
-import type { Reader, ReadTurns } from "./read-turns.js";
+import type { Reader, ReadTurns } from "./reads/read-turns.js";
 import { refusalReply, resultReply } from "./replies.js";
 
 /** How long a connection that was cut may take to say goodbye. */

@@ -1,20 +1,20 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { LeaderHint } from "@raftkv/protocol";
-import { memberAddresses } from "../formation.js";
-import type { Formation } from "../formation.js";
+import { memberAddresses } from "../peer/formation.js";
+import type { Formation } from "../peer/formation.js";
 import type { Group } from "../group/group.js";
 import { inflightBytesMax } from "../group/inflight-bytes.js";
-import { clientLimits, commandLimits, listenerLimits, unreadBytesMax } from "../limits.js";
-import type { Logger } from "../logger.js";
+import { clientLimits, commandLimits, listenerLimits, unreadBytesMax } from "../settings/limits.js";
+import type { Logger } from "../log-lines/logger.js";
 import type { ClientTraffic } from "../metrics/client-traffic.js";
 import type { Timings } from "../metrics/timings.js";
-import type { NodeOptions } from "../options.js";
+import type { NodeOptions } from "../settings/options.js";
 import { LiveCertificates } from "../tls/live-certificates.js";
 import { noWatches } from "../watch/refusal.js";
 import { Watches } from "../watch/watches.js";
 import { WriteAdmission } from "./admission.js";
 import type { WriteSpace } from "./admission.js";
-import { KeyValueService } from "./key-value-service.js";
+import { KeyValueService } from "./services/key-value-service.js";
 import { ClientListener } from "./listener.js";
 import type { ServingGroup } from "./serving.js";
 

@@ -1,7 +1,7 @@
 import { performance } from "node:perf_hooks";
 import { ProtocolError, decodeClientFrame } from "@raftkv/protocol";
 import type { ClientRequest, Limits, RefusedRequest, SessionPlace } from "@raftkv/protocol";
-import type { RequestRefusal } from "../group/log-proposal.js";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { FairShare, ShareWindow } from "./fair-share.js";
 import type { Pressing } from "./press-gate.js";
 import { withTimeLeft } from "./time-left.js";

@@ -1,5 +1,5 @@
 import { performance } from "node:perf_hooks";
-import { restFor } from "../rest.js";
+import { restFor } from "../pace/rest.js";
 
 /** Requests, and bytes of their frames, in one slice; one request at least. */
 const SLICE_REQUESTS = 64;

@@ -17,7 +17,7 @@ import {
 import type { WireReply } from "@raftkv/protocol";
 import { CompactedError, FutureRevisionError } from "@raftkv/store";
 import { InvariantViolation } from "raft-ts";
-import type { RequestRefusal } from "../group/log-proposal.js";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
 
 /** When a table of the state machine that was full may have room again. */
 const TABLE_FULL_RETRY_MS = 100;

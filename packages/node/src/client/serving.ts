@@ -1,8 +1,8 @@
 import type { StateMachine } from "@raftkv/fsm";
 import type { Store } from "@raftkv/store";
 import type { Group } from "../group/group.js";
-import type { RequestRefusal } from "../group/log-proposal.js";
-import { unavailable } from "../group/refusals.js";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
+import { unavailable } from "../group/writes/refusals.js";
 
 /** The group that serves clients. */
 export interface ServingGroup {

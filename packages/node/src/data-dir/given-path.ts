@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { dirname, resolve, sep } from "node:path";
-import { ConfigurationError } from "../settings.js";
-import type { Environment, Given } from "../settings.js";
+import { ConfigurationError } from "../settings/settings.js";
+import type { Environment, Given } from "../settings/settings.js";
 import { UNSEEN, visible } from "../visible-text.js";
 import { holdsData } from "./holds-data.js";
 

@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, sep } from "node:path";
-import { syncDirectory } from "../durable-file.js";
+import { syncDirectory } from "./durable-file.js";
 import { DataDirectoryError } from "../errors.js";
 import { visible } from "../visible-text.js";
 import { holdsData } from "./holds-data.js";

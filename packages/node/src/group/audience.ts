@@ -1,4 +1,4 @@
-import type { Replica } from "./replica.js";
+import type { Replica } from "./replica/replica.js";
 
 /** Who has read here so lately may read again. */
 const READERS_MS = 1_000;

@@ -1,8 +1,8 @@
 import type { PeerMessage } from "@raftkv/protocol";
 import type { ServerId } from "raft-ts";
-import type { Logger } from "../logger.js";
+import type { Logger } from "../log-lines/logger.js";
 import type { Pace } from "./raft-options.js";
-import type { PolitePace } from "../polite-pace.js";
+import type { PolitePace } from "../pace/polite-pace.js";
 
 /** A member that lacks more than this catches up; one that lacks less is needed, or will be soon. */
 const FAR_ENTRIES = 20_000;

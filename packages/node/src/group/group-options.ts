@@ -1,14 +1,14 @@
 import type { Settings } from "@raftkv/fsm";
 import type { GroupId, LogIndex, LogWriter, Raft, ServerId } from "raft-ts";
 import type { Timings } from "../metrics/timings.js";
-import type { Checkpointer } from "./checkpointer.js";
-import type { EntryBodies } from "./entry-bodies.js";
-import type { GroupData } from "./group-data.js";
+import type { Checkpointer } from "./replica/checkpointer.js";
+import type { EntryBodies } from "./writes/entry-bodies.js";
+import type { GroupData } from "./replica/group-data.js";
 import type { LeadershipOptions } from "./leadership.js";
-import type { LogProposal } from "./log-proposal.js";
+import type { LogProposal } from "./writes/log-proposal.js";
 import type { MembersOptions } from "./members/members.js";
-import type { Outgoing } from "./outgoing.js";
-import type { PolitePace } from "../polite-pace.js";
+import type { Outgoing } from "./outgoing/outgoing.js";
+import type { PolitePace } from "../pace/polite-pace.js";
 import type { Pace } from "./raft-options.js";
 import type { SpaceForEntries } from "./space-for-entries.js";
 

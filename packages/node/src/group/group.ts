@@ -1,9 +1,9 @@
 import type { CommandResult } from "@raftkv/fsm";
 import type { LeaderHint, LeaderLeases, PeerFrame, PeerMessage, SnapshotMessage } from "@raftkv/protocol";
 import type { LogIndex, RaftEvent, RaftStatus, ServerId, Term } from "raft-ts";
-import { Applier } from "./applier.js";
-import type { Applies } from "./applier.js";
-import { ArrivingWrites } from "./arriving-writes.js";
+import { Applier } from "./replica/applier.js";
+import type { Applies } from "./replica/applier.js";
+import { ArrivingWrites } from "./writes/arriving-writes.js";
 import { Audience } from "./audience.js";
 import { CatchUp } from "./catch-up.js";
 import type { GroupOptions } from "./group-options.js";
@@ -11,17 +11,17 @@ import { incoming } from "./incoming.js";
 import { LeaderDuties, isOwn } from "./leader-duties.js";
 import { Leadership } from "./leadership.js";
 import { formatOfAll } from "./log-format.js";
-import type { LogProposal } from "./log-proposal.js";
+import type { LogProposal } from "./writes/log-proposal.js";
 import { leasesOf } from "./members/leases.js";
 import { Members } from "./members/members.js";
 import { monotonicMicros } from "./monotonic-clock.js";
 import { PendingReads } from "./pending-reads.js";
 import type { ReadRequest } from "./pending-reads.js";
-import { PendingWrites } from "./pending-writes.js";
+import { PendingWrites } from "./writes/pending-writes.js";
 import type { Pace } from "./raft-options.js";
 import { ReadyHandler } from "./ready-handler.js";
-import { STOPPING, notLeader } from "./refusals.js";
-import { WitnessApplier } from "./witness-applier.js";
+import { STOPPING, notLeader } from "./writes/refusals.js";
+import { WitnessApplier } from "./replica/witness-applier.js";
 
 /**
  * The event loop of one Raft group: everything that arrives within one turn of Node's loop is stepped, then one Ready

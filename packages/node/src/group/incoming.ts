@@ -1,7 +1,7 @@
 import type { PeerMessage } from "@raftkv/protocol";
 import { logIndex } from "raft-ts";
 import type { Message } from "raft-ts";
-import type { EntryBodies } from "./entry-bodies.js";
+import type { EntryBodies } from "./writes/entry-bodies.js";
 import { needsRoom } from "./space-for-entries.js";
 import type { SpaceForEntries } from "./space-for-entries.js";
 

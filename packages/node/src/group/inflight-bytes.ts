@@ -1,7 +1,7 @@
 import { REQUEST_OVERHEAD_BYTES } from "@raftkv/protocol";
-import type { Logger } from "../logger.js";
-import type { NodeOptions } from "../options.js";
-import { entryBytes } from "./entry-bodies.js";
+import type { Logger } from "../log-lines/logger.js";
+import type { NodeOptions } from "../settings/options.js";
+import { entryBytes } from "./writes/entry-bodies.js";
 
 /** What an entry has beside what stands in the client's request: log time, session, number and the like, at most. */
 const COMMAND_OVERHEAD_BYTES = 64;

@@ -2,8 +2,8 @@ import { LOG_FORMAT, LogClock, NO_SESSION, encodedSize, formatOf } from "@raftkv
 import type { Command, CommandResult, Settings, StateMachine } from "@raftkv/fsm";
 import { logIndex, term } from "raft-ts";
 import type { LogIndex, Term } from "raft-ts";
-import { entryBytes } from "./entry-bodies.js";
-import type { LogProposal } from "./log-proposal.js";
+import { entryBytes } from "./writes/entry-bodies.js";
+import type { LogProposal } from "./writes/log-proposal.js";
 
 /** A command that no client asked for. It holds no permit of a client's (C2), and waits for as long as it takes. */
 class OwnProposal implements LogProposal {

@@ -1,6 +1,6 @@
 import type { LeaderHint } from "@raftkv/protocol";
 import type { ServerId, SoftState, Term } from "raft-ts";
-import type { Logger } from "../logger.js";
+import type { Logger } from "../log-lines/logger.js";
 
 export interface LeadershipOptions {
   readonly logger: Logger;

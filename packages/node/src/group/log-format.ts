@@ -1,7 +1,7 @@
 import { demandKnownFormat } from "@raftkv/fsm";
 import { logIndex } from "raft-ts";
 import type { GroupId, LogIndex, LogWriter, Raft, ServerId } from "raft-ts";
-import type { LogProposal } from "./log-proposal.js";
+import type { LogProposal } from "./writes/log-proposal.js";
 
 type Standing = Pick<Raft<LogProposal>, "commitIndex" | "configuration" | "configurationIndex">;
 

@@ -1,7 +1,7 @@
 import { DEFAULT_RAFT_LIMITS, serverId } from "raft-ts";
 import type { RaftOptions } from "raft-ts";
-import type { NodeRecord } from "../identity.js";
-import type { NodeOptions } from "../options.js";
+import type { NodeRecord } from "../data-dir/identity.js";
+import type { NodeOptions } from "../settings/options.js";
 import { inflightBytesMax } from "./inflight-bytes.js";
 
 /** What the core of a group's server is configured with. */

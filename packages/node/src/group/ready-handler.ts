@@ -1,16 +1,16 @@
 import type { RaftEvent, Ready, StorageWrite } from "raft-ts";
-import type { Applies } from "./applier.js";
-import type { ArrivingWrites } from "./arriving-writes.js";
+import type { Applies } from "./replica/applier.js";
+import type { ArrivingWrites } from "./writes/arriving-writes.js";
 import type { GroupOptions } from "./group-options.js";
 import type { LeaderDuties } from "./leader-duties.js";
 import type { Leadership } from "./leadership.js";
-import type { LogProposal } from "./log-proposal.js";
-import { LogWrites } from "./log-writes.js";
+import type { LogProposal } from "./writes/log-proposal.js";
+import { LogWrites } from "./writes/log-writes.js";
 import type { Members } from "./members/members.js";
 import type { PendingReads } from "./pending-reads.js";
-import type { PendingWrites } from "./pending-writes.js";
-import { rejected } from "./refusals.js";
-import { SnapshotTasks } from "./snapshot-tasks.js";
+import type { PendingWrites } from "./writes/pending-writes.js";
+import { rejected } from "./writes/refusals.js";
+import { SnapshotTasks } from "./replica/snapshot-tasks.js";
 
 /** Parts of the group that a Ready has work for. */
 export interface ReadyHandlerParts {

@@ -15,14 +15,14 @@ import {
   isMemberName,
 } from "@raftkv/protocol";
 import type { PeerHello, PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
-import { Door, remoteOf } from "../door.js";
-import type { PeerRefusal } from "../formation.js";
-import type { HostPort } from "../host-port.js";
-import { createHttpServer } from "../http-server.js";
-import { listen } from "../listen.js";
-import type { Logger } from "../logger.js";
-import { refuseUpgrade } from "../refuse-upgrade.js";
-import { RepeatedLines } from "../repeated-lines.js";
+import { Door, remoteOf } from "../door/door.js";
+import type { PeerRefusal } from "./formation.js";
+import type { HostPort } from "../settings/host-port.js";
+import { createHttpServer } from "../http/http-server.js";
+import { listen } from "../door/listen.js";
+import type { Logger } from "../log-lines/logger.js";
+import { refuseUpgrade } from "../door/refuse-upgrade.js";
+import { RepeatedLines } from "../log-lines/repeated-lines.js";
 import type { LiveCertificates } from "../tls/live-certificates.js";
 
 const CLOSE_REFUSED = 1008;

@@ -11,7 +11,7 @@ import {
   withHead,
 } from "@raftkv/protocol";
 import type { Lane, PackedFrame, PeerIdentity } from "@raftkv/protocol";
-import type { Logger } from "../logger.js";
+import type { Logger } from "../log-lines/logger.js";
 import { refusalOf, whyNotDialled } from "../tls/dial-errors.js";
 import type { LiveCertificates } from "../tls/live-certificates.js";
 

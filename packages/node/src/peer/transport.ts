@@ -9,12 +9,12 @@ import type {
   SnapshotMessage,
   StateHashMessage,
 } from "@raftkv/protocol";
-import type { Formation } from "../formation.js";
-import type { HostPort } from "../host-port.js";
-import type { MemberRecord } from "../identity.js";
+import type { Formation } from "./formation.js";
+import type { HostPort } from "../settings/host-port.js";
+import type { MemberRecord } from "../data-dir/identity.js";
 import { largestWriteBytes } from "../group/inflight-bytes.js";
-import type { Logger } from "../logger.js";
-import type { NodeOptions } from "../options.js";
+import type { Logger } from "../log-lines/logger.js";
+import type { NodeOptions } from "../settings/options.js";
 import type { AcceptedPeers } from "../metrics/peer-metrics.js";
 import { LiveCertificates } from "../tls/live-certificates.js";
 import { PeerAcceptor } from "./acceptor.js";

@@ -1,6 +1,6 @@
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
-import { formatHostPort } from "../host-port.js";
-import type { InitialMember } from "../options.js";
+import { formatHostPort } from "../settings/host-port.js";
+import type { InitialMember } from "../settings/options.js";
 
 /**
  * Where members may be when they are not where the configuration has them. A change of the configuration needs a leader, and there is

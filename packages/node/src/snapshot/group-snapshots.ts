@@ -14,10 +14,10 @@ import type {
   ServerId,
   SnapshotTask,
 } from "raft-ts";
-import type { LogProposal } from "../group/log-proposal.js";
-import type { Replica } from "../group/replica.js";
-import type { Logger } from "../logger.js";
-import type { PolitePace } from "../polite-pace.js";
+import type { LogProposal } from "../group/writes/log-proposal.js";
+import type { Replica } from "../group/replica/replica.js";
+import type { Logger } from "../log-lines/logger.js";
+import type { PolitePace } from "../pace/polite-pace.js";
 import { Bandwidth } from "./bandwidth.js";
 import { SnapshotReceiver } from "./receiver.js";
 import { sendSaved } from "./save.js";

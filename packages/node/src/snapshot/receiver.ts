@@ -3,8 +3,8 @@ import type { SnapshotBody, SnapshotMessage } from "@raftkv/protocol";
 import { discardSnapshot, receiveSnapshot } from "@raftkv/store";
 import type { SnapshotWriter, StoreOptions } from "@raftkv/store";
 import type { LogBase, ServerId, SnapshotTask, Term } from "raft-ts";
-import type { Logger } from "../logger.js";
-import type { PolitePace } from "../polite-pace.js";
+import type { Logger } from "../log-lines/logger.js";
+import type { PolitePace } from "../pace/polite-pace.js";
 
 /** A leader that is silent for so long is asked again: chunks, or the question, may be lost. */
 const FETCH_AGAIN_MS = 500;

@@ -2,7 +2,7 @@ import type { SnapshotBody, SnapshotMessage } from "@raftkv/protocol";
 import type { SnapshotReader } from "@raftkv/store";
 import { invariant, logIndex } from "raft-ts";
 import type { InstallSnapshot, LogBase, LogIndex, Message, ServerId } from "raft-ts";
-import type { Logger } from "../logger.js";
+import type { Logger } from "../log-lines/logger.js";
 import type { Bandwidth } from "./bandwidth.js";
 import { Transfer } from "./transfer.js";
 

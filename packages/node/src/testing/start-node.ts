@@ -1,5 +1,5 @@
 import { startNode as start } from "../start-node.js";
-import type { NodeOptions } from "../options.js";
+import type { NodeOptions } from "../settings/options.js";
 import type { NodeParts, RunningNode } from "../running-node.js";
 import { startTestCluster } from "./test-cluster.js";
 

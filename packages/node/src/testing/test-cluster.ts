@@ -3,10 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ListenError } from "../errors.js";
 import { startNode } from "../start-node.js";
-import { parseNodeOptions } from "../options.js";
-import type { NodeOptions } from "../options.js";
+import { parseNodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/options.js";
 import type { RunningNode } from "../running-node.js";
-import type { RawNodeOptions } from "../settings.js";
+import type { RawNodeOptions } from "../settings/settings.js";
 import { freePorts } from "./free-ports.js";
 
 /** Somebody else may take a port between the moment that it was free and the start: then others are tried. */

@@ -5,7 +5,7 @@ import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
 import type { SecureContext, SecureContextOptions } from "node:tls";
 import { PemError, wholeCertificates } from "@raftkv/protocol/pem";
-import { ConfigurationError } from "../settings.js";
+import { ConfigurationError } from "../settings/settings.js";
 
 /** A file as whoever started the node has named it. */
 export interface NamedFile {

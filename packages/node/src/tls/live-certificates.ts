@@ -2,10 +2,10 @@ import { statSync } from "node:fs";
 import { createServer } from "node:https";
 import type { Server, ServerOptions } from "node:https";
 import type { SecureContext } from "node:tls";
-import { formatHostPort, isLoopback } from "../host-port.js";
-import type { HostPort } from "../host-port.js";
-import type { Logger } from "../logger.js";
-import type { NodeOptions } from "../options.js";
+import { formatHostPort, isLoopback } from "../settings/host-port.js";
+import type { HostPort } from "../settings/host-port.js";
+import type { Logger } from "../log-lines/logger.js";
+import type { NodeOptions } from "../settings/options.js";
 import { expiryOf, readCertificates, remarksOn } from "./certificates.js";
 import type { CertificateFiles, Certificates } from "./certificates.js";
 

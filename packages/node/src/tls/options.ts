@@ -1,6 +1,6 @@
 import { filePath } from "../data-dir/given-path.js";
-import { ConfigurationError, flagOf } from "../settings.js";
-import type { Settings } from "../settings.js";
+import { ConfigurationError, flagOf } from "../settings/settings.js";
+import type { Settings } from "../settings/settings.js";
 import { readCertificates } from "./certificates.js";
 import type { CertificateFiles, NamedFile } from "./certificates.js";
 

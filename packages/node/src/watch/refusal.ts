@@ -1,5 +1,5 @@
-import type { RequestRefusal } from "../group/log-proposal.js";
-import { unavailable } from "../group/refusals.js";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
+import { unavailable } from "../group/writes/refusals.js";
 
 /** Why a node serves no watch; null when it does. While a snapshot is being installed it does: the watch waits for that. */
 export function noWatches(

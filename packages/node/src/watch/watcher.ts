@@ -1,7 +1,7 @@
 import { ERRORS, encodeWatchEnd, encodeWatchProgress, isSingleKey } from "@raftkv/protocol";
 import type { EncodedEvent, KeyRange, PackedFrame, WatchRequest, WireReply } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
-import type { RequestRefusal } from "../group/log-proposal.js";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { ChangeEvents } from "./change-events.js";
 import type { WatchedKeys } from "./watch-index.js";
 

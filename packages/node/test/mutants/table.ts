@@ -2,14 +2,14 @@ import { mutantsIn } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
 
 const reads = mutantsIn("group/pending-reads.ts", "pending");
-const writes = mutantsIn("group/pending-writes.ts", "pending");
-const compaction = mutantsIn("group/log-compaction.ts", "log-cut");
-const bodies = mutantsIn("group/entry-bodies.ts", "entry-bodies");
-const outgoing = mutantsIn("group/outgoing.ts", "outgoing");
-const applier = mutantsIn("group/applier.ts", "applier");
-const checkpointer = mutantsIn("group/checkpointer.ts", "checkpointer");
+const writes = mutantsIn("group/writes/pending-writes.ts", "pending");
+const compaction = mutantsIn("group/replica/log-compaction.ts", "log-cut");
+const bodies = mutantsIn("group/writes/entry-bodies.ts", "entry-bodies");
+const outgoing = mutantsIn("group/outgoing/outgoing.ts", "outgoing");
+const applier = mutantsIn("group/replica/applier.ts", "applier");
+const checkpointer = mutantsIn("group/replica/checkpointer.ts", "checkpointer");
 const sender = mutantsIn("snapshot/sender.ts", "snapshot-sender");
-const holds = mutantsIn("client/held-revisions.ts", "held-revisions");
+const holds = mutantsIn("client/reads/held-revisions.ts", "held-revisions");
 const watches = mutantsIn("watch/watches.ts", "watch-states");
 
 /** Errors that show only where there are two of something: two reads, members, leaders, snapshots, holds or watches. */

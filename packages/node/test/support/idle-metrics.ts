@@ -1,4 +1,4 @@
-import type { MetricsSource } from "../../dist/metrics.js";
+import type { MetricsSource } from "../../dist/metrics/metrics.js";
 import { ClientTraffic } from "../../dist/metrics/client-traffic.js";
 import { Timings } from "../../dist/metrics/timings.js";
 

@@ -13,8 +13,8 @@ import type {
   Term,
   TransferRefusal,
 } from "raft-ts";
-import type { LogProposal, RequestRefusal } from "../log-proposal.js";
-import { OUTCOME_UNKNOWN, STOPPING, notLeader, unavailable } from "../refusals.js";
+import type { LogProposal, RequestRefusal } from "../writes/log-proposal.js";
+import { OUTCOME_UNKNOWN, STOPPING, notLeader, unavailable } from "../writes/refusals.js";
 import { isSameLease, leasesRefusal } from "./leases.js";
 import type { LeasesWish } from "./leases.js";
 import { Pace } from "./pace.js";

@@ -339,7 +339,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
   nodeMutant(
     "W12",
     "no watermark",
-    "disk-space.ts",
+    "data-dir/disk-space.ts",
     [
       "  return left >= (before ? mark : mark * (1 + HYSTERESIS));",
       "  return left >= 0 * (before ? mark : mark * (1 + HYSTERESIS));",
@@ -350,7 +350,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
   nodeMutant(
     "W12",
     "no room kept for the term and vote",
-    "disk-space.ts",
+    "data-dir/disk-space.ts",
     ["append: reserve * 0.75 + segmentBytes,", "append: 0 * segmentBytes,"],
     "a follower takes entries until there is no room for a segment",
     ["disk-space.test.js"],

@@ -148,7 +148,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   nodeMutant(
     "R19",
     "lease not looked at behind the reading",
-    "client/reads.ts",
+    "client/reads/reads.ts",
     [
       "    if (leave.holds()) asker.answer(reply, bytes);",
       "    if (leave.holds() || bytes >= 0) asker.answer(reply, bytes);",

@@ -1,0 +1,292 @@
+import {
+  Op,
+  catalogReply,
+  getReply,
+  leaseListReply,
+  leaseTimeToLiveReply,
+  rangeReply,
+  replyBytes,
+} from "@raftkv/protocol";
+import type {
+  CatalogRequest,
+  GetRequest,
+  LeaseListRequest,
+  LeaseTimeToLiveRequest,
+  RangeRequest,
+  TxnRequest,
+  WireReply,
+} from "@raftkv/protocol";
+import { StoreClosedError, StoreFailedError } from "@raftkv/store";
+import type { RequestRefusal } from "../../group/writes/log-proposal.js";
+import { LASTING_LEAVE } from "../../group/pending-reads.js";
+import type { ReadLeave } from "../../group/pending-reads.js";
+import { NOT_SHOWN, notLeader } from "../../group/writes/refusals.js";
+import type { Timings } from "../../metrics/timings.js";
+import type { Asker } from "../asker.js";
+import { DeferredReads, TOO_LATE, TOO_MUCH_UNREAD, readsMuch } from "./deferred-reads.js";
+import type { DeferredReadsOptions } from "./deferred-reads.js";
+import { HeldRevisions } from "./held-revisions.js";
+import { RANGE_REPLY_BYTES, queryOf } from "./range-page.js";
+import { leaseNotFound, resultReply, revisionRefusal } from "../replies.js";
+import { readRefusal, readableData } from "../serving.js";
+import type { ServingData } from "../serving.js";
+import { expiryOf, withTimeLeft } from "../time-left.js";
+
+/** What a key's counters take in a reply, at most. */
+const ENTRY_OVERHEAD_BYTES = 48;
+
+export type ReadOperation =
+  | GetRequest
+  | RangeRequest
+  /** One that writes nothing. */
+  | TxnRequest
+  | LeaseTimeToLiveRequest
+  | LeaseListRequest
+  | CatalogRequest;
+
+export interface ReadsOptions extends DeferredReadsOptions {
+  readonly timings: Timings;
+}
+
+/**
+ * What is answered out of this node's own state; when it must be linearizable, after the leader has confirmed which index
+ * that state must have reached (R18). Store and state machine are looked up anew each time: a snapshot may have taken
+ * their place. Whatever is told of that state, refusals among it, is told only while the leave to read it holds (R19).
+ */
+export class Reads {
+  readonly #options: ReadsOptions;
+  readonly #deferred: DeferredReads;
+  readonly #held = new HeldRevisions<Asker>();
+
+  constructor(options: ReadsOptions) {
+    this.#options = options;
+    this.#deferred = new DeferredReads(options);
+  }
+
+  serve(request: ReadOperation, asker: Asker): void {
+    if (request.op !== Op.range && request.op !== Op.txn) this.#deferred.otherCame();
+    if ((request.op === Op.get || request.op === Op.range) && !request.linearizable) {
+      this.#options.serving()?.group.willRead();
+      this.#read(request, asker, LASTING_LEAVE);
+      return;
+    }
+    const serving = this.#options.serving();
+    if (serving === null || !serving.group.hasData) {
+      asker.refused(request.requestId, this.#refusal());
+      return;
+    }
+    const beganMs = performance.now();
+    serving.group.read({
+      expiresAtMs: expiryOf(request.deadlineMs, this.#options, beganMs),
+      granted: (leave) => {
+        const tookMs = performance.now() - beganMs;
+        this.#options.timings.read.observe(tookMs);
+        this.#read(withTimeLeft(request, tookMs), asker, leave);
+      },
+      refused: (isLate) => this.#notGranted(request, asker, isLate),
+    });
+  }
+
+  /** Reads that wait until others are read. */
+  get waiting(): number {
+    return this.#deferred.waiting;
+  }
+
+  /** See `HeldRevisions`. */
+  tick(nowMs: number, hasSpare: boolean): void {
+    this.#held.tick(nowMs, hasSpare);
+  }
+
+  disconnected(asker: Asker): void {
+    this.#deferred.disconnected(asker);
+    this.#held.disconnected(asker);
+  }
+
+  #read(request: ReadOperation, asker: Asker, leave: ReadLeave): void {
+    if (asker.closed) return;
+    // A small frame of reads can ask for more than there is memory (C7).
+    if (asker.isBehind) {
+      asker.refused(request.requestId, TOO_MUCH_UNREAD);
+      return;
+    }
+    if (request.op === Op.range) {
+      this.#deferred.add(request, asker, async (data, isWanted) =>
+        this.#range(request, data, asker, leave, isWanted),
+      );
+      return;
+    }
+    if (request.op === Op.txn) {
+      this.#deferred.add(request, asker, async (data) => this.#txn(request, data, asker, leave));
+      return;
+    }
+    if (request.op === Op.get && readsMuch(asker)) {
+      this.#deferred.add(request, asker, async (data) => this.#get(request, data, asker, leave));
+      return;
+    }
+    const data = readableData(this.#options.serving());
+    if (data === null) asker.refused(request.requestId, this.#refusal());
+    else this.#readNow(request, data, asker, leave);
+  }
+
+  /** Its lease ended before the answer was there (R19). Of what a majority confirms, the leave lasts: so this comes once. */
+  #readAgain(request: ReadOperation, asker: Asker): void {
+    const serving = this.#options.serving();
+    if (serving === null) this.#notGranted(request, asker);
+    else
+      serving.group.readByMajority({
+        expiresAtMs: expiryOf(request.deadlineMs, this.#options),
+        granted: (leave) => this.#read(request, asker, leave),
+        refused: (isLate) => this.#notGranted(request, asker, isLate),
+      });
+  }
+
+  #notGranted({ requestId }: ReadOperation, asker: Asker, isLate = false): void {
+    asker.refused(requestId, isLate ? NOT_SHOWN : this.#refusal());
+  }
+
+  #readNow(
+    request: Exclude<ReadOperation, RangeRequest | TxnRequest>,
+    data: ServingData,
+    asker: Asker,
+    leave: ReadLeave,
+  ): void {
+    switch (request.op) {
+      case Op.get:
+        this.#get(request, data, asker, leave);
+        return;
+      case Op.catalog: {
+        const { version, routes } = data.machine.catalog;
+        this.#answer(request, asker, leave, catalogReply(request.requestId, version, routes), 0);
+        return;
+      }
+      case Op.leaseList:
+      case Op.leaseTimeToLive: {
+        // How long a lease has left is the leader's to say: log time goes on there alone (F5).
+        if (!data.group.leads) asker.refused(request.requestId, notLeader(data.group.leader));
+        else if (request.op === Op.leaseList) this.#leases(request, data, asker, leave);
+        else this.#lease(request, data, asker, leave);
+      }
+    }
+  }
+
+  #get(request: GetRequest, { store }: ServingData, asker: Asker, leave: ReadLeave): void {
+    const { key, requestId, revision } = request;
+    try {
+      const entry = revision === 0 ? store.get(key) : store.get(key, { revision });
+      const bytes = entry === null ? 0 : entry.value.length;
+      const reply = getReply(requestId, revision === 0 ? store.revision : revision, entry);
+      this.#answerValues(request, asker, leave, reply, bytes);
+    } catch (error) {
+      this.#failed(request, error, asker, leave);
+    }
+  }
+
+  /** Who gives up a long one asks again: read to their ends, they would keep everybody else's waiting (C7). */
+  async #range(
+    request: RangeRequest,
+    { store }: ServingData,
+    asker: Asker,
+    leave: ReadLeave,
+    isWanted: () => boolean,
+  ): Promise<void> {
+    const { requestId, revision } = request;
+    const query = { ...queryOf(request, this.#options.limits), isWanted };
+    try {
+      const found = await (revision === 0
+        ? store.rangeList(query)
+        : this.#held.rangeList(asker, store, { ...query, revision }));
+      if (!isWanted()) {
+        asker.refused(requestId, TOO_LATE);
+        return;
+      }
+      const reply = rangeReply(requestId, found.revision, found);
+      this.#answerValues(request, asker, leave, reply, replyBytes(reply));
+    } catch (error) {
+      this.#failed(request, error, asker, leave);
+    }
+  }
+
+  async #txn(request: TxnRequest, { machine }: ServingData, asker: Asker, leave: ReadLeave): Promise<void> {
+    try {
+      const reply = resultReply(request.requestId, await machine.read(request));
+      this.#answerValues(request, asker, leave, reply, replyBytes(reply));
+    } catch (error) {
+      this.#failed(request, error, asker, leave);
+    }
+  }
+
+  #answer(request: ReadOperation, asker: Asker, leave: ReadLeave, reply: WireReply, bytes: number): void {
+    // Behind the reading, never before it: in between this process may have stood still (R19).
+    if (leave.holds()) asker.answer(reply, bytes);
+    else this.#readAgain(request, asker);
+  }
+
+  /** Keys and values: who was given many waits for its turn with the next (C5). */
+  #answerValues(
+    request: GetRequest | RangeRequest | TxnRequest,
+    asker: Asker,
+    leave: ReadLeave,
+    reply: WireReply,
+    bytes: number,
+  ): void {
+    this.#answer(request, asker, leave, reply, bytes);
+    this.#deferred.answered(asker, bytes);
+  }
+
+  /** Because of what was read: another state would have brought another answer. */
+  #refuse(request: ReadOperation, asker: Asker, leave: ReadLeave, refusal: RequestRefusal): void {
+    if (leave.holds()) asker.refused(request.requestId, refusal);
+    else this.#readAgain(request, asker);
+  }
+
+  #leases(request: LeaseListRequest, { group, machine }: ServingData, asker: Asker, leave: ReadLeave): void {
+    const leases = machine.leases(group.logTimeMs);
+    const reply = leaseListReply(request.requestId, leases);
+    this.#answer(request, asker, leave, reply, leases.length * ENTRY_OVERHEAD_BYTES);
+  }
+
+  #lease(
+    request: LeaseTimeToLiveRequest,
+    { group, machine }: ServingData,
+    asker: Asker,
+    leave: ReadLeave,
+  ): void {
+    const { lease, requestId, withKeys } = request;
+    const status = machine.lease(lease, group.logTimeMs);
+    if (status === null) this.#refuse(request, asker, leave, leaseNotFound(lease));
+    else if (!withKeys) this.#answer(request, asker, leave, leaseTimeToLiveReply(requestId, status, []), 0);
+    else {
+      this.#deferred.add(request, asker, async ({ store }) => {
+        const { rangeEntries } = this.#options.limits;
+        const limit = { maxKeys: rangeEntries, maxBytes: RANGE_REPLY_BYTES };
+        try {
+          const { keys, more } = await store.keysOfLease(lease, limit);
+          if (more) this.#refuse(request, asker, leave, tooManyKeys(rangeEntries));
+          else {
+            const reply = leaseTimeToLiveReply(requestId, status, keys);
+            this.#answer(request, asker, leave, reply, RANGE_REPLY_BYTES);
+          }
+        } catch (error) {
+          this.#failed(request, error, asker, leave);
+        }
+      });
+    }
+  }
+
+  #failed(request: ReadOperation, error: unknown, asker: Asker, leave: ReadLeave): void {
+    const refusal = revisionRefusal(error);
+    if (refusal !== null) this.#refuse(request, asker, leave, refusal);
+    // A snapshot took the store's place while it was read, or the node ends.
+    else if (error instanceof StoreClosedError || error instanceof StoreFailedError) {
+      asker.refused(request.requestId, this.#refusal());
+    } else throw error;
+  }
+
+  #refusal(): RequestRefusal {
+    return readRefusal(this.#options.serving(), this.#options.whyNot);
+  }
+}
+
+function tooManyKeys(limit: number): RequestRefusal {
+  return { code: "TOO_LARGE", message: "more keys are attached to the lease than fit into a reply", limit };
+}

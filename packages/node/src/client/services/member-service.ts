@@ -1,0 +1,81 @@
+import { Op, leaderTransferReply, memberChangeReply, memberListReply } from "@raftkv/protocol";
+import type {
+  LeaderHint,
+  LeaderTransferRequest,
+  MemberChangeRequest,
+  MemberInfo,
+  MemberListRequest,
+} from "@raftkv/protocol";
+import type { RequestRefusal } from "../../group/writes/log-proposal.js";
+import type { MembersAsker } from "../../group/members/members.js";
+import { NOT_SHOWN, notLeader, unavailable } from "../../group/writes/refusals.js";
+import type { Asker } from "../asker.js";
+import type { ServingGroup } from "../serving.js";
+import { expiryOf } from "../time-left.js";
+
+export type MemberRequest = MemberListRequest | MemberChangeRequest | LeaderTransferRequest;
+
+export interface MemberServiceOptions {
+  readonly requestTimeoutMs: number;
+  readonly serving: () => ServingGroup | null;
+  /** Why nothing serves now. */
+  readonly whyNot: () => string;
+}
+
+/** What operators ask about the members and the leader. Witnesses answer as well: nothing of it is in the store. */
+export class MemberService {
+  readonly #options: MemberServiceOptions;
+
+  constructor(options: MemberServiceOptions) {
+    this.#options = options;
+  }
+
+  serve(request: MemberRequest, asker: Asker): void {
+    const { requestId } = request;
+    const serving = this.#options.serving();
+    if (serving === null) {
+      asker.refused(requestId, unavailable(this.#options.whyNot()));
+      return;
+    }
+    const { group } = serving;
+    if (request.op === Op.memberList) this.#list(request, group, asker);
+    else if (request.op === Op.memberChange)
+      group.members.change(request.change, this.#waiting(request, asker));
+    else group.members.transfer(request.to, this.#waiting(request, asker));
+  }
+
+  #list(
+    { deadlineMs, linearizable, requestId }: MemberListRequest,
+    group: ServingGroup["group"],
+    asker: Asker,
+  ): void {
+    const answer = (): void => asker.answer(memberListReply(requestId, group.members.list()), 0);
+    if (!linearizable) {
+      answer();
+      return;
+    }
+    // The leader alone knows who is alive, and how far each is; that it leads, a majority says now.
+    const refused = (isLate = false): void =>
+      asker.refused(requestId, isLate ? NOT_SHOWN : notLeader(group.leader));
+    if (!group.leads) refused();
+    else
+      group.readByMajority({
+        expiresAtMs: expiryOf(deadlineMs, this.#options),
+        granted: () => (group.leads ? answer() : refused()),
+        refused,
+      });
+  }
+
+  #waiting(request: MemberChangeRequest | LeaderTransferRequest, asker: Asker): MembersAsker {
+    const { deadlineMs, op, requestId } = request;
+    return {
+      expiresAtMs: expiryOf(deadlineMs, this.#options),
+      done(leader: LeaderHint | null, members: readonly MemberInfo[]): void {
+        if (op === Op.memberChange) asker.answer(memberChangeReply(requestId, members), 0);
+        else if (leader === null) asker.refused(requestId, unavailable("no leader is known"));
+        else asker.answer(leaderTransferReply(requestId, leader), 0);
+      },
+      refused: (refusal: RequestRefusal): void => asker.refused(requestId, refusal),
+    };
+  }
+}
