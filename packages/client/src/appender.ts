@@ -1,15 +1,15 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { RaftKvError } from "@raftkv/protocol";
 import { TxnCall } from "./calls/txn-call.js";
-import { Chain, brokenError } from "./chain.js";
+import { Chain, brokenError } from "./requests/chain.js";
 import { checkOperation } from "./operations.js";
 import type { Operation } from "./operations.js";
 import { toCallback, toMilliseconds, toSignal } from "./options.js";
 import type { RequestOptions } from "./options.js";
-import { patiently } from "./patience.js";
-import type { Requests } from "./requests.js";
+import { patiently } from "./recipes/patience.js";
+import type { Requests } from "./requests/requests.js";
 import type { TxnResult } from "./txn.js";
-import { whenAborted } from "./when-aborted.js";
+import { whenAborted } from "./requests/when-aborted.js";
 
 /** Told what became of a batch: of the two one is null. The next one is told when what it returns has settled. */
 export type AppendCallback = (result: TxnResult | null, error: RaftKvError | null) => unknown;

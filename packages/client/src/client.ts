@@ -16,17 +16,17 @@ import {
   leaseTimeToLiveCall,
 } from "./calls/rare-calls.js";
 import { txnCall } from "./calls/txn-call.js";
-import type { Channel } from "./channel.js";
-import { Election } from "./election.js";
-import type { ElectionOptions } from "./election.js";
+import type { Channel } from "./transport/channel.js";
+import { Election } from "./recipes/election.js";
+import type { ElectionOptions } from "./recipes/election.js";
 import { ownRange, toKeyRange } from "./key-range.js";
 import type { Range } from "./key-range.js";
 import { keyFromReply } from "./key-value.js";
 import type { KeyValue } from "./key-value.js";
 import { LeaderLeases } from "./leader-leases.js";
 import type { AttachOptions, Lease, LeaseOptions } from "./lease.js";
-import { acquire, withLock } from "./lock.js";
-import type { Lock, LockOptions, TryLockOptions } from "./lock.js";
+import { acquire, withLock } from "./recipes/lock.js";
+import type { Lock, LockOptions, TryLockOptions } from "./recipes/lock.js";
 import { toLeaseId } from "./operations.js";
 import type { PutFields } from "./operations.js";
 import {
@@ -40,16 +40,16 @@ import {
 } from "./options.js";
 import type { DeleteOptions, GetOptions, RequestOptions, Settings } from "./options.js";
 import { Members } from "./members.js";
-import { NamespacedRequests } from "./namespaced-requests.js";
+import { NamespacedRequests } from "./requests/namespaced-requests.js";
 import { RangeReader } from "./range-query.js";
 import type { RangeOptions, RangeResult } from "./range-query.js";
-import type { Requests } from "./requests.js";
+import type { Requests } from "./requests/requests.js";
 import type { Catalog, DeleteResult, LeaseStatus, PutResult } from "./results.js";
-import { transact } from "./stm.js";
-import type { StmBody } from "./stm.js";
+import { transact } from "./recipes/stm.js";
+import type { StmBody } from "./recipes/stm.js";
 import { Txn } from "./txn.js";
-import { Watch } from "./watch.js";
-import type { WatchOptions } from "./watch.js";
+import { Watch } from "./watch/watch.js";
+import type { WatchOptions } from "./watch/watch.js";
 
 export interface PutOptions extends RequestOptions, PutFields {}
 

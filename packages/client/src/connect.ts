@@ -1,8 +1,8 @@
-import { Channel } from "./channel.js";
+import { Channel } from "./transport/channel.js";
 import { Client } from "./client.js";
 import { toSettings } from "./options.js";
 import type { ConnectOptions } from "./options.js";
-import { unavailable } from "./outcome.js";
+import { unavailable } from "./requests/outcome.js";
 
 /**
  * Connects to a cluster, and resolves when one node has taken us and the other endpoints have had a moment to say that

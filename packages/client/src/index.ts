@@ -12,8 +12,8 @@ export {
   type LeaderLeasesStatus,
 } from "./leader-leases.js";
 export { Members, type AddMemberOptions, type ForcibleOptions, type MemberListOptions } from "./members.js";
-export { Lock, type LockOptions, type TryLockOptions } from "./lock.js";
-export { Election, type ElectionOptions, type Leadership } from "./election.js";
+export { Lock, type LockOptions, type TryLockOptions } from "./recipes/lock.js";
+export { Election, type ElectionOptions, type Leadership } from "./recipes/election.js";
 export { compare, del, get, put } from "./operations.js";
 export type {
   Comparable,
@@ -23,17 +23,17 @@ export type {
   PutFields,
   Selection,
 } from "./operations.js";
-export type { Stm, StmBody } from "./stm.js";
+export type { Stm, StmBody } from "./recipes/stm.js";
 export { Txn, txn, type TxnResult } from "./txn.js";
-export { Watch, type WatchOptions } from "./watch.js";
-export type { WatchEvent } from "./arrived-events.js";
+export { Watch, type WatchOptions } from "./watch/watch.js";
+export type { WatchEvent } from "./watch/arrived-events.js";
 export type { Bytes, KindOf } from "./bytes.js";
 export type { Range } from "./key-range.js";
 export type { ConnectOptions, DeleteOptions, GetOptions, RequestOptions } from "./options.js";
 export type { RangeOptions, RangeResult } from "./range-query.js";
 export type { Catalog, DeleteResult, LeaseStatus, PutResult } from "./results.js";
-export type { TlsOptions } from "./tls-options.js";
-export { dialErrorOf, tlsErrorOfAnswer } from "./dial-errors.js";
+export type { TlsOptions } from "./transport/tls-options.js";
+export { dialErrorOf, tlsErrorOfAnswer } from "./transport/dial-errors.js";
 export {
   ERRORS,
   ProtocolError,

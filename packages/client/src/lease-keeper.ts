@@ -1,12 +1,12 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { LeaseGrantReply, LeaseKeepAliveReply, Limits } from "@raftkv/protocol";
 import { leaseGrantCall, leaseKeepAliveCall, leaseRevokeCall } from "./calls/rare-calls.js";
-import type { Dispatcher } from "./dispatcher.js";
+import type { Dispatcher } from "./requests/dispatcher.js";
 import { Lease, toMarginPercent } from "./lease.js";
 import type { AttachOptions, Granted, LeaseOptions } from "./lease.js";
 import { toCallback, toMilliseconds, toSignal, toTtlMs } from "./options.js";
 import type { RequestOptions } from "./options.js";
-import { closedError, unknownOutcome } from "./outcome.js";
+import { closedError, unknownOutcome } from "./requests/outcome.js";
 
 /** Fewer than a cluster takes in one request by default. */
 const LEASES_IN_REQUEST_MAX = 512;

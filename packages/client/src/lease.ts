@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { LeaseKeeper } from "./lease-keeper.js";
-import { callListener } from "./listener.js";
+import { callListener } from "./watch/listener.js";
 import type { RequestOptions } from "./options.js";
 
 /** Of whatever holds a lease: locks and elections take it too. */

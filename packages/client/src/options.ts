@@ -1,8 +1,8 @@
 import { DEADLINE_MS_MAX, RaftKvError, TTL_MS_MAX } from "@raftkv/protocol";
 import type { RouteChange } from "@raftkv/protocol";
 import { toBytes } from "./bytes.js";
-import { toSecureDial } from "./tls-options.js";
-import type { SecureDial, TlsOptions } from "./tls-options.js";
+import { toSecureDial } from "./transport/tls-options.js";
+import type { SecureDial, TlsOptions } from "./transport/tls-options.js";
 
 export interface ConnectOptions {
   /**

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { RaftKvError, singleKey } from "@raftkv/protocol";
 import type { KeyRange } from "@raftkv/protocol";
-import { backoffMs } from "./backoff.js";
+import { backoffMs } from "./requests/backoff.js";
 import type { Bytes } from "./bytes.js";
 import { RangeCall } from "./calls/range-call.js";
 import type { FoundPage } from "./calls/range-call.js";
@@ -12,7 +12,7 @@ import { toSelection } from "./operations.js";
 import type { Selection } from "./operations.js";
 import { isLinearizable, toCount, toMilliseconds, toSignal } from "./options.js";
 import type { GetOptions, Settings } from "./options.js";
-import type { Requests } from "./requests.js";
+import type { Requests } from "./requests/requests.js";
 
 const BEHIND_MS = { first: 10, last: 200 };
 

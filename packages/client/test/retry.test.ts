@@ -1,8 +1,8 @@
 import { ERRORS } from "@raftkv/protocol";
 import type { ErrorCode, ErrorReply } from "@raftkv/protocol";
 import { expect } from "chai";
-import { afterRefusal, wantedWaitMs } from "../dist/retry.js";
-import type { Standing } from "../dist/retry.js";
+import { afterRefusal, wantedWaitMs } from "../dist/requests/retry.js";
+import type { Standing } from "../dist/requests/retry.js";
 
 const READ: Standing = { isWrite: false, inSession: false, inChain: false, isOpen: false, refusals: 0 };
 const WRITE: Standing = { ...READ, isWrite: true };

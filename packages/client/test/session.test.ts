@@ -1,8 +1,8 @@
 import { put } from "@raftkv/client";
 import { Op, encodeMembersNotice } from "@raftkv/protocol";
 import { expect } from "chai";
-import type { PendingRequest } from "../dist/pending-request.js";
-import { Session } from "../dist/session.js";
+import type { PendingRequest } from "../dist/requests/pending-request.js";
+import { Session } from "../dist/requests/session.js";
 import { fakeCluster } from "./support/fake-cluster.js";
 import { refusal } from "./support/fake-node.js";
 import { cleanUp, failure, standStill, until } from "./support/help.js";

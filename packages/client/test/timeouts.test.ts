@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { Timed, Timeouts } from "../dist/timeouts.js";
+import { Timed, Timeouts } from "../dist/requests/timeouts.js";
 import { until } from "./support/help.js";
 
 class Item extends Timed {

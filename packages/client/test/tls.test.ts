@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { connect } from "@raftkv/client";
 import type { ConnectOptions, TlsOptions } from "@raftkv/client";
 import { expect } from "chai";
-import { toSecureDial } from "../dist/tls-options.js";
+import { toSecureDial } from "../dist/transport/tls-options.js";
 import { FakeNode, followingScript, servingScript } from "./support/fake-node.js";
 import type { FakeNodeOptions } from "./support/fake-node.js";
 import { cleanUp, connected, failure, until } from "./support/help.js";

@@ -1,6 +1,6 @@
 import { expect } from "chai";
-import { EventIterator } from "../dist/watch-iterator.js";
-import type { ItemConsumer } from "../dist/watch-iterator.js";
+import { EventIterator } from "../dist/watch/watch-iterator.js";
+import type { ItemConsumer } from "../dist/watch/watch-iterator.js";
 
 /** Gives what it is told to, and counts how often it was closed. */
 class Source {

@@ -1,7 +1,7 @@
 import { RaftKvError, tooLargeMessage } from "@raftkv/protocol";
 import type { ErrorReply, KeyRange, Limits, Op, Reply, WireRequest } from "@raftkv/protocol";
-import type { Connection } from "../connection.js";
-import type { Route } from "../leader-finder.js";
+import type { Connection } from "../transport/connection.js";
+import type { Route } from "../transport/leader-finder.js";
 
 /** What a slow link of a megabyte a second brings in 16 ms: nobody minds to wait for that. */
 export const SMALL_BYTES = 16 * 1024;

@@ -7,7 +7,7 @@ import {
   memberListRequest,
 } from "@raftkv/protocol";
 import type { ErrorReply, MembersChange, RaftKvError, Reply, WireRequest } from "@raftkv/protocol";
-import type { Route } from "../leader-finder.js";
+import type { Route } from "../transport/leader-finder.js";
 import type { Call } from "./call.js";
 
 type Answer = Exclude<Reply, ErrorReply>;

@@ -2,7 +2,7 @@ import { Op, deleteRangeRequest, getRequest, putRequest } from "@raftkv/protocol
 import type { ErrorReply, KeyRange, Limits, RaftKvError, Reply, WireRequest } from "@raftkv/protocol";
 import type { Bytes } from "../bytes.js";
 import { KeyValue, keyValueFromReply } from "../key-value.js";
-import type { Route } from "../leader-finder.js";
+import type { Route } from "../transport/leader-finder.js";
 import { SMALL_BYTES, bytesFault, rangeFault } from "./call.js";
 import type { Call } from "./call.js";
 

@@ -1,7 +1,7 @@
 import { Op, rangeRequest } from "@raftkv/protocol";
 import type { ErrorReply, Limits, RaftKvError, RangeSelection, Reply, WireRequest } from "@raftkv/protocol";
 import type { KeyValue } from "../key-value.js";
-import type { Route } from "../leader-finder.js";
+import type { Route } from "../transport/leader-finder.js";
 import { entriesFromReply } from "../range-entries.js";
 import { rangeFault } from "./call.js";
 import type { Call } from "./call.js";

@@ -12,7 +12,7 @@ import {
   sessionOpenRequest,
 } from "@raftkv/protocol";
 import type { ErrorReply, RaftKvError, Reply, RouteChange, WireRequest } from "@raftkv/protocol";
-import type { Route } from "../leader-finder.js";
+import type { Route } from "../transport/leader-finder.js";
 import type { Call } from "./call.js";
 
 type Answer = Exclude<Reply, ErrorReply>;

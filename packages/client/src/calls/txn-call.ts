@@ -9,7 +9,7 @@ import {
 } from "@raftkv/protocol";
 import type { ErrorReply, Limits, Reply, Txn, TxnOp, TxnOpResult, WireRequest } from "@raftkv/protocol";
 import { keyValueFromReply } from "../key-value.js";
-import type { Route } from "../leader-finder.js";
+import type { Route } from "../transport/leader-finder.js";
 import type { OperationResult, Transaction } from "../operations.js";
 import { SMALL_BYTES, bytesFault, rangeFault } from "./call.js";
 import type { Call } from "./call.js";

@@ -1,8 +1,8 @@
 import { Op, watchRequest } from "@raftkv/protocol";
 import type { ErrorReply, Limits, RaftKvError, Reply, WireRequest } from "@raftkv/protocol";
-import type { Connection } from "../connection.js";
-import type { Route } from "../leader-finder.js";
-import type { WatchFeed } from "../watch-feed.js";
+import type { Connection } from "../transport/connection.js";
+import type { Route } from "../transport/leader-finder.js";
+import type { WatchFeed } from "../watch/watch-feed.js";
 import { rangeFault } from "./call.js";
 import type { Call } from "./call.js";
 

@@ -5,7 +5,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "F3",
     says: "a batch that failed counts as answered while others are behind it",
-    file: "chain.ts",
+    file: "requests/chain.ts",
     original: "if (this.#open > 0) return done;",
     replacement: "if (this.#open < 0) return done;",
     tests: ["appender-failures"],
@@ -13,7 +13,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "C1",
     says: "a batch of which a copy may follow an unknown one is told that nothing was done",
-    file: "dispatcher.ts",
+    file: "requests/dispatcher.ts",
     original: "request.isOpen && !chain.failure.outcomeKnown;",
     replacement: "request.isOpen && chain.failure.retryable;",
     tests: ["appender-failures"],
@@ -53,7 +53,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "F6",
     says: "of the watches of a broken connection only the first goes on",
-    file: "watch-set.ts",
+    file: "watch/watch-set.ts",
     original: "      this.#takeAway(place);\n      this.#place(place);\n",
     replacement: "      this.#takeAway(place);\n      this.#place(place);\n      break;\n",
     tests: ["several-waiters"],
@@ -61,7 +61,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "F6",
     says: "a watch that leaves its node takes the events of the others along",
-    file: "watch-set.ts",
+    file: "watch/watch-set.ts",
     original: "    this.#byWatchId.delete(place.watchId);\n    if (place.connection",
     replacement: "    this.#byWatchId.clear();\n    if (place.connection",
     tests: ["several-waiters"],
@@ -69,7 +69,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "F5",
     says: "a waiter takes the lock as soon as the one before it has left the queue",
-    file: "candidate.ts",
+    file: "recipes/candidate.ts",
     original: "      signal.throwIfAborted();\n",
     replacement: "      signal.throwIfAborted();\n      return;\n",
     tests: ["several-waiters"],
@@ -77,7 +77,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "F5",
     says: "places stand in the order of their leases, not of their arrival",
-    file: "queue.ts",
+    file: "recipes/queue.ts",
     original: "left.createRevision - right.createRevision",
     replacement: "left.lease - right.lease",
     tests: ["several-waiters"],
@@ -85,7 +85,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "F6",
     says: "an observer takes the last candidate for the leader",
-    file: "election.ts",
+    file: "recipes/election.ts",
     original: "const [leader] = queue.values();",
     replacement: "const leader = [...queue.values()].at(-1);",
     tests: ["several-waiters"],
@@ -93,7 +93,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "C4",
     says: "the first call that is over takes the signal from all that share it",
-    file: "when-aborted.ts",
+    file: "requests/when-aborted.ts",
     original: "listeners.delete(listener) && listeners.size === 0",
     replacement: "listeners.delete(listener)",
     tests: ["several-waiters"],
@@ -101,7 +101,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "F3",
     says: "a late refusal in an expired session ends the one that took its place",
-    file: "session.ts",
+    file: "requests/session.ts",
     original: "if (this.#current !== session) return;",
     replacement: "if (this.#current === null || session.id < 0) return;",
     tests: ["several-waiters"],
@@ -109,7 +109,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "F3",
     says: "only the first write that waits for a session hears that there is none",
-    file: "dispatcher.ts",
+    file: "requests/dispatcher.ts",
     original: "of this.#queue.withoutSession())",
     replacement: "of this.#queue.withoutSession().slice(0, 1))",
     tests: ["several-waiters"],
@@ -117,7 +117,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "R25",
     says: "one endpoint of another cluster is enough to give the own one up",
-    file: "endpoints.ts",
+    file: "transport/endpoints.ts",
     original: "(!one.given || isStranger(one))",
     replacement: "(!one.given || this.strangers().length > 0)",
     tests: ["other-clusters"],
@@ -125,7 +125,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "R25",
     says: "a member that was down earlier is not tried again before the cluster is given up",
-    file: "connection-pool.ts",
+    file: "transport/connection-pool.ts",
     original: 'if (welcome !== null && error.code !== "WRONG_CLUSTER") this.endpoints.forgetMisses();',
     replacement: "if (welcome === undefined) this.endpoints.forgetMisses();",
     tests: ["other-clusters"],
@@ -133,7 +133,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "R25",
     says: "with the leader and one more at hand a third endpoint is not heard out",
-    file: "connection-pool.ts",
+    file: "transport/connection-pool.ts",
     original: " || this.#unheard.has(connection)) continue;",
     replacement: ") continue;",
     tests: ["other-clusters"],

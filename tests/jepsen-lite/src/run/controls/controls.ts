@@ -183,7 +183,7 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       kind: "jepsen",
       patches: [
         {
-          url: at("@raftkv/client", "watch-feed.js"),
+          url: at("@raftkv/client", "watch/watch-feed.js"),
           original: "if (this.nextRevision === 0)",
           replacement:
             "if (this.wasPlaced) this.nextRevision = Math.max(this.nextRevision, revision + 1);\n        this.wasPlaced = true;\n        if (this.nextRevision === 0)",
@@ -223,7 +223,7 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       kind: "jepsen",
       patches: [
         {
-          url: at("@raftkv/client", "dispatcher.js"),
+          url: at("@raftkv/client", "requests/dispatcher.js"),
           original: "this.#deadlines.add(request, timeoutMs);",
           replacement: "this.#deadlines.add(request, Math.random() < 0.01 ? 1 : timeoutMs);",
         },
@@ -242,7 +242,7 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       kind: "jepsen",
       patches: [
         {
-          url: at("@raftkv/client", "dispatcher.js"),
+          url: at("@raftkv/client", "requests/dispatcher.js"),
           original: "request.resolve(result);",
           replacement:
             "if (Math.random() < 0.01) setTimeout(() => request.resolve(result), 3 * request.timeoutMs); else request.resolve(result);",

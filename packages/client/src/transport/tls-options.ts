@@ -3,7 +3,7 @@ import { createSecureContext } from "node:tls";
 import type { SecureContext } from "node:tls";
 import { RaftKvError } from "@raftkv/protocol";
 import { wholeCertificates } from "@raftkv/protocol/pem";
-import type { Bytes } from "./bytes.js";
+import type { Bytes } from "../bytes.js";
 
 /** With which certificates a client talks to the nodes, each as PEM. */
 export interface TlsOptions {

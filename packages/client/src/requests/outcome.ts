@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { ErrorCode } from "@raftkv/protocol";
-import type { LeaderFinder } from "./leader-finder.js";
+import type { LeaderFinder } from "../transport/leader-finder.js";
 import { refusalError } from "./pending-request.js";
 import type { PendingRequest } from "./pending-request.js";
 

@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { SessionOpenReply, SessionPlace } from "@raftkv/protocol";
-import { sessionKeepAliveCall, sessionOpenCall } from "./calls/rare-calls.js";
+import { sessionKeepAliveCall, sessionOpenCall } from "../calls/rare-calls.js";
 import type { PendingRequest } from "./pending-request.js";
 
 /**

@@ -1,15 +1,15 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { RaftKvError } from "@raftkv/protocol";
-import { backoffMs } from "./backoff.js";
-import { toBytes } from "./bytes.js";
-import type { Bytes, KindOf } from "./bytes.js";
-import type { Client } from "./client.js";
-import { KeyValue } from "./key-value.js";
-import type { Lease } from "./lease.js";
-import { compare, del, get, put, toLeaseId } from "./operations.js";
-import type { Operation } from "./operations.js";
-import type { RequestOptions } from "./options.js";
-import type { TxnResult } from "./txn.js";
+import { backoffMs } from "../requests/backoff.js";
+import { toBytes } from "../bytes.js";
+import type { Bytes, KindOf } from "../bytes.js";
+import type { Client } from "../client.js";
+import { KeyValue } from "../key-value.js";
+import type { Lease } from "../lease.js";
+import { compare, del, get, put, toLeaseId } from "../operations.js";
+import type { Operation } from "../operations.js";
+import type { RequestOptions } from "../options.js";
+import type { TxnResult } from "../txn.js";
 
 /** Pauses between tries, so that those who changed the same keys do not meet again. */
 const CONFLICT_MS = { first: 2, last: 200 };

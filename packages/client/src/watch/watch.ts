@@ -1,13 +1,13 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { KeyNaming, WatchEvent } from "./arrived-events.js";
-import type { Bytes } from "./bytes.js";
+import type { Bytes } from "../bytes.js";
 import { WatchFeed } from "./watch-feed.js";
 import type { WatchQuery } from "./watch-feed.js";
 import { EventIterator } from "./watch-iterator.js";
 import type { ItemConsumer } from "./watch-iterator.js";
 import type { OutageListener } from "./watch-outage.js";
 import type { WatchSet } from "./watch-set.js";
-import { whenAborted } from "./when-aborted.js";
+import { whenAborted } from "../requests/when-aborted.js";
 
 export interface WatchOptions {
   /** The first revision whose events are wanted; without it, or with 0, what comes from now on. */

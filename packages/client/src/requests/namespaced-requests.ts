@@ -1,10 +1,10 @@
 import { Op, requestBytes } from "@raftkv/protocol";
 import type { ErrorReply, Limits, Namespace, RaftKvError, Reply, WireRequest } from "@raftkv/protocol";
-import type { Call } from "./calls/call.js";
-import { sizedWire, txnSizeFault } from "./calls/txn-call.js";
+import type { Call } from "../calls/call.js";
+import { sizedWire, txnSizeFault } from "../calls/txn-call.js";
 import type { Chain } from "./chain.js";
-import type { Connection } from "./connection.js";
-import type { Route } from "./leader-finder.js";
+import type { Connection } from "../transport/connection.js";
+import type { Route } from "../transport/leader-finder.js";
 import type { Requests } from "./requests.js";
 
 /** Hands calls on whose keys get a namespace's prefix on their way out, and lose it on their way in. */

@@ -1,8 +1,8 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { takeTurn, tryTurn } from "./candidate.js";
-import type { Client } from "./client.js";
-import type { MarginOption } from "./lease.js";
-import type { RequestOptions } from "./options.js";
+import type { Client } from "../client.js";
+import type { MarginOption } from "../lease.js";
+import type { RequestOptions } from "../options.js";
 import { Queue, giveUp } from "./queue.js";
 import type { Place } from "./queue.js";
 

@@ -1,11 +1,11 @@
 import { ProtocolError, RaftKvError } from "@raftkv/protocol";
 import type { ErrorReply, Reply } from "@raftkv/protocol";
-import type { Call } from "./calls/call.js";
+import type { Call } from "../calls/call.js";
 import { brokenError } from "./chain.js";
 import type { Chain } from "./chain.js";
-import type { Connection } from "./connection.js";
-import type { LeaderFinder } from "./leader-finder.js";
-import type { Settings } from "./options.js";
+import type { Connection } from "../transport/connection.js";
+import type { LeaderFinder } from "../transport/leader-finder.js";
+import type { Settings } from "../options.js";
 import { closedError, expired, unknownOutcome } from "./outcome.js";
 import { PendingRequest, isRefusal, refusalError } from "./pending-request.js";
 import { afterRefusal } from "./retry.js";

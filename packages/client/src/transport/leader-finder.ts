@@ -10,14 +10,14 @@ import type {
   WatchEvents,
   Welcome,
 } from "@raftkv/protocol";
-import { backoffMs } from "./backoff.js";
+import { backoffMs } from "../requests/backoff.js";
 import { ConnectionPool } from "./connection-pool.js";
 import type { ConnectionPoolOwner } from "./connection-pool.js";
 import type { Connection } from "./connection.js";
 import type { LeaderFinderOwner } from "./leader-finder-owner.js";
-import type { Settings } from "./options.js";
+import type { Settings } from "../options.js";
 import { OtherClusters } from "./other-clusters.js";
-import { wantedWaitMs } from "./retry.js";
+import { wantedWaitMs } from "../requests/retry.js";
 
 /** A helper that has answered nothing for so long is passed over. */
 const HELPER_MS = 250;

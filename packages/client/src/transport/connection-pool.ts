@@ -3,8 +3,8 @@ import type { LeaderHint } from "@raftkv/protocol";
 import { Connection } from "./connection.js";
 import type { ConnectionOwner } from "./connection.js";
 import { Endpoints } from "./endpoints.js";
-import { isEndpoint } from "./options.js";
-import type { Settings } from "./options.js";
+import { isEndpoint } from "../options.js";
+import type { Settings } from "../options.js";
 
 /** Whom a pool tells what, beside what its connections tell. */
 export interface ConnectionPoolOwner extends ConnectionOwner {

@@ -1,14 +1,14 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { RaftKvError } from "@raftkv/protocol";
-import type { Bytes } from "./bytes.js";
-import type { Client } from "./client.js";
-import type { Lease } from "./lease.js";
-import { compare, get, put } from "./operations.js";
-import { toMilliseconds, toSignal } from "./options.js";
-import type { RequestOptions } from "./options.js";
+import type { Bytes } from "../bytes.js";
+import type { Client } from "../client.js";
+import type { Lease } from "../lease.js";
+import { compare, get, put } from "../operations.js";
+import { toMilliseconds, toSignal } from "../options.js";
+import type { RequestOptions } from "../options.js";
 import { giveUp, isGone, mayPass, pause } from "./queue.js";
 import type { Place, Queue } from "./queue.js";
-import { whenAborted } from "./when-aborted.js";
+import { whenAborted } from "../requests/when-aborted.js";
 
 const TTL_SECONDS = 10;
 /** Whoever gives up waits no longer than this for the cluster to hear of it, which goes on behind. */

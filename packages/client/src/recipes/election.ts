@@ -1,13 +1,13 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { toBytes } from "./bytes.js";
-import type { Bytes } from "./bytes.js";
+import { toBytes } from "../bytes.js";
+import type { Bytes } from "../bytes.js";
 import { takeTurn } from "./candidate.js";
-import type { Client } from "./client.js";
-import type { KeyValue } from "./key-value.js";
-import type { MarginOption } from "./lease.js";
-import { compare, put } from "./operations.js";
-import { toSignal } from "./options.js";
-import type { GetOptions, RequestOptions } from "./options.js";
+import type { Client } from "../client.js";
+import type { KeyValue } from "../key-value.js";
+import type { MarginOption } from "../lease.js";
+import { compare, put } from "../operations.js";
+import { toSignal } from "../options.js";
+import type { GetOptions, RequestOptions } from "../options.js";
 import { Queue, giveUp, mayPass, pause } from "./queue.js";
 import type { Place } from "./queue.js";
 

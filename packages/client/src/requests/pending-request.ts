@@ -1,8 +1,8 @@
 import { REPLY_ERROR, RaftKvError } from "@raftkv/protocol";
 import type { ErrorReply, Reply, WireRequest } from "@raftkv/protocol";
-import type { Call } from "./calls/call.js";
+import type { Call } from "../calls/call.js";
 import type { Chain } from "./chain.js";
-import type { Connection } from "./connection.js";
+import type { Connection } from "../transport/connection.js";
 import type { Session } from "./session.js";
 import { Timed } from "./timeouts.js";
 

@@ -29,9 +29,9 @@ import type {
 import { WebSocket } from "ws";
 import type { RawData } from "ws";
 import { closeErrorOf, dialErrorOf, refusedUpgrade } from "./dial-errors.js";
-import type { Settings } from "./options.js";
-import type { PendingRequest } from "./pending-request.js";
-import type { Session } from "./session.js";
+import type { Settings } from "../options.js";
+import type { PendingRequest } from "../requests/pending-request.js";
+import type { Session } from "../requests/session.js";
 import { SilenceDetector } from "./silence-detector.js";
 
 /** Whom a connection tells what. Nothing is called from within a call into the connection, but `down` by `fail`. */

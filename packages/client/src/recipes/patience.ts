@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { toMilliseconds, toSignal } from "./options.js";
-import type { RequestOptions } from "./options.js";
+import { toMilliseconds, toSignal } from "../options.js";
+import type { RequestOptions } from "../options.js";
 
 /**
  * Waits for what goes on by itself, no longer than the options say. What is waited for is not ended by that.

@@ -1,7 +1,7 @@
 import { Op, RaftKvError } from "@raftkv/protocol";
 import { brokenError } from "./chain.js";
-import type { Connection } from "./connection.js";
-import type { LeaderFinder, Route } from "./leader-finder.js";
+import type { Connection } from "../transport/connection.js";
+import type { LeaderFinder, Route } from "../transport/leader-finder.js";
 import type { PendingRequest } from "./pending-request.js";
 import type { Session, SessionKeeper } from "./session.js";
 import { Urgency } from "./urgency.js";

@@ -1,13 +1,13 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { RaftKvError } from "@raftkv/protocol";
 import type { ErrorCode } from "@raftkv/protocol";
-import { backoffMs } from "./backoff.js";
-import type { Client } from "./client.js";
-import type { KeyValue } from "./key-value.js";
-import type { Lease } from "./lease.js";
-import { toText } from "./options.js";
-import type { RequestOptions } from "./options.js";
-import type { RangeOptions } from "./range-query.js";
+import { backoffMs } from "../requests/backoff.js";
+import type { Client } from "../client.js";
+import type { KeyValue } from "../key-value.js";
+import type { Lease } from "../lease.js";
+import { toText } from "../options.js";
+import type { RequestOptions } from "../options.js";
+import type { RangeOptions } from "../range-query.js";
 
 /** Hexadecimal digits of a lease in the key of a place: enough for each up to 2^53. */
 const PLACE_DIGITS = 14;

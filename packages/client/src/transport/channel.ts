@@ -1,9 +1,9 @@
-import { Dispatcher } from "./dispatcher.js";
+import { Dispatcher } from "../requests/dispatcher.js";
 import { LeaderFinder } from "./leader-finder.js";
-import { LeaseKeeper } from "./lease-keeper.js";
-import type { Settings } from "./options.js";
-import { unavailable } from "./outcome.js";
-import { WatchSet } from "./watch-set.js";
+import { LeaseKeeper } from "../lease-keeper.js";
+import type { Settings } from "../options.js";
+import { unavailable } from "../requests/outcome.js";
+import { WatchSet } from "../watch/watch-set.js";
 
 /**
  * What lies between an application's clients and the cluster: connections, requests, watches and leases. Apart from the

@@ -1,6 +1,6 @@
 import type { WatchEvent as WireEvent, KeyValue as WireKeyValue, WatchEvents } from "@raftkv/protocol";
-import type { Bytes } from "./bytes.js";
-import { KeyValue, keyFromReply } from "./key-value.js";
+import type { Bytes } from "../bytes.js";
+import { KeyValue, keyFromReply } from "../key-value.js";
 
 /** One change of one key. */
 export type WatchEvent<K extends Bytes = Bytes> =

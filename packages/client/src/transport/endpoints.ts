@@ -1,5 +1,5 @@
 import type { EndpointReport, ErrorCode, MemberAddress, RaftKvError } from "@raftkv/protocol";
-import { backoffMs } from "./backoff.js";
+import { backoffMs } from "../requests/backoff.js";
 import { HangUpError, NoRoomError } from "./dial-errors.js";
 
 const REDIAL_MS = { first: 50, last: 1_000 };
