@@ -1,14 +1,14 @@
 import { errorCodeOfWire, wireOfErrorCode } from "./error-codes.js";
 import { ProtocolError, RaftKvError } from "./errors.js";
 import type { LeaderHint } from "./errors.js";
-import { leaderFromWire, leaderToWire } from "./leader.js";
+import { leaderFromWire, leaderToWire } from "./cluster/leader.js";
 import { checkLimits } from "./limits.js";
 import type { Limits } from "./limits.js";
-import { addressesFromWire, addressesToWire } from "./members.js";
-import type { MemberAddress } from "./members.js";
-import { pack } from "./frame-writer.js";
-import type { PackedFrame } from "./frame-writer.js";
-import { count, describe, text, unpackArray } from "./msgpack.js";
+import { addressesFromWire, addressesToWire } from "./cluster/members.js";
+import type { MemberAddress } from "./cluster/members.js";
+import { pack } from "./wire/frame-writer.js";
+import type { PackedFrame } from "./wire/frame-writer.js";
+import { count, describe, text, unpackArray } from "./wire/msgpack.js";
 
 /** Path of the WebSocket upgrade on a node's client address. */
 export const CLIENT_PATH = "/v1/client";

@@ -15,7 +15,7 @@ export {
   type ErrorFacts,
   type LeaderHint,
 } from "./errors.js";
-export { HEAD_BYTES_MAX, withHead, type PackedFrame } from "./frame-writer.js";
+export { HEAD_BYTES_MAX, withHead, type PackedFrame } from "./wire/frame-writer.js";
 export { LinkProgress, type ByteCounts } from "./link-progress.js";
 export {
   DEADLINE_MS_MAX,
@@ -54,7 +54,7 @@ export {
   leaderLeasesShowRequest,
   type LeaderLeaseSettings,
   type LeaderLeases,
-} from "./leader-leases.js";
+} from "./cluster/leader-leases.js";
 export { MEMBERS_MAX, isMemberName } from "./member-name.js";
 export {
   MEMBER_ROLES,
@@ -68,21 +68,27 @@ export {
   type MemberInfo,
   type MemberRole,
   type MembersChange,
-} from "./members.js";
+} from "./cluster/members.js";
 export { isSingleKey, prefixRange, singleKey, type KeyRange } from "./key-range.js";
-export type { KeyValue } from "./key-value.js";
-export { COLUMNS } from "./key-value-columns.js";
-export type { FrameKeyValues, KeyValueColumns } from "./key-value-columns.js";
+export type { KeyValue } from "./reply/key-value.js";
+export { COLUMNS } from "./reply/key-value-columns.js";
+export type { FrameKeyValues, KeyValueColumns } from "./reply/key-value-columns.js";
 export { Namespace } from "./namespace.js";
 export { Op, REPLY_ERROR } from "./op.js";
-export type * from "./request.js";
-export { decodeClientFrame } from "./request-decode.js";
-export { tooLargeMessage } from "./request-fault.js";
-export * from "./request-encode.js";
-export type * from "./reply.js";
-export * from "./reply-encode.js";
-export { decodeNodeFrame, type NodeFrame } from "./reply-decode.js";
-export { CERTIFICATE_REFUSED, isHangUp, tlsFaultOf, tlsFaultOfAnswer, type TlsFault } from "./tls-fault.js";
+export type * from "./request/request.js";
+export { decodeClientFrame } from "./request/request-decode.js";
+export { tooLargeMessage } from "./request/request-fault.js";
+export * from "./request/request-encode.js";
+export type * from "./reply/reply.js";
+export * from "./reply/reply-encode.js";
+export { decodeNodeFrame, type NodeFrame } from "./reply/reply-decode.js";
+export {
+  CERTIFICATE_REFUSED,
+  isHangUp,
+  tlsFaultOf,
+  tlsFaultOfAnswer,
+  type TlsFault,
+} from "./tls/tls-fault.js";
 export {
   EVERYTHING,
   type Compare,
@@ -95,8 +101,8 @@ export {
   type TxnGet,
   type TxnOp,
   type TxnPut,
-} from "./transaction.js";
-export { isReadOnly } from "./transaction-keys.js";
+} from "./transaction/transaction.js";
+export { isReadOnly } from "./transaction/transaction-keys.js";
 export {
   encodeWatchEnd,
   EncodedEvent,
@@ -106,5 +112,5 @@ export {
   eventsFrameBytes,
   type WatchEvent,
   type WatchEvents,
-} from "./watch-frame.js";
+} from "./reply/watch-frame.js";
 export * from "./peer/index.js";

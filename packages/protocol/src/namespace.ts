@@ -1,11 +1,11 @@
 import { prefixRange } from "./key-range.js";
 import type { KeyRange } from "./key-range.js";
-import { COLUMNS } from "./key-value-columns.js";
-import type { FrameKeyValues } from "./key-value-columns.js";
-import type { KeyValue } from "./key-value.js";
+import { COLUMNS } from "./reply/key-value-columns.js";
+import type { FrameKeyValues } from "./reply/key-value-columns.js";
+import type { KeyValue } from "./reply/key-value.js";
 import { Op } from "./op.js";
-import type { ErrorReply, Reply, TxnOpResult } from "./reply.js";
-import type { WireRequest } from "./request-encode.js";
+import type { ErrorReply, Reply, TxnOpResult } from "./reply/reply.js";
+import type { WireRequest } from "./request/request-encode.js";
 
 type Answer = Exclude<Reply, ErrorReply>;
 

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { rootCertificates } from "node:tls";
 import { expect } from "chai";
-import { PemError, wholeCertificates } from "../dist/pem.js";
+import { PemError, wholeCertificates } from "../dist/tls/pem.js";
 
 function pem(name: string): string {
   return readFileSync(new URL(`../../../tests/certificates/${name}.pem`, import.meta.url), "utf8");

@@ -13,7 +13,7 @@ import {
 } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Packr } from "msgpackr";
-import { RequestFault } from "../dist/request-fault.js";
+import { RequestFault } from "../dist/request/request-fault.js";
 
 const packr = new Packr({ useRecords: false });
 const limits = { ...DEFAULT_LIMITS, keyBytes: 10, valueBytes: 20, frameRequests: 3 };

@@ -1,7 +1,7 @@
 import { ProtocolError } from "../errors.js";
-import { pack } from "../frame-writer.js";
-import type { PackedFrame } from "../frame-writer.js";
-import { count, describe, text, tuple, unpackArray } from "../msgpack.js";
+import { pack } from "../wire/frame-writer.js";
+import type { PackedFrame } from "../wire/frame-writer.js";
+import { count, describe, text, tuple, unpackArray } from "../wire/msgpack.js";
 
 /** Path of the WebSocket upgrade on a node's peer address. */
 export const PEER_PATH = "/v1/peer";

@@ -1,8 +1,8 @@
 import type { AppendRequest, GroupId, LogBase, Message, MessageKind, ServerId } from "raft-ts";
 import { ProtocolError } from "../errors.js";
-import { pack } from "../frame-writer.js";
-import type { PackedFrame } from "../frame-writer.js";
-import { count, describe, tuple, unpackArray } from "../msgpack.js";
+import { pack } from "../wire/frame-writer.js";
+import type { PackedFrame } from "../wire/frame-writer.js";
+import { count, describe, tuple, unpackArray } from "../wire/msgpack.js";
 import { baseFromWire, baseToWire } from "./base.js";
 import { APPEND_REQUEST, APPEND_RESPONSE, COMMIT_NOTICE, usualPeerFrame } from "./usual-frame.js";
 

@@ -1,8 +1,8 @@
 import type { GroupId, LogBase, Term } from "raft-ts";
 import { ProtocolError } from "../errors.js";
-import { pack } from "../frame-writer.js";
-import type { PackedFrame } from "../frame-writer.js";
-import { count, describe, tuple, unpackArray } from "../msgpack.js";
+import { pack } from "../wire/frame-writer.js";
+import type { PackedFrame } from "../wire/frame-writer.js";
+import { count, describe, tuple, unpackArray } from "../wire/msgpack.js";
 import { baseFromWire, baseToWire } from "./base.js";
 import { STATE_HASH_CODE, stateHashFrom } from "./state-hash.js";
 import type { StateHashMessage } from "./state-hash.js";

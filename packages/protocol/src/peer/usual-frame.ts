@@ -1,5 +1,5 @@
 import type { GroupId, LogIndex, ServerId, Term } from "raft-ts";
-import { FrameReader } from "../frame-reader.js";
+import { FrameReader } from "../wire/frame-reader.js";
 import type { PeerFrame, PeerMessage } from "./messages.js";
 
 /** Codes of messages, see LAYOUTS. */

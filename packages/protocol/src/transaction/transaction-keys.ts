@@ -1,4 +1,4 @@
-import { RequestFault } from "./request-fault.js";
+import { RequestFault } from "../request/request-fault.js";
 import type { Txn, TxnOp } from "./transaction.js";
 
 /** A put or a delete. Keys are strings of one character a byte, which compare as bytes. */

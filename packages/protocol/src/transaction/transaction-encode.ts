@@ -1,5 +1,5 @@
-import { rangeToWire } from "./key-range.js";
-import { Op, RANGE_COUNT_ONLY, RANGE_KEYS_ONLY, WRITE_WANTS_PREVIOUS } from "./op.js";
+import { rangeToWire } from "../key-range.js";
+import { Op, RANGE_COUNT_ONLY, RANGE_KEYS_ONLY, WRITE_WANTS_PREVIOUS } from "../op.js";
 import { COMPARE_RELATIONS, COMPARE_TARGETS } from "./transaction.js";
 import type { Compare, RangeSelection, Txn, TxnOp } from "./transaction.js";
 

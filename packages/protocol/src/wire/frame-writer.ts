@@ -1,6 +1,6 @@
-import { COLUMNS, WireKeyValues } from "./key-value-columns.js";
-import type { KeyValueColumns } from "./key-value-columns.js";
-import { ENTRY_FIELDS } from "./op.js";
+import { COLUMNS, WireKeyValues } from "../reply/key-value-columns.js";
+import type { KeyValueColumns } from "../reply/key-value-columns.js";
+import { ENTRY_FIELDS } from "../op.js";
 
 /**
  * Writes the small part of MessagePack that travels (docs/protocol.md). A general encoder takes two to four times as long, and the

@@ -1,18 +1,18 @@
-import { UNKNOWN_GROUP_MARK, factOfErrorCode, wireOfErrorCode } from "./error-codes.js";
-import type { ErrorFact, WireErrorCode } from "./error-codes.js";
-import type { LeaderHint } from "./errors.js";
+import { UNKNOWN_GROUP_MARK, factOfErrorCode, wireOfErrorCode } from "../error-codes.js";
+import type { ErrorFact, WireErrorCode } from "../error-codes.js";
+import type { LeaderHint } from "../errors.js";
 import { WireKeyValues } from "./key-value-columns.js";
 import type { KeyValueColumns } from "./key-value-columns.js";
 import { keyValueToWire } from "./key-value.js";
 import type { KeyValue } from "./key-value.js";
-import { leaderToWire } from "./leader.js";
-import { REQUEST_OVERHEAD_BYTES } from "./limits.js";
-import { addressesToWire } from "./members.js";
-import type { MemberAddress } from "./members.js";
-import { pack } from "./frame-writer.js";
-import type { PackedFrame } from "./frame-writer.js";
-import { packedBytesMax } from "./msgpack.js";
-import { NODE_FRAME_LEADER, NODE_FRAME_MEMBERS, NODE_FRAME_REPLIES, Op, REPLY_ERROR } from "./op.js";
+import { leaderToWire } from "../cluster/leader.js";
+import { REQUEST_OVERHEAD_BYTES } from "../limits.js";
+import { addressesToWire } from "../cluster/members.js";
+import type { MemberAddress } from "../cluster/members.js";
+import { pack } from "../wire/frame-writer.js";
+import type { PackedFrame } from "../wire/frame-writer.js";
+import { packedBytesMax } from "../wire/msgpack.js";
+import { NODE_FRAME_LEADER, NODE_FRAME_MEMBERS, NODE_FRAME_REPLIES, Op, REPLY_ERROR } from "../op.js";
 import type { LeaseInfo, RangeFound, Route, TxnOpResult, TxnResult } from "./reply.js";
 
 /** A reply in the form that travels. Its fields are those of the interfaces in reply.ts, in docs/protocol.md's order. */

@@ -1,7 +1,7 @@
 import { FrameReader } from "./frame-reader.js";
-import { NODE_FRAME_EVENTS } from "./op.js";
-import { EVENT_PUT } from "./watch-frame.js";
-import type { WatchEvent, WatchEvents } from "./watch-frame.js";
+import { NODE_FRAME_EVENTS } from "../op.js";
+import { EVENT_PUT } from "../reply/watch-frame.js";
+import type { WatchEvent, WatchEvents } from "../reply/watch-frame.js";
 
 /** Of a put, with what was there before. */
 const PUT_FIELDS = 8;

@@ -1,4 +1,4 @@
-import type { KeyRange } from "./key-range.js";
+import type { KeyRange } from "../key-range.js";
 
 export type CompareRelation = "=" | "!=" | "<" | ">";
 export type CompareNumberTarget = "version" | "create" | "mod" | "lease";

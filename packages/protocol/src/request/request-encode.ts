@@ -1,9 +1,9 @@
-import { rangeToWire } from "./key-range.js";
-import type { KeyRange } from "./key-range.js";
-import { REQUEST_OVERHEAD_BYTES } from "./limits.js";
-import { pack } from "./frame-writer.js";
-import type { PackedFrame } from "./frame-writer.js";
-import { packedBytesMax } from "./msgpack.js";
+import { rangeToWire } from "../key-range.js";
+import type { KeyRange } from "../key-range.js";
+import { REQUEST_OVERHEAD_BYTES } from "../limits.js";
+import { pack } from "../wire/frame-writer.js";
+import type { PackedFrame } from "../wire/frame-writer.js";
+import { packedBytesMax } from "../wire/msgpack.js";
 import {
   CLIENT_FRAME_REQUESTS,
   Op,
@@ -12,10 +12,15 @@ import {
   WATCH_PROGRESS,
   WATCH_WANTS_PREVIOUS,
   WRITE_WANTS_PREVIOUS,
-} from "./op.js";
+} from "../op.js";
 import type { RangeRequest, RouteChange, SessionPlace, WatchRequest } from "./request.js";
-import type { Txn } from "./transaction.js";
-import { selectionFlags, selectionOrder, txnOperations, txnToWire } from "./transaction-encode.js";
+import type { Txn } from "../transaction/transaction.js";
+import {
+  selectionFlags,
+  selectionOrder,
+  txnOperations,
+  txnToWire,
+} from "../transaction/transaction-encode.js";
 
 /** A request in the form that travels: its number, its operation, its deadline, and what the operation needs. */
 export type WireRequest = [id: number, op: Op, deadlineMs: number, ...fields: unknown[]];

@@ -1,13 +1,13 @@
-import type { LeaderHint } from "./errors.js";
-import { list } from "./key-value.js";
+import type { LeaderHint } from "../errors.js";
+import { list } from "../reply/key-value.js";
 import { leaderFromWire, leaderToWire } from "./leader.js";
-import { ProtocolError } from "./errors.js";
-import { isMemberName } from "./member-name.js";
-import { count, describe, text, tuple } from "./msgpack.js";
-import { Op } from "./op.js";
-import type { WireReply } from "./reply-encode.js";
-import type { WireRequest } from "./request-encode.js";
-import { RequestFault, wantCount } from "./request-fault.js";
+import { ProtocolError } from "../errors.js";
+import { isMemberName } from "../member-name.js";
+import { count, describe, text, tuple } from "../wire/msgpack.js";
+import { Op } from "../op.js";
+import type { WireReply } from "../reply/reply-encode.js";
+import type { WireRequest } from "../request/request-encode.js";
+import { RequestFault, wantCount } from "../request/request-fault.js";
 
 /**
  * - `voter`: votes, and counts for the majority.

@@ -1,7 +1,7 @@
-import type { KeyRange } from "./key-range.js";
-import type { MembersChange } from "./members.js";
-import type { Op } from "./op.js";
-import type { RangeSelection, Txn } from "./transaction.js";
+import type { KeyRange } from "../key-range.js";
+import type { MembersChange } from "../cluster/members.js";
+import type { Op } from "../op.js";
+import type { RangeSelection, Txn } from "../transaction/transaction.js";
 
 interface RequestFields {
   /**

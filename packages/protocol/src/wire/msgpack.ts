@@ -1,6 +1,6 @@
 import { Unpackr } from "msgpackr";
-import { ProtocolError } from "./errors.js";
-import { WireKeyValues } from "./key-value-columns.js";
+import { ProtocolError } from "../errors.js";
+import { WireKeyValues } from "../reply/key-value-columns.js";
 import { shapeFault } from "./shape.js";
 
 // Plain MessagePack, so that a client in any language can speak it: no records, and 64-bit integers as numbers,

@@ -1,11 +1,11 @@
-import type { ErrorCode, ErrorFact } from "./error-codes.js";
-import type { LeaderHint } from "./errors.js";
+import type { ErrorCode, ErrorFact } from "../error-codes.js";
+import type { LeaderHint } from "../errors.js";
 import type { FrameKeyValues } from "./key-value-columns.js";
 import type { KeyValue } from "./key-value.js";
-import type { LeaderLeases } from "./leader-leases.js";
-import type { MemberInfo } from "./members.js";
-import type { Op, REPLY_ERROR } from "./op.js";
-import type { RouteChange } from "./request.js";
+import type { LeaderLeases } from "../cluster/leader-leases.js";
+import type { MemberInfo } from "../cluster/members.js";
+import type { Op, REPLY_ERROR } from "../op.js";
+import type { RouteChange } from "../request/request.js";
 
 interface ReplyFields {
   readonly requestId: number;

@@ -1,11 +1,11 @@
 import { FrameReader } from "./frame-reader.js";
-import { FrameKeyValues } from "./key-value-columns.js";
-import { DEADLINE_MS_MAX } from "./limits.js";
-import type { Limits } from "./limits.js";
-import { CLIENT_FRAME_REQUESTS, ENTRY_FIELDS, NODE_FRAME_REPLIES, Op } from "./op.js";
-import { FIELDS } from "./request-bodies.js";
-import type { Reply } from "./reply.js";
-import type { ClientFrame, ClientRequest, SessionPlace } from "./request.js";
+import { FrameKeyValues } from "../reply/key-value-columns.js";
+import { DEADLINE_MS_MAX } from "../limits.js";
+import type { Limits } from "../limits.js";
+import { CLIENT_FRAME_REQUESTS, ENTRY_FIELDS, NODE_FRAME_REPLIES, Op } from "../op.js";
+import { FIELDS } from "../request/request-bodies.js";
+import type { Reply } from "../reply/reply.js";
+import type { ClientFrame, ClientRequest, SessionPlace } from "../request/request.js";
 
 // Nearly everything that comes is a plain put or a get with nothing wrong, and the answer to it; and the answer to a range is long. These are read without the general
 // decoder. It gets every frame in which anything else stands, and would make the same of those that are read here.

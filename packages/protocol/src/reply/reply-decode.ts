@@ -1,13 +1,13 @@
-import { UNKNOWN_GROUP_MARK, errorCodeOfWire, factOfErrorCode } from "./error-codes.js";
-import { ProtocolError } from "./errors.js";
-import type { LeaderHint } from "./errors.js";
+import { UNKNOWN_GROUP_MARK, errorCodeOfWire, factOfErrorCode } from "../error-codes.js";
+import { ProtocolError } from "../errors.js";
+import type { LeaderHint } from "../errors.js";
 import { columnsIn } from "./key-value-columns.js";
 import { bytes, keyValuesFromWire, list, previousFromWire } from "./key-value.js";
-import { leaderFromWire } from "./leader.js";
-import { leaderLeasesFromWire } from "./leader-leases.js";
-import { addressesFromWire, membersFromWire, newLeaderFromWire } from "./members.js";
-import type { MemberAddress } from "./members.js";
-import { count, describe, isCount, text, tuple, unpackArray } from "./msgpack.js";
+import { leaderFromWire } from "../cluster/leader.js";
+import { leaderLeasesFromWire } from "../cluster/leader-leases.js";
+import { addressesFromWire, membersFromWire, newLeaderFromWire } from "../cluster/members.js";
+import type { MemberAddress } from "../cluster/members.js";
+import { count, describe, isCount, text, tuple, unpackArray } from "../wire/msgpack.js";
 import {
   NODE_FRAME_EVENTS,
   NODE_FRAME_LEADER,
@@ -16,7 +16,7 @@ import {
   NODE_FRAME_WATCH_END,
   Op,
   REPLY_ERROR,
-} from "./op.js";
+} from "../op.js";
 import type {
   ErrorReply,
   GetReply,
@@ -27,8 +27,8 @@ import type {
   TxnOpResult,
   TxnResult,
 } from "./reply.js";
-import { usualEvents } from "./usual-events.js";
-import { usualReplies } from "./usual-frames.js";
+import { usualEvents } from "../wire/usual-events.js";
+import { usualReplies } from "../wire/usual-frames.js";
 import { watchEventsFromWire } from "./watch-frame.js";
 import type { WatchEvents } from "./watch-frame.js";
 

@@ -1,8 +1,8 @@
-import { marginOf } from "./leader-leases.js";
-import { TTL_MS_MAX } from "./limits.js";
-import type { Limits } from "./limits.js";
-import { membersChangeOf, transferTargetOf } from "./members.js";
-import { describe } from "./msgpack.js";
+import { marginOf } from "../cluster/leader-leases.js";
+import { TTL_MS_MAX } from "../limits.js";
+import type { Limits } from "../limits.js";
+import { membersChangeOf, transferTargetOf } from "../cluster/members.js";
+import { describe } from "../wire/msgpack.js";
 import {
   Op,
   WATCH_NO_DELETE,
@@ -10,10 +10,10 @@ import {
   WATCH_PROGRESS,
   WATCH_WANTS_PREVIOUS,
   WRITE_WANTS_PREVIOUS,
-} from "./op.js";
+} from "../op.js";
 import { RequestFault, wantArray, wantBytes, wantCount, wantId, wantTuple } from "./request-fault.js";
 import type { ClientRequest, RouteChange, WatchRequest } from "./request.js";
-import { TxnReader, selectionFromWire, wantKey, wantRange } from "./transaction-decode.js";
+import { TxnReader, selectionFromWire, wantKey, wantRange } from "../transaction/transaction-decode.js";
 
 /** How many fields a request with an operation has, number, operation and deadline included. By operation. */
 export const FIELDS: readonly (number | undefined)[] = [

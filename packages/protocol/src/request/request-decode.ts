@@ -1,13 +1,13 @@
-import { ProtocolError } from "./errors.js";
-import { DEADLINE_MS_MAX } from "./limits.js";
-import type { Limits } from "./limits.js";
-import { describe, isCount, tuple, unpackArray } from "./msgpack.js";
-import { CLIENT_FRAME_REQUESTS } from "./op.js";
-import type { Op } from "./op.js";
+import { ProtocolError } from "../errors.js";
+import { DEADLINE_MS_MAX } from "../limits.js";
+import type { Limits } from "../limits.js";
+import { describe, isCount, tuple, unpackArray } from "../wire/msgpack.js";
+import { CLIENT_FRAME_REQUESTS } from "../op.js";
+import type { Op } from "../op.js";
 import { FIELDS, toBody } from "./request-bodies.js";
 import { RequestFault } from "./request-fault.js";
 import type { ClientFrame, ClientRequest, RefusedRequest, SessionPlace } from "./request.js";
-import { usualClientFrame } from "./usual-frames.js";
+import { usualClientFrame } from "../wire/usual-frames.js";
 
 /** The three of the frame, and the two of a session's place. */
 const FRAME_VALUES = 5;

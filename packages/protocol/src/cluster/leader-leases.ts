@@ -1,9 +1,9 @@
-import { ProtocolError } from "./errors.js";
-import { count, describe, tuple } from "./msgpack.js";
-import { Op } from "./op.js";
-import type { WireReply } from "./reply-encode.js";
-import type { WireRequest } from "./request-encode.js";
-import { wantCount } from "./request-fault.js";
+import { ProtocolError } from "../errors.js";
+import { count, describe, tuple } from "../wire/msgpack.js";
+import { Op } from "../op.js";
+import type { WireReply } from "../reply/reply-encode.js";
+import type { WireRequest } from "../request/request-encode.js";
+import { wantCount } from "../request/request-fault.js";
 
 /** The margin of leases that are switched on without one, in percent. Two clocks that run apart by a tenth are covered. */
 export const LEASE_MARGIN_PERCENT = 20;
