@@ -5,9 +5,9 @@ export {
   decodeCatalog,
   encodeCatalog,
   readCatalog,
-} from "./catalog.js";
-export type { Catalog, Route } from "./catalog.js";
-export { NO_SESSION } from "./command.js";
+} from "./state/catalog.js";
+export type { Catalog, Route } from "./state/catalog.js";
+export { NO_SESSION } from "./command/command.js";
 export type {
   Command,
   Compare,
@@ -20,9 +20,9 @@ export type {
   Put,
   RouteChange,
   Txn,
-} from "./command.js";
-export { decode, encodeInto, encodedSize } from "./command-codec.js";
-export type { DecodedCommand } from "./command-codec.js";
+} from "./command/command.js";
+export { decode, encodeInto, encodedSize } from "./command/command-codec.js";
+export type { DecodedCommand } from "./command/command-codec.js";
 export {
   CatalogFormatError,
   CommandFormatError,
@@ -31,14 +31,14 @@ export {
   NewerFormatError,
   SmallStateFormatError,
 } from "./errors.js";
-export { isOneKey, rangeOfKey } from "./key-range.js";
-export type { LeaseStatus } from "./leases.js";
+export { isOneKey, rangeOfKey } from "./bytes/key-range.js";
+export type { LeaseStatus } from "./state/leases.js";
 export { LogClock } from "./log-clock.js";
-export { LOG_FORMAT, LOG_FORMAT_BASE, demandKnownFormat, formatOf } from "./log-format.js";
-export type { CommandResult, OpResult, RefusalCode, Refused, TxnOutcome } from "./result.js";
-export { DEFAULT_SETTINGS } from "./settings.js";
-export type { Settings } from "./settings.js";
+export { LOG_FORMAT, LOG_FORMAT_BASE, demandKnownFormat, formatOf } from "./command/log-format.js";
+export type { CommandResult, OpResult, RefusalCode, Refused, TxnOutcome } from "./command/result.js";
+export { DEFAULT_SETTINGS } from "./state/settings.js";
+export type { Settings } from "./state/settings.js";
 export { StateMachine } from "./state-machine.js";
 export type { CommittedEntry, HashPoint, StateMachineOptions } from "./state-machine.js";
-export { DEFAULT_COMMAND_LIMITS, validateCommand } from "./validate-command.js";
-export type { CommandLimits } from "./validate-command.js";
+export { DEFAULT_COMMAND_LIMITS, validateCommand } from "./command/validate-command.js";
+export type { CommandLimits } from "./command/validate-command.js";

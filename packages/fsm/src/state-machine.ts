@@ -1,21 +1,21 @@
-import type { Catalog } from "./catalog.js";
-import type { Command, Txn } from "./command.js";
-import { CommandReader } from "./command-codec.js";
-import { decide } from "./decision.js";
-import type { Decision } from "./decision.js";
-import { evaluate, evaluatePut } from "./evaluate.js";
-import { SLICE_BYTES } from "./items-sample.js";
-import type { LeaseStatus } from "./leases.js";
-import { LOG_FORMAT } from "./log-format.js";
-import { load, mustLoad } from "./loading.js";
-import type { LoadedCommand } from "./loading.js";
-import { MachineState } from "./machine-state.js";
+import type { Catalog } from "./state/catalog.js";
+import type { Command, Txn } from "./command/command.js";
+import { CommandReader } from "./command/command-codec.js";
+import { decide } from "./apply/decision.js";
+import type { Decision } from "./apply/decision.js";
+import { evaluate, evaluatePut } from "./apply/evaluate.js";
+import { SLICE_BYTES } from "./state/items-sample.js";
+import type { LeaseStatus } from "./state/leases.js";
+import { LOG_FORMAT } from "./command/log-format.js";
+import { load, mustLoad } from "./apply/loading.js";
+import type { LoadedCommand } from "./apply/loading.js";
+import { MachineState } from "./state/machine-state.js";
 import type { MutationBatch, SmallStateSlices, Store } from "@raftkv/store";
-import { HAS_LEASE, WANT_PREVIOUS } from "./operation-codec.js";
-import { resultBytes } from "./result-codec.js";
-import type { CommandResult } from "./result.js";
-import type { Settings } from "./settings.js";
-import { readTxn } from "./txn.js";
+import { HAS_LEASE, WANT_PREVIOUS } from "./command/operation-codec.js";
+import { resultBytes } from "./command/result-codec.js";
+import type { CommandResult } from "./command/result.js";
+import type { Settings } from "./state/settings.js";
+import { readTxn } from "./apply/txn.js";
 
 /** A committed entry, as the log has it. */
 export interface CommittedEntry {

@@ -1,6 +1,6 @@
 import { array, assert, constantFrom, nat, property, record } from "fast-check";
 import { expect } from "chai";
-import { DueQueue } from "../dist/due-queue.js";
+import { DueQueue } from "../dist/state/due-queue.js";
 
 interface Item {
   readonly id: number;

@@ -2,12 +2,12 @@ import { expect } from "chai";
 import type { CommandResult } from "@raftkv/fsm";
 import { LOG_FORMAT, NewerFormatError, SmallStateFormatError } from "@raftkv/fsm";
 import { array, assert, boolean, constantFrom, nat, property, record } from "fast-check";
-import { ByteReader } from "../dist/byte-reader.js";
-import { written } from "../dist/byte-writer.js";
-import { KeptResults } from "../dist/kept-results.js";
-import { MachineState } from "../dist/machine-state.js";
-import { resultBytes } from "../dist/result-codec.js";
-import { DEFAULT_SETTINGS } from "../dist/settings.js";
+import { ByteReader } from "../dist/bytes/byte-reader.js";
+import { written } from "../dist/bytes/byte-writer.js";
+import { KeptResults } from "../dist/state/kept-results.js";
+import { MachineState } from "../dist/state/machine-state.js";
+import { resultBytes } from "../dist/command/result-codec.js";
+import { DEFAULT_SETTINGS } from "../dist/state/settings.js";
 import { bytes } from "./support/machine.js";
 
 const entry = {

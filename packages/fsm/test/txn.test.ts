@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { rangeOfKey } from "@raftkv/fsm";
 import type { CommandResult, Compare, Op, OpResult, Txn } from "@raftkv/fsm";
-import { TxnView } from "../dist/txn-view.js";
+import { TxnView } from "../dist/apply/txn-view.js";
 import { TestLog } from "./support/log.js";
 import { bytes, del, delRange, entry, get, put, putWith, removeDirectories, txn } from "./support/machine.js";
 

@@ -24,109 +24,113 @@ export const MUTANTS: readonly Mutant[] = [
     "state-machine.ts",
     ["compactionFloor: this.#store.compactionFloor", "compactionFloor: this.#store.checkpointed?.floor ?? 0"],
   ),
-  mutant("F1", "what falls due at one time comes in no order", "due-queue.ts", [
+  mutant("F1", "what falls due at one time comes in no order", "state/due-queue.ts", [
     "(a.atMs === b.atMs && a.item.id < b.item.id)",
     "(a.atMs === b.atMs && a.item.id > b.item.id && a.item.dueMs > b.item.dueMs)",
   ]),
   mutant(
     "F1",
     "the order of several that stay is lost when those that are gone are cleared out",
-    "due-queue.ts",
+    "state/due-queue.ts",
     ["for (const { item: one } of left) this.add(one);", "this.#heap = left;"],
   ),
-  mutant("F1", "a restart counts the answers that are kept anew, from nothing", "sessions.ts", [
+  mutant("F1", "a restart counts the answers that are kept anew, from nothing", "state/sessions.ts", [
     "      this.#keptBytes += session.results.bytes;\n",
     "",
   ]),
-  mutant("F1", "a restart goes back to the settings by default", "machine-state.ts", [
+  mutant("F1", "a restart goes back to the settings by default", "state/machine-state.ts", [
     "      this.settings = { ...DEFAULT_SETTINGS, ...readSettings(reader, logFormat) };",
     "      readSettings(reader, logFormat);",
   ]),
-  mutant("F1", "what older members do not know carries a format that they do", "log-format.ts", [
+  mutant("F1", "what older members do not know carries a format that they do", "command/log-format.ts", [
     '    case "hashCheck":\n      return 2;',
     '    case "hashCheck":\n      return LOG_FORMAT_BASE;',
   ]),
-  mutant("F1", "the state names the log's format also where older members must read it", "settings.ts", [
-    " && settings[name] === LOG_FORMAT_BASE",
-    " && settings[name] !== LOG_FORMAT_BASE",
-  ]),
+  mutant(
+    "F1",
+    "the state names the log's format also where older members must read it",
+    "state/settings.ts",
+    [" && settings[name] === LOG_FORMAT_BASE", " && settings[name] !== LOG_FORMAT_BASE"],
+  ),
   mutant(
     "F4",
     "an entry of a version that is yet to come is taken for one that is damaged",
-    "log-format.ts",
+    "command/log-format.ts",
     ["if (format > known)", "if (format > known + 1_000)"],
   ),
-  mutant("F1", "a lease takes any number of keys by puts", "evaluate.ts", [
+  mutant("F1", "a lease takes any number of keys by puts", "apply/evaluate.ts", [
     "isFull && batch.peek(key)?.lease !== lease",
     "isFull && key.length < 0",
   ]),
-  mutant("F1", "a key that is attached to a full lease cannot be put again", "evaluate.ts", [
+  mutant("F1", "a key that is attached to a full lease cannot be put again", "apply/evaluate.ts", [
     "isFull && batch.peek(key)?.lease !== lease",
     "isFull",
   ]),
-  mutant("F1", "a lease takes any number of keys by a transaction", "txn.ts", [
+  mutant("F1", "a lease takes any number of keys by a transaction", "apply/txn.ts", [
     "    if (gain > 0 && leases",
     "    if (gain < 0 && leases",
   ]),
-  mutant("F1", "of several leases in a transaction one that has room lets a full one gain keys", "txn.ts", [
-    "<= leaseKeysMax) continue;",
-    "<= leaseKeysMax) return null;",
-  ]),
-  mutant("F1", "keys that are taken off a lease count on", "leases.ts", [
+  mutant(
+    "F1",
+    "of several leases in a transaction one that has room lets a full one gain keys",
+    "apply/txn.ts",
+    ["<= leaseKeysMax) continue;", "<= leaseKeysMax) return null;"],
+  ),
+  mutant("F1", "keys that are taken off a lease count on", "state/leases.ts", [
     "    lease.keys += change;",
     "    lease.keys += Math.max(change, 0);",
   ]),
-  mutant("F1", "a restart counts the keys of a lease anew, from nothing", "leases.ts", [
+  mutant("F1", "a restart counts the keys of a lease anew, from nothing", "state/leases.ts", [
     "keys: reader.varint(), gone: false",
     "keys: 0 * reader.varint(), gone: false",
   ]),
-  mutant("F1", "sessions span any number of answers that nobody confirms", "sessions.ts", [
+  mutant("F1", "sessions span any number of answers that nobody confirms", "state/sessions.ts", [
     "    if (this.#span - results.span + span <= allResultsMax) return false;",
     "    if (allResultsMax > 0) return false;",
   ]),
-  mutant("F3", "a number that was left out is refused when all span too much", "sessions.ts", [
+  mutant("F3", "a number that was left out is refused when all span too much", "state/sessions.ts", [
     "    if (span <= results.span) return false;\n",
     "",
   ]),
-  mutant("F1", "sessions have no share of what all may span", "sessions.ts", [
+  mutant("F1", "sessions have no share of what all may span", "state/sessions.ts", [
     "span > Math.max(1, Math.floor(allResultsMax / sessionsMax))",
     "span > 0",
   ]),
-  mutant("F1", "a restart counts what sessions span anew, from nothing", "sessions.ts", [
+  mutant("F1", "a restart counts what sessions span anew, from nothing", "state/sessions.ts", [
     "      this.#span += session.results.span;\n",
     "",
   ]),
-  mutant("F1", "what a session that is closed spans counts for ever", "sessions.ts", [
+  mutant("F1", "what a session that is closed spans counts for ever", "state/sessions.ts", [
     "    this.#span -= session.results.span;\n",
     "",
   ]),
-  mutant("C7", "the room of answers that were confirmed stays taken", "kept-results.ts", [
+  mutant("C7", "the room of answers that were confirmed stays taken", "state/kept-results.ts", [
     "    if (this.#slots.length > SLOTS_KEPT && 4 * span < this.#slots.length) this.#resize(span);\n",
     "",
   ]),
-  mutant("C5", "what changes before its turn is in the checkpoint as it is then", "items-sample.ts", [
+  mutant("C5", "what changes before its turn is in the checkpoint as it is then", "state/items-sample.ts", [
     "    if (!this.#early.has(item.id)) this.#early.set(item.id, this.#written(item));\n",
     "",
   ]),
   mutant(
     "C5",
     "what changes twice before its turn is in the checkpoint as it was in between",
-    "items-sample.ts",
+    "state/items-sample.ts",
     ["    if (!this.#early.has(item.id)) this.#early", "    this.#early"],
   ),
-  mutant("C5", "the checkpoint has a session that is closed meanwhile as it was last", "sessions.ts", [
+  mutant("C5", "the checkpoint has a session that is closed meanwhile as it was last", "state/sessions.ts", [
     "    this.#samples.changing(session);\n    session.dueMs",
     "    session.dueMs",
   ]),
-  mutant("C5", "the small state is encoded in one turn", "items-sample.ts", [
+  mutant("C5", "the small state is encoded in one turn", "state/items-sample.ts", [
     "bytes < sliceBytes;",
     "bytes < sliceBytes + Number.MAX_SAFE_INTEGER;",
   ]),
-  mutant("C5", "a range delete in a transaction reads each value", "txn.ts", [
+  mutant("C5", "a range delete in a transaction reads each value", "apply/txn.ts", [
     "wantPrevious ? this.view.get(key) : this.view.peek(key)",
     "this.view.get(key)",
   ]),
-  mutant("C5", "a transaction that has written in a large range counts it in one turn", "txn.ts", [
+  mutant("C5", "a transaction that has written in a large range counts it in one turn", "apply/txn.ts", [
     "      if (found !== undefined) yield;\n      // Its value",
     "      // Its value",
   ]),
@@ -138,86 +142,93 @@ export const MUTANTS: readonly Mutant[] = [
     "    this.#begin(batch, entry);\n    if (reader.stampMs",
     "    if (reader.session === 0 || state.sessions.find(reader.session) !== null) this.#begin(batch, entry);\n    if (reader.stampMs",
   ]),
-  mutant("F3", "a number below one that was seen is taken for carried out", "sessions.ts", [
+  mutant("F3", "a number below one that was seen is taken for carried out", "state/sessions.ts", [
     "    if (first !== null) return first;\n",
     '    if (first !== null) return first;\n    if (results.has(number + 1)) return refused("OUTCOME_UNKNOWN", { number, answeredBelow });\n',
   ]),
-  mutant("F3", "no answer is recorded", "sessions.ts", ["      results.set(number, result, bytes);\n", ""]),
-  mutant("F3", "a refusal is not recorded", "sessions.ts", [
+  mutant("F3", "no answer is recorded", "state/sessions.ts", [
+    "      results.set(number, result, bytes);\n",
+    "",
+  ]),
+  mutant("F3", "a refusal is not recorded", "state/sessions.ts", [
     '(result.kind === "refused" && NOT_RECORDED.has(result.code))',
     'result.kind === "refused"',
   ]),
-  mutant("F3", "a refusal that passes is recorded for good", "sessions.ts", [
+  mutant("F3", "a refusal that passes is recorded for good", "state/sessions.ts", [
     '"SESSION_EXPIRED", "OVERLOADED"]);',
     '"SESSION_EXPIRED"]);',
   ]),
-  mutant("F3", "an answer that is too large leaves no trace, and a retry is carried out", "sessions.ts", [
-    '      results.set(number, { kind: "notKept", revision }, 0);\n',
-    "",
-  ]),
-  mutant("F3", "answers that the client has are never forgotten", "sessions.ts", [
+  mutant(
+    "F3",
+    "an answer that is too large leaves no trace, and a retry is carried out",
+    "state/sessions.ts",
+    ['      results.set(number, { kind: "notKept", revision }, 0);\n', ""],
+  ),
+  mutant("F3", "answers that the client has are never forgotten", "state/sessions.ts", [
     "    if (answeredBelow <= results.answeredBelow) return;",
     "    if (answeredBelow >= 0) return;",
   ]),
-  mutant("F3", "what was forgotten is carried out again", "sessions.ts", [
+  mutant("F3", "what was forgotten is carried out again", "state/sessions.ts", [
     '    if (number < answeredBelow) return refused("OUTCOME_UNKNOWN", { number, answeredBelow });\n',
     "",
   ]),
-  mutant("F3", "an old copy takes back which answers the client has", "sessions.ts", [
+  mutant("F3", "an old copy takes back which answers the client has", "state/sessions.ts", [
     "Math.max(results.answeredBelow, envelope.answeredBelow)",
     "envelope.answeredBelow",
   ]),
-  mutant("F3", "a batch overtakes its predecessor", "sessions.ts", [
+  mutant("F3", "a batch overtakes its predecessor", "state/sessions.ts", [
     "if (predecessor >= answeredBelow && !results.has(predecessor)) {",
     "if (predecessor > number) {",
   ]),
-  mutant("F3", "a batch is carried out behind one that failed", "sessions.ts", [
+  mutant("F3", "a batch is carried out behind one that failed", "state/sessions.ts", [
     "    if (predecessor === 0 || predecessor < answeredBelow) return null;",
     "    if (predecessor >= 0) return null;",
   ]),
-  mutant("F3", "a batch is refused behind one that failed, and a late copy of it is not", "sessions.ts", [
-    '"SESSION_EXPIRED", "OVERLOADED"]);',
-    '"SESSION_EXPIRED", "OVERLOADED", "PREDECESSOR_FAILED"]);',
-  ]),
+  mutant(
+    "F3",
+    "a batch is refused behind one that failed, and a late copy of it is not",
+    "state/sessions.ts",
+    ['"SESSION_EXPIRED", "OVERLOADED"]);', '"SESSION_EXPIRED", "OVERLOADED", "PREDECESSOR_FAILED"]);'],
+  ),
   mutant(
     "F3",
     "of several chains in a session a batch goes by the last answer, not by its predecessor's",
-    "sessions.ts",
+    "state/sessions.ts",
     ["session.results.get(predecessor)", "session.results.get(session.results.end - 1)"],
   ),
   mutant(
     "F3",
     "of several chains in a session one lets a batch of another overtake its predecessor",
-    "sessions.ts",
+    "state/sessions.ts",
     ["!results.has(predecessor)", "predecessor >= results.end"],
   ),
-  mutant("F3", "a command of a session that has expired is carried out", "sessions.ts", [
+  mutant("F3", "a command of a session that has expired is carried out", "state/sessions.ts", [
     '    if (session === null) return refused("SESSION_EXPIRED", { session: envelope.session });\n',
     "    if (session === null) return null;\n",
   ]),
-  mutant("F3", "a session that is in use expires", "sessions.ts", [
+  mutant("F3", "a session that is in use expires", "state/sessions.ts", [
     "    session.dueMs = logTimeMs + session.ttlMs;\n    const",
     "    const",
   ]),
-  mutant("F3", "the answers of a session that is closed count for ever", "sessions.ts", [
+  mutant("F3", "the answers of a session that is closed count for ever", "state/sessions.ts", [
     "    this.#keptBytes -= session.results.bytes;\n",
     "",
   ]),
   mutant(
     "F1",
     "of several sessions one that is closed gives back the room of all their answers",
-    "sessions.ts",
+    "state/sessions.ts",
     ["this.#keptBytes -= session.results.bytes;", "this.#keptBytes = 0;"],
   ),
-  mutant("F3", "sessions are not in the checkpoint", "machine-state.ts", [
+  mutant("F3", "sessions are not in the checkpoint", "state/machine-state.ts", [
     "this.sessions.slices(sliceBytes)",
     "new Sessions().slices(sliceBytes)",
   ]),
-  mutant("F3", "the answers are not in the checkpoint", "kept-results.ts", [
+  mutant("F3", "the answers are not in the checkpoint", "state/kept-results.ts", [
     "    writer.varint(this.#below);\n",
     "    writer.varint(this.#below);\n    writer.varint(0);\n    if (this.#end > 0) return;\n",
   ]),
-  mutant("F3", "the clock entry ends no session", "evaluate.ts", [
+  mutant("F3", "the clock entry ends no session", "apply/evaluate.ts", [
     "  for (const session of sessions) state.sessions.close(session);\n",
     "",
   ]),
@@ -237,12 +248,12 @@ export const MUTANTS: readonly Mutant[] = [
     "if (reader.stampMs > state.logTimeMs) state.logTimeMs = reader.stampMs;",
     "state.logTimeMs = reader.stampMs;",
   ]),
-  mutant("F5", "log time is not in the checkpoint", "machine-state.ts", [
+  mutant("F5", "log time is not in the checkpoint", "state/machine-state.ts", [
     "writer.varint(this.logTimeMs)",
     "writer.varint(0)",
   ]),
   mutant("F5", "a new term renews nothing", "state-machine.ts", ["    this.#state.renewAll();\n", ""]),
-  mutant("F5", "a new term renews no session", "machine-state.ts", [
+  mutant("F5", "a new term renews no session", "state/machine-state.ts", [
     "    this.sessions.renewAll(this.logTimeMs);\n",
     "",
   ]),
@@ -254,34 +265,38 @@ export const MUTANTS: readonly Mutant[] = [
     "    if (reader.session === 0) return this.#evaluate",
     "    for (const id of state.leases.due(state.logTimeMs, 9)) state.leases.remove(id);\n    if (reader.session === 0) return this.#evaluate",
   ]),
-  mutant("F5", "what the first entry of a term renews ends with it", "decision.ts", [
+  mutant("F5", "what the first entry of a term renews ends with it", "apply/decision.ts", [
     ".filter((id) => state.leases.isDue(id, logTimeMs, renewedMs))",
     "",
   ]),
-  mutant("F5", "a keep-alive keeps nothing alive", "leases.ts", [
+  mutant("F5", "a keep-alive keeps nothing alive", "state/leases.ts", [
     "    lease.dueMs = Math.max(lease.dueMs, logTimeMs + lease.ttlMs);\n    return",
     "    return",
   ]),
-  mutant("F5", "a lease with more keys than go in one entry never ends", "loading.ts", [
+  mutant("F5", "a lease with more keys than go in one entry never ends", "apply/loading.ts", [
     "if (count > leaseExpiryKeysMax && this.leases.size > 0) return;",
     "if (count > leaseExpiryKeysMax) return;",
   ]),
-  mutant("F5", "one entry ends leases with however many keys", "loading.ts", [
+  mutant("F5", "one entry ends leases with however many keys", "apply/loading.ts", [
     "if (count > leaseExpiryKeysMax && this.leases.size > 0) return;",
     "if (count < 0) return;",
   ]),
-  mutant("F5", "the keys of a lease outlive it", "decision.ts", [
+  mutant("F5", "the keys of a lease outlive it", "apply/decision.ts", [
     "changes: deletions(batch, keys), conclude: () => expire(",
     "changes: [].values(), conclude: () => expire(",
   ]),
-  mutant("F5", "of several leases that end together the first alone takes its keys along", "decision.ts", [
-    "leases.flatMap(",
-    "leases.slice(0, 1).flatMap(",
-  ]),
-  mutant("F5", "of several dozen leases that end together the later ones leave their keys", "loading.ts", [
-    "loaded[at] ?? []",
-    "loaded[from + at] ?? []",
-  ]),
+  mutant(
+    "F5",
+    "of several leases that end together the first alone takes its keys along",
+    "apply/decision.ts",
+    ["leases.flatMap(", "leases.slice(0, 1).flatMap("],
+  ),
+  mutant(
+    "F5",
+    "of several dozen leases that end together the later ones leave their keys",
+    "apply/loading.ts",
+    ["loaded[at] ?? []", "loaded[from + at] ?? []"],
+  ),
   mutant("F5", "the leader's log time goes back", "log-clock.ts", [
     "Math.max(this.#lastMs, base.logTimeMs + elapsedMs)",
     "base.logTimeMs + elapsedMs",
@@ -294,29 +309,29 @@ export const MUTANTS: readonly Mutant[] = [
     "    this.#base = null;\n",
     "",
   ]),
-  mutant("S5", "a transaction that is refused leaves its writes", "txn.ts", [
+  mutant("S5", "a transaction that is refused leaves its writes", "apply/txn.ts", [
     '  if ("kind" in outcome) return outcome;\n  view.commit(batch);',
     '  view.commit(batch);\n  if ("kind" in outcome) return outcome;',
   ]),
-  mutant("–", "a transaction does not see its own writes", "txn-view.ts", [
+  mutant("–", "a transaction does not see its own writes", "apply/txn-view.ts", [
     "written === undefined ? this.#before.get(key) : this.#afterWrites(written)",
     "written === undefined || written.puts > 0 ? this.#before.get(key) : this.#afterWrites(written)",
   ]),
   mutant(
     "–",
     "of several large ranges that a transaction deletes it sees the last alone as gone",
-    "txn-view.ts",
+    "apply/txn-view.ts",
     ["this.#emptied.some(", "this.#emptied.slice(-1).some("],
   ),
-  mutant("–", "a compare over a range holds when it does for one key", "loading.ts", [
+  mutant("–", "a compare over a range holds when it does for one key", "apply/loading.ts", [
     "if (!compareHolds(compare, entry)) return false;",
     "if (compareHolds(compare, entry)) return true;",
   ]),
-  mutant("–", "a change of the catalog overwrites one that came before it", "catalog-change.ts", [
+  mutant("–", "a change of the catalog overwrites one that came before it", "state/catalog-change.ts", [
     "if (change.expectedVersion !== version)",
     "if (change.expectedVersion > version)",
   ]),
-  mutant("–", "the route of a key is not looked at", "machine-state.ts", [
+  mutant("–", "the route of a key is not looked at", "state/machine-state.ts", [
     "    this.#catalog = catalog;\n    this.#ownsAllKeys = ownsAllKeys(catalog, this.#groupId);\n",
     "    this.#catalog = catalog;\n",
   ]),

@@ -1,6 +1,6 @@
 import type { Patch } from "../power-loss/patches.js";
 
-const SESSIONS = new URL("sessions.js", import.meta.resolve("@raftkv/fsm")).href;
+const SESSIONS = new URL("state/sessions.js", import.meta.resolve("@raftkv/fsm")).href;
 
 /** What is broken on purpose, to see that the scenarios notice. */
 export const CONTROLS = {

@@ -35,7 +35,7 @@ export function memtablePatch(bytes: number): Patch {
 
 /** A lease falls due at half of its time (F5). */
 export const EARLY_LEASES: Patch = {
-  url: new URL("leases.js", import.meta.resolve("@raftkv/fsm")).href,
+  url: new URL("state/leases.js", import.meta.resolve("@raftkv/fsm")).href,
   original: "this.#add({ id, ttlMs, dueMs: logTimeMs + ttlMs, keys: 0, gone: false });",
   replacement: "this.#add({ id, ttlMs, dueMs: logTimeMs + Math.floor(ttlMs / 2), keys: 0, gone: false });",
 };

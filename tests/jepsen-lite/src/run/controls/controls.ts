@@ -119,7 +119,7 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       kind: "jepsen",
       patches: [
         {
-          url: at("@raftkv/fsm", "sessions.js"),
+          url: at("@raftkv/fsm", "state/sessions.js"),
           original: "if (first !== null)",
           replacement: "if (false)",
         },

@@ -1,10 +1,10 @@
-import { nameOf } from "./bytes.js";
-import { routesProblem } from "./catalog-change.js";
+import { nameOf } from "../bytes/bytes.js";
+import { routesProblem } from "../state/catalog-change.js";
 import type { Command, Compare, Op, Txn } from "./command.js";
-import { CommandTooLargeError, InvalidCommandError } from "./errors.js";
-import { isEmptyRange } from "./key-range.js";
+import { CommandTooLargeError, InvalidCommandError } from "../errors.js";
+import { isEmptyRange } from "../bytes/key-range.js";
 import type { KeyRange } from "@raftkv/store";
-import { SETTING_NAMES } from "./settings.js";
+import { SETTING_NAMES } from "../state/settings.js";
 
 /** What a node admits (C7, F1): a knob each. What is in the log has passed some node's limits and is not judged again. */
 export interface CommandLimits {

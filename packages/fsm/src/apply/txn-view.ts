@@ -1,6 +1,6 @@
-import { compareBytes, nameOf } from "./bytes.js";
-import type { Put } from "./command.js";
-import { rangeContains } from "./key-range.js";
+import { compareBytes, nameOf } from "../bytes/bytes.js";
+import type { Put } from "../command/command.js";
+import { rangeContains } from "../bytes/key-range.js";
 import type { FoundKeys } from "./loading.js";
 import type { KeyRange, KeyValue } from "@raftkv/store";
 import type { MutationBatch } from "@raftkv/store";

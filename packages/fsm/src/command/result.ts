@@ -1,5 +1,5 @@
 import type { KeyValue } from "@raftkv/store";
-import type { Settings } from "./settings.js";
+import type { Settings } from "../state/settings.js";
 
 /** What became of a command. The same on every replica, and again for a retry in the same session (F3). */
 export type CommandResult =

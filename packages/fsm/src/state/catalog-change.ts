@@ -1,10 +1,10 @@
-import { compareBytes } from "./bytes.js";
+import { compareBytes } from "../bytes/bytes.js";
 import type { Catalog, Route } from "./catalog.js";
-import type { RouteChange } from "./command.js";
-import { isEmptyRange, rangesIntersect } from "./key-range.js";
+import type { RouteChange } from "../command/command.js";
+import { isEmptyRange, rangesIntersect } from "../bytes/key-range.js";
 import type { KeyRange } from "@raftkv/store";
-import { refused } from "./result.js";
-import type { Refused } from "./result.js";
+import { refused } from "../command/result.js";
+import type { Refused } from "../command/result.js";
 
 /** What is wrong with the routes of a catalog as it is to be; null when they hold every key exactly once, in order. */
 export function routesProblem(routes: readonly RouteChange[]): string | null {

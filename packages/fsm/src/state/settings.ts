@@ -1,7 +1,7 @@
-import type { ByteReader } from "./byte-reader.js";
-import type { ByteWriter } from "./byte-writer.js";
-import { NewerFormatError } from "./errors.js";
-import { LOG_FORMAT, LOG_FORMAT_BASE } from "./log-format.js";
+import type { ByteReader } from "../bytes/byte-reader.js";
+import type { ByteWriter } from "../bytes/byte-writer.js";
+import { NewerFormatError } from "../errors.js";
+import { LOG_FORMAT, LOG_FORMAT_BASE } from "../command/log-format.js";
 
 /**
  * Limits that only apply can check. They are part of the replicated state and change through the log alone: a limit of

@@ -1,17 +1,17 @@
-import { wrongRoute } from "./catalog-change.js";
-import type { Compare, Delete, Get, Put, Txn } from "./command.js";
+import { wrongRoute } from "../state/catalog-change.js";
+import type { Compare, Delete, Get, Put, Txn } from "../command/command.js";
 import { compareHolds } from "./compare.js";
 import type { Decision, DecisionContext } from "./decision.js";
 import type { EntryContext } from "./evaluate.js";
-import { rangeOfKey } from "./key-range.js";
+import { rangeOfKey } from "../bytes/key-range.js";
 import { invariant } from "@raftkv/store";
 import type { HeldRevision, KeyRange, KeyValue, Store } from "@raftkv/store";
 import { loadReads } from "./loading.js";
 import type { FoundKeys, Loaded } from "./loading.js";
-import type { MachineState } from "./machine-state.js";
-import { refused } from "./result.js";
-import type { CommandResult, OpResult, Refused, TxnOutcome } from "./result.js";
-import { entryBytes } from "./result-codec.js";
+import type { MachineState } from "../state/machine-state.js";
+import { refused } from "../command/result.js";
+import type { CommandResult, OpResult, Refused, TxnOutcome } from "../command/result.js";
+import { entryBytes } from "../command/result-codec.js";
 import { NO_VALUE, TxnView } from "./txn-view.js";
 
 /**

@@ -1,7 +1,7 @@
-import type { ByteReader } from "./byte-reader.js";
-import type { ByteWriter } from "./byte-writer.js";
-import type { CommandResult } from "./result.js";
-import { readResult, resultBytes, writeResult } from "./result-codec.js";
+import type { ByteReader } from "../bytes/byte-reader.js";
+import type { ByteWriter } from "../bytes/byte-writer.js";
+import type { CommandResult } from "../command/result.js";
+import { readResult, resultBytes, writeResult } from "../command/result-codec.js";
 
 /** A result as it is kept: of a put that asked for nothing more, the commonest by far, its revision alone. */
 type Kept = number | CommandResult;

@@ -1,9 +1,9 @@
-import type { ByteReader } from "./byte-reader.js";
-import type { ByteWriter } from "./byte-writer.js";
-import { nameOf } from "./bytes.js";
+import type { ByteReader } from "../bytes/byte-reader.js";
+import type { ByteWriter } from "../bytes/byte-writer.js";
+import { nameOf } from "../bytes/bytes.js";
 import type { KeyValue } from "@raftkv/store";
 import type { CommandResult, OpResult, RefusalCode, Refused, TxnOutcome } from "./result.js";
-import { DEFAULT_SETTINGS, readSettings, writeSettings } from "./settings.js";
+import { DEFAULT_SETTINGS, readSettings, writeSettings } from "../state/settings.js";
 
 /** Their numbers in the checkpoint are their places, from 1; never given twice. */
 const KINDS = [

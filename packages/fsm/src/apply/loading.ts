@@ -1,13 +1,13 @@
 import { compareHolds } from "./compare.js";
-import type { Command, Compare, Delete, Get, Op, Txn } from "./command.js";
-import { isOneKey, rangesIntersect, rangeOfKey } from "./key-range.js";
+import type { Command, Compare, Delete, Get, Op, Txn } from "../command/command.js";
+import { isOneKey, rangesIntersect, rangeOfKey } from "../bytes/key-range.js";
 import type { KeyRange } from "@raftkv/store";
-import { SKIPS_FORMAT } from "./log-format.js";
-import type { MachineState } from "./machine-state.js";
+import { SKIPS_FORMAT } from "../command/log-format.js";
+import type { MachineState } from "../state/machine-state.js";
 import type { HeldRevision, RangeList, RangeQuery, RangeResult, Store } from "@raftkv/store";
-import { refused } from "./result.js";
-import type { Refused } from "./result.js";
-import { ENTRY_BYTES, entryBytes } from "./result-codec.js";
+import { refused } from "../command/result.js";
+import type { Refused } from "../command/result.js";
+import { ENTRY_BYTES, entryBytes } from "../command/result-codec.js";
 
 /** Keys of a range that a compare looks at between two answers of the store, and bytes of their values. */
 const COMPARE_PAGE_KEYS = 1000;

@@ -3,7 +3,7 @@ import type { Catalog } from "./catalog.js";
 import { ownsAllKeys } from "./catalog-change.js";
 import { SLICE_BYTES } from "./items-sample.js";
 import { Leases } from "./leases.js";
-import { LOG_FORMAT } from "./log-format.js";
+import { LOG_FORMAT } from "../command/log-format.js";
 import { Sessions } from "./sessions.js";
 import { DEFAULT_SETTINGS, readSettings, writeSettings } from "./settings.js";
 import type { Settings } from "./settings.js";

@@ -1,5 +1,5 @@
 import type { Command } from "./command.js";
-import { NewerFormatError } from "./errors.js";
+import { NewerFormatError } from "../errors.js";
 
 /**
  * Formats of the log: each has what the one before has, and something more that older versions of this program do not

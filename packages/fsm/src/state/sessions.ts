@@ -1,13 +1,13 @@
-import type { ByteReader } from "./byte-reader.js";
-import type { ByteWriter } from "./byte-writer.js";
-import type { Envelope } from "./command.js";
+import type { ByteReader } from "../bytes/byte-reader.js";
+import type { ByteWriter } from "../bytes/byte-writer.js";
+import type { Envelope } from "../command/command.js";
 import { DueQueue } from "./due-queue.js";
 import type { Due } from "./due-queue.js";
 import { ItemsSamples } from "./items-sample.js";
 import { KeptResults } from "./kept-results.js";
-import { refused } from "./result.js";
-import type { CommandResult, Refused } from "./result.js";
-import { resultBytes } from "./result-codec.js";
+import { refused } from "../command/result.js";
+import type { CommandResult, Refused } from "../command/result.js";
+import { resultBytes } from "../command/result-codec.js";
 import type { Settings } from "./settings.js";
 
 /** A client's session: what makes its retries harmless (F3). Its id is the index of the entry that opened it. */

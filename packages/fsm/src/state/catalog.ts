@@ -1,6 +1,6 @@
 import { invariant } from "@raftkv/store";
 import type { Store } from "@raftkv/store";
-import { CatalogFormatError } from "./errors.js";
+import { CatalogFormatError } from "../errors.js";
 
 /** A range of keys, [start, end), and the group that holds it. */
 export interface Route {

@@ -1,10 +1,10 @@
-import { ByteReader } from "./byte-reader.js";
-import { ByteWriter } from "./byte-writer.js";
+import { ByteReader } from "../bytes/byte-reader.js";
+import { ByteWriter } from "../bytes/byte-writer.js";
 import type { Command, Envelope, RouteChange } from "./command.js";
-import { CommandFormatError } from "./errors.js";
+import { CommandFormatError } from "../errors.js";
 import { LOG_FORMAT, LOG_FORMAT_BASE, demandKnownFormat, formatOf } from "./log-format.js";
 import { readDelete, readPut, readTxn, writeDelete, writePut, writeTxn } from "./operation-codec.js";
-import { readSettings, writeSettings } from "./settings.js";
+import { readSettings, writeSettings } from "../state/settings.js";
 import type { PlacedPut } from "@raftkv/store";
 
 /**

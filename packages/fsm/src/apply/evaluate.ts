@@ -1,11 +1,11 @@
-import { changedCatalog, wrongRoute } from "./catalog-change.js";
-import type { Command, Delete } from "./command.js";
-import { rangeOfKey } from "./key-range.js";
+import { changedCatalog, wrongRoute } from "../state/catalog-change.js";
+import type { Command, Delete } from "../command/command.js";
+import { rangeOfKey } from "../bytes/key-range.js";
 import type { KeyRange } from "@raftkv/store";
-import type { MachineState } from "./machine-state.js";
+import type { MachineState } from "../state/machine-state.js";
 import type { MutationBatch } from "@raftkv/store";
-import { refused } from "./result.js";
-import type { CommandResult, Refused } from "./result.js";
+import { refused } from "../command/result.js";
+import type { CommandResult, Refused } from "../command/result.js";
 import { evaluateTxn } from "./txn.js";
 
 /** An entry that is being applied: everything that its evaluation may look at (F1). */

@@ -1,7 +1,7 @@
-import { ByteReader } from "./byte-reader.js";
-import { written } from "./byte-writer.js";
-import type { ByteWriter } from "./byte-writer.js";
-import { NewerFormatError, SmallStateFormatError } from "./errors.js";
+import { ByteReader } from "../bytes/byte-reader.js";
+import { written } from "../bytes/byte-writer.js";
+import type { ByteWriter } from "../bytes/byte-writer.js";
+import { NewerFormatError, SmallStateFormatError } from "../errors.js";
 
 /** What the state machine keeps beside the keys, as pieces of the checkpoint and the snapshot (F3); docs/command-format.md. */
 export const SMALL_STATE_FORMAT = 2;

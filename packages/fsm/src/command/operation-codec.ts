@@ -1,7 +1,7 @@
-import type { ByteReader } from "./byte-reader.js";
-import type { ByteWriter } from "./byte-writer.js";
+import type { ByteReader } from "../bytes/byte-reader.js";
+import type { ByteWriter } from "../bytes/byte-writer.js";
 import type { Compare, Delete, Get, Op, Put, Txn } from "./command.js";
-import { isOneKey, rangeOfKey } from "./key-range.js";
+import { isOneKey, rangeOfKey } from "../bytes/key-range.js";
 import type { KeyRange } from "@raftkv/store";
 
 /** What stands before a range: how much of it follows. */

@@ -1,5 +1,5 @@
-import { written } from "./byte-writer.js";
-import type { ByteWriter } from "./byte-writer.js";
+import { written } from "../bytes/byte-writer.js";
+import type { ByteWriter } from "../bytes/byte-writer.js";
 
 /** Something with an id, in a collection that is in the order of the ids. */
 interface Item {

@@ -1,5 +1,5 @@
 import type { KeyRange } from "@raftkv/store";
-import type { Settings } from "./settings.js";
+import type { Settings } from "../state/settings.js";
 
 /** What an entry of the log asks the state machine to do. Keys and values are bytes; a number that is 0 is none. */
 export type Command =

@@ -1,11 +1,11 @@
 import { expire, routeOf } from "./evaluate.js";
-import type { Delete } from "./command.js";
+import type { Delete } from "../command/command.js";
 import { invariant } from "@raftkv/store";
 import type { MutationBatch } from "@raftkv/store";
 import { deletionTooLarge } from "./loading.js";
 import type { Loaded, LoadedCommand } from "./loading.js";
-import type { MachineState } from "./machine-state.js";
-import type { CommandResult } from "./result.js";
+import type { MachineState } from "../state/machine-state.js";
+import type { CommandResult } from "../command/result.js";
 import { decideTxn } from "./txn.js";
 
 /**
