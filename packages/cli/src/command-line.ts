@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs";
 import type { Argv } from "yargs";
-import { recoverBytes, shieldPositionals, unescapeText } from "./arguments.js";
+import { recoverBytes, shieldPositionals, unescapeText } from "./input/arguments.js";
 import { COMMANDS, loadNamed } from "./commands.js";
 import type { Chosen, Context } from "./context.js";
 import { reportOf, usageError } from "./errors.js";
 import { EXIT, EXIT_MEANINGS } from "./exit-codes.js";
-import { Examples } from "./example-text.js";
-import { hideKeyOption, showKeyOption } from "./key-option.js";
-import { sayError } from "./output.js";
+import { Examples } from "./output/example-text.js";
+import { hideKeyOption, showKeyOption } from "./input/key-option.js";
+import { sayError } from "./output/output.js";
 
 const HELP_COLUMNS_MAX = 110;
 

@@ -1,5 +1,5 @@
 import type { Readable } from "node:stream";
-import type { Output } from "./output.js";
+import type { Output } from "./output/output.js";
 
 /** The world outside of a command, so that tests can give it another one. */
 export interface Context extends Output {

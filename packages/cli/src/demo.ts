@@ -8,11 +8,11 @@ import { requireCluster } from "./cluster/directory.js";
 import { waitUntil } from "./cluster/wait.js";
 import { runCommandLine } from "./command-line.js";
 import type { Context } from "./context.js";
-import type { Endpoint } from "./endpoints.js";
+import type { Endpoint } from "./connect/endpoints.js";
 import { CliError, reportOf } from "./errors.js";
 import { EXIT } from "./exit-codes.js";
-import { readNodeRows } from "./node-table.js";
-import { sayError } from "./output.js";
+import { readNodeRows } from "./output/node-table.js";
+import { sayError } from "./output/output.js";
 
 const KEYS = 200;
 const CONVERGE_LIMIT_MS = 20_000;

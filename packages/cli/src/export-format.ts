@@ -2,8 +2,8 @@ import { usageError } from "./errors.js";
 import type { CliError } from "./errors.js";
 import { repeatedField } from "./input/repeated-field.js";
 import { halfPairIn, hasHalfPair } from "./input/text.js";
-import type { FoundKey } from "./key-value-text.js";
-import { textOf } from "./output.js";
+import type { FoundKey } from "./output/key-value-text.js";
+import { textOf } from "./output/output.js";
 
 // An export is JSON lines: a head, a line for each key, and an end, so that one that was cut off is known as such.
 //

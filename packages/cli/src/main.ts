@@ -1,7 +1,7 @@
 // The command's process. `bin/raftkv.cjs` has set what must be set before anything is loaded.
 import { runCommandLine } from "./command-line.js";
 import { EXIT } from "./exit-codes.js";
-import { standardInput } from "./standard-input.js";
+import { standardInput } from "./input/standard-input.js";
 
 /** How the command ends when standard output takes nothing more; null: it does. */
 const output: { exit: number | null } = { exit: null };

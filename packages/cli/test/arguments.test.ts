@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { bytesOf, recoverBytes, shieldPositionals, unescapeText } from "../dist/arguments.js";
+import { bytesOf, recoverBytes, shieldPositionals, unescapeText } from "../dist/input/arguments.js";
 
 describe("arguments as bytes", () => {
   it("are what was typed, for every byte", () => {

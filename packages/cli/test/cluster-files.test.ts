@@ -14,7 +14,7 @@ import {
 import { withClusterLock } from "../dist/cluster/lock.js";
 import { findFreePorts, listenFault, portHolder, requireFreePorts } from "../dist/cluster/ports.js";
 import { isAlive, nodeProcessState } from "../dist/cluster/process.js";
-import { nextSteps } from "../dist/commands/cluster-start.js";
+import { nextSteps } from "../dist/commands/cluster/start.js";
 import { CliError } from "../dist/errors.js";
 import { raftkv } from "./support/captured.js";
 import { temporaryDirectory } from "./support/temporary.js";

@@ -2,7 +2,7 @@ import { Readable } from "node:stream";
 import { expect } from "chai";
 import { repeatedField } from "../dist/input/repeated-field.js";
 import { SeenKeys } from "../dist/input/seen-keys.js";
-import { linesOf } from "../dist/json-lines.js";
+import { linesOf } from "../dist/input/json-lines.js";
 import { raftkv } from "./support/captured.js";
 import { TestNodes } from "./support/test-nodes.js";
 

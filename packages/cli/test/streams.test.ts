@@ -8,7 +8,7 @@ import { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { CliError } from "../dist/errors.js";
-import { readValue } from "../dist/standard-input.js";
+import { readValue } from "../dist/input/standard-input.js";
 import { raftkv } from "./support/captured.js";
 import { deadEndpoint } from "./support/fake-node.js";
 import { temporaryDirectory } from "./support/temporary.js";

@@ -3,13 +3,13 @@ import { expect } from "chai";
 import { ConfigurationError } from "@raftkv/node";
 import { RaftKvError } from "@raftkv/client";
 import { parseSignal } from "../dist/cluster/kill.js";
-import { formatDuration, parseDuration } from "../dist/duration.js";
-import { parseEndpoints } from "../dist/endpoints.js";
+import { formatDuration, parseDuration } from "../dist/input/duration.js";
+import { parseEndpoints } from "../dist/connect/endpoints.js";
 import { CliError, reportOf } from "../dist/errors.js";
 import { EXIT, EXIT_MEANINGS } from "../dist/exit-codes.js";
-import { exampleText } from "../dist/example-text.js";
-import { counted } from "../dist/numbers.js";
-import { bytesFields } from "../dist/output.js";
+import { exampleText } from "../dist/output/example-text.js";
+import { counted } from "../dist/input/numbers.js";
+import { bytesFields } from "../dist/output/output.js";
 import { parseTxnText } from "../dist/txn/text-form.js";
 
 describe("durations", () => {

@@ -5,8 +5,8 @@ import { fileURLToPath } from "node:url";
 import { startTestCluster } from "@raftkv/node";
 import type { TestCluster } from "@raftkv/node";
 import { expect } from "chai";
-import { startLine } from "../dist/member-start.js";
-import type { Tls } from "../dist/tls.js";
+import { startLine } from "../dist/output/member-start.js";
+import type { Tls } from "../dist/connect/tls.js";
 import { raftkv } from "./support/captured.js";
 import type { Captured } from "./support/captured.js";
 

@@ -4,7 +4,7 @@ import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { startTestCluster } from "@raftkv/node";
 import type { TestCluster } from "@raftkv/node";
-import { parseEndpoints } from "../dist/endpoints.js";
+import { parseEndpoints } from "../dist/connect/endpoints.js";
 import { figuresOf } from "../dist/top/figures.js";
 import type { ClusterFigures } from "../dist/top/figures.js";
 import { MetricsText, bucketsBetween, bucketsTogether, quantile } from "../dist/top/metrics-text.js";

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, realpathSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { normalAddress } from "../address.js";
+import { normalAddress } from "../connect/address.js";
 import { usageError } from "../errors.js";
 import { withClusterLock } from "./lock.js";
 

@@ -1,7 +1,7 @@
 import type { NodeOptions } from "@raftkv/node";
 import { usageError } from "../errors.js";
-import { findTls } from "../tls.js";
-import type { Tls } from "../tls.js";
+import { findTls } from "../connect/tls.js";
+import type { Tls } from "../connect/tls.js";
 import type { Environment } from "./node-environment.js";
 
 /** This command line has no options for it: all that is said stands in variables, as for the nodes. */

@@ -1,4 +1,4 @@
-import { splitAddress } from "../address.js";
+import { splitAddress } from "../connect/address.js";
 import { usageError } from "../errors.js";
 import type { ClusterNode, ClusterState } from "./directory.js";
 import { findFreePorts } from "./ports.js";

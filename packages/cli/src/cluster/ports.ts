@@ -1,7 +1,7 @@
 import { readFileSync, readdirSync, readlinkSync } from "node:fs";
 import { createServer } from "node:net";
-import { splitAddress } from "../address.js";
-import type { AddressParts } from "../address.js";
+import { splitAddress } from "../connect/address.js";
+import type { AddressParts } from "../connect/address.js";
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import { commandLineOf } from "./process.js";

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import type { NodeStatus } from "@raftkv/node";
-import { splitAddress } from "../address.js";
-import { requestOver, whyNoAnswer, whyNoTls } from "../tls.js";
-import type { Tls } from "../tls.js";
+import { splitAddress } from "../connect/address.js";
+import { requestOver, whyNoAnswer, whyNoTls } from "../connect/tls.js";
+import type { Tls } from "../connect/tls.js";
 
 /** An answer, or why there is none. Probing never throws: that a node is down is what it is there to find out. */
 export type Probe<T> =

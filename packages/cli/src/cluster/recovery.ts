@@ -1,5 +1,5 @@
 import type { NodeStatus } from "@raftkv/node";
-import type { Tls } from "../tls.js";
+import type { Tls } from "../connect/tls.js";
 import { nodeLogPath } from "./directory.js";
 import type { ClusterNode } from "./directory.js";
 import { lastProgress } from "./last-words.js";

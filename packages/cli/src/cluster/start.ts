@@ -1,9 +1,9 @@
 import { existsSync, readdirSync } from "node:fs";
-import { formatDuration } from "../duration.js";
+import { formatDuration } from "../input/duration.js";
 import { CliError, usageError } from "../errors.js";
 import { EXIT, isExitCode } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import type { Tls } from "../tls.js";
+import type { Tls } from "../connect/tls.js";
 import {
   nodeLogPath,
   readCluster,

@@ -1,6 +1,6 @@
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Tls } from "../tls.js";
+import type { Tls } from "../connect/tls.js";
 import { nodeLogPath, readIfSound } from "./directory.js";
 import type { ClusterNode } from "./directory.js";
 import { isListening } from "./probe.js";

@@ -1,19 +1,19 @@
 import type { Argv } from "yargs";
 import { postCheckpoint } from "../cluster/probe.js";
-import { withClient } from "../cluster-request.js";
-import type { ClusterOptions } from "../cluster-request.js";
+import { withClient } from "../connect/cluster-request.js";
+import type { ClusterOptions } from "../connect/cluster-request.js";
 import type { Chosen, Context } from "../context.js";
-import { parseDuration } from "../duration.js";
-import { findEndpoints, namedCluster, stoppedHint } from "../endpoints.js";
+import { parseDuration } from "../input/duration.js";
+import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.js";
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { demandOneCluster, readNodeRows } from "../node-table.js";
-import type { NodeRow } from "../node-table.js";
-import { wholeNumber } from "../numbers.js";
-import { say, sayJson, sayTable } from "../output.js";
-import { findTls } from "../tls.js";
-import { leasesCommand } from "./admin-leases.js";
+import { demandOneCluster, readNodeRows } from "../output/node-table.js";
+import type { NodeRow } from "../output/node-table.js";
+import { wholeNumber } from "../input/numbers.js";
+import { say, sayJson, sayTable } from "../output/output.js";
+import { findTls } from "../connect/tls.js";
+import { leasesCommand } from "./admin/leases.js";
 import { clusterOptions, flagOption, jsonOption, textOption, timeoutOption } from "./options.js";
 
 async function members(

@@ -1,22 +1,22 @@
 import { realpathSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import type { Argv } from "yargs";
-import { unescapeText } from "../arguments.js";
+import { unescapeText } from "../input/arguments.js";
 import { DEFAULT_DIRECTORY, findCluster, requireCluster } from "../cluster/directory.js";
 import { killNode, parseSignal } from "../cluster/kill.js";
 import { isRunning } from "../cluster/running.js";
 import { startNode } from "../cluster/start.js";
 import { stopNodes } from "../cluster/stop.js";
 import type { Chosen, Context } from "../context.js";
-import { directoryArgument } from "../directory-argument.js";
-import { parseDuration } from "../duration.js";
+import { directoryArgument } from "../input/directory-argument.js";
+import { parseDuration } from "../input/duration.js";
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { wholeNumber } from "../numbers.js";
-import { say, sayJson, sayTable } from "../output.js";
-import { nowAndThen } from "../progress-lines.js";
-import { runCluster } from "./cluster-start.js";
+import { wholeNumber } from "../input/numbers.js";
+import { say, sayJson, sayTable } from "../output/output.js";
+import { nowAndThen } from "../output/progress-lines.js";
+import { runCluster } from "./cluster/start.js";
 import { directoryOption, jsonOption, newDirectoryOption, timeoutOption } from "./options.js";
 
 function absolute(context: Context, dir: string): string {

@@ -1,17 +1,17 @@
 import type { Argv } from "yargs";
-import { textArgument } from "../byte-text.js";
-import { withClient } from "../cluster-request.js";
-import type { ClusterOptions } from "../cluster-request.js";
+import { textArgument } from "../input/byte-text.js";
+import { withClient } from "../connect/cluster-request.js";
+import type { ClusterOptions } from "../connect/cluster-request.js";
 import type { Heading } from "../commands.js";
 import type { Chosen, Context } from "../context.js";
-import { parseDuration } from "../duration.js";
+import { parseDuration } from "../input/duration.js";
 import { untilToldToEnd } from "../ending-signals.js";
 import { usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { lineOf } from "../key-value-text.js";
+import { lineOf } from "../output/key-value-text.js";
 import { marginOf, marginOption } from "../lock/margin.js";
-import { bytesFields, sayChunk } from "../output.js";
+import { bytesFields, sayChunk } from "../output/output.js";
 import { clusterOptions, flagOption, timeoutOption } from "./options.js";
 
 interface ElectArguments extends ClusterOptions {

@@ -1,17 +1,17 @@
 import type { Argv } from "yargs";
-import { withClient } from "../cluster-request.js";
-import type { ClusterOptions } from "../cluster-request.js";
+import { withClient } from "../connect/cluster-request.js";
+import type { ClusterOptions } from "../connect/cluster-request.js";
 import type { Heading } from "../commands.js";
 import type { Chosen, Context } from "../context.js";
 import { usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { endLine, entryLine, headLine } from "../export-format.js";
-import { keyRangeOf, keyRangeOptions } from "../key-arguments.js";
-import type { KeyArguments } from "../key-arguments.js";
-import { counted, wholeNumber } from "../numbers.js";
-import { sayChunk } from "../output.js";
-import { ProgressBar } from "../progress-bar.js";
+import { keyRangeOf, keyRangeOptions } from "../input/key-arguments.js";
+import type { KeyArguments } from "../input/key-arguments.js";
+import { counted, wholeNumber } from "../input/numbers.js";
+import { sayChunk } from "../output/output.js";
+import { ProgressBar } from "../output/progress-bar.js";
 import { clusterOptions, encodingOption, textOption } from "./options.js";
 
 interface ExportArguments extends ClusterOptions, Omit<KeyArguments, "key"> {

@@ -2,18 +2,18 @@ import type { Argv } from "yargs";
 import { probeHealth, probeReady } from "../cluster/probe.js";
 import type { Heading } from "../commands.js";
 import type { Chosen, Context } from "../context.js";
-import { parseDuration } from "../duration.js";
-import { findEndpoints, namedCluster, stoppedHint } from "../endpoints.js";
+import { parseDuration } from "../input/duration.js";
+import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.js";
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { demandOneCluster, readNodeRows } from "../node-table.js";
-import type { NodeRow } from "../node-table.js";
-import { sayJson, sayTable } from "../output.js";
-import { findTls } from "../tls.js";
-import type { Tls } from "../tls.js";
+import { demandOneCluster, readNodeRows } from "../output/node-table.js";
+import type { NodeRow } from "../output/node-table.js";
+import { sayJson, sayTable } from "../output/output.js";
+import { findTls } from "../connect/tls.js";
+import type { Tls } from "../connect/tls.js";
 import { clusterOptions } from "./options.js";
-import type { ClusterOptions } from "../cluster-request.js";
+import type { ClusterOptions } from "../connect/cluster-request.js";
 
 /** A node as it says of itself: alive, which is no more than that; ready, when it answers linearizable reads. */
 interface Health {

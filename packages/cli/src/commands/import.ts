@@ -2,19 +2,19 @@ import { createReadStream, openSync, statSync } from "node:fs";
 import type { Readable } from "node:stream";
 import type { Appender, Operation, RaftKvError } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { unescapeText } from "../arguments.js";
-import { withClient } from "../cluster-request.js";
-import type { ClusterOptions } from "../cluster-request.js";
+import { unescapeText } from "../input/arguments.js";
+import { withClient } from "../connect/cluster-request.js";
+import type { ClusterOptions } from "../connect/cluster-request.js";
 import type { Heading } from "../commands.js";
 import type { Chosen, Context } from "../context.js";
-import { fileArgument } from "../directory-argument.js";
+import { fileArgument } from "../input/directory-argument.js";
 import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { ExportReader } from "../input/export-reader.js";
-import { counted, wholeNumber } from "../numbers.js";
-import { say, sayJson } from "../output.js";
-import { ProgressBar } from "../progress-bar.js";
+import { counted, wholeNumber } from "../input/numbers.js";
+import { say, sayJson } from "../output/output.js";
+import { ProgressBar } from "../output/progress-bar.js";
 import { clusterOptions, textOption } from "./options.js";
 
 interface ImportArguments extends ClusterOptions {

@@ -1,11 +1,11 @@
 import type { Argv } from "yargs";
-import { unescapeText } from "../arguments.js";
-import { withClient } from "../cluster-request.js";
-import type { ClusterOptions } from "../cluster-request.js";
+import { unescapeText } from "../input/arguments.js";
+import { withClient } from "../connect/cluster-request.js";
+import type { ClusterOptions } from "../connect/cluster-request.js";
 import type { Chosen, Context } from "../context.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { say, sayJson } from "../output.js";
+import { say, sayJson } from "../output/output.js";
 import { clusterOptions, textOption } from "./options.js";
 
 async function transfer(

@@ -1,15 +1,15 @@
 import type { Argv } from "yargs";
-import { encodedBytes } from "../byte-text.js";
-import type { Encoding } from "../byte-text.js";
-import { withClient } from "../cluster-request.js";
-import type { ClusterOptions } from "../cluster-request.js";
+import { encodedBytes } from "../input/byte-text.js";
+import type { Encoding } from "../input/byte-text.js";
+import { withClient } from "../connect/cluster-request.js";
+import type { ClusterOptions } from "../connect/cluster-request.js";
 import type { Chosen, Context } from "../context.js";
-import { formatDuration, parseDuration } from "../duration.js";
+import { formatDuration, parseDuration } from "../input/duration.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { lineOf } from "../key-value-text.js";
-import { counted, wholeNumber } from "../numbers.js";
-import { bytesFields, say, sayJson, sayTable } from "../output.js";
+import { lineOf } from "../output/key-value-text.js";
+import { counted, wholeNumber } from "../input/numbers.js";
+import { bytesFields, say, sayJson, sayTable } from "../output/output.js";
 import { clusterOptions, encodingOption, flagOption } from "./options.js";
 
 interface LeaseArguments extends ClusterOptions {

@@ -1,11 +1,11 @@
 import type { Lock } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { textArgument } from "../byte-text.js";
-import { withClient } from "../cluster-request.js";
-import type { ClusterOptions } from "../cluster-request.js";
+import { textArgument } from "../input/byte-text.js";
+import { withClient } from "../connect/cluster-request.js";
+import type { ClusterOptions } from "../connect/cluster-request.js";
 import type { Heading } from "../commands.js";
 import type { Chosen, Context } from "../context.js";
-import { parseDuration } from "../duration.js";
+import { parseDuration } from "../input/duration.js";
 import { untilToldToEnd } from "../ending-signals.js";
 import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";

@@ -1,17 +1,17 @@
 import type { Client, MemberInfo } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { isWildcard, normalAddress } from "../address.js";
-import { unescapeText } from "../arguments.js";
-import { withClient } from "../cluster-request.js";
-import type { ClusterOptions } from "../cluster-request.js";
+import { isWildcard, normalAddress } from "../connect/address.js";
+import { unescapeText } from "../input/arguments.js";
+import { withClient } from "../connect/cluster-request.js";
+import type { ClusterOptions } from "../connect/cluster-request.js";
 import type { Chosen, Context } from "../context.js";
 import { usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { kindOf, missingDataVoters } from "../member-kind.js";
-import { startLine } from "../member-start.js";
-import { say, sayJson, sayTable } from "../output.js";
-import { findTls } from "../tls.js";
+import { kindOf, missingDataVoters } from "../input/member-kind.js";
+import { startLine } from "../output/member-start.js";
+import { say, sayJson, sayTable } from "../output/output.js";
+import { findTls } from "../connect/tls.js";
 import { clusterOptions, flagOption, textOption } from "./options.js";
 
 interface MemberArguments extends ClusterOptions {

@@ -11,13 +11,13 @@ import {
 import type { KnobName, RawNodeOptions, Setting } from "@raftkv/node/configuration";
 import { visible } from "@raftkv/node/visible-text";
 import type { Argv, Options } from "yargs";
-import { unescapeText } from "../arguments.js";
+import { unescapeText } from "../input/arguments.js";
 import type { Chosen, Context } from "../context.js";
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { withNodeErrors } from "../node-errors.js";
-import { say, sayTable } from "../output.js";
+import { say, sayTable } from "../output/output.js";
 import { flagOption } from "./options.js";
 
 const text = (describe: string, group?: string): Options => ({

@@ -1,9 +1,9 @@
 import type { Argv } from "yargs";
-import { shownBytes } from "../byte-text.js";
-import { withClient } from "../cluster-request.js";
+import { shownBytes } from "../input/byte-text.js";
+import { withClient } from "../connect/cluster-request.js";
 import type { Chosen, Context } from "../context.js";
 import { EXIT } from "../exit-codes.js";
-import { bytesFields, sayJson, sayTable } from "../output.js";
+import { bytesFields, sayJson, sayTable } from "../output/output.js";
 import { clusterOptions, encodingOption } from "./options.js";
 
 export function routesCommands(parser: Argv, context: Context, chosen: Chosen): Argv {

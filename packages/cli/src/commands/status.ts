@@ -1,16 +1,16 @@
 import type { Argv } from "yargs";
 import type { Heading } from "../commands.js";
 import type { Chosen, Context } from "../context.js";
-import { parseDuration } from "../duration.js";
-import { findEndpoints, namedCluster, stoppedHint } from "../endpoints.js";
+import { parseDuration } from "../input/duration.js";
+import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.js";
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { demandOneCluster, readNodeRows } from "../node-table.js";
-import type { NodeRow } from "../node-table.js";
-import { sayJson, sayTable } from "../output.js";
-import type { Cell } from "../output.js";
-import { findTls } from "../tls.js";
+import { demandOneCluster, readNodeRows } from "../output/node-table.js";
+import type { NodeRow } from "../output/node-table.js";
+import { sayJson, sayTable } from "../output/output.js";
+import type { Cell } from "../output/output.js";
+import { findTls } from "../connect/tls.js";
 import { endpointOptions, flagOption, jsonOption, timeoutOption } from "./options.js";
 
 const HEADS = ["name", "client", "role", "term", "commit", "applied", "revision", "hash", "fsm_sync_mode"];

@@ -2,14 +2,14 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import type { InspectedRecord, Inspection } from "@raftkv/node";
 import type { Argv } from "yargs";
-import { unescapeText } from "../arguments.js";
+import { unescapeText } from "../input/arguments.js";
 import type { Chosen, Context } from "../context.js";
-import { directoryArgument } from "../directory-argument.js";
+import { directoryArgument } from "../input/directory-argument.js";
 import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { ProgressBar } from "../progress-bar.js";
-import { say, sayChunk, sayJson } from "../output.js";
+import { ProgressBar } from "../output/progress-bar.js";
+import { say, sayChunk, sayJson } from "../output/output.js";
 import { jsonOption } from "./options.js";
 
 /** Damage, and what only somebody else's hand can have done, is the negative answer to `verify`. */

@@ -1,7 +1,7 @@
 import type { Readable } from "node:stream";
 import { badLine, parseExportLine } from "../export-format.js";
-import { linesOf } from "../json-lines.js";
-import { counted } from "../numbers.js";
+import { linesOf } from "./json-lines.js";
+import { counted } from "./numbers.js";
 import { SeenKeys } from "./seen-keys.js";
 
 /** A file that was pasted twice would fill the screen; the rest is counted. */

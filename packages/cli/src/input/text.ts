@@ -1,4 +1,4 @@
-import { textOf } from "../output.js";
+import { textOf } from "../output/output.js";
 
 /** How editors and shells save text: Windows PowerShell writes UTF-16 for `>`, Notepad calls it "Unicode". */
 export type TextEncoding = "UTF-8" | "UTF-16LE" | "UTF-16BE" | "UTF-32";

@@ -1,5 +1,5 @@
 import { usageError } from "../errors.js";
-import { wholeNumber } from "../numbers.js";
+import { wholeNumber } from "../input/numbers.js";
 
 /** The client has the same limit, but is not loaded for a command line that is wrong. */
 const MARGIN_PERCENT_MAX = 50;

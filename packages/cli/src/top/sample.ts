@@ -1,8 +1,8 @@
 import { probeMetrics } from "../cluster/probe.js";
-import type { Endpoint } from "../endpoints.js";
-import { readNodeRows } from "../node-table.js";
-import type { NodeRow } from "../node-table.js";
-import type { Tls } from "../tls.js";
+import type { Endpoint } from "../connect/endpoints.js";
+import { readNodeRows } from "../output/node-table.js";
+import type { NodeRow } from "../output/node-table.js";
+import type { Tls } from "../connect/tls.js";
 import { MetricsText } from "./metrics-text.js";
 
 export interface NodeSample {

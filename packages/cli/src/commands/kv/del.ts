@@ -1,10 +1,10 @@
 import type { Argv } from "yargs";
-import { withClient } from "../../cluster-request.js";
+import { withClient } from "../../connect/cluster-request.js";
 import type { Chosen, Context } from "../../context.js";
 import { EXIT } from "../../exit-codes.js";
-import { keysOf } from "../../key-arguments.js";
-import { keyValueJson, keyValueLine } from "../../key-value-text.js";
-import { say, sayJson } from "../../output.js";
+import { keysOf } from "../../input/key-arguments.js";
+import { keyValueJson, keyValueLine } from "../../output/key-value-text.js";
+import { say, sayJson } from "../../output/output.js";
 import { flagOption } from "../options.js";
 import { keyNotFound } from "./get.js";
 import { rangeOptions } from "./options.js";

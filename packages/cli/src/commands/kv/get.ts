@@ -1,12 +1,12 @@
 import type { Argv } from "yargs";
-import { argumentBytes, encodedBytes } from "../../byte-text.js";
-import { withClient } from "../../cluster-request.js";
+import { argumentBytes, encodedBytes } from "../../input/byte-text.js";
+import { withClient } from "../../connect/cluster-request.js";
 import type { Chosen, Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
-import { keyValueJson } from "../../key-value-text.js";
-import { wholeNumber } from "../../numbers.js";
-import { sayBytes, sayJson } from "../../output.js";
+import { keyValueJson } from "../../output/key-value-text.js";
+import { wholeNumber } from "../../input/numbers.js";
+import { sayBytes, sayJson } from "../../output/output.js";
 import { clusterOptions } from "../options.js";
 import { KEY, encodingOptions, readOptions } from "./options.js";
 

@@ -1,5 +1,5 @@
 import type { Argv } from "yargs";
-import { keyRangeOptions } from "../../key-arguments.js";
+import { keyRangeOptions } from "../../input/key-arguments.js";
 import { clusterOptions, encodingOption, textOption } from "../options.js";
 
 export const KEY = { type: "string", demandOption: true, describe: "the key: any bytes" } as const;

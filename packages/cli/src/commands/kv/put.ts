@@ -1,17 +1,17 @@
 import type { Argv } from "yargs";
-import { bytesOf } from "../../arguments.js";
-import { argumentBytes, encodedBytes, inputBytes } from "../../byte-text.js";
-import type { Encoding } from "../../byte-text.js";
-import { withClient } from "../../cluster-request.js";
-import type { ClusterOptions } from "../../cluster-request.js";
+import { bytesOf } from "../../input/arguments.js";
+import { argumentBytes, encodedBytes, inputBytes } from "../../input/byte-text.js";
+import type { Encoding } from "../../input/byte-text.js";
+import { withClient } from "../../connect/cluster-request.js";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
 import type { Chosen, Context } from "../../context.js";
-import { findEndpoints } from "../../endpoints.js";
+import { findEndpoints } from "../../connect/endpoints.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
-import { keyValueJson } from "../../key-value-text.js";
-import { wholeNumber } from "../../numbers.js";
-import { say, sayBytes, sayJson } from "../../output.js";
-import { readValue } from "../../standard-input.js";
+import { keyValueJson } from "../../output/key-value-text.js";
+import { wholeNumber } from "../../input/numbers.js";
+import { say, sayBytes, sayJson } from "../../output/output.js";
+import { readValue } from "../../input/standard-input.js";
 import { clusterOptions, flagOption, textOption } from "../options.js";
 import { KEY, encodingOptions } from "./options.js";
 

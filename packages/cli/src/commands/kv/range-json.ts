@@ -1,7 +1,7 @@
 import type { RangeResult } from "@raftkv/client";
-import { keyValueJson } from "../../key-value-text.js";
-import { sayChunk } from "../../output.js";
-import type { Output } from "../../output.js";
+import { keyValueJson } from "../../output/key-value-text.js";
+import { sayChunk } from "../../output/output.js";
+import type { Output } from "../../output/output.js";
 
 /**
  * Writes a range as one JSON object, `{"revision":7,"entries":[…],"more":false}`, a page at a time and as fast as somebody reads it:

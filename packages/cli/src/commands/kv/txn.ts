@@ -1,22 +1,22 @@
 import type { OperationResult, TxnResult } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { withClient } from "../../cluster-request.js";
+import { withClient } from "../../connect/cluster-request.js";
 import type { Chosen, Context } from "../../context.js";
-import { findEndpoints } from "../../endpoints.js";
+import { findEndpoints } from "../../connect/endpoints.js";
 import { usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
 import { decodeText, encodingOf, whyNoText } from "../../input/text.js";
-import { keyValueJson, keyValueLine } from "../../key-value-text.js";
-import type { Encodings, FoundKey } from "../../key-value-text.js";
-import { say, sayJson } from "../../output.js";
-import { readValue } from "../../standard-input.js";
+import { keyValueJson, keyValueLine } from "../../output/key-value-text.js";
+import type { Encodings, FoundKey } from "../../output/key-value-text.js";
+import { say, sayJson } from "../../output/output.js";
+import { readValue } from "../../input/standard-input.js";
 import { parseTxnJson } from "../../txn/json-form.js";
 import { txnOf } from "../../txn/plan.js";
 import type { TxnPlan } from "../../txn/plan.js";
 import { parseTxnText } from "../../txn/text-form.js";
 import { clusterOptions } from "../options.js";
-import type { ClusterOptions } from "../../cluster-request.js";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { encodingOptions } from "./options.js";
 
 const HINT =

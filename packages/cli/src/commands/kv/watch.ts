@@ -1,18 +1,18 @@
 import type { WatchEvent } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { encodedBytes } from "../../byte-text.js";
-import { withClient } from "../../cluster-request.js";
-import type { ClusterOptions } from "../../cluster-request.js";
+import { encodedBytes } from "../../input/byte-text.js";
+import { withClient } from "../../connect/cluster-request.js";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
 import type { Chosen, Context } from "../../context.js";
 import { usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
-import { keysOf } from "../../key-arguments.js";
-import type { KeyArguments } from "../../key-arguments.js";
-import { keyValueJson, lineOf } from "../../key-value-text.js";
-import type { Encodings } from "../../key-value-text.js";
-import { wholeNumber } from "../../numbers.js";
-import { bytesFields, sayChunk } from "../../output.js";
+import { keysOf } from "../../input/key-arguments.js";
+import type { KeyArguments } from "../../input/key-arguments.js";
+import { keyValueJson, lineOf } from "../../output/key-value-text.js";
+import type { Encodings } from "../../output/key-value-text.js";
+import { wholeNumber } from "../../input/numbers.js";
+import { bytesFields, sayChunk } from "../../output/output.js";
 import { flagOption, textOption } from "../options.js";
 import { rangeOptions } from "./options.js";
 

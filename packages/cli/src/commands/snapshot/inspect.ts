@@ -1,13 +1,13 @@
 import { statSync } from "node:fs";
 import type { SnapshotFileError, SnapshotInspection } from "@raftkv/node";
-import { unescapeText } from "../../arguments.js";
+import { unescapeText } from "../../input/arguments.js";
 import type { Context } from "../../context.js";
-import { fileArgument } from "../../directory-argument.js";
+import { fileArgument } from "../../input/directory-argument.js";
 import { CliError, usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
-import { say, sayJson } from "../../output.js";
-import { Progress } from "../../progress-lines.js";
+import { say, sayJson } from "../../output/output.js";
+import { Progress } from "../../output/progress-lines.js";
 
 const MIB = 1024 * 1024;
 const SHOWN_FROM_BYTES = 64 * MIB;

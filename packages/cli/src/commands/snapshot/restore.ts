@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import type { InitialMember, Restored } from "@raftkv/node";
-import { unescapeText } from "../../arguments.js";
-import { splitAddress } from "../../address.js";
+import { unescapeText } from "../../input/arguments.js";
+import { splitAddress } from "../../connect/address.js";
 import { DEFAULT_DIRECTORY, nodeDirectory, readCluster, writeCluster } from "../../cluster/directory.js";
 import type { ClusterState } from "../../cluster/directory.js";
 import { withClusterLock } from "../../cluster/lock.js";
@@ -9,12 +9,12 @@ import { makeDirectory, removeEmpty } from "../../cluster/make-directory.js";
 import { checkWish, planCluster } from "../../cluster/plan.js";
 import type { ClusterWish } from "../../cluster/plan.js";
 import type { Context } from "../../context.js";
-import { directoryArgument } from "../../directory-argument.js";
+import { directoryArgument } from "../../input/directory-argument.js";
 import { usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
-import { counted, wholeNumber } from "../../numbers.js";
-import { say, sayJson } from "../../output.js";
+import { counted, wholeNumber } from "../../input/numbers.js";
+import { say, sayJson } from "../../output/output.js";
 import { damageIsNo, fileProgress, snapshotPath } from "./inspect.js";
 
 export interface RestoreArguments {

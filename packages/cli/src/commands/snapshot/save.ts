@@ -12,23 +12,23 @@ import {
 import type { IncomingMessage } from "node:http";
 import { basename, dirname, join } from "node:path";
 import type { SnapshotFileParser } from "@raftkv/node";
-import { unescapeText } from "../../arguments.js";
-import { splitAddress } from "../../address.js";
+import { unescapeText } from "../../input/arguments.js";
+import { splitAddress } from "../../connect/address.js";
 import { probeReason } from "../../cluster/probe.js";
 import type { Context } from "../../context.js";
-import { fileArgument } from "../../directory-argument.js";
-import { parseDuration } from "../../duration.js";
-import { findEndpoints, namedCluster, stoppedHint, wantedCluster } from "../../endpoints.js";
-import type { ClusterIdArgument } from "../../endpoints.js";
+import { fileArgument } from "../../input/directory-argument.js";
+import { parseDuration } from "../../input/duration.js";
+import { findEndpoints, namedCluster, stoppedHint, wantedCluster } from "../../connect/endpoints.js";
+import type { ClusterIdArgument } from "../../connect/endpoints.js";
 import { CliError, usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
-import { endpointsOfOneCluster } from "../../node-table.js";
-import { counted } from "../../numbers.js";
-import { say, sayJson } from "../../output.js";
-import { Progress } from "../../progress-lines.js";
-import { findTls, requestOver, whyNoAnswer, whyNoTls } from "../../tls.js";
-import type { Tls, TlsArguments } from "../../tls.js";
+import { endpointsOfOneCluster } from "../../output/node-table.js";
+import { counted } from "../../input/numbers.js";
+import { say, sayJson } from "../../output/output.js";
+import { Progress } from "../../output/progress-lines.js";
+import { findTls, requestOver, whyNoAnswer, whyNoTls } from "../../connect/tls.js";
+import type { Tls, TlsArguments } from "../../connect/tls.js";
 
 export interface SaveArguments extends TlsArguments, ClusterIdArgument {
   readonly file: string;

@@ -1,10 +1,10 @@
 import type { Client } from "@raftkv/client";
-import type { Context } from "./context.js";
-import { parseDuration } from "./duration.js";
+import type { Context } from "../context.js";
+import { parseDuration } from "../input/duration.js";
 import { findEndpoints, namedCluster, stoppedHint, wantedCluster } from "./endpoints.js";
 import type { ClusterIdArgument } from "./endpoints.js";
-import { CliError } from "./errors.js";
-import { EXIT, isExitCode } from "./exit-codes.js";
+import { CliError } from "../errors.js";
+import { EXIT, isExitCode } from "../exit-codes.js";
 import { findTls, inOptions } from "./tls.js";
 import type { TlsArguments } from "./tls.js";
 

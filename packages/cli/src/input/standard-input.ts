@@ -1,7 +1,7 @@
 import { fstatSync } from "node:fs";
 import { Readable } from "node:stream";
-import { CliError, usageError } from "./errors.js";
-import { EXIT } from "./exit-codes.js";
+import { CliError, usageError } from "../errors.js";
+import { EXIT } from "../exit-codes.js";
 
 /** No cluster takes larger values: it is the most that `--max-value-bytes` of a node may be. */
 const VALUE_BYTES_MAX = 256 * 1024 * 1024;

@@ -3,10 +3,10 @@ import { request as requestInClear } from "node:http";
 import type { ClientRequest, IncomingMessage, RequestOptions } from "node:http";
 import type { SecureContext } from "node:tls";
 import { PemError, wholeCertificates } from "@raftkv/node/files";
-import { unescapeText } from "./arguments.js";
-import type { Context } from "./context.js";
-import { fileArgument } from "./directory-argument.js";
-import { usageError } from "./errors.js";
+import { unescapeText } from "../input/arguments.js";
+import type { Context } from "../context.js";
+import { fileArgument } from "../input/directory-argument.js";
+import { usageError } from "../errors.js";
 
 /** What every command that talks to a cluster takes of it; see commands/options.ts. */
 export interface TlsArguments {

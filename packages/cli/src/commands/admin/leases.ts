@@ -1,16 +1,16 @@
 import { LEASE_MARGIN_PERCENT, LEASE_MARGIN_PERCENT_MAX } from "@raftkv/client";
 import type { LeaderLeasesStatus } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { unescapeText } from "../arguments.js";
-import { withClient } from "../cluster-request.js";
-import type { ClusterOptions } from "../cluster-request.js";
-import type { Chosen, Context } from "../context.js";
-import { usageError } from "../errors.js";
-import { EXIT } from "../exit-codes.js";
-import type { ExitCode } from "../exit-codes.js";
-import { wholeNumber } from "../numbers.js";
-import { say, sayJson } from "../output.js";
-import { clusterOptions, textOption } from "./options.js";
+import { unescapeText } from "../../input/arguments.js";
+import { withClient } from "../../connect/cluster-request.js";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
+import type { Chosen, Context } from "../../context.js";
+import { usageError } from "../../errors.js";
+import { EXIT } from "../../exit-codes.js";
+import type { ExitCode } from "../../exit-codes.js";
+import { wholeNumber } from "../../input/numbers.js";
+import { say, sayJson } from "../../output/output.js";
+import { clusterOptions, textOption } from "../options.js";
 
 interface LeasesOptions extends ClusterOptions {
   readonly switch: string | undefined;

@@ -1,10 +1,10 @@
 import { dirname, resolve } from "node:path";
 import { normalAddress } from "./address.js";
-import { unescapeText } from "./arguments.js";
-import { clusterIdIn } from "./cluster/cluster-id.js";
-import { findCluster, readCluster, requireCluster } from "./cluster/directory.js";
-import { runningNodes } from "./cluster/running.js";
-import { usageError } from "./errors.js";
+import { unescapeText } from "../input/arguments.js";
+import { clusterIdIn } from "../cluster/cluster-id.js";
+import { findCluster, readCluster, requireCluster } from "../cluster/directory.js";
+import { runningNodes } from "../cluster/running.js";
+import { usageError } from "../errors.js";
 
 /** A node to talk to. The name is known when the address came from a cluster file. */
 export interface Endpoint {

@@ -1,5 +1,5 @@
 import { unescapeText } from "./arguments.js";
-import { usageError } from "./errors.js";
+import { usageError } from "../errors.js";
 
 /** @throws {CliError} USAGE, naming the option. */
 export function wholeNumber(option: string, shielded: string, min = 0): number {

@@ -1,7 +1,7 @@
 import { bytesOf, unescapeText } from "./arguments.js";
-import { usageError } from "./errors.js";
-import { decodeText, encodingOf } from "./input/text.js";
-import { textOf } from "./output.js";
+import { usageError } from "../errors.js";
+import { decodeText, encodingOf } from "./text.js";
+import { textOf } from "../output/output.js";
 
 /** How bytes are typed and printed. `raw` is as they are. */
 export const ENCODINGS = ["raw", "hex", "base64"] as const;

@@ -1,5 +1,5 @@
-import { isLoopback } from "./address.js";
-import type { Tls } from "./tls.js";
+import { isLoopback } from "../connect/address.js";
+import type { Tls } from "../connect/tls.js";
 
 /** Of a cluster that is reached over TLS the members talk over TLS as well, as far as can be known here. */
 function certificateFlags({ cert }: Tls): readonly string[] {

@@ -1,11 +1,11 @@
 import type { NodeStatus, StatusMember } from "@raftkv/node";
-import { normalAddress } from "./address.js";
-import { probeStatus } from "./cluster/probe.js";
-import type { Probe } from "./cluster/probe.js";
-import type { Endpoint } from "./endpoints.js";
-import { CliError, usageError } from "./errors.js";
-import { EXIT } from "./exit-codes.js";
-import type { Tls } from "./tls.js";
+import { normalAddress } from "../connect/address.js";
+import { probeStatus } from "../cluster/probe.js";
+import type { Probe } from "../cluster/probe.js";
+import type { Endpoint } from "../connect/endpoints.js";
+import { CliError, usageError } from "../errors.js";
+import { EXIT } from "../exit-codes.js";
+import type { Tls } from "../connect/tls.js";
 
 /** To hash so many keys takes a node half a second, and ten million of them minutes. */
 const QUICKLY_HASHED_KEYS = 20_000;

@@ -1,8 +1,8 @@
 import type { Readable } from "node:stream";
-import { CliError, usageError } from "./errors.js";
-import { EXIT } from "./exit-codes.js";
-import { ENCODING_BYTES, decodeText, encodingOf, whyNoText } from "./input/text.js";
-import type { TextEncoding } from "./input/text.js";
+import { CliError, usageError } from "../errors.js";
+import { EXIT } from "../exit-codes.js";
+import { ENCODING_BYTES, decodeText, encodingOf, whyNoText } from "./text.js";
+import type { TextEncoding } from "./text.js";
 
 /** The largest key and value that any cluster takes, in base64, and what is around them. */
 const LINE_BYTES_MAX = 400 * 1024 * 1024;

@@ -2,8 +2,8 @@ import type { Range } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { argumentBytes } from "./byte-text.js";
 import type { Encoding } from "./byte-text.js";
-import { flagOption } from "./commands/options.js";
-import { usageError } from "./errors.js";
+import { flagOption } from "../commands/options.js";
+import { usageError } from "../errors.js";
 
 /** One key or several, as `del`, `range` and `watch` take them. */
 export interface KeyArguments {

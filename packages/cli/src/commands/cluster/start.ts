@@ -1,19 +1,19 @@
 import { relative } from "node:path";
-import { findCluster, readIfSound } from "../cluster/directory.js";
-import type { ClusterNode } from "../cluster/directory.js";
-import type { ClusterWish } from "../cluster/plan.js";
-import { endedNodes, startCluster, waitUntilServing } from "../cluster/start.js";
-import type { EndedNode, StartedCluster } from "../cluster/start.js";
-import { stopNodes, stopProcesses } from "../cluster/stop.js";
-import { listenForStop, watchNodes } from "../cluster/supervise.js";
-import type { StopSignal } from "../cluster/supervise.js";
-import type { Context } from "../context.js";
-import { formatDuration } from "../duration.js";
-import { CliError } from "../errors.js";
-import { EXIT } from "../exit-codes.js";
-import type { ExitCode } from "../exit-codes.js";
-import { say, sayJson, sayTable } from "../output.js";
-import { nowAndThen } from "../progress-lines.js";
+import { findCluster, readIfSound } from "../../cluster/directory.js";
+import type { ClusterNode } from "../../cluster/directory.js";
+import type { ClusterWish } from "../../cluster/plan.js";
+import { endedNodes, startCluster, waitUntilServing } from "../../cluster/start.js";
+import type { EndedNode, StartedCluster } from "../../cluster/start.js";
+import { stopNodes, stopProcesses } from "../../cluster/stop.js";
+import { listenForStop, watchNodes } from "../../cluster/supervise.js";
+import type { StopSignal } from "../../cluster/supervise.js";
+import type { Context } from "../../context.js";
+import { formatDuration } from "../../input/duration.js";
+import { CliError } from "../../errors.js";
+import { EXIT } from "../../exit-codes.js";
+import type { ExitCode } from "../../exit-codes.js";
+import { say, sayJson, sayTable } from "../../output/output.js";
+import { nowAndThen } from "../../output/progress-lines.js";
 
 export interface ClusterStartOptions {
   readonly directory: string;

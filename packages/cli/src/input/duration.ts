@@ -1,5 +1,5 @@
 import { unescapeText } from "./arguments.js";
-import { usageError } from "./errors.js";
+import { usageError } from "../errors.js";
 
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 /** Timers of 2^31 ms or more fire at once (J). */

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { visible, visibleLines } from "@raftkv/node/visible-text";
-import type { ErrorReport } from "./errors.js";
+import type { ErrorReport } from "../errors.js";
 
 /** Where a command writes. Data goes to `out`, everything that is said about it to `err`. */
 export interface Output {
