@@ -1,5 +1,5 @@
 /**
- * The history of what clients asked and what they were told. Every checker reads it; `docs/histories.md` describes it
+ * The history of what clients asked and what they were told. Every checker reads it; `tests/jepsen-lite/src/check/README.md` describes it
  * for those who write one. An operation is one flat object that survives JSON unchanged.
  */
 

@@ -1,6 +1,6 @@
 /**
  * Judges histories: what clients asked, what they were told, and in which order. Plain functions without I/O.
- * The format and what each check proves: `docs/histories.md`.
+ * The format and what each check proves: `tests/jepsen-lite/src/check/README.md`.
  */
 export type * from "./history.js";
 export { HistoryError } from "./errors.js";

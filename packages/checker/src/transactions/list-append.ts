@@ -13,7 +13,7 @@ import { findReadAnomalies } from "./read-anomalies.js";
  * - `G1a`: read what a failed transaction appended. `G1b`: read the middle of another transaction.
  * - `internal`: a transaction contradicts itself. `incompatible order`: two reads that no one list can have given.
  * - `duplicate element`, `phantom element` (nobody appended it), `lost element` (acknowledged, and missing later).
- * - The others are cycles of dependencies, see `docs/histories.md`.
+ * - The others are cycles of dependencies, see `tests/jepsen-lite/src/check/README.md`.
  */
 export type TransactionAnomaly =
   | CycleName

@@ -15,7 +15,7 @@ import { packedBytesMax } from "../wire/msgpack.js";
 import { NODE_FRAME_LEADER, NODE_FRAME_MEMBERS, NODE_FRAME_REPLIES, Op, REPLY_ERROR } from "../op.js";
 import type { LeaseInfo, RangeFound, Route, TxnOpResult, TxnResult } from "./reply.js";
 
-/** A reply in the form that travels. Its fields are those of the interfaces in reply.ts, in docs/protocol.md's order. */
+/** A reply in the form that travels. Its fields are those of the interfaces in reply.ts, in docs/reference/protocol.md's order. */
 export type WireReply = readonly [requestId: number, op: number, ...fields: unknown[]];
 
 /** @param previous what was there before, null for nothing; left out when it was not asked for. */

@@ -113,7 +113,7 @@ export function addCheckCommand(parser: Argv, run: (arguments_: CheckArguments) 
         })
         .epilogue(
           "The last line is `linearizable` (exit code 0), `not linearizable` (1) or `undecided` (3: a limit ended the search). " +
-            "2: the file cannot be read as such a history. Formats and models: docs/histories.md.",
+            "2: the file cannot be read as such a history. Formats and models: tests/jepsen-lite/src/check/README.md.",
         ),
     (values) => {
       run({

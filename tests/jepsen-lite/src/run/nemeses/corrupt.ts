@@ -6,7 +6,7 @@ import type { Nemesis, Scene } from "./nemesis.js";
 
 /** How a node says that its data is damaged. */
 const DAMAGED_EXIT = 76;
-/** Of a segment of the log (docs/wal-format.md). */
+/** Of a segment of the log (docs/reference/wal-format.md). */
 const HEADER_BYTES = 512;
 
 interface Damage {
