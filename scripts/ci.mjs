@@ -1,12 +1,13 @@
-// What .ci/run runs: install, build, all tests as `npm test` runs them, lint. The last line is `N passed, N failed`, whatever
+// What .ci/run runs: install, build, `npm test`, `npm run test:tools`, lint. The last line is `N passed, N failed`, whatever
 // came before it: each test counts, lint is one check, and an install or a build that fails is one failure.
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { run } from "./child.mjs";
-import { sumUp, testAll } from "./test.mjs";
+import { TOOL_RUNS, everydayFiles } from "./suite/plan.mjs";
+import { runFiles, sumUp } from "./test.mjs";
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
-let totals = { passed: 0, skipped: 0, failed: [] };
+const totals = { passed: 0, skipped: 0, failed: [] };
 
 /** Some tests watch system calls and skip themselves without strace: the build machine gets it where that is possible. */
 async function installStrace() {
@@ -23,6 +24,13 @@ function succeeded(title, exitCode) {
   return exitCode === 0;
 }
 
+async function count(files) {
+  const { passed, skipped, failed } = await runFiles(files);
+  totals.passed += passed;
+  totals.skipped += skipped;
+  totals.failed.push(...failed);
+}
+
 async function checkEverything() {
   await import("./node-version.mjs");
   const { install } = await import("./install.mjs");
@@ -30,7 +38,10 @@ async function checkEverything() {
   const { lint } = await import("./lint.mjs");
   const [installed] = await Promise.all([install(), installStrace()]);
   if (!succeeded("install", installed)) return;
-  if (succeeded("build", await build())) totals = await testAll();
+  if (succeeded("build", await build())) {
+    await count(everydayFiles());
+    await count(TOOL_RUNS);
+  }
   // Also when the build failed: lint says in words which import is not allowed.
   if (succeeded("lint", await lint())) totals.passed += 1;
 }

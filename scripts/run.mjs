@@ -54,6 +54,7 @@ const TASKS = {
   "check:packages": async () => (await import("./check-packages.mjs")).checkPackages(),
   pack: async (args) => (await import("./check-packages.mjs")).packPackages(args),
   test: async (args) => (await import("./test.mjs")).test(args),
+  "test:tools": async (args) => (await import("./test.mjs")).testTools(args),
   lint: async () => (await import("./lint.mjs")).lint(),
   format: (args) => run(join("node_modules", ".bin", "oxfmt"), args),
 };

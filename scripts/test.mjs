@@ -1,9 +1,17 @@
-// `npm test`. Without arguments all files run side by side, in several processes; with arguments, in one mocha.
+// `npm test`. Without arguments the files run side by side, in several processes; with arguments, in one mocha.
 import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { run } from "./child.mjs";
 import { MOCHA } from "./suite/batch.mjs";
-import { batchesOf, compiledPath, recordTimes, recordedTimes, testFiles } from "./suite/plan.mjs";
+import {
+  TOOL_RUNS,
+  batchesOf,
+  compiledPath,
+  everydayFiles,
+  recordTimes,
+  recordedTimes,
+  testFiles,
+} from "./suite/plan.mjs";
 import { runPool } from "./suite/pool.mjs";
 
 /** Half of the tests wait for nodes and timers, so a processor has room for more than one process. */
@@ -60,9 +68,8 @@ export function poolSettings(env) {
   };
 }
 
-/** Runs all tests, and resolves with the totals of `runPool`. */
-export async function testAll(settings = poolSettings(process.env)) {
-  const files = testFiles();
+/** Runs test files side by side, and resolves with the totals of `runPool`. */
+export async function runFiles(files, settings = poolSettings(process.env)) {
   console.log(`${files.length} test files, in ${settings.workers} processes at a time`);
   const totals = await runPool(batchesOf(files, recordedTimes()), {
     ...settings,
@@ -84,18 +91,24 @@ export function sumUp({ passed, skipped, failed }) {
 }
 
 /**
- * Runs all tests, or those that the arguments name: test files (source or compiled), mocha's own options.
+ * Runs the everyday tests, or those that the arguments choose of all: test files (source or compiled), mocha's own options.
  * Resolves with 0 when all passed, and with 2 when an argument or a variable is wrong.
  */
-export async function test(args) {
-  let start;
+export async function test(args, files = everydayFiles()) {
+  let given, settings;
   try {
-    const [given, settings] = [mochaArguments(args), poolSettings(process.env)];
-    start = () =>
-      args.length === 0 ? testAll(settings).then(sumUp) : run(process.execPath, [MOCHA, ...given]);
+    given = mochaArguments(args);
+    settings = poolSettings(process.env);
   } catch (error) {
     console.error(`error: ${error.message}`);
     return 2;
   }
-  return start();
+  return args.length === 0
+    ? sumUp(await runFiles(files, settings))
+    : run(process.execPath, [MOCHA, ...given]);
+}
+
+/** `npm run test:tools`. */
+export function testTools(args) {
+  return test(args, TOOL_RUNS);
 }

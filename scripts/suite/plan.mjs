@@ -9,6 +9,27 @@ const USUAL_SECONDS = 1;
 /** A process needs half a second to load the packages, so short files share one, up to this much time together. */
 const BATCH_SECONDS = 12;
 
+/**
+ * The short runs of the long commands, each with a mutant or a control. They take as much of the processors as hundreds of
+ * other files, so `npm test` leaves them to `npm run test:tools`, and CI runs both.
+ */
+export const TOOL_RUNS = [
+  "bench/dist/sides/echo.test.js",
+  "packages/raft/dist-test/sim/real-log.test.js",
+  "packages/raft/dist-test/sim/simulation.test.js",
+  "scripts/mutants.test.mjs",
+  "tests/jepsen-lite/dist/exactly-once.test.js",
+  "tests/jepsen-lite/dist/group-commit.test.js",
+  "tests/jepsen-lite/dist/hostile.test.js",
+  "tests/jepsen-lite/dist/members/show.test.js",
+  "tests/jepsen-lite/dist/power-loss/catalog.test.js",
+  "tests/jepsen-lite/dist/power-loss/coverage.test.js",
+  "tests/jepsen-lite/dist/power-loss/run.test.js",
+  "tests/jepsen-lite/dist/run/run.test.js",
+  "tests/jepsen-lite/dist/snapshot.test.js",
+  "tests/jepsen-lite/dist/sync-order.test.js",
+];
+
 /** `packages/raft/test/core/election.test.ts` -> the file that mocha can run. */
 export function compiledPath(source) {
   if (!source.endsWith(".ts")) return source;
@@ -31,13 +52,20 @@ export function testFiles() {
     .sort((left, right) => (left < right ? -1 : 1));
 }
 
+/** What `npm test` runs. */
+export function everydayFiles() {
+  return testFiles().filter((file) => !TOOL_RUNS.includes(file));
+}
+
 /** Seconds by file, as they were measured last. They only decide the order: wrong ones make a run longer, and nothing else. */
 export function recordedTimes() {
   return JSON.parse(readFileSync(TIMES, "utf8"));
 }
 
+/** Keeps the times of the files that did not run. */
 export function recordTimes(secondsByFile) {
-  const slow = Object.entries(secondsByFile)
+  const slow = Object.entries({ ...recordedTimes(), ...secondsByFile })
+    .filter(([file]) => existsSync(file))
     .map(([file, seconds]) => [file, Math.round(seconds)])
     .filter(([, seconds]) => seconds > USUAL_SECONDS)
     .sort(([left], [right]) => (left < right ? -1 : 1));

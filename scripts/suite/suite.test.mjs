@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "chai";
-import { batchesOf, compiledPath, testFiles } from "./plan.mjs";
+import { TOOL_RUNS, batchesOf, compiledPath, everydayFiles, testFiles } from "./plan.mjs";
 import { runPool } from "./pool.mjs";
 
 describe("the plan of a test run", () => {
@@ -18,6 +18,10 @@ describe("the plan of a test run", () => {
     const sources = known.split("\n").filter((path) => existsSync(path));
     expect(sources.length).to.be.above(100);
     expect(testFiles()).to.include.members(sources.map(compiledPath));
+  });
+
+  it("gives each file either to npm test or to npm run test:tools", () => {
+    expect([...everydayFiles(), ...TOOL_RUNS]).to.have.members(testFiles());
   });
 
   it("has each file once: the longest first and alone, the short ones of a package together", () => {

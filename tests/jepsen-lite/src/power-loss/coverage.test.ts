@@ -108,11 +108,15 @@ async function runTraced(disk: PowerLossDisk, trace: string): Promise<void> {
   const ended = new Promise<number | null>((resolve) => child.once("close", resolve));
   let pid = 0;
   try {
-    pid = await until("the node serves", async () => {
-      const status = await fetch(`http://127.0.0.1:${client}/v1/status`);
-      const { pid: own, role } = (await status.json()) as { pid: number; role: string };
-      return role === "leader" ? own : null;
-    });
+    pid = await until(
+      "the node serves",
+      async () => {
+        const status = await fetch(`http://127.0.0.1:${client}/v1/status`);
+        const { pid: own, role } = (await status.json()) as { pid: number; role: string };
+        return role === "leader" ? own : null;
+      },
+      { limitMs: 90_000 },
+    );
     const connection = await connect({ endpoints: [`127.0.0.1:${client}`] });
     for (let turn = 0; turn < 6; turn += 1) {
       await Promise.all(
