@@ -121,9 +121,12 @@ export class Lease {
     this.#clear();
     const leftMs = this.#untilMs - performance.now();
     const spentMs = this.ttlMs - leftMs;
-    const keepInMs = Math.max(this.ttlMs / 10, this.ttlMs / 3 - spentMs, 1);
+    const untilLostMs = leftMs - this.#marginMs;
+    // The pause between two tries shrinks towards the end, or the lease would be lost during it although the cluster is back.
+    const pauseMs = Math.min(this.ttlMs / 10, untilLostMs / 4);
+    const keepInMs = Math.max(pauseMs, this.ttlMs / 3 - spentMs, 1);
     this.#keepTimer = timer(keepInMs, () => this.#keeper.renew(this));
-    this.#lossTimer = timer(Math.max(1, leftMs - this.#marginMs), () => this.#expire());
+    this.#lossTimer = timer(Math.max(1, untilLostMs), () => this.#expire());
   }
 
   #expire(): void {

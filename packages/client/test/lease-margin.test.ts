@@ -1,3 +1,4 @@
+import { Lease } from "@raftkv/client";
 import type { Client, RaftKvError } from "@raftkv/client";
 import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
@@ -65,6 +66,24 @@ describe("the margin of a lease", function () {
     expect(lock.signal.aborted).to.equal(false);
     expect(lock.remainingMs).to.be.within(1, 5_000);
   });
+
+  // The first row is a lock of 10 s whose renewal has met the default deadline of 5 s.
+  for (const [marginPercent, spentPercent] of [
+    [10, 84],
+    [30, 62],
+    [50, 45],
+  ] as const) {
+    it(`one of ${marginPercent} % leaves another try when ${spentPercent} % of the time is spent`, async () => {
+      const ttlMs = 1_000;
+      const sentAt = performance.now() - (ttlMs * spentPercent) / 100;
+      // Timers fire in their order however late they are, so this judges no time.
+      const first = await new Promise((resolve) => {
+        const keeper = { renew: () => resolve("tried again"), forget: () => {} };
+        void new Lease(keeper as never, { lease: 1, ttlMs, sentAt, marginPercent }, () => resolve("lost"));
+      });
+      expect(first).to.equal("tried again");
+    });
+  }
 
   it("one that is not allowed is refused before a lease is granted", async () => {
     const { state, connect } = await fakeCluster();
