@@ -51,3 +51,50 @@ describe("where else a member is looked for (R25)", () => {
     expect(found).to.deep.equal([["first:1"], ["second:1"], []]);
   });
 });
+
+describe("where others are told that a member is (R25)", () => {
+  /** Handshakes with n2, each with what it said and where it was dialled, and the address that is told afterwards. */
+  const cases: readonly (readonly [string, readonly (readonly [string, string | null])[], string])[] = [
+    ["is the configured address while it answers there", [["inner:1", "n2:7501"]], "n2:7501"],
+    [
+      "stays that when it dials in and says the same",
+      [
+        ["inner:1", "n2:7501"],
+        ["inner:1", null],
+      ],
+      "n2:7501",
+    ],
+    [
+      "is that again once it answers there",
+      [
+        ["inner:1", "inner:1"],
+        ["inner:1", "n2:7501"],
+      ],
+      "n2:7501",
+    ],
+    [
+      "is what it says when it dials in from a new place",
+      [
+        ["n2:7501", "n2:7501"],
+        ["new:1", null],
+      ],
+      "new:1",
+    ],
+    [
+      "is what it says when it answers only there",
+      [
+        ["inner:1", "n2:7501"],
+        ["inner:1", "inner:1"],
+      ],
+      "inner:1",
+    ],
+  ];
+  for (const [title, handshakes, told] of cases) {
+    it(title, () => {
+      const whereabouts = new Whereabouts([]);
+      for (const [advertisePeer, dialled] of handshakes)
+        whereabouts.heard(identity("n2", { advertisePeer }), identity("n1"), dialled);
+      expect(whereabouts.asHeard([member("n2")])).to.deep.equal([member("n2", told)]);
+    });
+  }
+});

@@ -234,7 +234,7 @@ export class Formation {
       this.#answered.set(peer.name, { id: serverId(id), peer: address, client });
     }
     this.#remember(peer);
-    this.#locate(peer);
+    this.#locate(peer, address);
     const { name, serverId: own } = this.#record;
     if (peer.members.some((known) => known.name === name && known.serverId === own)) {
       this.#confirmedBy.add(peer.name);
@@ -245,16 +245,16 @@ export class Formation {
 
   /** A peer looked for another member at this address. Where members have swapped theirs, that is how they hear of each other. */
   overhear(peer: PeerIdentity): void {
-    if (judgePeer(this, peer) === null) this.#locate(peer);
+    if (judgePeer(this, peer) === null) this.#locate(peer, null);
   }
 
   /** Only a member of this very cluster is believed where it is, and where the others are (R25). */
-  #locate(peer: PeerIdentity): void {
+  #locate(peer: PeerIdentity, address: string | null): void {
     if (!this.formed || peer.clusterId !== this.#record.clusterId || this.member(peer.serverId) === null)
       return;
     const all = (): string => JSON.stringify(this.members.map((member) => this.elsewhere(member)));
     const before = all();
-    this.#whereabouts.heard(peer, this.identity());
+    this.#whereabouts.heard(peer, this.identity(), address);
     if (all() !== before) this.#context.onMembers();
   }
 

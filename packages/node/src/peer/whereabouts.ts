@@ -13,6 +13,8 @@ export class Whereabouts {
   readonly #listed: ReadonlyMap<string, string>;
   /** Where members have said that they are, by server id. */
   readonly #said = new Map<string, string>();
+  /** Where this node reached each member last, and where that one said it was at the time, by server id. */
+  readonly #reached = new Map<string, { readonly address: string; readonly said: string }>();
   /** Where each member said that all are, by its server id. */
   readonly #told = new Map<string, readonly PeerMember[]>();
 
@@ -20,8 +22,12 @@ export class Whereabouts {
     this.#listed = new Map(initialCluster.map((member) => [member.name, formatHostPort(member)]));
   }
 
-  /** `peer` is a member of this cluster, and has said who it is. */
-  heard(peer: PeerIdentity, own: PeerIdentity): void {
+  /**
+   * `peer` is a member of this cluster, and has said who it is.
+   * @param address where this node dialled it; null when it is the one that dialled.
+   */
+  heard(peer: PeerIdentity, own: PeerIdentity, address: string | null = null): void {
+    if (address !== null) this.#reached.set(peer.serverId, { address, said: peer.advertisePeer });
     if (mayHaveMoved(peer) || own.membersIndex > 0) this.#said.set(peer.serverId, peer.advertisePeer);
     else this.#said.delete(peer.serverId);
     // A node that is where it was is dialled by those that moved. Two that have both moved need a third to tell them.
@@ -33,9 +39,17 @@ export class Whereabouts {
     return this.#said.get(serverId) ?? null;
   }
 
-  /** The members as others are told: each where it has said that it is. */
+  /**
+   * The members as others are told: each where it has said that it is, unless it answers where the configuration has it. What it says
+   * may be of no use to others, as behind a forwarded port, and a node of an older version dials nothing but what it is told.
+   */
   asHeard(members: readonly PeerMember[]): readonly PeerMember[] {
-    return members.map((member) => ({ ...member, peer: this.said(member.serverId ?? "") ?? member.peer }));
+    return members.map((member) => {
+      const id = member.serverId ?? "";
+      const [said, reached] = [this.said(id), this.#reached.get(id)];
+      const isInPlace = reached?.address === member.peer && reached.said === said;
+      return said === null || isInPlace ? member : { ...member, peer: said };
+    });
   }
 
   /** The other addresses of a member. One that was never met has none: whoever answered there could take its name. */
