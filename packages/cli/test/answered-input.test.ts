@@ -15,7 +15,7 @@ async function check({ args, exit, input, prints }: AnsweredLine, world: World):
   expect(all.includes(prints), `${all.toString("latin1")} has ${prints.toString("latin1")}`).to.equal(true);
 }
 
-describe("what docs/reference/cli-errors.md says of", function () {
+describe("what command-lines.md says of", function () {
   this.timeout(60_000);
   let cluster: Awaited<ReturnType<typeof startTestCluster>>;
   let cwd = "";

@@ -20,14 +20,14 @@ async function check({ args, code, exit, input, says }: WrongLine, world: World)
   expect(captured.code).to.equal(exit);
 }
 
-describe("what docs/reference/cli-errors.md says of wrong command lines:", () => {
+describe("what cli-errors.md and command-lines.md say of wrong command lines:", () => {
   const cwd = temporaryDirectory();
   for (const line of wrongLines("Wrong command lines")) {
     it(line.typed, () => check(line, { cwd: cwd() }));
   }
 });
 
-describe("what docs/reference/cli-errors.md says of refusals of a cluster:", function () {
+describe("what cli-errors.md and command-lines.md say of refusals of a cluster:", function () {
   this.timeout(60_000);
   const node = new OneNode();
   before(() => node.start());
@@ -37,7 +37,7 @@ describe("what docs/reference/cli-errors.md says of refusals of a cluster:", fun
   }
 });
 
-describe("what docs/reference/cli-errors.md says of a cluster that is down:", function () {
+describe("what cli-errors.md and command-lines.md say of a cluster that is down:", function () {
   this.timeout(60_000);
   const cwd = temporaryDirectory();
   for (const line of wrongLines("With the cluster down")) {

@@ -17,7 +17,7 @@ function namesIn(text: string, head: RegExp, member: RegExp): string[] {
 
 describe("docs/client.md", () => {
   const text = readFileSync(new URL("../../../docs/client.md", import.meta.url), "utf8");
-  const sources = readdirSync(SRC)
+  const sources = readdirSync(SRC, { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".ts"))
     .map((name) => readFileSync(new URL(name, SRC), "utf8"));
   const has = (name: string): boolean => new RegExp(`\\b${name}\\b`).test(text);
@@ -42,8 +42,12 @@ describe("docs/client.md", () => {
     expect(methods.length).to.be.at.least(35);
     expect(methods.filter((name) => !internal.has(name) && !has(name))).to.deep.equal([]);
   });
+});
+
+describe("docs/reference/cli-errors.md", () => {
+  const text = readFileSync(new URL("../../../docs/reference/cli-errors.md", import.meta.url), "utf8");
 
   it("tells of every error's code", () => {
-    expect(Object.keys(ERRORS).filter((code) => !has(code))).to.deep.equal([]);
+    expect(Object.keys(ERRORS).filter((code) => !text.includes(`\`${code}\``))).to.deep.equal([]);
   });
 });

@@ -77,8 +77,8 @@ describe("the configuration file", () => {
     expect(() => parse("# nothing yet\n")).to.throw("--name is missing");
   });
 
-  it("of docs/operating.md is one", () => {
-    const docs = readFileSync(new URL("../../../docs/operating.md", import.meta.url), "utf8");
+  it("of docs/reference/settings.md is one", () => {
+    const docs = readFileSync(new URL("../../../docs/reference/settings.md", import.meta.url), "utf8");
     const example = docs.split("```yaml\n")[1]?.split("```")[0] ?? "";
     expect(parse(example)).to.include({ name: "n1", start: "init", maxValueBytes: 2 * 1024 * 1024 });
   });

@@ -21,8 +21,8 @@ function names(option: string): string[] {
   return [flagOf(option), environmentNameOf(option), keyOf(option)].map((name) => `\`${name}\``);
 }
 
-describe("docs/operating.md", () => {
-  const text = readFileSync(new URL("../../../docs/operating.md", import.meta.url), "utf8");
+describe("docs/reference/settings.md", () => {
+  const text = readFileSync(new URL("../../../docs/reference/settings.md", import.meta.url), "utf8");
   const rows = text.split("\n").filter((line) => /^\| `--\S+` \| `[A-Z_]+` \| /.test(line));
 
   for (const [name, knob] of Object.entries(KNOBS) as [string, Knob][]) {

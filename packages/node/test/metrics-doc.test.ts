@@ -25,10 +25,9 @@ function kindOf(registry: Registry, name: string, text: string): string {
   return new RegExp(`^# TYPE ${name} (\\w+)$`, "m").exec(text)?.[1] ?? "none";
 }
 
-describe("the table of metrics in docs/operating.md", () => {
-  const docs = readFileSync(new URL("../../../docs/operating.md", import.meta.url), "utf8");
-  const section = docs.split("\n## Metrics\n")[1]?.split("\n## ")[0] ?? "";
-  const lines = section.split("\n").filter((line) => line.startsWith("| `"));
+describe("the table of metrics in docs/reference/metrics.md", () => {
+  const docs = readFileSync(new URL("../../../docs/reference/metrics.md", import.meta.url), "utf8");
+  const lines = docs.split("\n").filter((line) => line.startsWith("| `"));
   const rows = lines.map((line): Row => {
     const { name = "", labels = "", kind = "", meaning = "" } = ROW.exec(line)?.groups ?? {};
     if (name === "") throw new Error(`no row of a metric: ${line}`);

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 
-/** One row of a table of docs/reference/cli-errors.md: what is typed, and what comes of it. */
+/** One row of a table of command lines: what is typed, and what comes of it. */
 export interface WrongLine {
   /** Arguments behind `raftkv`. */
   readonly args: readonly string[];
@@ -13,7 +13,10 @@ export interface WrongLine {
   readonly exit: number;
 }
 
-const DOCS = new URL("../../../../docs/reference/cli-errors.md", import.meta.url);
+/** The manual shows a few rows as examples, and the others stand beside the tests. Both paths count from `dist-test/support`. */
+const PAGES = ["../../../../docs/reference/cli-errors.md", "../../test/support/command-lines.md"].map(
+  (path) => new URL(path, import.meta.url),
+);
 const ROW = /^\| `(?<typed>.*)` \| (?<says>.*) \| (?<code>[A-Z_]+) \| (?<exit>\d+) \|$/;
 
 /** `printf 'a\n'` is the one way to pipe something in; words are split at spaces, but within quotes. */
@@ -52,15 +55,17 @@ const ANSWERED_ROW = /^\| `(?<typed>.*)` \| (?:`(?<prints>.*)`)? ?\| (?<exit>\d+
 
 /** @throws {Error} there is none: nothing would be tested. */
 function rowsBelow(heading: string): string[] {
-  const section = readFileSync(DOCS, "utf8").split(`\n## ${heading}\n`)[1]?.split("\n#", 1)[0] ?? "";
-  const lines = section.split("\n").filter((line) => line.startsWith("| `"));
-  if (lines.length === 0) throw new Error(`docs/reference/cli-errors.md has no table below "${heading}"`);
+  const lines = PAGES.flatMap((page) => {
+    const section = readFileSync(page, "utf8").split(`\n## ${heading}\n`)[1]?.split("\n#", 1)[0] ?? "";
+    return section.split("\n").filter((line) => line.startsWith("| `"));
+  });
+  if (lines.length === 0) throw new Error(`there is no table of command lines below "${heading}"`);
   return lines;
 }
 
 function groupsOf(line: string, row: RegExp): Readonly<Record<string, string | undefined>> {
   const found = row.exec(line)?.groups;
-  if (found === undefined) throw new Error(`a row of docs/reference/cli-errors.md is none: ${line}`);
+  if (found === undefined) throw new Error(`a row of a table of command lines is malformed: ${line}`);
   return found;
 }
 
