@@ -10,7 +10,7 @@ RUN npm install --global --no-audit --no-fund /packed/*.tgz \
     && rm -rf /packed /root/.npm \
     && install --directory --owner=node --group=node --mode=0700 /var/lib/raftkv
 USER node
-# Every setting is a variable: docs/operating.md.
+# Every setting is a variable: docs/reference/settings.md.
 ENV RAFTKV_DATA_DIR=/var/lib/raftkv
 # Some 30 MiB less memory: a node leaves little garbage for V8's young generation. And one thread for collecting and compiling, not four, which stand in each other's way on few processors.
 ENV NODE_OPTIONS="--max-semi-space-size=4 --v8-pool-size=1"

@@ -1,4 +1,4 @@
-# Rules for Prometheus. The job of the nodes is called raftkv here; what each metric means stands in docs/operating.md.
+# Rules for Prometheus. The job of the nodes is called raftkv here; what each metric means stands in docs/reference/metrics.md.
 groups:
   - name: raftkv
     rules:

@@ -77,7 +77,7 @@ function processMetrics(): Registry {
 
 /**
  * Prometheus metrics of one node. Figures that the parts keep anyway are read when they are asked for, so that counting
- * costs nothing on the way of a write. docs/operating.md says what each one means.
+ * costs nothing on the way of a write. docs/reference/metrics.md says what each one means.
  */
 export function createMetrics(source: MetricsSource): NodeMetrics {
   const registry = new Registry();

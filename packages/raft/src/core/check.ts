@@ -5,7 +5,7 @@ import type { ProgressStatus, RaftStatus } from "./status.js";
 
 /**
  * The invariants of one server, over one state and over two that follow each other. Pure; run after every step in
- * tests and in simulation. `docs/rules.md` lists them.
+ * tests and in simulation. `packages/raft/test/core/README.md` lists them.
  */
 export function checkInvariants(now: RaftStatus, before: RaftStatus | null): void {
   checkPointers(now);
