@@ -159,6 +159,28 @@ describe("raftkv snapshot", function () {
     expect(inUse.err).to.contain("FOREIGN_DATA");
   });
 
+  it("restores onto fresh disks, which hold lost+found, and not beside anything else", async () => {
+    await run("save", "file");
+    const member = ["--name", "n1", "--initial-cluster", "n1=127.0.0.1:7501", "--data-dir"];
+    const cluster = ["--nodes", "1", "--client-port", "0", "--peer-port", "0", "--dir"];
+    const cases = [
+      [member, ["lost+found"], 0],
+      [member, ["lost+found", "wal/lost+found"], 0],
+      [cluster, ["lost+found"], 0],
+      [member, ["lost+found", "photos"], 2],
+      [member, ["wal/lost+found", "wal/1.wal"], 2],
+      [cluster, ["lost+found", "photos"], 2],
+    ] as const;
+    for (const [at, [args, names, code]] of cases.entries()) {
+      const paths = names.map((name) => join(directory(), `disk${at}`, name));
+      for (const path of paths) mkdirSync(path, { recursive: true });
+      const ended = await run("restore", "file", ...args, `disk${at}`);
+      expect(ended, `${names.join()}: ${ended.err}`).to.include({ code });
+      expect(ended.err).not.to.contain("lost+found");
+      expect(paths.filter((path) => existsSync(path))).to.deep.equal(paths);
+    }
+  });
+
   it("refuses what does not go together", async () => {
     await run("save", "file");
     for (const [args, says] of [

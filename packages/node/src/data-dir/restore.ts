@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { createReadStream, statSync } from "node:fs";
 import { readdir, rm, rmdir } from "node:fs/promises";
-import { dirname, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import {
   SnapshotFileParser,
   Store,
@@ -12,7 +12,7 @@ import {
   receiveSnapshot,
 } from "@raftkv/store";
 import type { Checkpoint, SnapshotAbout, SnapshotWriter } from "@raftkv/store";
-import { demandMounted, markMounts } from "./mount-marker.js";
+import { demandMounted, markMounts, markerOf } from "./mount-marker.js";
 import { DataDirectoryError } from "../errors.js";
 import { FIRST_GROUP } from "../group/open-group.js";
 import { createDirectory, newRecord, saveRecord } from "./identity.js";
@@ -124,11 +124,22 @@ async function takeAway({ dataDir, outermost }: Place): Promise<void> {
   }
 }
 
-async function demandEmpty(dataDir: string): Promise<void> {
-  const found = await readdir(dataDir).catch((error: NodeJS.ErrnoException) => {
+/** The names in a directory, without the `lost+found` that every fresh disk has. */
+async function namesIn(directory: string): Promise<readonly string[]> {
+  const names = await readdir(directory).catch((error: NodeJS.ErrnoException) => {
     if (error.code === "ENOENT") return [];
     throw error;
   });
+  return names.filter((name) => name !== "lost+found");
+}
+
+async function demandEmpty(dataDir: string): Promise<void> {
+  // The log may have a fresh disk of its own.
+  const log = join(dataDir, "wal");
+  const isLogEmpty =
+    statSync(log, { throwIfNoEntry: false })?.isDirectory() === true && (await namesIn(log)).length === 0;
+  const harmless = isLogEmpty ? ["wal", basename(markerOf(log))] : [];
+  const found = (await namesIn(dataDir)).filter((name) => !harmless.includes(name));
   if (found.length === 0) return;
   throw new DataDirectoryError(
     "FOREIGN_DATA",

@@ -111,9 +111,9 @@ function demandNew(directory: string, asked: string | undefined): void {
   if (readCluster(directory) !== null) {
     throw usageError(`${name} holds a cluster: a snapshot is restored into a new --dir`, "NOT_EMPTY");
   }
-  // Our own lock is in it already.
+  // Our own lock is in it already, and every fresh disk has a lost+found.
   const found = existsSync(directory)
-    ? readdirSync(directory).find((entry) => !entry.startsWith("cluster."))
+    ? readdirSync(directory).find((entry) => !entry.startsWith("cluster.") && entry !== "lost+found")
     : null;
   if (found === null || found === undefined) return;
   throw usageError(`${name} is not empty (${found} …): a snapshot is restored into a new --dir`, "NOT_EMPTY");
