@@ -210,6 +210,21 @@ describe("raftkv status", () => {
     expect(different.code).to.equal(1);
   });
 
+  const busy = [
+    ["Too Many Connections", "", "it has too many connections"],
+    ["Service Unavailable", "too many HTTP requests are under way\n", "too many HTTP requests are under way"],
+    ["Service Unavailable", '{"error":"this node does not serve"}', "this node does not serve"],
+  ] as const;
+  for (const [phrase, body, says] of busy) {
+    it(`says why a node answers 503, and so does health: ${says}`, async () => {
+      const node = await start((_, response) => response.writeHead(503, phrase).end(body));
+      for (const command of ["status", "health"]) {
+        const { out, err } = await raftkv([command, "--endpoints", node.endpoint]);
+        expect(out.toString() + err, command).to.contain(says);
+      }
+    });
+  }
+
   const broken: Readonly<Record<string, Parameters<typeof fakeNode>[0]>> = {
     "an answer that is not JSON": (_, response) => response.end("<html>"),
     "JSON that is no status": (_, response) => answerJson(response, 200, { name: 7 }),

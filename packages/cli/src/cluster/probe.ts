@@ -59,10 +59,17 @@ async function httpRequest(address: string, path: string, question: Question): P
 }
 
 async function answerOf(response: IncomingMessage, body: string): Promise<Probe<HttpAnswer>> {
-  const reason = await whyNoTls(response);
+  const reason = whyNoRoom(response, body) ?? (await whyNoTls(response));
   return reason === null
     ? { ok: true, value: { status: response.statusCode ?? 0, body } }
     : { ok: false, reason };
+}
+
+/** A node that turns a request away before it reads it says so in the status line, or in plain text. */
+function whyNoRoom({ statusCode, statusMessage }: IncomingMessage, body: string): string | null {
+  if (statusCode !== 503) return null;
+  if (statusMessage === "Too Many Connections") return "it has too many connections (HTTP 503)";
+  return body.startsWith("too many HTTP requests") ? "too many HTTP requests are under way (HTTP 503)" : null;
 }
 
 function looksLikeStatus(value: unknown): value is NodeStatus {
@@ -92,7 +99,10 @@ export async function probeStatus(
   if (!answer.ok) return answer;
   const { status, body } = answer.value;
   if (status === 421) return { ok: false, reason: "it is a node's address for other nodes" };
-  if (status !== 200) return { ok: false, reason: `it answered HTTP ${status}` };
+  if (status !== 200) {
+    const said = status === 503 ? probeReason(body) : null;
+    return { ok: false, reason: said ?? `it answered HTTP ${status}` };
+  }
   try {
     const content: unknown = JSON.parse(body);
     if (looksLikeStatus(content)) return { ok: true, value: content };
