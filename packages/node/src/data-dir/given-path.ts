@@ -53,7 +53,8 @@ const ANYWHERE: readonly Oddity[] = [
   { pattern: /\ufffd/, name: characterName },
   { pattern: /\s(?=\/|$)/, name: (found) => `${characterName(found)} at the end of a name` },
   { pattern: /["“”„]|['`‘’«»]$/, name: quote },
-  { pattern: /\$(?:[{(]\w+[})]?|[A-Za-z_]\w*)/, name: variable },
+  // Between a letter and a small one, as in `ca$h`, a dollar is a part of the word.
+  { pattern: /\$(?:[{(]\w+[})]?|[A-Z_]\w*|(?<!\p{L}\$)[a-z]\w*)/u, name: variable },
   {
     pattern: /(?<=^|\/)%(?:[a-zA-Z]|\w+%)(?=\/|$)/,
     name: (found) => `a placeholder (${found}), which nothing replaces here`,
@@ -87,13 +88,16 @@ function missingPart(path: string): string {
 }
 
 /** White space at the end does not count, as with every other setting. */
-function meantPath({ setting, text }: Given, kind: string, around: Surroundings): string {
+function meantPath({ setting, text }: Given, kind: "a file" | "a directory", around: Surroundings): string {
   const trimmed = text.trimEnd();
   if (trimmed === "" || text.includes("\0")) throw new ConfigurationError(setting, text, kind);
   const path = absolute(trimmed, around);
-  const oddity = oddityIn(trimmed, AT_START) ?? oddityIn(missingPart(path), ANYWHERE);
+  const atStart = oddityIn(trimmed, AT_START);
+  const oddity = atStart ?? oddityIn(missingPart(path), ANYWHERE);
   if (oddity === null) return path;
-  throw new ConfigurationError(setting, text, `the plain path of ${kind}: this one has ${oddity}`);
+  const wayOut =
+    atStart === null && kind === "a directory" ? ". If that is its name, make the directory first" : "";
+  throw new ConfigurationError(setting, text, `the plain path of ${kind}: this one has ${oddity}${wayOut}`);
 }
 
 /**

@@ -61,6 +61,21 @@ describe("a path as env files, units and YAML hand it over", () => {
       expect(read(text)).to.equal(resolve(folder, text));
   });
 
+  it("is taken with a dollar inside a word, unless that looks like a variable", () => {
+    for (const text of ["my$data", "ca$h/n1", "Prüf$tand"])
+      expect(read(text)).to.equal(resolve(folder, text));
+    for (const text of ["n$ID", "n${id}", "raftkv-$name", "data/$name"])
+      expect(() => read(text), text).to.throw(ConfigurationError, "a variable");
+  });
+
+  it("says how to get a name that is meant as it stands, and that works", () => {
+    for (const text of ["Team #blue", "data/$RECYCLE", "%d/n1"]) {
+      expect(() => read(text), text).to.throw(ConfigurationError, "make the directory first");
+      mkdirSync(join(folder, text), { recursive: true });
+      expect(read(text)).to.equal(join(folder, text));
+    }
+  });
+
   it("is taken below a folder that is there, whatever that is called", () => {
     mkdirSync(join(folder, '"$work" #a'));
     expect(read(join(folder, '"$work" #a', "n1"))).to.equal(join(folder, '"$work" #a', "n1"));
