@@ -70,13 +70,21 @@ export function remarksOnMounts(dataDir: string, tables: MountTables = readMount
   return missing === null ? [] : [visible(`the data in ${dataDir} may be an old copy, since ${missing}`)];
 }
 
+/** `npm start` keeps its cluster in the folder in which it is typed, and nobody types in a folder whose disk is missing. */
+function placesAboveLocalCluster(dataDir: string): readonly string[] {
+  const cluster = dirname(dataDir);
+  const isLocal = basename(cluster) === ".raftkv" && existsSync(join(cluster, "cluster.json"));
+  return isLocal ? placesOf(dirname(cluster)) : [];
+}
+
 /** The mount points to remember. Whoever keeps a node in /tmp or /dev/shm for a test wants no marker beside these. */
 function pointsToMark(dataDir: string, tables: MountTables): readonly string[] {
   const mounted = mountedPoints(tables);
   const real = realPlace(dataDir);
   const temporary = real.startsWith(realPlace(tmpdir()) + sep) ? placesOf(tmpdir()) : [];
+  const others = [...temporary, ...placesAboveLocalCluster(dataDir)];
   return [...placesOfLog(dataDir), ...placesOf(dataDir)].filter((place) => {
-    const isShared = temporary.includes(place) || (place !== real && mounted.get(place) === "tmpfs");
+    const isShared = others.includes(place) || (place !== real && mounted.get(place) === "tmpfs");
     return mounted.has(place) && !isShared;
   });
 }

@@ -135,6 +135,19 @@ describe("a data directory whose disk is not mounted (R25)", () => {
     expect(readdirSync(folder)).to.deep.equal(["a disk"]);
   });
 
+  it("leaves no marker outside the .raftkv of a cluster on one machine", () => {
+    const mounted = tables([{ point: disk }]);
+    for (const checkout of ["", "raftkv", "me/src/raftkv"]) {
+      const cluster = join(disk, checkout, ".raftkv");
+      mkdirSync(cluster, { recursive: true });
+      writeFileSync(join(cluster, "cluster.json"), "{}");
+      expect(markMounts(join(cluster, "n1"), mounted)).to.deep.equal([]);
+      expect(readdirSync(folder)).to.deep.equal(["a disk"]);
+    }
+    markMounts(join(disk, "by hand", ".raftkv", "n1"), mounted);
+    expect(existsSync(markerOf(disk))).to.equal(true);
+  });
+
   it("keeps a node with --init from starting, from its first start on a bind mount on", async function () {
     const run = (command: string, ...args: string[]) => spawnSync(command, args, { timeout: 20_000 }).status;
     const source = join(folder, "source");
