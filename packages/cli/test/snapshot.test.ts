@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import {
   existsSync,
   mkdirSync,
@@ -178,6 +179,20 @@ describe("raftkv snapshot", function () {
       expect(ended, `${names.join()}: ${ended.err}`).to.include({ code });
       expect(ended.err).not.to.contain("lost+found");
       expect(paths.filter((path) => existsSync(path))).to.deep.equal(paths);
+    }
+  });
+
+  it("names the directory in the command to type next so that a shell reads it back", async () => {
+    await run("save", "file");
+    const cluster = ["--nodes", "1", "--client-port", "0", "--peer-port", "0"];
+    for (const name of ["my cluster", "Jo's", "ca$h (Prüfung)"]) {
+      const { out } = await run("restore", "file", "--dir", name, ...cluster);
+      const [, typed = ""] = /cluster start --dir (.*)/.exec(out.toString()) ?? [];
+      const read = execFileSync("sh", ["-c", `printf '[%s]' ${typed}`], {
+        encoding: "utf8",
+        timeout: 20_000,
+      });
+      expect(read).to.equal(`[${name}]`);
     }
   });
 

@@ -5,6 +5,7 @@ import { clusterIdIn } from "../cluster/cluster-id.js";
 import { findCluster, readCluster, requireCluster } from "../cluster/directory.js";
 import { runningNodes } from "../cluster/running.js";
 import { usageError } from "../errors.js";
+import { shellWord } from "../output/shell-word.js";
 
 /** A node to talk to. The name is known when the address came from a cluster file. */
 export interface Endpoint {
@@ -87,8 +88,7 @@ export function stoppedHint(...from: Parameters<typeof localCluster>): string | 
   const state = directory === null ? null : readCluster(directory);
   if (directory === null || state === null || runningNodes(directory, state).length > 0) return null;
   // Elsewhere it would make another one.
-  const dir =
-    findCluster(dirname(resolve(from[2]))) === directory ? ` --dir ${JSON.stringify(directory)}` : "";
+  const dir = findCluster(dirname(resolve(from[2]))) === directory ? ` --dir ${shellWord(directory)}` : "";
   return `no node of the cluster in ${directory} runs: \`raftkv cluster start${dir}\` resumes it`;
 }
 

@@ -14,6 +14,7 @@ import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
 import { say, sayJson, sayTable } from "../../output/output.js";
 import { nowAndThen } from "../../output/progress-lines.js";
+import { shellWord } from "../../output/shell-word.js";
 
 export interface ClusterStartOptions {
   readonly directory: string;
@@ -49,7 +50,7 @@ async function sayServing(
 function directoryFlag(context: Context, directory: string): string {
   if (findCluster(context.cwd) === directory) return "";
   const near = relative(context.cwd, directory);
-  return ` --dir ${near === "" || near.startsWith("..") ? directory : near}`;
+  return ` --dir ${shellWord(near === "" || near.startsWith("..") ? directory : near)}`;
 }
 
 /** Lines that can be pasted into another terminal, about nodes that run. */

@@ -15,6 +15,7 @@ import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
+import { shellWord } from "../../output/shell-word.js";
 import { damageIsNo, fileProgress, snapshotPath } from "./inspect.js";
 
 export interface RestoreArguments {
@@ -94,7 +95,7 @@ async function restoreCluster(context: Context, argv: RestoreArguments): Promise
       writeCluster(directory, { ...state, nodes });
       return done;
     });
-    const dir = argv.dir === undefined ? "" : ` --dir ${argv.dir}`;
+    const dir = argv.dir === undefined ? "" : ` --dir ${shellWord(unescapeText(argv.dir))}`;
     tell(context, argv, restored, directory, [
       `restored ${counted(wish.nodes ?? 3, "node")} in ${directory}`,
       `Now type: ${context.commandName ?? "raftkv"} cluster start${dir}`,
