@@ -203,8 +203,8 @@ describe("a wrong command line ends with 2 and says what is wrong:", () => {
     expect(readdirSync(cwd())).to.deep.equal([]);
   });
 
-  it("a directory that is not empty and holds no cluster", async () => {
-    mkdirSync(join(cwd(), "mine"));
+  it("a directory that is not empty and holds no cluster, where lost+found does not count", async () => {
+    mkdirSync(join(cwd(), "mine", "lost+found"), { recursive: true });
     writeFileSync(join(cwd(), "mine", "thesis.txt"), "");
     const { code, err } = await raftkv(["cluster", "start", "--dir", "mine"], { cwd: cwd() });
     expect(err).to.match(/mine holds no cluster, but it is not empty \(thesis\.txt/);

@@ -66,9 +66,9 @@ function refuseRunning(directory: string, state: ClusterState): void {
 }
 
 function refuseForeign(directory: string): void {
-  // Our own lock is in it already.
+  // Our own lock is in it already, and every fresh disk has a lost+found.
   const content = existsSync(directory)
-    ? readdirSync(directory).filter((name) => !name.startsWith("cluster."))
+    ? readdirSync(directory).filter((name) => !name.startsWith("cluster.") && name !== "lost+found")
     : [];
   if (content.length === 0) return;
   throw usageError(
