@@ -48,6 +48,7 @@ describe("a file of several certificates", () => {
     "as it is": ALL,
     "with CR LF": ALL.replaceAll("\n", "\r\n"),
     "with CR alone": ALL.replaceAll("\n", "\r"),
+    "with a NUL at its end": `${ALL}\0`,
     "without its last newline": ALL.trimEnd(),
     "with a byte-order mark before each": [FIRST, SECOND, THIRD].map((one) => `\ufeff${one}`).join(""),
     "with one indented": between(SECOND_LINES.map((line) => `  ${line}\t`)),

@@ -41,7 +41,11 @@ interface Found {
  * @throws {PemError} one of them is damaged, or there is none.
  */
 export function wholeCertificates(file: Uint8Array): Buffer {
-  const found = blocksOf(Buffer.from(file).toString("utf8"))
+  // A program that writes a C string whole leaves a NUL behind the last certificate.
+  const text = Buffer.from(file)
+    .toString("utf8")
+    .replace(/(?<=-----\s*)\0$/, "");
+  const found = blocksOf(text)
     .filter(({ label }) => CERTIFICATE_LABELS.has(label))
     .map(certificateOf);
   if (found.length === 0) throw new PemError("there is no line -----BEGIN CERTIFICATE-----");
