@@ -49,19 +49,27 @@ export class MemberService {
     group: ServingGroup["group"],
     asker: Asker,
   ): void {
-    const answer = (): void => asker.answer(memberListReply(requestId, group.members.list()), 0);
+    const answer = (members: readonly MemberInfo[]): void =>
+      asker.answer(memberListReply(requestId, members), 0);
     if (!linearizable) {
-      answer();
+      answer(group.members.list());
       return;
     }
+    const expiresAtMs = expiryOf(deadlineMs, this.#options);
+    const granted = (): void =>
+      group.members.listCommitted({
+        expiresAtMs,
+        done: (_leader, members) => answer(members),
+        refused: (refusal) => asker.refused(requestId, refusal),
+      });
     // The leader alone knows who is alive, and how far each is; that it leads, a majority says now.
     const refused = (isLate = false): void =>
       asker.refused(requestId, isLate ? NOT_SHOWN : notLeader(group.leader));
     if (!group.leads) refused();
     else
       group.readByMajority({
-        expiresAtMs: expiryOf(deadlineMs, this.#options),
-        granted: () => (group.leads ? answer() : refused()),
+        expiresAtMs,
+        granted: () => (group.leads ? granted() : refused()),
         refused,
       });
   }

@@ -74,6 +74,8 @@ export class Members {
   readonly #options: MembersOptions;
   #queue: Asked[] = [];
   #underWay: UnderWay | null = null;
+  /** Those who wait for the configuration to be committed, to be told the members. */
+  readonly #listers: MembersAsker[] = [];
   #seen: { readonly configuration: Configuration; readonly isCommitted: boolean } | null = null;
   readonly #pace = new Pace();
   #nextLookMs = 0;
@@ -102,6 +104,12 @@ export class Members {
     return membersOf(this.#view(), raft.status().leader);
   }
 
+  /** As a leader has them once they are committed: a change that is only in its log may yet be truncated (R21). */
+  listCommitted(asker: MembersAsker): void {
+    this.#listers.push(asker);
+    this.#tellListers();
+  }
+
   /** The core did not do what it was asked for. Returns false when that was not asked for here. */
   refused({ command, reason }: Refusal): boolean {
     const asked = this.#underWay;
@@ -121,9 +129,11 @@ export class Members {
   /** To be called behind everything that the core was told or did. */
   observe(): void {
     const { onConfiguration, raft } = this.#options;
+    // Before the next change begins.
+    this.#tellListers();
     this.#settle();
     const { configuration, configurationIndex } = raft;
-    const isCommitted = configurationIndex <= raft.commitIndex;
+    const isCommitted = this.#isCommitted;
     if (this.#seen?.configuration === configuration && this.#seen.isCommitted === isCommitted) return;
     this.#seen = { configuration, isCommitted };
     onConfiguration(configuration, configurationIndex, isCommitted);
@@ -144,7 +154,24 @@ export class Members {
     this.#queue = [];
     this.#underWay = null;
     for (const { asker } of queue) asker?.refused(STOPPING);
+    for (const asker of this.#listers.splice(0)) asker.refused(STOPPING);
     asked?.asker?.refused(asked.entry === null ? STOPPING : OUTCOME_UNKNOWN);
+  }
+
+  /** Whether the configuration in force is. */
+  get #isCommitted(): boolean {
+    const { raft } = this.#options;
+    return raft.configurationIndex <= raft.commitIndex;
+  }
+
+  #tellListers(): void {
+    if (this.#listers.length === 0) return;
+    const { leader, raft } = this.#options;
+    if (raft.isLeader && !this.#isCommitted) return;
+    for (const asker of this.#listers.splice(0)) {
+      if (raft.isLeader) asker.done(leader(), this.list());
+      else asker.refused(notLeader(leader()));
+    }
   }
 
   #view(): MembersView {
@@ -162,8 +189,11 @@ export class Members {
 
   #next(): void {
     while (this.#underWay === null) {
-      const asked = this.#queue.shift();
+      const [asked] = this.#queue;
       if (asked === undefined) return;
+      // Judged by a configuration that is truncated later, a change that is asked for again would be told as done, and be lost (C8).
+      if (asked.wish.kind !== "transfer" && this.#options.raft.isLeader && !this.#isCommitted) return;
+      this.#queue.shift();
       this.#begin(asked);
     }
   }
@@ -201,7 +231,7 @@ export class Members {
     const { formatOfAll, logFormat, raft, step } = this.#options;
     const isOn = isSameLease(lease, raft.configuration.lease ?? null);
     const refusal = lease === null ? null : leasesRefusal({ inForce: logFormat(), ofAll: formatOfAll() });
-    if (isOn && raft.configurationIndex <= raft.commitIndex) this.#done(asked);
+    if (isOn) this.#done(asked);
     else if (refusal !== null) asked.asker?.refused(refusal);
     else {
       this.#underWay = { ...asked, doing: "change", entry: null };
@@ -308,6 +338,10 @@ export class Members {
   }
 
   #expire(nowMs: number): void {
+    for (const asker of this.#listers.splice(0)) {
+      if (asker.expiresAtMs > nowMs) this.#listers.push(asker);
+      else asker.refused(unavailable("a change of the members is not committed yet"));
+    }
     const isLate = ({ asker }: Asked): boolean => asker !== null && asker.expiresAtMs <= nowMs;
     const late = this.#queue.filter(isLate);
     if (late.length > 0) this.#queue = this.#queue.filter((asked) => !isLate(asked));
