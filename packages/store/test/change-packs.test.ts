@@ -9,11 +9,12 @@ import { nextTurn } from "../dist/bytes/turns.js";
 import { ALL_CHANGES, changesIn, isMark, revisionOfChange } from "../dist/record/record-keys.js";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 import { expectContents } from "./support/expect-contents.js";
-import { whenCollected } from "./support/expect-records.js";
+import { collectAndClose, expectRecords, whenCollected } from "./support/expect-records.js";
 import { HeldDisk } from "./support/held-disk.js";
 import { applyTo, durableNow, modelOf, openWithGroup, whenWritten } from "./support/log.js";
 import type { KeyOperation, Operation } from "./support/model.js";
 import { Random } from "./support/random.js";
+import { dumpRecords } from "./support/recording-disk.js";
 import { until } from "./support/until.js";
 
 const OPTIONS = {
@@ -144,6 +145,24 @@ describe("Changes in packs", () => {
     expect([raw.length, raw.some(([key, record]) => isPack(key, record))]).to.deep.equal([last + 1, false]);
     await level.close();
   });
+
+  // A removal is written under the key of its change. That of the empty key is the pack's own at place 0, and that of its notes at place 1.
+  for (const place of [0, 1, PACK_REVISIONS - 1]) {
+    it(`S7: stay whole when a change of the empty key at place ${place} among their revisions is collected`, async () => {
+      const directory = join(await makeDirectory(), "1");
+      const last = 4 * PACK_REVISIONS;
+      const entries = Array.from({ length: last }, (_, i): Operation => {
+        const revision = i + 1;
+        const isOfEmptyKey = revision === PACK_REVISIONS + place || revision === last;
+        return { kind: "put", key: Buffer.from(isOfEmptyKey ? "" : `key-${i}`), value: Buffer.from(`${i}`) };
+      });
+      entries.push({ kind: "compact", behind: 0 });
+      const store = await openWithGroup(directory);
+      await applyTo(store, entries, entries.length);
+      await collectAndClose(store);
+      expectRecords(await dumpRecords(directory), modelOf(entries));
+    });
+  }
 
   it("S10: come one by one as far as was read at once, so that large values are never all in memory", async () => {
     const directory = join(await makeDirectory(), "1");

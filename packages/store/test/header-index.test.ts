@@ -156,6 +156,28 @@ describe("Headers that are kept without their values", () => {
     }
   });
 
+  // An entry begins with the length of its key. Later keys that repeat this number look like the entry at whatever word it began.
+  for (const key of ["", "\x01", "\x02\x00"]) {
+    it(`S3: are not found in the bytes of later keys that look like the entry of a key of ${key.length} bytes`, () => {
+      const cache = new HeaderCache(16 * 1024, "a test");
+      const isThere = (name: string, hash: number): boolean =>
+        cache.find(Buffer.from(name, "latin1"), 0, name.length, hash);
+      const keep = (name: string, modRevision: number): void => {
+        const hash = modRevision * 1024;
+        isThere(name, hash);
+        cache.set(entryOf(versionOf({ ...usualHeader(0), key: name, modRevision })), hash, modRevision);
+      };
+      // The first entry moves the second to where the ring's next lap has the middle of a key.
+      keep("first".padEnd(100), 1);
+      keep(key, 2);
+      expect(isThere(key, 2 * 1024)).to.equal(true);
+      const alike = String.fromCharCode(key.length, 0).repeat(500);
+      const count = Math.ceil(cache.ring.length / alike.length);
+      for (let i = 0; i < count; i++) keep(`${alike}${i}`, 3 + i);
+      expect(isThere(key, 2 * 1024)).to.equal(false);
+    });
+  }
+
   it("name the slab of a value however many there were", () => {
     const index = new HeaderIndex(2 ** 16, "a test");
     const version = versionOf(usualHeader(1));

@@ -17,3 +17,8 @@ type Change = readonly [original: string, replacement: string];
 export function mutant(rule: string, says: string, file: string, [original, replacement]: Change): Mutant {
   return { rule, says, file, original, replacement };
 }
+
+/** The same mutants, which meet this test file alone. */
+export function noticedBy(test: string, ...mutants: readonly Mutant[]): Mutant[] {
+  return mutants.map((one) => ({ ...one, tests: [test] }));
+}

@@ -1,4 +1,4 @@
-import { mutant } from "./mutant.js";
+import { mutant, noticedBy } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
 import { MUTANTS_OF_TABLES } from "./tables.js";
 import { MUTANTS_OF_TWO } from "./two-at-once.js";
@@ -46,10 +46,13 @@ export const MUTANTS: readonly Mutant[] = [
     "frozenRevision);",
     "0);",
   ]),
-  mutant("S7", "a change of the empty key is packed", "disk/change-run.ts", [
-    "sub === 0 && place.keyFrom < place.headerFrom",
-    "sub === 0",
-  ]),
+  ...noticedBy(
+    "change-packs",
+    mutant("S7", "a change of the empty key is packed", "disk/change-run.ts", [
+      "sub === 0 && place.keyFrom < place.headerFrom",
+      "sub === 0",
+    ]),
+  ),
   mutant("S8", "what was removed of a pack is read", "disk/change-packs.ts", [
     "    if (removals.some(([removed]) => removed.equals(key))) continue;\n",
     "",
@@ -94,10 +97,13 @@ export const MUTANTS: readonly Mutant[] = [
     "    await removeLatest(changes);\n",
     "",
   ]),
-  mutant("S3", "a header is found where later ones were written over it", "memory/header-cache.ts", [
-    "    return start !== 0 && this.#ageOf(start) < this.#ring.length;\n",
-    "    return start !== 0;\n",
-  ]),
+  ...noticedBy(
+    "header-index",
+    mutant("S3", "a header is found where later ones were written over it", "memory/header-cache.ts", [
+      "    return start !== 0 && this.#ageOf(start) < this.#ring.length;\n",
+      "    return start !== 0;\n",
+    ]),
+  ),
   mutant("S3", "a header stays that a later one had no room to take the place of", "memory/header-cache.ts", [
     "      this.#places[this.#place + 1] = 0;\n",
     "",
@@ -155,15 +161,21 @@ export const MUTANTS: readonly Mutant[] = [
     "  if (version.previous <= checkpointRevision) return version.previous;\n  for (",
     "  if (version.previous >= 0) return version.previous;\n  for (",
   ]),
-  mutant("S3", "the return leaves the index of leases as it is", "checkpoint/return-to-checkpoint.ts", [
-    "    if (change.lease !== 0) batch.del(attachedKey(change.lease, keyBehindNumber(recordKey)));\n",
-    "",
-  ]),
-  mutant(
-    "S3",
-    "the return does not bring back what was attached to a lease",
-    "checkpoint/return-to-checkpoint.ts",
-    ["        if (base.lease !== 0) batch.put(attachedKey(base.lease, key), MARK);\n", ""],
+  ...noticedBy(
+    "return-to-checkpoint",
+    mutant("S3", "the return leaves the index of leases as it is", "checkpoint/return-to-checkpoint.ts", [
+      "    if (change.lease !== 0) batch.del(attachedKey(change.lease, keyBehindNumber(recordKey)));\n",
+      "",
+    ]),
+  ),
+  ...noticedBy(
+    "return-to-checkpoint",
+    mutant(
+      "S3",
+      "the return does not bring back what was attached to a lease",
+      "checkpoint/return-to-checkpoint.ts",
+      ["        if (base.lease !== 0) batch.put(attachedKey(base.lease, key), MARK);\n", ""],
+    ),
   ),
   mutant("S3", "a store without a D file goes on with the records it finds", "open.ts", [
     "Math.max(0, ...found) + 1;",
@@ -201,10 +213,15 @@ export const MUTANTS: readonly Mutant[] = [
     "const { collected } = this.#collector;",
     "const collected = 0;",
   ]),
-  mutant("S8", "what is removed beside a snapshot is merged while that is open", "collection/collector.ts", [
-    "    if (this.#source.pins.hasSnapshot) return null;\n",
-    "",
-  ]),
+  ...noticedBy(
+    "merge-beside-snapshot",
+    mutant(
+      "S8",
+      "what is removed beside a snapshot is merged while that is open",
+      "collection/collector.ts",
+      ["    if (this.#source.pins.hasSnapshot) return null;\n", ""],
+    ),
+  ),
   mutant("S4", "the newest version at the floor is collected", "collection/collection-window.ts", [
     "    if (version > 0) return;\n",
     "",
@@ -258,15 +275,18 @@ export const MUTANTS: readonly Mutant[] = [
     "if (older === 0 || (older <= revision && version.version === 1)) return null;",
     "if (older === 0) return null;",
   ]),
-  mutant("S4", "a return demands a deletion that was collected", "checkpoint/return-to-checkpoint.ts", [
-    "if (revision > checkpoint.floor) return",
-    "if (revision > 0) return",
-  ]),
-  mutant(
-    "S4",
-    "a return to tables as they were demands a deletion that was collected",
-    "checkpoint/return-to-checkpoint.ts",
-    ["base !== null || revision > checkpoint.floor", "base !== null || revision > 0"],
+  ...noticedBy(
+    "return-to-checkpoint",
+    mutant("S4", "a return demands a deletion that was collected", "checkpoint/return-to-checkpoint.ts", [
+      "if (revision > checkpoint.floor) return",
+      "if (revision > 0) return",
+    ]),
+    mutant(
+      "S4",
+      "a return to tables as they were demands a deletion that was collected",
+      "checkpoint/return-to-checkpoint.ts",
+      ["base !== null || revision > checkpoint.floor", "base !== null || revision > 0"],
+    ),
   ),
   mutant("S5", "batches are written at once instead of one after the other", "disk/write-queue.ts", [
     "    if (this.#writing !== null) return;\n    if (this.#aside",

@@ -1,9 +1,5 @@
-import { mutant } from "./mutant.js";
+import { mutant, noticedBy } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
-
-function noticedBy(test: string, ...mutants: readonly Mutant[]): Mutant[] {
-  return mutants.map((one) => ({ ...one, tests: [test] }));
-}
 
 /** Errors that show only where there are two of something: two readers, holds, snapshots or earlier stores. */
 export const MUTANTS_OF_TWO: readonly Mutant[] = [
