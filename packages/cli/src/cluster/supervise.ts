@@ -44,6 +44,8 @@ export async function watchNodes(
       const before = pids.get(node.name) ?? null;
       const now = await runningPid(directory, node, before, tls);
       if (now === before) continue;
+      // The kernel takes a process's arguments away before its parent is told how it ended.
+      if (now === null && started.some((own) => own.pid === before && own.ended() === null)) continue;
       pids.set(node.name, now);
       if (now !== null) tell(`${node.name} runs again, pid ${now}`);
       else if (!state.stopRequested) tell(goneMessage(directory, node.name, before, started));
