@@ -35,7 +35,10 @@ export function mountSmallFileSystem(mib: number): SmallFileSystem | string {
     fill: async (leftBytes) => {
       const { bavail, bsize } = await statfs(path);
       const taken = bavail * bsize - leftBytes;
-      if (taken > 0) await writeFile(join(path, BALLAST), Buffer.alloc(taken, "x"));
+      const ballast = join(path, BALLAST);
+      // To write a GiB would take longer than the fault lasts.
+      if (taken > 0 && !run("fallocate", "--length", String(taken), ballast))
+        await writeFile(ballast, Buffer.alloc(taken, "x"));
     },
     empty: () => rmSync(join(path, BALLAST), { force: true }),
     remove: () => {

@@ -1,4 +1,4 @@
-import { mkdirSync, renameSync } from "node:fs";
+import { mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { NodeStatus } from "../harness/cluster.js";
 import { NodeProcesses } from "../harness/node-processes.js";
@@ -43,7 +43,9 @@ export class ClusterUnderTest {
   readonly #leaving = new Set<string>();
   /** Who has no disk at the moment. */
   readonly #without = new Set<string>();
-  #replaced = 0;
+  #lostDisk: string | null = null;
+  /** Whom the last change of the members switched off. */
+  #switchedOff: readonly string[] = [];
   readonly #broken = new AbortController();
   #closed = false;
   readonly #paused = new Set<string>();
@@ -158,12 +160,13 @@ export class ClusterUnderTest {
     this.#names = this.#names.filter((other) => other !== name);
   }
 
-  /** Its disk goes, and what was on it is kept for whoever wants to know. It does not run. */
+  /** Its disk goes, and what was on it is kept for whoever wants to know, until the next one goes. It does not run. */
   loseDisk(name: string): void {
     this.#without.add(name);
-    this.#replaced += 1;
+    if (this.#lostDisk !== null) rmSync(this.#lostDisk, { recursive: true, force: true });
     const directory = this.processes.dataDir(name);
-    renameSync(directory, `${directory}.replaced-${this.#replaced}`);
+    this.#lostDisk = `${directory}.replaced`;
+    renameSync(directory, this.#lostDisk);
     this.#disks.get(name)?.remove();
   }
 
@@ -189,9 +192,20 @@ export class ClusterUnderTest {
     if (!this.#names.includes(name)) this.#names = [...this.#names, name];
   }
 
-  /** Who was removed before, and still does not know: nobody that it could ask may be left. */
+  /**
+   * Who was removed before, and still does not know: nobody that it could ask may be left. Its data goes one change later, when no
+   * fault works on it any more: in a long run that of all former members would fill the disk of the nodes.
+   */
   async switchOffRemoved(): Promise<void> {
-    await this.kill([...this.#leaving].filter((name) => !this.#names.includes(name)));
+    const removed = [...this.#leaving].filter((name) => !this.#names.includes(name));
+    const discarded = removed.filter((name) => this.#switchedOff.includes(name));
+    for (const name of discarded) this.#without.add(name);
+    await this.kill(removed);
+    this.#switchedOff = removed;
+    for (const name of discarded) {
+      rmSync(this.processes.dataDir(name), { recursive: true, force: true });
+      this.#disks.get(name)?.remove();
+    }
   }
 
   /** Who was removed has been told so (R25). */

@@ -33,6 +33,8 @@ const LAST_LOOK_MS = 30_000;
 const PROGRESS_MS_MAX = 120_000;
 const PROGRESS_ANSWERS = 5;
 const DISK_MIB = 512;
+/** A node's data grows by about a MiB a minute, and five nodes may each have it three times: live, as a snapshot, and unsynced. */
+const DISK_MIB_A_MINUTE = 16;
 /** Beyond the time that it was given a run may take so much, for its start, and for all that it waits for once it is healed. */
 const LATE_MS_MAX = 300_000;
 /** What hangs cannot be closed either. */
@@ -73,7 +75,7 @@ export async function record(
   const settingsRandom = random.fork();
   const afterMs = Math.min(Math.max(timeMs * AFTER_MS.share, AFTER_MS.min), AFTER_MS.max);
   const dir = newDirectory(arguments_);
-  const small = withSmallDisk(arguments_.nemeses, tell);
+  const small = withSmallDisk(arguments_.nemeses, arguments_.timeMs, tell);
   const { disk } = small;
   const { nemeses, shim } = withPowerLoss(small.nemeses, dir, tell);
   const withChurn = nemeses.includes(CHURN);
@@ -175,9 +177,9 @@ export async function record(
 }
 
 /** A disk that can be full is a file system of its own; where there can be none, that nemesis is left out, with a word. */
-function withSmallDisk(nemeses: readonly string[], tell: Tell) {
+function withSmallDisk(nemeses: readonly string[], timeMs: number, tell: Tell) {
   if (!nemeses.includes(diskFull.name)) return { nemeses, disk: null };
-  const disk = mountSmallFileSystem(DISK_MIB);
+  const disk = mountSmallFileSystem(DISK_MIB + DISK_MIB_A_MINUTE * Math.floor(timeMs / 60_000));
   if (typeof disk !== "string") return { nemeses, disk };
   tell(`skipped: ${diskFull.name}, ${disk}`);
   return { nemeses: nemeses.filter((name) => name !== diskFull.name), disk: null };
