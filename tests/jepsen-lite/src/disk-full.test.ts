@@ -11,6 +11,8 @@ import { until } from "./harness/until.js";
 
 const VALUE_BYTES = 4096;
 const WRITERS = 16;
+/** Long enough for an election on a busy machine: a put that finds no leader in its time is UNAVAILABLE, whatever the disk holds. */
+const PUT_MS = 10_000;
 
 /** What was acknowledged, and what became of the rest. */
 interface Filled {
@@ -25,7 +27,7 @@ async function fill(client: Client, filled: Filled, prefix: string): Promise<voi
       const key = `${prefix}/${writer}/${i}`;
       const value = randomBytes(VALUE_BYTES);
       try {
-        await client.put(key, value, { timeoutMs: 2_000 });
+        await client.put(key, value, { timeoutMs: PUT_MS });
         filled.kept.set(key, value);
       } catch (error) {
         filled.refusals.push((error as { code: string }).code);
