@@ -22,7 +22,7 @@ import {
   whenWritten,
 } from "./support/log.js";
 import type { KeyOperation, Operation } from "./support/model.js";
-import { withSeeds } from "./support/random.js";
+import { withSeeds, withSeedsUntil } from "./support/random.js";
 import { RecordingDisk, dumpRecords, isBarrier, layOut } from "./support/recording-disk.js";
 import type { Remains } from "./support/recording-disk.js";
 import { until } from "./support/until.js";
@@ -146,7 +146,8 @@ describe("The collection of compacted history", function () {
 
   it("S8: that is cut off by a power loss between any two steps goes on and leaves nothing behind", async () => {
     let steps = 0;
-    await withSeeds(6, async (random) => {
+    const reached = () => ({ "more than 25 steps": steps > 25 });
+    await withSeedsUntil(6, reached, async (random) => {
       const root = await makeDirectory();
       // Single puts and deletes behind one another lie in packs.
       const single = (): Operation => (random.chance(0.9) ? put : remove)(`key-${random.below(6)}`);
@@ -177,7 +178,6 @@ describe("The collection of compacted history", function () {
       await collectAndClose(store);
       expectRecords(await dumpRecords(last), model);
     });
-    expect(steps, "steps over all seeds").to.be.above(25);
   });
 
   it("S8: removes a pack as a whole where nothing is left of it, and keeps what is left of others", async () => {

@@ -14,7 +14,7 @@ import {
   whenWritten,
 } from "./support/log.js";
 import type { Model, Operation } from "./support/model.js";
-import { Random, withSeeds } from "./support/random.js";
+import { Random, withSeeds, withSeedsUntil } from "./support/random.js";
 import { RecordingDisk, dumpRecords, layOut } from "./support/recording-disk.js";
 import type { Remains } from "./support/recording-disk.js";
 
@@ -28,7 +28,11 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", fun
   it("S3: every opening is at D exactly, and the log behind D leads to what a store that never stopped has", async () => {
     let undone = 0;
     let returnedTo = 0;
-    await withSeeds(8, async (random) => {
+    const reached = () => ({
+      "more than 40 changes undone": undone > 40,
+      "more than 8 openings at a checkpoint": returnedTo > 8,
+    });
+    await withSeedsUntil(8, reached, async (random) => {
       const root = await makeDirectory();
       const operations = randomLog(random, LOG_LENGTH);
       const model = modelOf(operations);
@@ -56,8 +60,6 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", fun
       }
       await expectSameRecords(root, remains, operations, model, random);
     });
-    expect(undone, "changes undone over all seeds").to.be.above(40);
-    expect(returnedTo, "openings at a checkpoint").to.be.above(8);
   });
 
   it("S1: of three versions after D only the last is there: it alone tells what the key was", async () => {

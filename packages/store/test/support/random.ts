@@ -33,23 +33,46 @@ export class Random {
   }
 }
 
+type SeededBody = (random: Random, seed: number) => Promise<void> | void;
+
+/** A run that has not reached its cases after this many times the usual seeds never will. */
+const MORE_SEEDS_FACTOR = 10;
+
 /**
  * Runs `body` with `count` seeds; with the one in RAFTKV_TEST_SEED alone when that is set. A failure names the seed and
  * the line that runs it again.
  */
-export async function withSeeds(
+export function withSeeds(count: number, body: SeededBody): Promise<void> {
+  return withSeedsUntil(count, () => ({}), body);
+}
+
+/**
+ * As `withSeeds`, for a test that proves nothing unless chance leads it to certain cases. `reached` says by name which of
+ * them it has met often enough. Unlucky seeds are no fault, so more are drawn until it has met all.
+ */
+export async function withSeedsUntil(
   count: number,
-  body: (random: Random, seed: number) => Promise<void> | void,
+  reached: () => Record<string, boolean>,
+  body: SeededBody,
 ): Promise<void> {
   const given = process.env["RAFTKV_TEST_SEED"];
-  const seeds =
-    given === undefined ? Array.from({ length: count }, () => randomInt(2 ** 31)) : [Number(given)];
-  for (const seed of seeds) {
-    try {
-      await body(new Random(seed), seed);
-    } catch (error) {
-      const again = `RAFTKV_TEST_SEED=${seed} npx mocha 'packages/store/dist-test/**/*.test.js'`;
-      throw new Error(`seed ${seed} failed; again: ${again}`, { cause: error });
-    }
+  if (given !== undefined) return withSeed(Number(given), body);
+  const missing = () => Object.entries(reached()).flatMap(([name, isReached]) => (isReached ? [] : [name]));
+  const seeds: number[] = [];
+  while (seeds.length < count || missing().length > 0) {
+    if (seeds.length === count * MORE_SEEDS_FACTOR)
+      throw new Error(`not reached: ${missing().join("; ")}. The seeds were ${seeds.join(", ")}`);
+    const seed = randomInt(2 ** 31);
+    seeds.push(seed);
+    await withSeed(seed, body);
+  }
+}
+
+async function withSeed(seed: number, body: SeededBody): Promise<void> {
+  try {
+    await body(new Random(seed), seed);
+  } catch (error) {
+    const again = `RAFTKV_TEST_SEED=${seed} npx mocha 'packages/store/dist-test/**/*.test.js'`;
+    throw new Error(`seed ${seed} failed; again: ${again}`, { cause: error });
   }
 }
