@@ -52,7 +52,7 @@ export const SUITES = {
 
 /**
  * The mutants of a package: `{ rule, says, file, original, replacement, tests? }`. The original stands in the file exactly
- * once. Where `tests` names test files, as in `["pending"]`, only those are run.
+ * once. Where `tests` names test files, as in `["group/pending"]`, only those are run.
  */
 export async function mutantsOf(name) {
   const table = new URL(`../packages/${name}/dist-test/mutants/table.js`, import.meta.url);

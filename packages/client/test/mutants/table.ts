@@ -56,7 +56,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: "watch/watch-set.ts",
     original: "      this.#takeAway(place);\n      this.#place(place);\n",
     replacement: "      this.#takeAway(place);\n      this.#place(place);\n      break;\n",
-    tests: ["several-waiters"],
+    tests: ["recipes/several-waiters"],
   },
   {
     rule: "F6",
@@ -64,7 +64,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: "watch/watch-set.ts",
     original: "    this.#byWatchId.delete(place.watchId);\n    if (place.connection",
     replacement: "    this.#byWatchId.clear();\n    if (place.connection",
-    tests: ["several-waiters"],
+    tests: ["recipes/several-waiters"],
   },
   {
     rule: "F5",
@@ -72,7 +72,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: "recipes/candidate.ts",
     original: "      signal.throwIfAborted();\n",
     replacement: "      signal.throwIfAborted();\n      return;\n",
-    tests: ["several-waiters"],
+    tests: ["recipes/several-waiters"],
   },
   {
     rule: "F5",
@@ -80,7 +80,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: "recipes/queue.ts",
     original: "left.createRevision - right.createRevision",
     replacement: "left.lease - right.lease",
-    tests: ["several-waiters"],
+    tests: ["recipes/several-waiters"],
   },
   {
     rule: "F6",
@@ -88,7 +88,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: "recipes/election.ts",
     original: "const [leader] = queue.values();",
     replacement: "const leader = [...queue.values()].at(-1);",
-    tests: ["several-waiters"],
+    tests: ["recipes/several-waiters"],
   },
   {
     rule: "C4",
@@ -96,7 +96,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: "requests/when-aborted.ts",
     original: "listeners.delete(listener) && listeners.size === 0",
     replacement: "listeners.delete(listener)",
-    tests: ["several-waiters"],
+    tests: ["recipes/several-waiters"],
   },
   {
     rule: "F3",
@@ -104,7 +104,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: "requests/session.ts",
     original: "if (this.#current !== session) return;",
     replacement: "if (this.#current === null || session.id < 0) return;",
-    tests: ["several-waiters"],
+    tests: ["recipes/several-waiters"],
   },
   {
     rule: "F3",
@@ -112,7 +112,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: "requests/dispatcher.ts",
     original: "of this.#queue.withoutSession())",
     replacement: "of this.#queue.withoutSession().slice(0, 1))",
-    tests: ["several-waiters"],
+    tests: ["recipes/several-waiters"],
   },
   {
     rule: "R25",
@@ -120,7 +120,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: "transport/endpoints.ts",
     original: "(!one.given || isStranger(one))",
     replacement: "(!one.given || this.strangers().length > 0)",
-    tests: ["other-clusters"],
+    tests: ["transport/other-clusters"],
   },
   {
     rule: "R25",
@@ -128,7 +128,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: "transport/connection-pool.ts",
     original: 'if (welcome !== null && error.code !== "WRONG_CLUSTER") this.endpoints.forgetMisses();',
     replacement: "if (welcome === undefined) this.endpoints.forgetMisses();",
-    tests: ["other-clusters"],
+    tests: ["transport/other-clusters"],
   },
   {
     rule: "R25",
@@ -136,6 +136,6 @@ export const MUTANTS: readonly Mutant[] = [
     file: "transport/connection-pool.ts",
     original: " || this.#unheard.has(connection)) continue;",
     replacement: ") continue;",
-    tests: ["other-clusters"],
+    tests: ["transport/other-clusters"],
   },
 ];

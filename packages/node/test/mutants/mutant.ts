@@ -8,7 +8,7 @@ export interface Mutant {
   /** Must stand in the file exactly once. */
   readonly original: string;
   readonly replacement: string;
-  /** The test files that are to notice it, as `pending`. All of the node's would take minutes for each mutant. */
+  /** The test files that are to notice it, as `group/pending`. All of the node's would take minutes for each mutant. */
   readonly tests: readonly string[];
 }
 

@@ -1,16 +1,16 @@
 import { mutantsIn } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
 
-const reads = mutantsIn("group/pending-reads.ts", "pending");
-const writes = mutantsIn("group/writes/pending-writes.ts", "pending");
-const compaction = mutantsIn("group/replica/log-compaction.ts", "log-cut");
-const bodies = mutantsIn("group/writes/entry-bodies.ts", "entry-bodies");
-const outgoing = mutantsIn("group/outgoing/outgoing.ts", "outgoing");
+const reads = mutantsIn("group/pending-reads.ts", "group/pending");
+const writes = mutantsIn("group/writes/pending-writes.ts", "group/pending");
+const compaction = mutantsIn("group/replica/log-compaction.ts", "group/replica/log-cut");
+const bodies = mutantsIn("group/writes/entry-bodies.ts", "group/writes/entry-bodies");
+const outgoing = mutantsIn("group/outgoing/outgoing.ts", "group/outgoing/outgoing");
 const applier = mutantsIn("group/replica/applier.ts", "applier");
 const checkpointer = mutantsIn("group/replica/checkpointer.ts", "checkpointer");
-const sender = mutantsIn("snapshot/sender.ts", "snapshot-sender");
-const holds = mutantsIn("client/reads/held-revisions.ts", "held-revisions");
-const watches = mutantsIn("watch/watches.ts", "watch-states");
+const sender = mutantsIn("snapshot/sender.ts", "snapshot/snapshot-sender");
+const holds = mutantsIn("client/reads/held-revisions.ts", "client/held-revisions");
+const watches = mutantsIn("watch/watches.ts", "watch/watch-states");
 
 /** Errors that show only where there are two of something: two reads, members, leaders, snapshots, holds or watches. */
 export const MUTANTS: readonly Mutant[] = [

@@ -1,0 +1,309 @@
+import type { Client, Lock } from "@raftkv/client";
+import { Op } from "@raftkv/protocol";
+import type { WireReply } from "@raftkv/protocol";
+import { expect } from "chai";
+import { getEventListeners } from "node:events";
+import { fakeCluster } from "../support/fake-cluster.js";
+import type { FakeCluster } from "../support/fake-cluster.js";
+import { refusal } from "../support/fake-node.js";
+import { cleanUp, failure, until } from "../support/help.js";
+
+/** No node serves until the returned function is called: it leads again then, in another term. */
+function outage({ leader, state }: FakeCluster): () => void {
+  leader.script = (request) => refusal(request, "UNAVAILABLE", { retryAfterMs: 10_000 });
+  return () => state.lead(leader);
+}
+
+/** Resolves once everything has timed out that `client` was asked for before, during an outage. */
+async function timedOut(client: Client): Promise<void> {
+  await failure(client.put("k", "v"), "UNAVAILABLE");
+}
+
+/** Nothing happens in this process for so long, as when it is stopped. */
+function standStill(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
+/** Signals that Node.js has noted at another one, since `AbortSignal.any` made them of it. */
+function followersOf(signal: AbortSignal): number {
+  const names = Object.getOwnPropertySymbols(signal);
+  const noted = names.find(({ description }) => description === "kDependantSignals");
+  return noted === undefined ? 0 : (Reflect.get(signal, noted) as ReadonlySet<unknown>).size;
+}
+
+describe("waiting for a lock", () => {
+  afterEach(cleanUp);
+
+  it("goes on while no node serves, however long the client waits for other things", async () => {
+    const cluster = await fakeCluster();
+    const client = await cluster.connect({ timeoutMs: 1_000 });
+    const over = outage(cluster);
+    const waiting = client.lock("job");
+    await timedOut(client);
+    over();
+    await (await waiting).release();
+    expect(cluster.state.keys.size).to.equal(0);
+  });
+
+  it("keeps its place over an outage that its lease does not outlast", async () => {
+    const cluster = await fakeCluster();
+    const { state } = cluster;
+    const [holder, client] = [await cluster.connect(), await cluster.connect({ timeoutMs: 1_000 })];
+    const held = await holder.lock("job");
+    const waiting = client.lock("job", { ttlSeconds: 0.3 });
+    await until("it has its place", () => state.keys.size === 2);
+    const token = state.revision;
+    // Kept alive later than the lock's own, so it is lost later as well.
+    const other = await client.lease({ ttlSeconds: 1 });
+    const over = outage(cluster);
+    await until("its lease is lost", () => other.signal.aborted);
+    over();
+    await held.release();
+    const lock = await waiting;
+    expect(lock.token).to.equal(token);
+    expect(lock.signal.aborted).to.equal(false);
+  });
+
+  it("takes a place anew when its lease was revoked", async () => {
+    const { state, connect } = await fakeCluster();
+    const client = await connect();
+    const held = await client.lock("job");
+    const waiting = client.lock("job", { ttlSeconds: 0.3 });
+    await until("it has its place", () => state.keys.size === 2);
+    const [, lease] = state.leases.keys();
+    state.endLease(lease!);
+    await until("it has another one", () => state.keys.size === 2);
+    expect([...state.leases.keys()]).not.to.include(lease);
+    await held.release();
+    expect((await waiting).signal.aborted).to.equal(false);
+  });
+
+  it("takes a place anew when its key was deleted", async () => {
+    const { state, connect } = await fakeCluster();
+    const client = await connect();
+    const held = await client.lock("job");
+    const waiting = client.lock("job");
+    await until("it has its place", () => state.keys.size === 2);
+    const { entries } = await client.getRange({ prefix: "job/" });
+    const place = entries.find(({ key }) => key !== held.key);
+    await client.delete(place?.key ?? "");
+    await held.release();
+    const lock = await waiting;
+    expect(lock.key).to.equal(place?.key);
+    expect(lock.token).to.be.greaterThan(place?.createRevision ?? Infinity);
+  });
+
+  it("has one place, also when the answer to the taking of it was lost", async () => {
+    const { leader, state, connect } = await fakeCluster();
+    const client = await connect({ sessions: false });
+    const serve = state.script();
+    leader.script = (request, node, origin) => {
+      const reply = serve(request, node, origin);
+      if (request.op !== Op.txn) return reply;
+      leader.script = serve;
+      node.cut();
+      return null;
+    };
+    const lock = await client.lock("job");
+    expect(leader.requests.filter(({ op }) => op === Op.txn).length).to.equal(2);
+    expect([...state.keys.keys()]).to.deep.equal([lock.key]);
+    expect(lock.token).to.equal(1);
+    await lock.release();
+    expect(state.keys.size).to.equal(0);
+  });
+
+  it("does not end with a lock whose time passed while this process stood still", async () => {
+    const { leader, state, connect } = await fakeCluster();
+    const client = await connect();
+    const serve = state.script();
+    const free: { reply: WireReply | null } = { reply: null };
+    // That the lock is free is told together with what this process stands still behind: before any timer.
+    leader.script = (request, node, origin) => {
+      const reply = serve(request, node, origin);
+      if (request.op === Op.range) {
+        free.reply = reply;
+        return null;
+      }
+      if (request.op !== Op.get || reply === null || free.reply === null) return reply;
+      leader.script = serve;
+      node.sendReplies([reply, free.reply]);
+      return null;
+    };
+    const waiting = client.lock("job", { ttlSeconds: 0.5 });
+    await until("it is asked who has it", () => free.reply !== null);
+    await client.get("k").then(() => standStill(600));
+    const lock = await waiting;
+    await client.get("k"); // timers that were due have had their turn
+    expect(lock.signal.aborted).to.equal(false);
+  });
+
+  it("leaves nothing behind at its signal, which may be that of the whole process", async () => {
+    const { connect } = await fakeCluster();
+    const client = await connect();
+    const { signal } = new AbortController();
+    await client.withLock("job", () => {}, { signal });
+    expect(followersOf(signal)).to.equal(0);
+    expect(getEventListeners(signal, "abort")).to.deep.equal([]);
+  });
+
+  it("that is given up before the cluster has answered does not say that somebody has it", async () => {
+    const cluster = await fakeCluster();
+    const client = await cluster.connect();
+    cluster.leader.script = () => null;
+    const late = await failure(client.lock("job", { timeoutMs: 100 }), "TIMEOUT");
+    expect(late.message).to.match(/ within 100 ms: the cluster has not told whose turn it is$/);
+  });
+
+  it("that is given up during an outage leaves no place behind, and says why it was in vain", async () => {
+    const cluster = await fakeCluster();
+    const { state } = cluster;
+    const [holder, client] = [await cluster.connect(), await cluster.connect({ timeoutMs: 1_000 })];
+    await holder.lock("job");
+    const stop = new AbortController();
+    const aborted = client.lock("job", { signal: stop.signal }).catch((error: unknown) => error);
+    await until("it has its place", () => state.keys.size === 2);
+    const over = outage(cluster);
+    stop.abort(new Error("enough"));
+    expect(await aborted).to.equal(stop.signal.reason);
+    await timedOut(client);
+    const late = await failure(client.lock("other", { timeoutMs: 1_500 }), "TIMEOUT");
+    expect(late.message).to.match(/^lock "other" was not free within 1500 ms: no node could serve/);
+    over();
+    await until("its place is gone", () => state.keys.size === 1);
+  });
+});
+
+describe("a lock", () => {
+  afterEach(cleanUp);
+
+  it("is not waited for with `wait: false`: null when somebody has it, and no place is taken", async () => {
+    const { state, connect } = await fakeCluster();
+    const client = await connect();
+    const held = await client.lock("job", { wait: false });
+    expect(held).not.to.equal(null);
+    const { revision } = state;
+    expect(await client.lock("job", { wait: false })).to.equal(null);
+    expect(state.revision, "nothing was written").to.equal(revision);
+    await held?.release();
+    const again = await client.lock("job", { wait: false });
+    expect(again?.token).to.be.greaterThan(held?.token ?? Infinity);
+  });
+
+  it("with `wait: false` fails when no node serves", async () => {
+    const cluster = await fakeCluster();
+    const client = await cluster.connect({ timeoutMs: 1_000 });
+    outage(cluster);
+    await failure(client.lock("job", { wait: false }), "UNAVAILABLE");
+  });
+
+  it("that was lost is released already, so that the work's own error is what comes out", async () => {
+    const { state, connect } = await fakeCluster();
+    const client = await connect();
+    const work = async (lock: Lock): Promise<never> => {
+      for (const lease of state.leases.keys()) state.endLease(lease);
+      await until("it is known", () => lock.signal.aborted);
+      throw new Error("of the work");
+    };
+    const lost = await client.lock("job", { ttlSeconds: 0.1 });
+    let own: unknown = null;
+    try {
+      try {
+        await work(lost);
+      } finally {
+        await lost.release();
+      }
+    } catch (error) {
+      own = error;
+    }
+    expect(own).to.include({ message: "of the work" });
+  });
+
+  it("of withLock is held for as long as the work takes, and released whatever came of it", async () => {
+    const { state, connect } = await fakeCluster();
+    const client = await connect();
+    const order: string[] = [];
+    const work = (name: string) => async (lock: Lock) => {
+      order.push(`${name} begins`);
+      expect(lock.signal.aborted).to.equal(false);
+      await client.get("k");
+      order.push(`${name} ends`);
+      if (name === "a") throw new Error("of a");
+      return name;
+    };
+    const [a, b] = await Promise.allSettled([
+      client.withLock("job", work("a")),
+      client.withLock("job", work("b")),
+    ]);
+    expect(order[1]?.split(" ")[0], "one at a time").to.equal(order[0]?.split(" ")[0]);
+    expect(a).to.have.nested.property("reason.message", "of a");
+    expect(b).to.have.property("value", "b");
+    expect(state.keys.size).to.equal(0);
+  });
+});
+
+describe("an election", () => {
+  afterEach(cleanUp);
+
+  it("has one leader after the other, with tokens that grow, whom everybody can look up", async () => {
+    const { connect } = await fakeCluster();
+    const client = await connect();
+    const [anna, bert] = [client.election("boss"), client.election("boss")];
+    expect(await bert.leader()).to.equal(null);
+    const first = await anna.campaign("anna");
+    const second = bert.campaign("bert");
+    expect((await bert.leader())?.text()).to.equal("anna");
+    await anna.proclaim("anna, elsewhere");
+    const leader = await bert.leader();
+    expect(leader?.text()).to.equal("anna, elsewhere");
+    expect([leader?.key, leader?.createRevision]).to.deep.equal([first.key, first.token]);
+    await failure(anna.campaign("twice"), "INVALID_ARGUMENT");
+    await anna.resign();
+    const { signal, token } = await second;
+    expect(token).to.be.greaterThan(first.token);
+    expect(signal.aborted).to.equal(false);
+    expect((await anna.leader())?.text()).to.equal("bert");
+    await failure(anna.proclaim("late"), "LEASE_NOT_FOUND");
+    await anna.resign();
+    await bert.resign();
+    await anna.campaign("anna again");
+    expect((await bert.leader())?.text()).to.equal("anna again");
+  });
+
+  it("is observed without a gap and in its order, over broken connections and a compaction", async () => {
+    const { state, leader, connect } = await fakeCluster();
+    const [client, observer] = [await connect(), await connect()];
+    const seen: string[] = [];
+    const tokens: number[] = [];
+    const observe = async (): Promise<void> => {
+      for await (const kv of observer.election("boss").observe()) {
+        seen.push(kv.text());
+        tokens.push(kv.createRevision);
+        if (seen.length === 5) break;
+      }
+    };
+    const observing = observe();
+    const [anna, bert] = [client.election("boss"), client.election("boss")];
+    await anna.campaign("anna");
+    await until("she is seen", () => seen.length === 1);
+    const second = bert.campaign("bert");
+    await anna.proclaim("anna 2");
+    await until("that is seen", () => seen.length === 2);
+    leader.cut();
+    await anna.resign();
+    await second;
+    await until("he is seen", () => seen.length === 3);
+    // What the observer has still to see is compacted while it is cut off: it goes on with who leads.
+    state.watchers = [];
+    await bert.proclaim("bert 2");
+    await bert.proclaim("bert 3");
+    state.compact(state.revision);
+    leader.cut();
+    await until("that is seen", () => seen.length === 4);
+    await bert.resign();
+    await anna.campaign("anna 3");
+    await observing;
+    expect(seen).to.deep.equal(["anna", "anna 2", "bert", "bert 3", "anna 3"]);
+    expect(tokens).to.deep.equal(tokens.toSorted((a, b) => a - b));
+    await until("the node serves no watch", () => state.watchers.length === 0);
+  });
+});

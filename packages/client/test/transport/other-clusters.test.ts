@@ -1,0 +1,280 @@
+import { connect, put } from "@raftkv/client";
+import type { Client, RaftKvError } from "@raftkv/client";
+import { Op } from "@raftkv/protocol";
+import { expect } from "chai";
+import { fakeCluster } from "../support/fake-cluster.js";
+import type { FakeCluster } from "../support/fake-cluster.js";
+import { FakeNode, servingScript } from "../support/fake-node.js";
+import { FakeState } from "../support/fake-state.js";
+import { blackHole, cleanUp, connected, failure, slowLink, until } from "../support/help.js";
+
+/** Longer than a test may take, so that no deadline ends what the test waits for. */
+const PATIENT = { timeoutMs: 600_000 };
+
+async function drain(items: AsyncIterable<unknown>): Promise<void> {
+  for await (const _item of items);
+}
+
+/** Resolves when each node has been dialled twice more: whatever it said the first time, the client has heard. */
+async function triedAgain(...nodes: readonly FakeNode[]): Promise<void> {
+  const before = nodes.map(({ dialled }) => dialled);
+  await until("all were tried again", () => nodes.every(({ dialled }, at) => dialled >= before[at]! + 2));
+}
+
+function tellMembers({ nodes }: FakeCluster): void {
+  for (const node of nodes) node.members = nodes.map(({ address, name }) => ({ name, client: address }));
+}
+
+describe("a client whose cluster was replaced (R25)", () => {
+  afterEach(cleanUp);
+
+  for (const size of [1, 3]) {
+    it(`ends all that waits with WRONG_CLUSTER, two of each, when all of ${size} endpoints refuse`, async () => {
+      const { state, nodes, connect: join } = await fakeCluster(size);
+      const client = await join(PATIENT);
+      await (await join()).election("boss", { ttlSeconds: 600 }).campaign("first");
+      const waits = [client, client.namespace("")].flatMap((one): Promise<unknown>[] => [
+        drain(one.watch("a")),
+        one.lock("boss", { ttlSeconds: 600 }),
+        one.election("boss", { ttlSeconds: 600 }).campaign("next"),
+        drain(one.election("boss").observe()),
+      ]);
+      const ended = Promise.all(waits.map((one) => failure(one, "WRONG_CLUSTER")));
+      await until("all of them wait", () => state.watchers.length === waits.length);
+      for (const node of nodes) node.become("cluster-b");
+      for (const error of await ended) {
+        expect(error).to.include({ retryable: false, exitCode: 5 });
+        expect(error.message).to.include("cluster-a").and.to.include("cluster-b");
+        expect(error.endpoints.map(({ address }) => address)).to.have.members(
+          nodes.map((one) => one.address),
+        );
+      }
+    });
+  }
+
+  it("ends later calls and appenders alike, and works again when its cluster is back", async () => {
+    const { state, leader, connect: join } = await fakeCluster();
+    const client = await join(PATIENT);
+    leader.become("cluster-b");
+    await until("it was refused", () => leader.hellos.length > 1);
+    const appender = client.appender({ batchTimeoutMs: PATIENT.timeoutMs });
+    const calls = [
+      client.get("a"),
+      client.put("a", "1"),
+      client.lock("job"),
+      client.watch("a").started,
+      appender.append([put("a", "1")]),
+      appender.append([put("a", "2")]),
+      appender.flush(),
+    ];
+    const behind = failure(appender.append([put("a", "3")]), "CLOSED");
+    await Promise.all(calls.map((one) => failure(one, "WRONG_CLUSTER")));
+    expect((await behind).cause).to.include({ code: "WRONG_CLUSTER" });
+    await failure(client.get("a", { timeoutMs: 1 }), "WRONG_CLUSTER");
+    leader.clusterId = "cluster-a";
+    await until("it is taken again", () => leader.connected === 1);
+    expect(await client.put("a", "1")).to.deep.equal({ revision: 1 });
+    expect(state.history).to.have.length(1);
+  });
+
+  it("ends writes that were sent with OUTCOME_UNKNOWN, and says why (C1)", async () => {
+    const { leader, connect: join } = await fakeCluster();
+    const client = await join(PATIENT);
+    await client.put("a", "0");
+    leader.script = () => null;
+    const appender = client.appender({ batchTimeoutMs: PATIENT.timeoutMs });
+    const writes = [client.put("a", "1"), appender.append([put("b", "1")]), appender.append([put("b", "2")])];
+    const ended = Promise.all(writes.map((one) => failure(one, "OUTCOME_UNKNOWN")));
+    await until("they were sent", () => leader.requests.filter(({ op }) => op === Op.txn).length === 2);
+    leader.become("cluster-b");
+    for (const { cause } of await ended) expect(cause).to.include({ code: "WRONG_CLUSTER" });
+  });
+
+  it("is not kept waiting by members that it only heard of and that are down, as after force-new-cluster", async () => {
+    const cluster = await fakeCluster(3);
+    tellMembers(cluster);
+    const client = await cluster.connect({ ...PATIENT, endpoints: [cluster.leader.address] });
+    const watch = client.watch("a");
+    await watch.started;
+    for (const node of cluster.nodes) {
+      node.isDown = node !== cluster.leader;
+      node.become("cluster-b");
+    }
+    await failure(drain(watch), "WRONG_CLUSTER");
+  });
+
+  it("notices it also when it connected before its cluster had formed", async () => {
+    const node = await FakeNode.start({ clusterId: "" });
+    const client = await connected({ ...PATIENT, endpoints: [node.address] });
+    node.clusterId = "cluster-a";
+    new FakeState().lead(node);
+    await until("it has asked which cluster that is", () => node.hellos.length === 2);
+    const watch = client.watch("a");
+    await watch.started;
+    node.become("cluster-b");
+    await failure(drain(watch), "WRONG_CLUSTER");
+  });
+
+  it("has each of its leases lost at once, since the new cluster gives their locks to others", async () => {
+    const { leader, connect: join } = await fakeCluster();
+    const client = await join(PATIENT);
+    const held = [await client.lease({ ttlSeconds: 600 }), await client.lock("job", { ttlSeconds: 600 })];
+    leader.become("cluster-b");
+    await until("both are lost", () => held.every(({ signal }) => signal.aborted));
+    for (const { signal } of held) expect(signal.reason).to.include({ code: "WRONG_CLUSTER" });
+  });
+});
+
+describe("a client whose cluster may still be there", () => {
+  afterEach(cleanUp);
+
+  /** Begins to watch; what it gives checks that the watch has lived through what came between. */
+  async function watching(client: Client, state: FakeState): Promise<() => Promise<void>> {
+    const watch = client.watch("a");
+    await watch.started;
+    return async () => {
+      state.put("a", "1");
+      const { value } = await watch[Symbol.asyncIterator]().next();
+      expect(value).to.include({ kind: "put", key: "a" });
+    };
+  }
+
+  const absences: Readonly<Record<string, (node: FakeNode) => void>> = {
+    "is down": (node) => {
+      node.isDown = true;
+      node.cut();
+    },
+    "is of no cluster yet": (node) => node.become(""),
+  };
+  for (const [what, leave] of Object.entries(absences)) {
+    it(`waits on while two endpoints are of another cluster and the third ${what}`, async () => {
+      const { state, nodes, leader, connect: join } = await fakeCluster(3);
+      const check = await watching(await join({ ...PATIENT, onMixedClusters: () => {} }), state);
+      for (const node of nodes.slice(1)) node.become("cluster-b");
+      leave(leader);
+      await triedAgain(...nodes);
+      leader.isDown = false;
+      leader.clusterId = "cluster-a";
+      await check();
+    });
+  }
+
+  it("goes on with a member that it only heard of, also when that was down before and its only endpoint refuses", async () => {
+    const cluster = await fakeCluster(3);
+    const { state, nodes } = cluster;
+    const [given, second, third] = nodes as [FakeNode, FakeNode, FakeNode];
+    tellMembers(cluster);
+    state.lead(second, given, third);
+    third.isDown = true;
+    const client = await cluster.connect({
+      ...PATIENT,
+      endpoints: [given.address],
+      onMixedClusters: () => {},
+    });
+    const check = await watching(client, state);
+    await until("the leader is found", () => second.connected === 1);
+    given.become("cluster-b");
+    await triedAgain(given, third);
+    second.isDown = true;
+    third.isDown = false;
+    second.cut();
+    state.lead(third);
+    await check();
+  });
+});
+
+describe("endpoints of two clusters in one list (R25)", () => {
+  afterEach(cleanUp);
+
+  /** A node that leads a cluster of its own for each letter. */
+  function nodesOf(letters: string): Promise<FakeNode[]> {
+    const start = async (letter: string, at: number): Promise<FakeNode> => {
+      const node = await FakeNode.start({
+        name: `n${at}`,
+        clusterId: `cluster-${letter}`,
+        script: servingScript(),
+      });
+      node.leader = node.asLeader(1);
+      return node;
+    };
+    return Promise.all(letters.split("").map(start));
+  }
+
+  for (const letters of ["ab", "aaab", "baa", "abc"]) {
+    it(`are refused by connect, which names the clusters: ${letters}`, async () => {
+      const nodes = await nodesOf(letters);
+      const endpoints = nodes.map(({ address }) => address);
+      const error = await failure(connect({ endpoints, headStartMs: 600_000 }), "MIXED_CLUSTERS");
+      expect(new Set(error.message.match(/cluster-\w/g)).size).to.equal(2);
+      expect(error).to.include({ retryable: false, exitCode: 2 });
+      expect(nodes.flatMap(({ requests }) => requests)).to.deep.equal([]);
+    });
+  }
+
+  it("are refused also when the odd one answers last, long after the leader and another node", async () => {
+    const [odd] = await nodesOf("b");
+    const { nodes } = await fakeCluster(2);
+    const endpoints = [...nodes.map(({ address }) => address), await slowLink(odd!.address, 16)];
+    const options = { ...PATIENT, endpoints, headStartMs: 600_000, connectTimeoutMs: 600_000 };
+    await failure(connect(options), "MIXED_CLUSTERS");
+  });
+
+  it("are no error with clusterId, which says where writes go", async () => {
+    const nodes = await nodesOf("ab");
+    const endpoints = nodes.map(({ address }) => address);
+    const told: RaftKvError[] = [];
+    for (const { clusterId } of nodes) {
+      const client = await connected({ endpoints, clusterId, onMixedClusters: (why) => told.push(why) });
+      await client.put("k", clusterId);
+    }
+    await triedAgain(...nodes);
+    expect(nodes.map(({ requests }) => requests.length)).to.deep.equal([1, 1]);
+    expect(told).to.deep.equal([]);
+  });
+
+  it("are told, each once, when they come up after connect", async () => {
+    const nodes = await nodesOf("abc");
+    const late = nodes.slice(1);
+    for (const node of late) node.isDown = true;
+    const told: RaftKvError[] = [];
+    const endpoints = nodes.map(({ address }) => address);
+    const client = await connected({ endpoints, onMixedClusters: (why) => told.push(why) });
+    for (const node of late) node.isDown = false;
+    await until("both are told of", () => told.length >= 2);
+    await triedAgain(late[0]!);
+    expect(told.map(({ code }) => code)).to.deep.equal(["MIXED_CLUSTERS", "MIXED_CLUSTERS"]);
+    for (const { address } of late)
+      expect(told.filter(({ message }) => message.includes(address))).to.have.length(1);
+    await client.put("k", "v");
+    expect(nodes.map(({ requests }) => requests.length)).to.deep.equal([1, 0, 0]);
+  });
+
+  it("are a warning of the process where the program does not listen for them", async () => {
+    const [own, late] = (await nodesOf("ab")) as [FakeNode, FakeNode];
+    late.isDown = true;
+    await connected({ endpoints: [own.address, late.address] });
+    const warnings: Error[] = [];
+    const listeners = process.listeners("warning");
+    process.removeAllListeners("warning").on("warning", (warning) => warnings.push(warning));
+    try {
+      late.isDown = false;
+      await until("it has warned", () => warnings.length > 0);
+    } finally {
+      process.removeAllListeners("warning");
+      for (const listener of listeners) process.on("warning", listener);
+    }
+    expect(warnings[0]).to.include({ name: "RaftKvWarning", code: "MIXED_CLUSTERS" });
+  });
+
+  it("an endpoint that never says which cluster it is of does not make connect fail at its deadline", async () => {
+    const [node] = await nodesOf("a");
+    const endpoints = [node!.address, (await blackHole()).address];
+    const client = await connected({
+      endpoints,
+      timeoutMs: 1_000,
+      headStartMs: 600_000,
+      connectTimeoutMs: 600_000,
+    });
+    expect(await client.put("k", "v", PATIENT)).to.deep.equal({ revision: 1 });
+  });
+});

@@ -1,0 +1,395 @@
+import type { Watch, WatchEvent } from "@raftkv/client";
+import { del, put } from "@raftkv/client";
+import { Op, encodeWatchProgress, watchReply } from "@raftkv/protocol";
+import { expect } from "chai";
+import { fakeCluster } from "../support/fake-cluster.js";
+import { FakeNode, refusal } from "../support/fake-node.js";
+import { cleanUp, connected, deadAddress, failure, until } from "../support/help.js";
+
+/** Collects what comes until the watch ends. */
+function collect(watch: Watch): { readonly events: WatchEvent[]; readonly ended: Promise<unknown> } {
+  const events: WatchEvent[] = [];
+  const run = async (): Promise<unknown> => {
+    for await (const event of watch) events.push(event);
+    return null;
+  };
+  return { events, ended: run().catch((error: unknown) => error) };
+}
+
+const revisionsOf = (events: readonly WatchEvent[]): number[] => events.map(({ revision }) => revision);
+
+describe("watch (F6)", () => {
+  afterEach(cleanUp);
+
+  it("sees puts and deletes of its range from now on, with what was there before", async () => {
+    const { state, connect } = await fakeCluster();
+    const client = await connect();
+    await client.put("user/1", "before");
+    const watch = client.watch({ prefix: "user/" }, { previous: true });
+    expect(await watch.started).to.equal(1);
+    const { events } = collect(watch);
+    await client.put("user/1", "a");
+    await client.put("other", "b");
+    await client.delete("user/1");
+    await until("both came", () => events.length === 2);
+    const [changed, deleted] = events;
+    expect(changed).to.include({ kind: "put", key: "user/1", revision: 2 });
+    expect([changed?.kv?.text(), changed?.previous?.text()]).to.deep.equal(["a", "before"]);
+    expect(deleted).to.include({ kind: "delete", key: "user/1", revision: 4, kv: null });
+    expect(deleted?.previous?.text()).to.equal("a");
+    expect(state.revision).to.equal(4);
+  });
+
+  it("begins at any revision, and leaves out what it is told to", async () => {
+    const { connect } = await fakeCluster();
+    const client = await connect();
+    for (const value of ["1", "2", "3"]) await client.put("k", value);
+    await client.delete("k");
+    const all = collect(client.watch("k", { fromRevision: 2 }));
+    const deletes = collect(client.watch(new TextEncoder().encode("k"), { fromRevision: 1, noPut: true }));
+    await until("all came", () => all.events.length === 3 && deletes.events.length === 1);
+    expect(revisionsOf(all.events)).to.deep.equal([2, 3, 4]);
+    expect(deletes.events[0]?.key).to.deep.equal(new TextEncoder().encode("k"));
+  });
+
+  it("survives broken connections and changes of the leader: no gap, no repeat", async () => {
+    const { state, nodes, connect } = await fakeCluster(3);
+    const client = await connect();
+    const watch = client.watch("k");
+    await watch.started;
+    const { events } = collect(watch);
+    for (let i = 1; i <= 100; i += 1) {
+      state.put("k", String(i));
+      if (i % 10 === 5) await until("it is placed", () => state.watchers.length > 0);
+      if (i % 20 === 0) state.leader!.cut();
+      if (i % 30 === 0) {
+        const next = nodes[(i / 30) % 3]!;
+        state.lead(next, ...nodes.filter((node) => node !== next));
+      }
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    await until("all came", () => events.length >= 100);
+    expect(revisionsOf(events)).to.deep.equal(Array.from({ length: 100 }, (_, i) => i + 1));
+  });
+
+  it("goes on with its key, whatever the array that it was passed in is used for next", async () => {
+    const { state, leader, connect } = await fakeCluster();
+    const client = await connect();
+    const key = Buffer.from("a");
+    const watch = client.watch(key);
+    await watch.started;
+    const { events, ended } = collect(watch);
+    key.write("b");
+    leader.cut();
+    for (const name of ["b", "a"]) state.put(name, "1");
+    await Promise.race([ended, until("it came", () => events.length > 0)]);
+    expect(revisionsOf(events)).to.deep.equal([2]);
+  });
+
+  it("leaves a leader that is frozen as soon as the next one is known", async () => {
+    const { state, nodes, leader, connect } = await fakeCluster(3);
+    const client = await connect({ silenceTimeoutMs: 60_000 });
+    const watch = client.watch("k");
+    await watch.started;
+    const { events } = collect(watch);
+    const [, next, other] = nodes;
+    await until("a second node is connected", () => next!.connected + other!.connected > 0);
+    leader.freeze();
+    state.lead(next!, other!);
+    await until("it has moved", () => state.watchers.some(({ node }) => node !== leader));
+    state.put("k", "1");
+    await until("it came", () => events.length === 1);
+  });
+
+  it("leaves a node that has lost the leader while another connection leads to it", async () => {
+    const { state, nodes, leader, connect } = await fakeCluster(2);
+    const client = await connect();
+    // Asked of the leader, where the watch goes then.
+    await client.get("k");
+    const watch = client.watch("k");
+    await watch.started;
+    const { events } = collect(watch);
+    const next = nodes[1]!;
+    await until("a second node is connected", () => next.connected > 0);
+    // The old leader is the first to name the next one: what it serves stays with it.
+    leader.notice(next.asLeader(2));
+    const put = client.put("other", "1");
+    await until("it is known", () => next.requests.length > 0);
+    state.lead(next, leader);
+    await put;
+    expect(state.watchers.map(({ node }) => node)).to.deep.equal([leader]);
+    leader.notice(null);
+    await until("it has moved", () => state.watchers.some(({ node }) => node === next));
+    state.put("k", "1");
+    await until("it came", () => events.length === 1);
+  });
+
+  it("one at the only endpoint leaves it when that hears of no leader any more, and the leader is at hand", async () => {
+    const { state, nodes, connect } = await fakeCluster(2);
+    const [leader, home] = nodes as [FakeNode, FakeNode];
+    const client = await connect({ endpoints: [home.address] });
+    const watch = client.watch("k");
+    await watch.started;
+    const { events } = collect(watch);
+    expect(state.watchers.map(({ node }) => node)).to.deep.equal([home]);
+    await client.put("other", "1");
+    home.notice(null);
+    await until("it has moved", () => state.watchers.some(({ node }) => node === leader));
+    state.put("k", "1");
+    await until("it came", () => events.length === 1);
+  });
+
+  it("a transaction comes in one piece, though it takes several frames", async () => {
+    const { state, connect } = await fakeCluster();
+    state.eventBytes = 200;
+    const client = await connect();
+    const watch = client.watch({ prefix: "" });
+    await watch.started;
+    const pieces: number[][] = [];
+    const run = async (): Promise<void> => {
+      for await (const events of watch.transactions()) pieces.push(revisionsOf(events));
+    };
+    run().catch(() => {}); // it ends when the client closes
+    await client
+      .txn()
+      .then(...["a", "b", "c", "d", "e"].map((key) => put(key, "v".repeat(50))))
+      .commit();
+    await client.txn().then(put("x", "1"), del("a")).commit();
+    await until("both came", () => pieces.length === 2);
+    expect(pieces).to.deep.equal([
+      [1, 1, 1, 1, 1],
+      [2, 2],
+    ]);
+  });
+
+  it("a transaction of which a part was lost with its connection comes whole, and once", async () => {
+    const { state, leader, connect } = await fakeCluster();
+    state.eventBytes = 200;
+    const client = await connect();
+    const watch = client.watch({ prefix: "" });
+    await watch.started;
+    const { events } = collect(watch);
+    const [watcher] = state.watchers;
+    // The first frame of three only.
+    let sent = 0;
+    state.watchers = [
+      {
+        ...watcher!,
+        send: (frame) => {
+          sent += 1;
+          if (sent === 1) watcher!.send(frame);
+        },
+      },
+    ];
+    await client
+      .txn()
+      .then(...["a", "b", "c", "d", "e"].map((key) => put(key, "v".repeat(50))))
+      .commit();
+    await client.get("k"); // behind the first frame
+    expect(events.length).to.equal(0);
+    leader.cut();
+    await until("it came", () => events.length > 0);
+    expect(events.map(({ key }) => key)).to.deep.equal(["a", "b", "c", "d", "e"]);
+  });
+
+  it("goes on behind the last progress mark, so that compaction does not outrun an idle watch", async () => {
+    const { state, leader, connect } = await fakeCluster();
+    const client = await connect();
+    const watch = client.watch("quiet");
+    await watch.started;
+    const { events } = collect(watch);
+    for (let i = 0; i < 10; i += 1) state.put("busy", String(i));
+    const [watcher] = state.watchers;
+    expect(watcher?.request.progress).to.equal(true);
+    watcher?.send(encodeWatchProgress(watcher.request.watchId, 10));
+    await until("it is known", () => watch.nextRevision === 11);
+    state.compact(10);
+    state.watchers = [];
+    leader.cut();
+    await until("it is placed again", () => state.watchers.length === 1);
+    state.put("quiet", "1");
+    await until("it came", () => events.length === 1);
+    expect(leader.requests.filter(({ op }) => op === Op.watch).at(-1)).to.include({ fromRevision: 11 });
+  });
+
+  it("what was compacted away ends it with COMPACTED and the floor", async () => {
+    const { state, connect } = await fakeCluster();
+    const client = await connect();
+    for (let i = 0; i < 10; i += 1) state.put("k", String(i));
+    state.compact(7);
+    const watch = client.watch("k", { fromRevision: 5 });
+    const { ended } = collect(watch);
+    expect(await ended).to.include({ code: "COMPACTED", floor: 7 });
+  });
+
+  it("a consumer that is slow costs bounded memory, and misses nothing", async () => {
+    const { state, leader, connect } = await fakeCluster();
+    const client = await connect();
+    const watch = client.watch("k", { maxQueuedBytes: 2_000 });
+    await watch.started;
+    for (let i = 1; i <= 100; i += 1) {
+      state.put("k", "v".repeat(100));
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    await until("the node was asked to hold on", () =>
+      leader.requests.some(({ op }) => op === Op.watchCancel),
+    );
+    expect(watch.nextRevision, "nothing was consumed").to.equal(1);
+    const { events } = collect(watch);
+    await until("all came", () => events.length === 100);
+    expect(revisionsOf(events)).to.deep.equal(Array.from({ length: 100 }, (_, i) => i + 1));
+    const [, again] = leader.requests.filter(({ op }) => op === Op.watch);
+    expect(again).to.have.property("fromRevision").that.is.below(50);
+  });
+
+  it("leaving the loop, close and the signal end it, and the node is told", async () => {
+    const { state, connect } = await fakeCluster();
+    const client = await connect();
+    const abort = new AbortController();
+    const left = client.watch("k");
+    const closed = client.watch("k");
+    const aborted = client.watch("k", { signal: abort.signal });
+    await Promise.all([left.started, closed.started, aborted.started]);
+    const ends = [collect(closed).ended, collect(aborted).ended];
+    state.put("k", "1");
+    for await (const event of left) {
+      expect(event.revision).to.equal(1);
+      break;
+    }
+    closed.close();
+    abort.abort(new Error("enough"));
+    expect(await ends[0]).to.equal(null);
+    expect(await ends[1]).to.include({ message: "enough" });
+    await until("the node serves none", () => state.watchers.length === 0);
+  });
+
+  it("nextRevision is the first that its consumer was not given whole, also when the loop was left", async () => {
+    const { state, connect } = await fakeCluster();
+    const client = await connect();
+    state.put("a", "1");
+    await client
+      .txn()
+      .then(...["a", "b", "c"].map((key) => put(key, "2")))
+      .commit();
+    state.put("a", "3");
+    /** Leaves a loop over everything behind so many events, when all have come. */
+    const leftBehind = async (count: number): Promise<number> => {
+      const watch = client.watch({ prefix: "" }, { fromRevision: 1 });
+      await watch.started;
+      await client.get("a"); // answered behind the events
+      let left = count;
+      for await (const _event of watch) {
+        left -= 1;
+        if (left === 0) break;
+      }
+      return watch.nextRevision;
+    };
+    const found = [await leftBehind(1), await leftBehind(2), await leftBehind(4), await leftBehind(5)];
+    expect(found).to.deep.equal([2, 2, 3, 4]);
+    const whole = client.watch({ prefix: "" }, { fromRevision: 1 });
+    for await (const events of whole.transactions()) if (events.length === 3) break;
+    expect(whole.nextRevision).to.equal(3);
+    const unread = client.watch({ prefix: "" }, { fromRevision: 1 });
+    await unread.started;
+    await client.get("a");
+    unread.close();
+    expect(unread.nextRevision).to.equal(1);
+  });
+
+  it("who goes on from nextRevision sees every transaction once, also where the node was asked to hold on", async () => {
+    const { leader, state, connect } = await fakeCluster();
+    const client = await connect();
+    const value = "v".repeat(100);
+    for (let i = 0; i < 20; i += 1) await client.txn().then(put("a", value), put("b", value)).commit();
+    state.eventBytes = 200;
+    const seen: number[] = [];
+    let fromRevision = 1;
+    while (seen.length < 20) {
+      const watch = client.watch({ prefix: "" }, { fromRevision, maxQueuedBytes: 1_000 });
+      for await (const events of watch.transactions()) {
+        seen.push(...new Set(revisionsOf(events)));
+        expect(events.length).to.equal(2);
+        if (seen.length % 7 === 0 || seen.length === 20) break;
+      }
+      fromRevision = watch.nextRevision;
+    }
+    expect(seen).to.deep.equal(Array.from({ length: 20 }, (_, i) => i + 1));
+    expect(leader.requests.filter(({ op }) => op === Op.watch).length).to.be.greaterThan(3);
+  });
+
+  it("tells of an outage once it lasts, and when it is over; not of a change of the leader", async () => {
+    const { state, nodes, connect } = await fakeCluster(2);
+    const client = await connect({ timeoutMs: 1_000 });
+    const told: string[] = [];
+    const watch = client.watch("k", {
+      onDisconnected: ({ code }) => told.push(code),
+      onConnected: () => told.push("connected"),
+    });
+    await watch.started;
+    const { events } = collect(watch);
+    const other = nodes[1]!;
+    await until("a second node is connected", () => other.connected > 0);
+    // The old one keeps silent: were it to tell of the new one itself, the watch could as well stay.
+    state.lead(other);
+    await until("it has moved", () => state.watchers.some(({ node }) => node === other));
+    expect(told).to.deep.equal([]);
+    const { port } = other;
+    await Promise.all(nodes.map((node) => node.stop()));
+    await until("it is told", () => told.length === 1);
+    const back = await FakeNode.start({ name: "n2", port });
+    state.lead(back);
+    await until("that is told as well", () => told.length === 2);
+    expect(told).to.deep.equal(["UNAVAILABLE", "connected"]);
+    state.put("k", "1");
+    await until("it came", () => events.length === 1);
+  });
+
+  it("one at a node that has lost the leader is cut off", async () => {
+    const { state, leader, connect } = await fakeCluster();
+    const client = await connect({ timeoutMs: 1_000 });
+    const told: string[] = [];
+    const watch = client.watch("k", {
+      onDisconnected: ({ code }) => told.push(code),
+      onConnected: () => told.push("connected"),
+    });
+    await watch.started;
+    leader.notice(null);
+    await until("it is told", () => told.length === 1);
+    state.lead(leader);
+    await until("that is told as well", () => told.length === 2);
+    expect(told).to.deep.equal(["UNAVAILABLE", "connected"]);
+  });
+
+  it("asked of one node twice it begins where the second answer says: only what follows that one comes", async () => {
+    const nodes = [await FakeNode.start({ name: "n1" }), await FakeNode.start({ name: "n2" })];
+    const asked: { readonly node: FakeNode; readonly requestId: number }[] = [];
+    for (const node of nodes)
+      node.script = ({ requestId }) => {
+        asked.push({ node, requestId });
+        return null;
+      };
+    const client = await connected({ endpoints: nodes.map((node) => node.address) });
+    await until("both are connected", () => nodes.every((node) => node.connected === 1));
+    const watch = client.watch("k");
+    await until("one was asked", () => asked.length === 1);
+    const [{ node }] = asked as [(typeof asked)[0]];
+    const other = nodes.find((one) => one !== node)!;
+    other.script = (request) => refusal(request, "UNAVAILABLE", { retryAfterMs: 10_000 });
+    // Nobody is there, and so the first one is asked again.
+    other.notice({ name: "n3", address: await deadAddress(), term: 5 });
+    await until("it was asked again", () => asked.length === 2);
+    for (const [i, { requestId }] of asked.entries()) node.sendReplies([watchReply(requestId, 5 + i)]);
+    expect(await watch.started).to.equal(6);
+  });
+
+  it("ends with CLOSED when the client closes", async () => {
+    const { connect } = await fakeCluster();
+    const client = await connect();
+    const watch = client.watch("k");
+    await watch.started;
+    const { ended } = collect(watch);
+    await client.close();
+    expect(await ended).to.include({ code: "CLOSED" });
+    await failure(client.watch("k").started, "CLOSED");
+  });
+});

@@ -1,0 +1,50 @@
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { connect } from "node:net";
+import type { Socket } from "node:net";
+import { connect as connectSecurely } from "node:tls";
+import { fileURLToPath } from "node:url";
+import { startTestCluster } from "@raftkv/node";
+import type { TestCluster } from "@raftkv/node";
+import { expect } from "chai";
+
+function pemFile(name: string): string {
+  return fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
+}
+
+describe("a connection to a node with TLS that gives way to a newer one (C7)", () => {
+  let cluster: TestCluster;
+  let address: { readonly host: string; readonly port: number };
+
+  before(async () => {
+    const files = { certFile: pemFile("server"), keyFile: pemFile("server-key") };
+    const limits = { maxWaitingConnections: "1", handshakeTimeoutMs: "60000" };
+    cluster = await startTestCluster({ nodes: 1, settings: { ...files, ...limits } });
+    address = { host: "127.0.0.1", port: Number(cluster.endpoint("n1").split(":").at(-1)) };
+  });
+  after(() => cluster.close());
+
+  /** What the node sends from now on, when another connection takes its place. */
+  async function lastWords(socket: Socket): Promise<string> {
+    let said = "";
+    socket.on("error", () => {}).on("data", (data: Buffer) => (said += data.toString("latin1")));
+    const newer = connect(address).on("error", () => {});
+    await new Promise((resolve) => socket.once("close", resolve));
+    newer.destroy();
+    return said;
+  }
+
+  it("is told over TLS that there are too many", async () => {
+    const socket = connectSecurely({ ...address, ca: readFileSync(pemFile("ca")) });
+    // An answer shows that the node has finished the handshake too.
+    socket.write("HEAD /health HTTP/1.1\r\nhost: n1\r\n\r\n");
+    await once(socket, "data");
+    expect(await lastWords(socket)).to.match(/^HTTP\/1\.1 503 Too Many Connections\r\n/);
+  });
+
+  it("is told nothing before TLS is agreed on: plain HTTP would make a client give the node up", async () => {
+    const socket = connect(address);
+    await once(socket, "connect");
+    expect(await lastWords(socket)).to.equal("");
+  });
+});

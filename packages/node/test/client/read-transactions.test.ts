@@ -1,0 +1,95 @@
+import { connect } from "@raftkv/client";
+import { expect } from "chai";
+import {
+  EVERYTHING,
+  prefixRange,
+  putRequest,
+  sessionOpenRequest,
+  singleKey,
+  txnRequest,
+} from "@raftkv/protocol";
+import type { Compare, Txn, TxnGet } from "@raftkv/protocol";
+import { TestNodes, until } from "../support/nodes.js";
+import { RawClient } from "../support/raw-client.js";
+
+const bytes = (text: string): Buffer => Buffer.from(text);
+const key = (name: string): TxnGet => ({ kind: "get", ...EVERYTHING, range: singleKey(bytes(name)) });
+const below: TxnGet = { kind: "get", ...EVERYTHING, range: prefixRange(bytes("k/")) };
+const versionIs = (operand: number): Compare => {
+  return { range: singleKey(bytes("k/1")), target: "version", relation: "=", operand };
+};
+const valuesAre = (operand: string): Compare => {
+  return { range: prefixRange(bytes("k/")), target: "value", relation: "=", operand: bytes(operand) };
+};
+
+const READS: Readonly<Record<string, Txn>> = {
+  "single keys": { compares: [], then: [key("k/1"), key("k/2"), key("none")], else: [] },
+  "a range and a key": { compares: [], then: [below, key("k/1")], else: [] },
+  "a part of a range": { compares: [], then: [{ ...below, limit: 1, order: "descending" }], else: [] },
+  "the number of keys": { compares: [], then: [{ ...below, countOnly: true }], else: [] },
+  "what is there if all hold": { compares: [versionIs(1), valuesAre("v")], then: [key("k/1")], else: [] },
+  "what is there if not all hold": { compares: [valuesAre("w")], then: [], else: [below] },
+  "compares alone": { compares: [versionIs(2)], then: [], else: [] },
+  "another transaction": {
+    compares: [],
+    then: [{ kind: "txn", compares: [versionIs(1)], then: [key("k/2")], else: [] }],
+    else: [],
+  },
+};
+
+describe("transactions that write nothing", () => {
+  let nodes: TestNodes;
+  let leader: RawClient;
+  const clients = new Map<string, RawClient>();
+  let lastId = 0;
+  const id = (): number => (lastId += 1);
+
+  before(async () => {
+    nodes = await TestNodes.create(3);
+    await nodes.startAll();
+    const { name: leading } = await nodes.leader();
+    for (const { name } of nodes.options) clients.set(name, await RawClient.greeted(nodes.endpoint(name)));
+    leader = clients.get(leading) as RawClient;
+    for (const name of ["k/1", "k/2"])
+      expect(await leader.one(putRequest(id(), 0, bytes(name), bytes("v")))).to.include({ op: 1 });
+    await until("everybody has them, and so knows the leader", async () =>
+      (await nodes.statuses()).every(({ revision }) => revision === 3) ? true : null,
+    );
+  });
+  after(async () => {
+    for (const client of clients.values()) client.close();
+    await nodes.close();
+  });
+
+  for (const [what, txn] of Object.entries(READS)) {
+    it(`but read ${what}: every node answers, with what an entry of the log would bring (R18)`, async () => {
+      const opened = await leader.one(sessionOpenRequest(id(), 0, 60_000));
+      const session = opened.op === 11 ? opened.session : 0;
+      const number = id();
+      // In a session it is an entry.
+      const entry = await leader.one(txnRequest(number, 0, txn), { session, answeredBelow: number });
+      expect(entry).to.include({ op: 5, revision: 3 });
+      for (const [name, client] of clients) {
+        const requestId = id();
+        const read = await client.one(txnRequest(requestId, 0, txn));
+        expect(read, name).to.deep.equal({ ...entry, requestId });
+      }
+    });
+  }
+
+  it("begin what client.stm reads: all of one revision, whatever others write meanwhile", async () => {
+    const client = await connect({ endpoints: nodes.endpoints });
+    try {
+      await client.put("seen/1", "old");
+      await client.put("seen/2", "old");
+      const seen = await client.stm(async (tx) => {
+        const first = await tx.get("seen/1");
+        for (const name of ["seen/1", "seen/2"]) await client.put(name, "new");
+        return [first?.text(), (await tx.get("seen/2"))?.text()];
+      });
+      expect(seen).to.deep.equal(["old", "old"]);
+    } finally {
+      await client.close();
+    }
+  });
+});

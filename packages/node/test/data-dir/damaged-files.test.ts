@@ -1,0 +1,174 @@
+import { cpSync, existsSync, readFileSync, readdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { exitCodeOf, startNode } from "@raftkv/node";
+import type { NodeStatus, RunningNode } from "@raftkv/node";
+import { getRequest, putRequest } from "@raftkv/protocol";
+import { expect } from "chai";
+import { TestNodes, until } from "../support/nodes.js";
+import { RawClient } from "../support/raw-client.js";
+
+const DAMAGED = 76;
+const VALUE = Buffer.alloc(1000, "v");
+
+async function put(endpoint: string, count: number): Promise<void> {
+  const client = await RawClient.greeted(endpoint);
+  for (let at = 1; at <= count; at += 1) await client.ask([putRequest(at, 0, Buffer.from(`k${at}`), VALUE)]);
+  client.close();
+}
+
+async function checkpoint(endpoint: string): Promise<void> {
+  await fetch(`http://${endpoint}/v1/admin/checkpoint`, { method: "POST" });
+}
+
+/** Most of what is damaged is met only when it is read. */
+async function read(node: RunningNode): Promise<void> {
+  await until("it serves", async () => ((await fetch(`http://${node.endpoint}/ready`)).ok ? true : null));
+  const client = await RawClient.greeted(node.endpoint);
+  await client.ask([getRequest(1, 0, Buffer.from("k1"), false)]);
+}
+
+describe("a data directory that is not what its node left", () => {
+  let nodes: TestNodes;
+
+  afterEach(() => nodes.close());
+
+  /** Of a node that is to start, on a directory that is not to be used. */
+  async function refusal(
+    name: string,
+    use: (node: RunningNode) => Promise<void> = () => Promise.resolve(),
+  ): Promise<Error> {
+    let error: unknown = null;
+    try {
+      const node = await startNode(nodes.option(name));
+      void use(node).catch(() => undefined);
+      const limit = setTimeout(() => void node.close(), 10_000);
+      await node.ended.catch((reason: unknown) => (error = reason));
+      clearTimeout(limit);
+      await node.close().catch(() => undefined);
+    } catch (reason) {
+      error = reason;
+    }
+    expect(error, "it is refused").to.be.an("error");
+    expect(exitCodeOf(error), String(error)).to.equal(DAMAGED);
+    return error as Error;
+  }
+
+  it("is refused when an older copy took its place, which lacks what it acknowledged (R1, R25)", async () => {
+    nodes = await TestNodes.create(3);
+    await nodes.startAll();
+    const leader = await nodes.leader();
+    const away = leader.name === "n1" ? "n2" : "n1";
+    const { dataDir } = nodes.option(away);
+    const older = join(nodes.dir, "older");
+    await nodes.stop(away);
+    cpSync(dataDir, older, { recursive: true });
+    await nodes.start(away);
+    await put(nodes.endpoint(leader.name), 5);
+    await until("all have it", async () => {
+      const indexes = (await nodes.statuses()).map(({ appliedIndex }: NodeStatus) => appliedIndex);
+      return Math.min(...indexes) > leader.lastIndex + 4 ? true : null;
+    });
+    await nodes.stop(away);
+    rmSync(dataDir, { recursive: true });
+    cpSync(older, dataDir, { recursive: true });
+    expect((await refusal(away)).message).to.match(/log ends at index \d+, and this server had acknowledged/);
+  });
+
+  it("is refused when the last segment of its log is cut short, however long ago that was synced (W4)", async () => {
+    nodes = await TestNodes.create(1);
+    await nodes.startAll();
+    await nodes.leader();
+    await put(nodes.endpoint("n1"), 5);
+    const { dataDir } = nodes.option("n1");
+    const killed = join(nodes.dir, "killed");
+    cpSync(dataDir, killed, { recursive: true });
+    await nodes.stop("n1");
+    rmSync(dataDir, { recursive: true });
+    cpSync(killed, dataDir, { recursive: true });
+    const wal = join(dataDir, "wal");
+    const name = readdirSync(wal).findLast((file) => file.endsWith(".wal")) ?? "";
+    const path = join(wal, name);
+    truncateSync(path, readFileSync(path).indexOf(VALUE) + 10);
+    expect((await refusal("n1")).message)
+      .to.contain(path)
+      .and.to.contain("a part of the file is gone");
+  });
+
+  it("is refused as damaged, with its place, whatever is wrong with LevelDB's files", async () => {
+    nodes = await TestNodes.create(1);
+    await nodes.startAll();
+    await nodes.leader();
+    await put(nodes.endpoint("n1"), 20);
+    await nodes.stop("n1");
+    const { dataDir } = nodes.option("n1");
+    const sound = join(nodes.dir, "sound");
+    cpSync(dataDir, sound, { recursive: true });
+    const store = join(dataDir, "groups", "1", "store-1");
+    const file = (pattern: RegExp): string =>
+      join(store, readdirSync(store).find((name) => pattern.test(name)) ?? "");
+    const damages: Record<string, () => void> = {
+      "a table that is cut short": () => truncateSync(file(/\.ldb$/), 100),
+      "a table with another end": () => {
+        const bytes = readFileSync(file(/\.ldb$/));
+        writeFileSync(file(/\.ldb$/), bytes.fill(7, bytes.length - 8));
+      },
+      "no manifest": () => rmSync(file(/^MANIFEST/)),
+    };
+    for (const [what, damage] of Object.entries(damages)) {
+      rmSync(dataDir, { recursive: true });
+      cpSync(sound, dataDir, { recursive: true });
+      damage();
+      expect((await refusal("n1", read)).message, what).to.contain(dataDir);
+    }
+  });
+
+  it("is refused as damaged also where a write is the first to meet it", async () => {
+    nodes = await TestNodes.create(1);
+    await nodes.startAll();
+    await nodes.leader();
+    await put(nodes.endpoint("n1"), 20);
+    await nodes.stop("n1");
+    const tables = join(nodes.option("n1").dataDir, "groups", "1", "store-1", "tables");
+    for (const name of readdirSync(tables).filter((file) => /^\d+\.table$/.test(file))) {
+      const path = join(tables, name);
+      const bytes = readFileSync(path);
+      writeFileSync(path, bytes.fill(7, 10, 20));
+    }
+    const write = async ({ endpoint }: RunningNode): Promise<void> => {
+      await until("it serves", async () => ((await fetch(`http://${endpoint}/ready`)).ok ? true : null));
+      await put(endpoint, 1);
+    };
+    expect((await refusal("n1", write)).message).to.contain(tables);
+  });
+
+  it("keeps its store when only the checkpoint is missing, and the log does not reach back", async () => {
+    nodes = await TestNodes.create(1, { logKeepEntries: "1", logKeepBytes: "1KiB" });
+    await nodes.startAll();
+    await nodes.leader();
+    await put(nodes.endpoint("n1"), 20);
+    await checkpoint(nodes.endpoint("n1"));
+    await nodes.stop("n1");
+    const group = join(nodes.option("n1").dataDir, "groups", "1");
+    const path = join(group, "checkpoint");
+    const bytes = readFileSync(path);
+    rmSync(path);
+    expect((await refusal("n1")).message).to.contain(path);
+    expect(existsSync(join(group, "store-1"))).to.equal(true);
+    writeFileSync(path, bytes);
+    await nodes.start("n1");
+    await nodes.leader();
+  });
+
+  it("is refused when node.json has another server id than its log, or a member without a name", async () => {
+    nodes = await TestNodes.create(1);
+    await nodes.startAll();
+    const { serverId } = await nodes.leader();
+    await nodes.stop("n1");
+    const path = join(nodes.option("n1").dataDir, "node.json");
+    const text = readFileSync(path, "utf8");
+    writeFileSync(path, text.replaceAll(serverId, `${serverId.slice(1)}0`));
+    expect((await refusal("n1")).message).to.contain("node.json");
+    writeFileSync(path, text.replace(/"name"(?=[^}]*"peer")/, '"namf"'));
+    expect((await refusal("n1")).message).to.contain("node.json");
+  });
+});

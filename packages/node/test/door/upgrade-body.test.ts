@@ -1,0 +1,65 @@
+import { once } from "node:events";
+import { connect } from "node:net";
+import { CLIENT_PATH, PEER_PATH } from "@raftkv/protocol";
+import { expect } from "chai";
+import { metric } from "../support/metric.js";
+import { TestNodes } from "../support/nodes.js";
+
+const HANDSHAKE = [
+  "host: raftkv",
+  "connection: upgrade",
+  "upgrade: websocket",
+  "sec-websocket-version: 13",
+  `sec-websocket-key: ${Buffer.alloc(16).toString("base64")}`,
+];
+
+/** The header that tells of a body, and what is sent of it. */
+const BODIES = {
+  "that comes with it": ["content-length: 4", "body"],
+  "of which half has come": ["content-length: 4", "bo"],
+  "that never comes": ["content-length: 1000000", ""],
+  "in chunks": ["transfer-encoding: chunked", "2\r\nbo\r\n"],
+} as const;
+
+describe("an upgrade request (C7)", function () {
+  this.timeout(60_000);
+  let nodes: TestNodes;
+
+  before(async () => {
+    nodes = await TestNodes.create(1, { handshakeTimeoutMs: "60000" });
+    await nodes.startAll();
+  });
+  after(() => nodes.close());
+
+  for (const [address, path, refused] of [
+    ["listenClient", CLIENT_PATH, "raftkv_connections_refused_total"],
+    ["listenPeer", PEER_PATH, "raftkv_peer_connections_refused_total"],
+  ] as const) {
+    /** The first line of the answer. A connection that is refused must end as well. */
+    const answerTo = async (header: string, body: string): Promise<string> => {
+      const socket = connect(nodes.option("n1")[address]);
+      const signal = AbortSignal.timeout(30_000);
+      try {
+        socket.write([`GET ${path} HTTP/1.1`, ...HANDSHAKE, header, "", body].join("\r\n"));
+        const [status = ""] = String((await once(socket, "data", { signal }))[0]).split("\r\n");
+        if (!status.includes(" 101 ")) await once(socket, "close", { signal });
+        return status;
+      } finally {
+        socket.destroy();
+      }
+    };
+    const refusals = (): Promise<number> => metric(nodes.endpoint("n1"), refused);
+
+    for (const [which, [header, body]] of Object.entries(BODIES)) {
+      it(`to ${path} with a body ${which} is refused and counted`, async () => {
+        const before = await refusals();
+        expect(await answerTo(header, body)).to.equal("HTTP/1.1 400 Upgrade With A Body");
+        expect((await refusals()) - before).to.equal(1);
+      });
+    }
+
+    it(`to ${path} that says its body is empty, as some proxies do, is taken`, async () => {
+      expect(await answerTo("content-length: 0", "")).to.equal("HTTP/1.1 101 Switching Protocols");
+    });
+  }
+});

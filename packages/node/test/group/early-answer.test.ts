@@ -1,0 +1,66 @@
+import { statfs } from "node:fs/promises";
+import { connect } from "@raftkv/client";
+import { freePorts } from "@raftkv/node";
+import type { NodeParts } from "@raftkv/node";
+import { LANES } from "@raftkv/protocol";
+import { expect } from "chai";
+import { nodeFileSystem } from "raft-ts";
+import { TestNodes, until } from "../support/nodes.js";
+import { WaitingNode } from "../support/waiting-node.js";
+
+/** From when a node listens it cannot read its log, and so not open its group, until `opens` resolves. */
+function partsThatOpen(opens: Promise<void>): NodeParts {
+  let listens = false;
+  return {
+    fileSystem: {
+      ...nodeFileSystem,
+      open: async (path, access) => {
+        if (listens && access === "read") await opens;
+        return nodeFileSystem.open(path, access);
+      },
+    },
+    // Asked for the first time between the recovery of the log and the opening of the group.
+    statfs: (path) => {
+      listens = true;
+      return statfs(path);
+    },
+  };
+}
+
+describe("a node that was added, and answers before the leader has opened its log (R25)", () => {
+  let nodes: TestNodes;
+  let n2: WaitingNode | null = null;
+  let open: () => void = () => undefined;
+
+  beforeEach(async () => {
+    nodes = await TestNodes.create(1);
+  });
+  afterEach(async () => {
+    open();
+    await nodes.close();
+    n2?.close();
+  });
+
+  it("is taken in all the same: nobody greets it a second time", async () => {
+    const [port = 0] = await freePorts(1);
+    await nodes.start("n1");
+    const client = await connect({ endpoints: nodes.endpoints });
+    await client.members.add("n2", { peer: `127.0.0.1:${port}` });
+    await client.close();
+    // No checkpoint is made: the next start has to read the log.
+    await nodes.running.get("n1")?.kill();
+
+    const node = await WaitingNode.listen("n2", port);
+    n2 = node;
+    const opens = new Promise<void>((resolve) => (open = resolve));
+    nodes.parts.set("n1", partsThatOpen(opens));
+    const n1 = await nodes.start("n1");
+    await until("n2 has answered on every lane", () => (node.greeted === LANES.length ? true : null));
+    expect((await n1.status()).role, "its group is not open").to.equal("forming");
+    open();
+    await until("n2 is a member under its id", async () => {
+      const { members } = await n1.status();
+      return members.some(({ serverId }) => serverId === node.identity.serverId) ? true : null;
+    });
+  });
+});

@@ -1,0 +1,93 @@
+import { expect } from "chai";
+import { connect } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import { freePorts } from "@raftkv/node";
+import { GatedDisk } from "../../support/gated-disk.js";
+import { TestNodes, until } from "../../support/nodes.js";
+
+/** While the followers' syncs are held nothing commits, however long one waits: so any deadline shows the same. */
+const SHORT = { timeoutMs: 300 };
+
+const outcomeOf = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => "answered",
+    (error: { readonly code: string }) => error.code,
+  );
+
+describe("a change of the members that is not committed, and may yet be truncated (R21, C8)", function () {
+  this.timeout(60_000);
+  const disks = new Map<string, GatedDisk>();
+  let nodes: TestNodes;
+  let client: Client;
+  let followers: string[];
+
+  beforeEach(async () => {
+    nodes = await TestNodes.create(3, { walSealAfterMs: "60000", electionTimeoutMs: "1500" });
+    for (const { name } of nodes.options) {
+      const disk = new GatedDisk();
+      disks.set(name, disk);
+      nodes.parts.set(name, { fileSystem: disk.fileSystem });
+    }
+    await nodes.startAll();
+    client = await connect({ endpoints: nodes.endpoints, timeoutMs: 20_000 });
+    await client.put("k", "v");
+    const leader = (await nodes.leader()).name;
+    followers = [...disks.keys()].filter((name) => name !== leader);
+  });
+  afterEach(async () => {
+    for (const disk of disks.values()) disk.release();
+    await client.close();
+    await nodes.close();
+  });
+
+  /** Has the leader append the change, asks for the list, and lets it commit only then. */
+  async function isToldOnlyOnceCommitted(change: () => Promise<unknown>) {
+    const held = followers.map((name) => disks.get(name) as GatedDisk);
+    const before = await nodes.leader();
+    for (const disk of held) disk.holding = true;
+    const first = outcomeOf(change());
+    await until("the change is in the leader's log", async () =>
+      (await nodes.leader()).lastIndex > before.lastIndex ? true : null,
+    );
+    const undecided = ["TIMEOUT", "UNAVAILABLE", "OUTCOME_UNKNOWN"];
+    const lists = [client.members.list(SHORT), client.members.list(SHORT)].map(outcomeOf);
+    for (const outcome of await Promise.all(lists)) expect(outcome, "a list").to.be.oneOf(undecided);
+    const waiting = [client.members.list(), client.members.list()] as const;
+    for (const disk of held) disk.release();
+    expect(await first).to.equal("answered");
+    const [one, other] = await Promise.all(waiting);
+    expect(other.map(({ name }) => name)).to.deep.equal(one.map(({ name }) => name));
+    return one;
+  }
+
+  it("a removal is in no linearizable list", async () => {
+    const [leaving = ""] = followers;
+    const listed = await isToldOnlyOnceCommitted(() => client.members.remove(leaving));
+    expect(listed.map(({ name }) => name))
+      .to.have.length(2)
+      .and.not.to.include(leaving);
+  });
+
+  it("a new member is in no linearizable list", async () => {
+    const peer = `127.0.0.1:${(await freePorts(1))[0]}`;
+    const listed = await isToldOnlyOnceCommitted(() => client.members.add("n4", { peer }));
+    expect(listed.map(({ name }) => name)).to.include("n4");
+  });
+
+  for (const kind of ["add", "update"] as const) {
+    it(`an ${kind} that is asked for again is not told as done`, async () => {
+      const peer = `127.0.0.1:${(await freePorts(1))[0]}`;
+      const name = kind === "add" ? "n4" : (followers[0] ?? "");
+      const change = (options = {}) => client.members[kind](name, { peer, ...options });
+      const { lastIndex } = await nodes.leader();
+      for (const follower of followers) (disks.get(follower) as GatedDisk).holding = true;
+      await until("the change is in the leader's log", async () => {
+        expect(await outcomeOf(change(SHORT))).not.to.equal("answered");
+        return (await nodes.leader()).lastIndex > lastIndex ? true : null;
+      });
+      expect(await outcomeOf(change({ timeoutMs: 1_000 })), "asked again").not.to.equal("answered");
+      for (const disk of disks.values()) disk.release();
+      expect((await change()).find((member) => member.name === name)?.peer).to.equal(peer);
+    });
+  }
+});

@@ -1,0 +1,53 @@
+import { expect } from "chai";
+import type { WirePeerMessage } from "@raftkv/protocol";
+import { logIndex, serverId } from "raft-ts";
+import { HeldAppends } from "../../../dist/group/outgoing/held-appends.js";
+import { until } from "../../support/nodes.js";
+
+const KIB = 1024;
+const NEVER_MS = 1e9;
+
+/** Messages are their names here. Everything up to index 5 is committed. */
+function heldAppends(maxMs: number) {
+  const left: string[] = [];
+  const take = (peer: string): string => (held.take(serverId(peer)) as unknown as string[]).join(" ");
+  const held: HeldAppends = new HeldAppends({
+    maxMs,
+    commitIndex: () => logIndex(5),
+    release: (peer) => void left.push(`${peer}: ${take(peer)}`),
+  });
+  const hold = (peer: string, name: string, { bytes = 10, lastIndex = 5 } = {}): boolean =>
+    held.hold(serverId(peer), [name as unknown as WirePeerMessage], bytes, logIndex(lastIndex));
+  return { hold, left, take };
+}
+
+describe("appends that are held for several members (C5)", () => {
+  it("all leave when their time is over, each member's in their order", async () => {
+    const { hold, left } = heldAppends(2);
+    for (const name of ["1", "2"]) for (const peer of ["b", "c", "d"]) hold(peer, `${peer}${name}`);
+    await until("all have left", () => (left.length === 3 ? true : null));
+    expect(left).to.deep.equal(["b: b1 b2", "c: c1 c2", "d: d1 d2"]);
+  });
+
+  it("leave early only for the member whose entries a commit waits for", async () => {
+    const { hold, left, take } = heldAppends(NEVER_MS);
+    hold("b", "b1");
+    hold("c", "c1", { lastIndex: 6 });
+    try {
+      await until("one has left", () => (left.length > 0 ? true : null));
+      expect(left).to.deep.equal(["c: c1"]);
+    } finally {
+      // What is held keeps a timer running.
+      take("c");
+      expect(take("b")).to.equal("b1");
+    }
+  });
+
+  it("are bounded for each member, over all of its appends", () => {
+    const { hold, take } = heldAppends(NEVER_MS);
+    const large = { bytes: 100 * KIB };
+    const areHeld = ["b", "b", "c", "b", "c"].map((peer, at) => hold(peer, `${at}`, large));
+    expect([take("b"), take("c")]).to.deep.equal(["0 1", "2 4"]);
+    expect(areHeld).to.deep.equal([true, true, true, false, true]);
+  });
+});

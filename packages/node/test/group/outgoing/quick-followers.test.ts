@@ -1,0 +1,137 @@
+import { expect } from "chai";
+import { logIndex, serverId, term } from "raft-ts";
+import type { Configuration, Message } from "raft-ts";
+import { QuickFollowers } from "../../../dist/group/outgoing/quick-followers.js";
+
+const SELF = serverId("a");
+
+function members(voters: string, more: Partial<Configuration> = {}): Configuration {
+  return {
+    voters: voters.split(" ").map(serverId),
+    outgoing: [],
+    learners: [],
+    witnesses: [],
+    autoLeave: false,
+    ...more,
+  };
+}
+
+function append(to: string, from: number, end: number): Message {
+  const range = { from: logIndex(from), to: logIndex(end) };
+  return {
+    kind: "appendRequest",
+    from: SELF,
+    to: serverId(to),
+    term: term(3),
+    prevLogIndex: logIndex(from - 1),
+    prevLogTerm: term(3),
+    entries: { ...range, runs: [{ term: term(3), ...range }], sizes: [], configurations: [] },
+    commitIndex: logIndex(0),
+  };
+}
+
+describe("whom a leader needs for a majority", () => {
+  function followers(configuration: Configuration) {
+    const state = { configuration, nowMs: 10_000 };
+    const target = new QuickFollowers(
+      { self: SELF, configuration: () => state.configuration },
+      () => state.nowMs,
+    );
+    const acked = (...acks: [string, number][]): void => {
+      for (const [follower, index] of acks) target.acked(serverId(follower), logIndex(index), term(3));
+    };
+    const spare = (...messages: Message[]): string => {
+      // Entries come often: those before these were sent just now.
+      target.spareAmong(messages);
+      state.nowMs += 1;
+      return [...target.spareAmong(messages)].join("");
+    };
+    const toAll = (all: string): string => spare(...all.split(" ").map((to) => append(to, 5, 9)));
+    return { acked, spare, state, target, toAll };
+  }
+
+  it("are as few as make one with it: whoever answered first, and nobody is spare before that", () => {
+    const three = followers(members("a b c"));
+    expect(three.toAll("b c")).to.equal("");
+    three.acked(["c", 4], ["b", 4]);
+    expect(three.toAll("b c")).to.equal("b");
+    const five = followers(members("a b c d e"));
+    five.acked(["d", 4]);
+    expect(five.toAll("b c d e")).to.equal("");
+    five.acked(["b", 4], ["c", 4], ["e", 4]);
+    expect(five.toAll("b c d e")).to.equal("ce");
+  });
+
+  it("change places with who is ahead of them, and not with who is as far", () => {
+    const { acked, toAll } = followers(members("a b c"));
+    acked(["b", 8], ["c", 8]);
+    expect(toAll("b c")).to.equal("c");
+    acked(["c", 9]);
+    expect(toAll("b c")).to.equal("b");
+  });
+
+  it("get the very same entries: who has something else to catch up with is not held up, nor is anybody while they have", () => {
+    const { acked, spare } = followers(members("a b c d"));
+    acked(["b", 4], ["c", 4]);
+    expect(spare(append("b", 5, 9), append("c", 5, 9), append("d", 2, 9))).to.equal("");
+    expect(spare(append("b", 3, 9), append("c", 5, 9), append("d", 5, 9))).to.equal("");
+    expect(spare(append("c", 5, 9), append("d", 5, 9))).to.equal("");
+    expect(spare(append("b", 5, 5), append("c", 5, 5), append("d", 5, 5)), "without entries").to.equal("");
+    expect(spare(append("b", 5, 9), append("c", 5, 9), append("d", 5, 9))).to.equal("d");
+  });
+
+  it("are everybody while the configuration is joint (§4.3), and two of two", () => {
+    const { acked, state, toAll } = followers(members("a b c"));
+    acked(["b", 4], ["c", 4]);
+    state.configuration = members("a b c", { outgoing: [SELF, serverId("b"), serverId("c")] });
+    expect(toAll("b c")).to.equal("");
+    state.configuration = members("a b");
+    expect(toAll("b")).to.equal("");
+    state.configuration = members("a b c");
+    acked(["b", 5]);
+    expect(toAll("b c")).to.equal("c");
+  });
+
+  it("are members with data: a witness alone would have what nobody else has (R24)", () => {
+    const { acked, toAll } = followers(members("a b c w x", { witnesses: [serverId("w"), serverId("x")] }));
+    acked(["w", 9], ["b", 4], ["c", 4]);
+    expect(toAll("b c w x"), "nobody could take the place of b or c").to.equal("");
+    const five = followers(members("a b c d w", { witnesses: [serverId("w")] }));
+    five.acked(["w", 9], ["b", 4], ["c", 4]);
+    expect(five.toAll("b c d w")).to.equal("dw");
+  });
+
+  it("are everybody where entries come seldom: there is nothing that they could wait for", () => {
+    const { acked, state, target, toAll } = followers(members("a b c"));
+    acked(["b", 4]);
+    expect(toAll("b c")).to.equal("c");
+    state.nowMs += 20;
+    expect([...target.spareAmong([append("b", 5, 9), append("c", 5, 9)])]).to.deep.equal([]);
+  });
+
+  it("are also those that read: they wait for the entries (R18)", () => {
+    const { acked, state, target, toAll } = followers(members("a b c"));
+    acked(["b", 4]);
+    target.reads(serverId("c"));
+    expect(toAll("b c")).to.equal("");
+    state.nowMs += 2_000;
+    expect(toAll("b c")).to.equal("c");
+  });
+
+  it("are one more where the leader itself has no vote", () => {
+    const { acked, toAll } = followers(members("b c d"));
+    acked(["b", 4]);
+    expect(toAll("b c d")).to.equal("");
+    acked(["c", 4]);
+    expect(toAll("b c d")).to.equal("d");
+  });
+
+  it("are found anew in another term: what they had may be gone", () => {
+    const { acked, target, toAll } = followers(members("a b c"));
+    acked(["b", 90]);
+    target.acked(serverId("c"), logIndex(5), term(4));
+    expect(toAll("b c"), "those of the term before").to.equal("");
+    target.acked(serverId("c"), logIndex(5), term(3));
+    expect(toAll("b c")).to.equal("b");
+  });
+});

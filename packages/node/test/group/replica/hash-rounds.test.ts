@@ -1,0 +1,153 @@
+import { expect } from "chai";
+import { decodeDataMessage } from "@raftkv/protocol";
+import type { KeysPart, Store } from "@raftkv/store";
+import { groupId, serverId } from "raft-ts";
+import type { ServerId } from "raft-ts";
+import type { ReplicaDiffersError } from "../../../dist/errors.js";
+import { HashChecks } from "../../../dist/group/replica/hash-checks.js";
+import { createLogger } from "../../../dist/log-lines/logger.js";
+import { until } from "../../support/nodes.js";
+
+/** Longer than any test takes. */
+const INTERVAL_MS = 1_000_000;
+const KEYS = ["a", "b", "c", "d", "e"];
+
+/** Keys of one letter, and a value for each: two of them are a part. */
+class Replica {
+  readonly id: ServerId;
+  readonly values = new Map(KEYS.map((key) => [key, "right"]));
+  readonly checks: HashChecks;
+  differs: ReplicaDiffersError | null = null;
+  /** While it reads for the last check. */
+  isReading = false;
+
+  constructor(name: string, members: () => readonly Replica[]) {
+    this.id = serverId(name);
+    this.checks = new HashChecks({
+      group: groupId(1),
+      self: this.id,
+      version: "1.2.3",
+      store: () =>
+        ({ hashSlowly: async (_revision: number, part: KeysPart) => this.#hash(part) }) as unknown as Store,
+      configuration: () => ({
+        voters: members().map(({ id }) => id),
+        outgoing: [],
+        learners: [],
+        witnesses: [],
+        autoLeave: false,
+        lease: null,
+      }),
+      nameOf: String,
+      intervalMs: INTERVAL_MS,
+      partLimits: { keysMax: 2, bytesMax: Infinity },
+      percent: 100,
+      send: (peer, frame) => {
+        const message = decodeDataMessage(Buffer.from(frame));
+        const receiver = members().find(({ id }) => id === peer);
+        if (message.kind === "stateHash") receiver?.checks.received(this.id, message);
+      },
+      logger: createLogger("silent", name, () => ({ group: groupId(1), term: 1 })),
+      onDiffers: (error) => (this.differs = error),
+      onFailed: (error) => {
+        throw error;
+      },
+    });
+  }
+
+  async #hash({ keysMax, start }: KeysPart): Promise<{ hash: string; next: Uint8Array | null }> {
+    const keys = KEYS.filter((key) => key >= Buffer.from(start).toString());
+    const part = keys.slice(0, keysMax).map((key) => `${key} ${this.values.get(key) ?? ""}`);
+    const next = keys[keysMax];
+    while (this.isReading) await new Promise((resolve) => setImmediate(resolve));
+    return { hash: part.join(), next: next === undefined ? null : Buffer.from(next) };
+  }
+}
+
+describe("replicas that are compared part by part (promise 4)", () => {
+  let replicas: Replica[];
+  let leader: Replica;
+  let index: number;
+
+  function begin(count: number): void {
+    index = 10;
+    replicas = [];
+    replicas = Array.from({ length: count }, (_, i) => new Replica(`n${i + 1}`, () => replicas));
+    leader = replicas[0] as Replica;
+  }
+  afterEach(() => replicas.forEach(({ checks }) => checks.stop()));
+
+  /** What the leader would have compared `laterMs` from now. */
+  function due(laterMs = 0): string | null {
+    const start = leader.checks.due(performance.now() + laterMs);
+    return start === null ? null : Buffer.from(start).toString();
+  }
+
+  /** The entry is applied by all. */
+  function apply(start: string): void {
+    index += 1;
+    const point = { index, revision: index, floor: 0, start: Buffer.from(start), state: () => [] };
+    for (const { checks } of replicas) checks.begin(point);
+  }
+
+  /** All parts from the next one on up to where the leader waits; where each began. */
+  async function goOn(): Promise<string[]> {
+    const starts: string[] = [];
+    for (let start = due(INTERVAL_MS); start !== null; start = due()) {
+      starts.push(start);
+      apply(start);
+      const at = index;
+      await until("this part was compared", () =>
+        leader.checks.state.comparedIndex === at || leader.checks.state.alarm !== null ? true : null,
+      );
+      for (let turn = 0; turn < 10; turn += 1) await new Promise((resolve) => setImmediate(resolve));
+    }
+    return starts;
+  }
+
+  it("come to all keys without a rest, and to the first one again after the interval", async () => {
+    begin(3);
+    expect(due()).to.equal(null);
+    for (let round = 0; round < 2; round += 1) {
+      expect(await goOn()).to.deep.equal(["", "c", "e"]);
+      expect(due()).to.equal(null);
+    }
+  });
+
+  it("wait for one that is slow, for the interval at most; whoever leads then goes on there", async () => {
+    begin(3);
+    const [, next, slow] = replicas as [Replica, Replica, Replica];
+    slow.isReading = true;
+    expect(await goOn()).to.deep.equal([""]);
+    expect([due(), due(INTERVAL_MS)]).to.deep.equal([null, "c"]);
+    slow.isReading = false;
+    await until("it has told", () => (due() === null ? null : true));
+    leader = next;
+    expect(due()).to.equal("c");
+  });
+
+  it("are told in which keys they differ, and the alarm stays until a whole round finds none", async () => {
+    begin(2);
+    const [, other] = replicas as [Replica, Replica];
+    other.values.set("d", "wrong");
+    expect(await goOn()).to.deep.equal(["", "c"]);
+    const { alarm } = leader.checks.state;
+    expect(alarm).to.contain('differ at index 12, in the keys from "c" to "e", and no majority');
+    other.values.set("d", "right");
+    const alarms: (string | null)[] = [];
+    for (const start of ["e", "", "c", "e"]) {
+      apply(start);
+      await until("they are equal there", () => (leader.checks.state.comparedIndex === index ? true : null));
+      alarms.push(leader.checks.state.alarm);
+    }
+    expect(alarms).to.deep.equal([alarm, alarm, alarm, null]);
+  });
+
+  it("name the keys in which they differ from a majority", async () => {
+    begin(3);
+    const [, , wrong] = replicas as [Replica, Replica, Replica];
+    wrong.values.set("e", "wrong");
+    await goOn();
+    const { differs } = await until("it knows", () => (wrong.differs === null ? null : wrong));
+    expect(differs?.message).to.contain('(n1, n2) at index 13, in the keys from "e" on: expected');
+  });
+});

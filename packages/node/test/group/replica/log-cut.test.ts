@@ -1,0 +1,163 @@
+import { expect } from "chai";
+import { logIndex } from "raft-ts";
+import { LogCompaction } from "../../../dist/group/replica/log-compaction.js";
+import type {
+  LogCompactionOptions,
+  LogCompactionPolicy,
+} from "../../../dist/group/replica/log-compaction.js";
+
+interface Case {
+  readonly appliedIndex: number;
+  readonly checkpoint?: number;
+  readonly policy?: Partial<LogCompactionPolicy>;
+  /** Of a witness: how far the members with data have the log. */
+  readonly dataDurableIndex?: number;
+  readonly progress?: readonly Readonly<Record<string, unknown>>[];
+  /** By the member, what the snapshot covers that it is being sent. */
+  readonly covered?: Readonly<Record<string, number>>;
+  readonly hasSpare?: boolean;
+  readonly warned?: string[];
+}
+
+/**
+ * Where a log of 100 entries, a byte each, is cut after a checkpoint, by default at its end. Kept for members: 10 bytes, 50 for a
+ * snapshot.
+ */
+async function cutAt(given: Case) {
+  const { appliedIndex, checkpoint = 100, covered = {}, dataDurableIndex, hasSpare = true } = given;
+  const { policy, progress = [], warned = [] } = given;
+  const status = {
+    id: "a",
+    appliedIndex,
+    dataDurableIndex: dataDurableIndex ?? 0,
+    base: { index: 2 },
+    progress,
+  };
+  const cut: unknown[] = [];
+  const compaction = new LogCompaction({
+    group: 1,
+    raft: { status: () => status, baseAt: (index: number) => ({ index, term: 1 }) },
+    log: {
+      tailStart: (_group: number, bytes: number) => 101 - bytes,
+      compact: async (_group: number, base: unknown) => {
+        cut.push(base);
+        return Promise.resolve({ segments: 0, bytes: 0 });
+      },
+    },
+    policy: {
+      logKeepEntries: 0,
+      logKeepBytes: 0,
+      logKeepActiveBytes: 10,
+      logKeepSnapshotBytes: 50,
+      ...policy,
+    },
+    isWitness: dataDurableIndex !== undefined,
+    hasSpare: () => hasSpare,
+    logger: { info: () => undefined, warn: (_facts: unknown, line: string) => void warned.push(line) },
+    coveredFor: (peer: string) => covered[peer] ?? null,
+    onCompacted: (index: number) => void cut.push(index),
+  } as unknown as LogCompactionOptions);
+  await compaction.after(logIndex(checkpoint));
+  const at = cut[1];
+  expect(cut).to.deep.equal([{ index: at, term: 1 }, at]);
+  return at;
+}
+
+describe("the log is cut as far as the core knows it to be applied (S4)", () => {
+  it("also when the checkpoint lies further, in the middle of a range that is being applied", async () => {
+    expect(await cutAt({ appliedIndex: 7 })).to.equal(7);
+  });
+});
+
+describe("the log is never cut behind its checkpoint (W5, S4)", () => {
+  it("however much was applied since, and however little of a tail is to be kept", async () => {
+    for (const checkpoint of [3, 60, 99]) {
+      for (const logKeepEntries of [0, 1_000]) {
+        const given = { appliedIndex: 100, checkpoint, policy: { logKeepBytes: 0, logKeepEntries } };
+        expect(await cutAt(given)).to.equal(checkpoint);
+        expect(await cutAt({ ...given, dataDurableIndex: 100 }), "at a witness").to.equal(checkpoint);
+      }
+    }
+  });
+
+  it("and keeps the shorter of the two tails that its bounds allow", async () => {
+    const withTail = (logKeepEntries: number, logKeepBytes: number) =>
+      cutAt({ appliedIndex: 100, checkpoint: 60, policy: { logKeepEntries, logKeepBytes } });
+    expect([await withTail(5, 70), await withTail(30, 50), await withTail(30, 20)]).to.deep.equal([
+      55, 50, 60,
+    ]);
+  });
+});
+
+describe("the log of a leader with several members that are behind (R23)", () => {
+  const member = (id: string, matchIndex: number, more: object = {}) => ({
+    id,
+    matchIndex,
+    recentlyActive: true,
+    state: "replicate",
+    catchingUp: false,
+    ...more,
+  });
+  const sentSnapshot = (id: string) => member(id, 0, { state: "snapshot", catchingUp: true });
+
+  it("stays for the one that needs most, wherever that stands among them", async () => {
+    for (const indexes of [
+      [93, 97],
+      [97, 93],
+      [100, 95, 93, 98],
+    ]) {
+      const progress = indexes.map((matchIndex, at) => member(`m${at}`, matchIndex));
+      expect(await cutAt({ appliedIndex: 100, progress }), indexes.join()).to.equal(93);
+    }
+  });
+
+  it("stays for each within its own bound, and not for one that is away", async () => {
+    const progress = [member("b", 20), member("c", 10, { recentlyActive: false }), sentSnapshot("d")];
+    expect(await cutAt({ appliedIndex: 100, progress, covered: { d: 70 } })).to.equal(70);
+    expect(await cutAt({ appliedIndex: 100, progress, covered: { d: 96 } })).to.equal(90);
+  });
+
+  it("stays for the older of two snapshots, and each one that is in vain is named", async () => {
+    const progress = ["b", "c", "d"].map(sentSnapshot);
+    expect(await cutAt({ appliedIndex: 100, progress, covered: { b: 80, c: 60, d: 70 } })).to.equal(60);
+    const warned: string[] = [];
+    expect(await cutAt({ appliedIndex: 100, progress, covered: { b: 30, c: 60, d: 40 }, warned })).to.equal(
+      50,
+    );
+    expect(warned.map((line) => line.split(" ")[0])).to.deep.equal(["b", "d"]);
+  });
+});
+
+describe("the log behind a snapshot (R23)", () => {
+  const member = { id: "b", matchIndex: 0, recentlyActive: true, state: "snapshot", catchingUp: true };
+  const sent = (covered: number, more: Partial<Case> = {}) =>
+    cutAt({ appliedIndex: 100, progress: [member], covered: { b: covered }, ...more });
+  const installed = (matchIndex: number, catchingUp = true) =>
+    cutAt({ appliedIndex: 100, progress: [{ ...member, matchIndex, catchingUp, state: "replicate" }] });
+
+  it("stays while that is under way, up to a bound of its own, and it is said that the snapshot is in vain beyond", async () => {
+    const warned: string[] = [];
+    expect(await sent(70, { warned })).to.equal(70);
+    expect(warned).to.deep.equal([]);
+    expect(await sent(30, { warned })).to.equal(50);
+    expect(warned).to.have.length(1);
+    expect(warned[0]).to.match(/^b will need another snapshot: .* index 30 /);
+  });
+
+  it("stays until the member has what came behind it, then no more than for any that is behind", async () => {
+    expect(await installed(70)).to.equal(70);
+    expect(await installed(70, false)).to.equal(90);
+    expect(await installed(95, false)).to.equal(95);
+  });
+
+  it("goes when the snapshot was given up, or its member is not heard any more", async () => {
+    expect(await cutAt({ appliedIndex: 100, progress: [{ ...member, catchingUp: false }] })).to.equal(100);
+    expect(
+      await cutAt({ appliedIndex: 100, progress: [{ ...member, state: "probe", recentlyActive: false }] }),
+    ).to.equal(100);
+  });
+
+  it("goes before writes are refused for want of room (W12)", async () => {
+    expect(await sent(70, { hasSpare: false })).to.equal(90);
+  });
+});

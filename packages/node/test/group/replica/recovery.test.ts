@@ -1,0 +1,73 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { LogWriter, encodeConfiguration, encodeFrame, groupId, logIndex, serverId, term } from "raft-ts";
+import type { Configuration, LogBase, RaftRestart } from "raft-ts";
+import { recover } from "../../../dist/group/replica/recovery.js";
+import { newRecord } from "../../../dist/data-dir/identity.js";
+
+const GROUP = groupId(1);
+const [N1, ANOTHER] = [serverId("1111111111111111"), serverId("2222222222222222")];
+const NOBODY: Configuration = { voters: [], outgoing: [], learners: [], witnesses: [], autoLeave: false };
+const WITHOUT_NAMES: Configuration = { ...NOBODY, voters: [N1, ANOTHER] };
+const n2 = { name: "n2", peer: "127.0.0.1:7502", client: null, witness: false, willVote: false };
+const WITH_NAMES: Configuration = {
+  ...WITHOUT_NAMES,
+  directory: { members: [{ ...n2, id: ANOTHER }], removed: [] },
+};
+
+const baseAt = (index: number, configuration: Configuration): LogBase => ({
+  index: logIndex(index),
+  term: term(1),
+  configuration,
+});
+
+describe("a member that was killed while it got the log (R25)", () => {
+  let dir: string;
+
+  beforeEach(() => (dir = mkdtempSync(join(tmpdir(), "raftkv-recovery-"))));
+  afterEach(() => rmSync(dir, { recursive: true, force: true }));
+
+  /**
+   * The next start of n2, which the configuration at `membersIndex` took in.
+   * @param entry a configuration that it got behind the base.
+   */
+  async function restart(
+    membersIndex: number,
+    base: LogBase,
+    entry: Configuration | null,
+  ): Promise<RaftRestart> {
+    const log = await LogWriter.open({ dir });
+    const header = {
+      group: GROUP,
+      term: term(1),
+      index: logIndex(base.index + 1),
+      kind: "configuration",
+    } as const;
+    const entries = entry === null ? [] : [encodeFrame(header, Buffer.from(encodeConfiguration(entry)))];
+    log.append({ group: GROUP, hardState: { currentTerm: term(1), votedFor: null }, base, entries });
+    await log.close();
+    const again = await LogWriter.open({ dir });
+    try {
+      const record = newRecord("n2", [], { start: "join" });
+      return await recover(GROUP, again, { ...record, membersIndex }, base.index);
+    } finally {
+      await again.close();
+    }
+  }
+
+  it("goes on, whoever had its name before, or when it begins behind the base that witnesses get", async () => {
+    const empty = baseAt(0, NOBODY);
+    expect((await restart(9, empty, WITH_NAMES)).entries.to).to.equal(2);
+    rmSync(dir, { recursive: true });
+    expect((await restart(9, empty, WITHOUT_NAMES)).entries.to).to.equal(2);
+    rmSync(dir, { recursive: true });
+    expect((await restart(9, baseAt(7, WITHOUT_NAMES), null)).entries.to).to.equal(8);
+  });
+
+  it("is refused when its own members' part of the log has another server under its name", async () => {
+    const error = await restart(1, baseAt(0, NOBODY), WITH_NAMES).catch((reason: unknown) => reason as Error);
+    expect(error).to.include({ code: "DAMAGED" });
+  });
+});

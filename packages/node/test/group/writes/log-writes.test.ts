@@ -1,0 +1,33 @@
+import { expect } from "chai";
+import type { LogWriter, StorageWrite } from "raft-ts";
+import { LogWrites } from "../../../dist/group/writes/log-writes.js";
+import type { LogWritesOptions } from "../../../dist/group/writes/log-writes.js";
+
+describe("writes on their way to the log", () => {
+  const write = { hardState: null, base: null, entries: [] } as unknown as StorageWrite;
+
+  it("W12: stall when the disk finishes none of them for long, and not while there are none", () => {
+    const waiting: ((error: Error | null) => void)[] = [];
+    const log = {
+      durability: { wait: (_seq: number, done: (error: Error | null) => void) => waiting.push(done) },
+    };
+    const writes = new LogWrites({
+      log: log as unknown as LogWriter,
+      onPersisted: () => undefined,
+    } as unknown as LogWritesOptions);
+    const ticks = (count: number): boolean => {
+      for (let i = 0; i < count; i += 1) writes.tick();
+      return writes.isStalled;
+    };
+    expect(ticks(1_000)).to.equal(false);
+    writes.write(write);
+    writes.write(write);
+    expect(ticks(100)).to.equal(false);
+    expect(ticks(1_000)).to.equal(true);
+    waiting.shift()?.(null);
+    expect(ticks(100), "it has done something").to.equal(false);
+    expect(ticks(1_000), "and hangs in the second").to.equal(true);
+    waiting.shift()?.(null);
+    expect(ticks(1_000)).to.equal(false);
+  });
+});

@@ -1,0 +1,24 @@
+import { expect } from "chai";
+import type { Logger } from "../../dist/log-lines/logger.js";
+import { OpeningLines } from "../../dist/log-lines/opening-lines.js";
+
+describe("a node that opens a long log or a large store", () => {
+  it("says every two seconds how far it is, and nothing when it is through by then", () => {
+    const written: (readonly [unknown, string])[] = [];
+    const logger = { info: (facts: unknown, line: string) => written.push([facts, line]) };
+    let nowMs = 0;
+    const lines = new OpeningLines(logger as unknown as Logger, () => nowMs);
+    for (; nowMs < 5_000; nowMs += 500) lines.log(nowMs / 500, 400);
+    expect(written).to.deep.equal([
+      [{ opening: "log", segments: 4 }, "read 4 of 400 segments of the log"],
+      [{ opening: "log", segments: 8 }, "read 8 of 400 segments of the log"],
+    ]);
+    lines.store(1_000);
+    nowMs += 2_000;
+    lines.store(500);
+    expect(written.at(-1)).to.deep.equal([
+      { opening: "store", records: 1_500 },
+      "went through 1500 records of the store",
+    ]);
+  });
+});

@@ -1,0 +1,260 @@
+import { expect } from "chai";
+import { logIndex, term } from "raft-ts";
+import { ByteBudget } from "../../dist/pace/byte-budget.js";
+import type { Permitted } from "../../dist/pace/byte-budget.js";
+import type { ClientProposal } from "../../dist/group/writes/client-proposal.js";
+import type { LogProposal } from "../../dist/group/writes/log-proposal.js";
+import { PendingWrites } from "../../dist/group/writes/pending-writes.js";
+import { proposalOf, told } from "../support/proposals.js";
+
+interface Holder extends Permitted {
+  readonly name: number;
+}
+
+const holder = (name: number, bytes: number, expiresAtMs = Infinity): Holder => ({
+  name,
+  bytes,
+  expiresAtMs,
+  permitted: false,
+});
+
+function budgetOf(limitBytes: number, waitingBytesMax = Infinity) {
+  const granted: Holder[] = [];
+  const budget = new ByteBudget<Holder>({
+    limitBytes,
+    waitingBytesMax,
+    onGranted: (one) => granted.push(one),
+  });
+  return { budget, granted };
+}
+
+const names = (holders: readonly Holder[]): number[] => holders.map(({ name }) => name);
+
+describe("the byte budget (C2)", () => {
+  it("lets in what fits, and the others in the order in which they came, also those that would fit before", () => {
+    const { budget, granted } = budgetOf(100);
+    const [first, large, small] = [holder(1, 60), holder(2, 50), holder(3, 10)];
+    expect([first, large, small].map((one) => budget.take(one))).to.deep.equal([
+      "granted",
+      "waiting",
+      "waiting",
+    ]);
+    expect(budget.inflightBytes).to.equal(60);
+    budget.give(first);
+    expect(names(granted)).to.deep.equal([2, 3]);
+    expect(budget.inflightBytes).to.equal(60);
+    expect(budget.waiting).to.equal(0);
+  });
+
+  it("lets in one that is larger than the limit when nothing else is in flight: it would wait for ever", () => {
+    const { budget, granted } = budgetOf(10);
+    const [large, next] = [holder(1, 50), holder(2, 1)];
+    expect(budget.take(large)).to.equal("granted");
+    expect(budget.take(next)).to.equal("waiting");
+    budget.give(large);
+    expect(names(granted)).to.deep.equal([2]);
+  });
+
+  it("a permit that is given back twice counts once", () => {
+    const { budget } = budgetOf(100);
+    const [first, second] = [holder(1, 60), holder(2, 30)];
+    budget.take(first);
+    budget.take(second);
+    budget.give(first);
+    budget.give(first);
+    expect(budget.inflightBytes).to.equal(30);
+  });
+
+  it("turns away who finds the queue full, and has taken nothing then (C7)", () => {
+    const { budget } = budgetOf(10, 1_000);
+    budget.take(holder(1, 10));
+    expect(budget.take(holder(2, 700))).to.equal("waiting");
+    expect(budget.take(holder(3, 700))).to.equal("full");
+    expect(budget.waiting).to.equal(1);
+  });
+
+  it("takes out those whose time is over; the one behind a large one goes on then", () => {
+    const { budget, granted } = budgetOf(100);
+    budget.take(holder(1, 60));
+    budget.take(holder(2, 90, 20));
+    budget.take(holder(3, 40, 30));
+    expect(names(budget.expire(19))).to.deep.equal([]);
+    expect(names(budget.expire(20))).to.deep.equal([2]);
+    expect(names(granted)).to.deep.equal([3]);
+    expect(names(budget.expire(1_000))).to.deep.equal([]);
+  });
+
+  it("does not look at all that wait at every turn; who is in front is told at once all the same (C5)", () => {
+    const { budget } = budgetOf(10);
+    let looks = 0;
+    const waiting = (name: number, bytes: number, expiresAtMs: number): Holder => ({
+      ...holder(name, bytes),
+      get expiresAtMs() {
+        looks += 1;
+        return expiresAtMs;
+      },
+    });
+    const first = holder(0, 10);
+    budget.take(first);
+    const count = 50 * 1024;
+    // Every second one waits for long; of the others one expires with each millisecond.
+    for (let name = 1; name <= count; name += 1)
+      budget.take(waiting(name, 10, name % 2 === 0 ? 1e9 : 1_000 + name));
+    looks = 0;
+    const expired: number[] = [];
+    for (let nowMs = 1_001; nowMs <= 1_101; nowMs += 1) expired.push(...names(budget.expire(nowMs)));
+    expect(looks, "a hundred milliseconds, three looks at all").to.be.below(7 * count);
+    expect(names(budget.expire(1_151)), "none is forgotten").to.have.length(25);
+    expect(expired).to.have.length(51);
+    // In front of all stands one whose time is over before the next look.
+    const { budget: other, granted } = budgetOf(10);
+    other.take(first);
+    for (let name = 1; name <= count; name += 1) other.take(holder(name, 10, name === 9 ? 5 : 20));
+    expect(names(other.expire(10))).to.deep.equal([9]);
+    expect(names(other.expire(20))).to.have.length(count - 1);
+    expect(names(granted)).to.deep.equal([]);
+    expect(other.waiting).to.equal(0);
+  });
+
+  it("who is granted may give back at once, however many wait: nothing overflows", () => {
+    const ended: number[] = [];
+    const budget: ByteBudget<Holder> = new ByteBudget({
+      limitBytes: 1,
+      waitingBytesMax: Infinity,
+      onGranted: (one) => {
+        ended.push(one.name);
+        budget.give(one);
+      },
+    });
+    const first = holder(0, 1);
+    budget.take(first);
+    for (let name = 1; name <= 100_000; name += 1) budget.take(holder(name, 1));
+    budget.give(first);
+    expect(ended).to.have.length(100_000);
+    expect([budget.inflightBytes, budget.waiting]).to.deep.equal([0, 0]);
+  });
+});
+
+/** A small generator with a seed, so that a failing run can be repeated. */
+function random(seed: number): (below: number) => number {
+  let state = (seed * 2 + 1) >>> 0;
+  return (below) => {
+    state ^= state << 13;
+    state ^= state >>> 17;
+    state ^= state << 5;
+    return (state >>> 0) % below;
+  };
+}
+
+/** Writes through admission, log, expiry, disconnects and lost leaderships, in any order. */
+function life(seed: number): void {
+  const pick = random(seed);
+  const { answers, origin } = told();
+  const gone = told();
+  const origins = [origin, gone.origin];
+  const limitBytes = 100 + pick(400);
+  const waitingBytesMax = 2_000;
+  const writes = new PendingWrites();
+  const inLog: ClientProposal[] = [];
+  let lastIndex = 0;
+  let inTerm = 1;
+  let nowMs = 0;
+  let asked = 0;
+  let turnedAway = 0;
+  let lastIn = 0;
+  const append = (proposal: ClientProposal): void => {
+    expect(proposal.requestId, "first come first served").to.be.greaterThan(lastIn);
+    lastIn = proposal.requestId;
+    inLog.push(proposal);
+    lastIndex += 1;
+    const firstIndex = logIndex(lastIndex);
+    writes.add({
+      firstIndex,
+      term: term(inTerm),
+      proposals: [proposal],
+      kind: "command",
+      configuration: null,
+    });
+  };
+  const budget = new ByteBudget<ClientProposal>({ limitBytes, waitingBytesMax, onGranted: append });
+  const refuse = (proposals: readonly LogProposal[]): void => {
+    for (const proposal of proposals) {
+      proposal.refused({ code: "OVERLOADED", message: "", leader: null, retryAfterMs: 1 });
+    }
+  };
+  const check = (): void => {
+    let held = 0;
+    for (const proposal of inLog) if (proposal.permitted) held += proposal.bytes;
+    expect(budget.inflightBytes, "what is in flight is what is held").to.equal(held);
+    expect(held).to.be.at.most(limitBytes);
+  };
+  let applied = 0;
+  const applyOne = (winner: number): void => {
+    if (applied >= lastIndex) return;
+    applied += 1;
+    const result = { kind: "put", revision: applied, previous: null } as const;
+    writes.applied(logIndex(applied), term(winner), result, (lost) => refuse([lost]));
+  };
+  for (let step = 0; step < 300; step += 1) {
+    switch (pick(8)) {
+      case 0:
+      case 1:
+      case 2: {
+        asked += 1;
+        const proposal = proposalOf(origins[pick(2)] ?? origin, asked, {
+          bytes: 1 + pick(limitBytes),
+          expiresAtMs: nowMs + 1 + pick(40),
+          budget,
+        });
+        const answer = budget.take(proposal);
+        if (answer === "granted") append(proposal);
+        if (answer === "full") {
+          turnedAway += 1;
+          refuse([proposal]);
+        }
+        break;
+      }
+      case 3:
+      case 4:
+        applyOne(inTerm);
+        break;
+      case 5:
+        nowMs += pick(20);
+        refuse(budget.expire(nowMs));
+        writes.tick(nowMs);
+        break;
+      case 6:
+        refuse(budget.remove((waiting) => waiting.origin === gone.origin));
+        break;
+      default:
+        // Another leader's entries stand there: all that was in the log is lost, or unknown where it is written over.
+        inTerm += 1;
+        refuse(budget.remove(() => true));
+        if (pick(2) === 0) for (let left = lastIndex - applied; left > 0; left -= 1) applyOne(inTerm);
+        else lastIndex = applied;
+    }
+    check();
+  }
+  refuse(budget.remove(() => true));
+  writes.abandon();
+  expect([budget.inflightBytes, budget.waiting], "nothing leaks").to.deep.equal([0, 0]);
+  expect(answers.length + gone.answers.length, "each is told exactly once").to.equal(asked);
+  expect(turnedAway).to.be.lessThan(asked);
+}
+
+describe("permits come back on every path (C2)", () => {
+  const given = process.env["RAFTKV_SEED"];
+  const seeds = given === undefined ? Array.from({ length: 200 }, (_, i) => i + 1) : [Number(given)];
+
+  it("answered, expired, disconnected, led by another, written over, abandoned: 200 lives", () => {
+    for (const seed of seeds) {
+      try {
+        life(seed);
+      } catch (error) {
+        throw new Error(`seed ${seed}: RAFTKV_SEED=${seed} npx mocha -g "permits come back"`, {
+          cause: error,
+        });
+      }
+    }
+  });
+});

@@ -1,0 +1,247 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { parseNodeOptions } from "@raftkv/node";
+import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
+import { serverId } from "raft-ts";
+import type { Configuration, MemberEntry } from "raft-ts";
+import { Formation } from "../../dist/peer/formation.js";
+import { createDirectory, openRecord, saveRecord } from "../../dist/data-dir/identity.js";
+
+const PEERS: Readonly<Record<string, string>> = {
+  n1: "127.0.0.1:7501",
+  n2: "127.0.0.1:7502",
+  n3: "127.0.0.1:7503",
+};
+const id = (name: string): string => name.slice(1).padStart(16, "a");
+
+describe("what a node knows of the members (R21, R25)", () => {
+  let dir: string;
+  let events: string[];
+
+  beforeEach(() => {
+    dir = mkdtempSync(join(tmpdir(), "raftkv-formation-"));
+    events = [];
+  });
+  afterEach(() => rmSync(dir, { recursive: true, force: true }));
+
+  /** @param members as they stand in `--initial-cluster`, but for their addresses. */
+  function formation(name: string, start: "init" | "join", members = Object.keys(PEERS)): Formation {
+    const place = (member: string): string => {
+      const [plain = "", ...kind] = member.split("/");
+      return `${plain}=${[PEERS[plain], ...kind].join("/")}`;
+    };
+    const options = parseNodeOptions(
+      {
+        name,
+        dataDir: join(dir, name),
+        [start]: true,
+        listenClient: "127.0.0.1:7401",
+        listenPeer: PEERS[name] ?? "127.0.0.1:7599",
+        initialCluster: members.map(place).join(","),
+        witness: members.includes(`${name}/witness`),
+        logLevel: "silent",
+      },
+      {},
+    );
+    createDirectory(options.dataDir);
+    const record = openRecord(options, false);
+    return new Formation(options, record, {
+      logFormat: 3,
+      onFormed: () => events.push("formed"),
+      onMembers: () => events.push("members"),
+      onRemoved: () => events.push("removed"),
+    });
+  }
+
+  const member = (name: string, more: Partial<PeerMember> = {}): PeerMember => ({
+    name,
+    serverId: id(name),
+    peer: PEERS[name] ?? "127.0.0.1:7599",
+    client: "127.0.0.1:7400",
+    witness: false,
+    ...more,
+  });
+
+  /** What a member of a cluster that has formed says of itself. */
+  const formed = (name: string, members: readonly PeerMember[], membersIndex: number): PeerIdentity => ({
+    clusterId: "c".repeat(32),
+    name,
+    serverId: id(name),
+    advertisePeer: PEERS[name] ?? "",
+    advertiseClient: "127.0.0.1:7400",
+    members,
+    membersIndex,
+    restored: null,
+    logFormat: 1,
+  });
+
+  const configuration = (members: readonly PeerMember[] | null): Configuration => {
+    const voters = (members ?? []).flatMap(({ serverId: own }) => (own === null ? [] : [serverId(own)]));
+    const entries = (members ?? []).map((one): MemberEntry => {
+      const { client, name, peer, witness } = one;
+      return {
+        name,
+        id: one.serverId === null ? null : serverId(one.serverId),
+        peer,
+        client,
+        witness,
+        willVote: false,
+      };
+    });
+    return {
+      voters,
+      outgoing: [],
+      learners: [],
+      witnesses: [],
+      autoLeave: false,
+      ...(members === null ? {} : { directory: { members: entries, removed: [] } }),
+    };
+  };
+
+  /** A member that has joined, and knows the members as they stand at `index`. */
+  function joined(index: number): { node: Formation; all: PeerMember[] } {
+    const node = formation("n1", "join");
+    const all = [member("n1", { serverId: node.record.serverId }), member("n2"), member("n3")];
+    expect(node.meet(formed("n2", all, index))).to.equal(null);
+    expect(node.formed).to.equal(true);
+    return { node, all };
+  }
+
+  const peerOf = (node: Formation, name: string): string | undefined =>
+    node.members.find((one) => one.name === name)?.peer;
+
+  const moved = (all: readonly PeerMember[], name: string, peer: string): PeerMember[] =>
+    all.map((one) => (one.name === name ? { ...one, peer } : one));
+
+  it("an entry that is truncated takes its addresses along, also when there was no directory before it (R21)", () => {
+    const { all, node } = joined(0);
+    node.configured(configuration(moved(all, "n2", "127.0.0.1:7999")), 9, false);
+    expect(peerOf(node, "n2")).to.equal("127.0.0.1:7999");
+    events.length = 0;
+    node.configured(configuration(null), 0, true);
+    expect(peerOf(node, "n2")).to.equal(PEERS["n2"]);
+    expect(events, "the others are dialled there").to.deep.equal(["members"]);
+  });
+
+  it("an entry that is truncated takes its addresses along, also when what is in force then is older than what was heard (R21)", () => {
+    const { all, node } = joined(5);
+    node.configured(configuration(moved(all, "n2", "127.0.0.1:7999")), 9, false);
+    node.configured(configuration(all), 3, true);
+    expect(peerOf(node, "n2")).to.equal(PEERS["n2"]);
+  });
+
+  it("what others have committed goes before an older entry that this node has not (R21)", () => {
+    const { all, node } = joined(5);
+    node.configured(configuration(moved(all, "n2", "127.0.0.1:7999")), 9, false);
+    expect(node.meet(formed("n3", moved(all, "n2", "127.0.0.1:7888"), 12))).to.equal(null);
+    expect(peerOf(node, "n2")).to.equal("127.0.0.1:7888");
+    node.configured(configuration(moved(all, "n2", "127.0.0.1:7777")), 20, false);
+    expect(node.meet(formed("n3", moved(all, "n2", "127.0.0.1:7666"), 15))).to.equal(null);
+    expect(peerOf(node, "n2"), "a newer one stays").to.equal("127.0.0.1:7777");
+  });
+
+  it("a member that was away while the others formed the cluster and changed it takes part: it cannot meet all of them any more (R25)", () => {
+    const node = formation("n1", "init");
+    const left = [member("n1", { serverId: node.record.serverId }), member("n2")];
+    expect(node.meet(formed("n2", [...left, member("n3")], 0)), "as they formed").to.equal(null);
+    expect(node.formed).to.equal(false);
+    expect(node.meet(formed("n2", left, 7))).to.equal(null);
+    expect(events).to.include("formed");
+    expect(node.record).to.include({ clusterId: "c".repeat(32), membersIndex: 7, start: "join" });
+    expect(node.record.members.map(({ name }) => name)).to.deep.equal(["n1", "n2"]);
+  });
+
+  it("knows who answered at a member's address, and does not take for that who has dialled (R25)", () => {
+    const { all, node } = joined(5);
+    const n3 = formed("n3", all, 5);
+    node.meet(n3);
+    expect(node.answered("n3")).to.equal(null);
+    node.meet(n3, "127.0.0.1:7503");
+    expect(node.answered("n3")).to.deep.equal({
+      id: id("n3"),
+      peer: "127.0.0.1:7503",
+      client: n3.advertiseClient,
+    });
+  });
+
+  it("a server that is not among later members was removed, whoever has its name now (R25)", () => {
+    const { all, node } = joined(5);
+    const another = all.map((one) => (one.name === "n1" ? { ...one, serverId: "b".repeat(16) } : one));
+    node.meet(formed("n2", another, 5));
+    node.meet(formed("n2", all, 9));
+    expect(events).to.not.include("removed");
+    node.meet(formed("n2", another, 12));
+    expect(events).to.include("removed");
+  });
+
+  it("those that were told different members refuse each other, naming both lists, and form nothing (R25)", () => {
+    const two = ["n1", "n2"];
+    const three = [...two, "n3"];
+    const withWitness = [...two, "n3/witness"];
+    for (const [own, other] of [
+      [two, three],
+      [three, two],
+      [three, withWitness],
+      [withWitness, three],
+    ] as const) {
+      const n1 = formation("n1", "init", own);
+      const refusal = n1.meet(formation("n2", "init", other).identity());
+      expect(refusal?.code).to.equal("WRONG_CLUSTER");
+      expect(refusal?.message)
+        .to.contain(`n1 is for a cluster of ${own.join(",")}, n2 is for one of ${other.join(",")}: `)
+        .and.to.contain("--initial-cluster");
+      expect([n1.formed, n1.serverIdOf("n2")]).to.deep.equal([false, null]);
+    }
+  });
+
+  it("a list that was wrong can be put right until the cluster has formed, and who was met stays who it is (R25)", () => {
+    const before = formation("n1", "init", ["n1", "n2"]);
+    const n2 = formation("n2", "init", ["n1", "n2"]);
+    before.meet(n2.identity());
+    expect(before.serverIdOf("n2")).to.equal(n2.record.serverId);
+    formation("n1", "init", ["n1", "n3"]);
+    const n1 = formation("n1", "init");
+    expect(n1.members.map(({ name }) => name)).to.deep.equal(["n1", "n2", "n3"]);
+    expect(n1.record.serverId).to.equal(before.record.serverId);
+    const another = { ...formation("n2", "init").identity(), serverId: id("n2") };
+    expect(n1.meet(another)?.code, "also after a list without it").to.equal("IDENTITY_CHANGED");
+    expect(n1.meet(formation("n2", "init").identity())).to.equal(null);
+  });
+
+  it("what a member confirmed under another list does not count (R25)", () => {
+    const n1 = formation("n1", "init");
+    const n2 = formation("n2", "init");
+    n2.meet(n1.identity());
+    n1.meet(n2.identity());
+    expect(n1.missing).to.deep.equal(["n3"]);
+    n1.meet(formation("n2", "init", ["n1", "n2"]).identity());
+    expect(n1.missing).to.deep.equal(["n2", "n3"]);
+  });
+
+  it("a cluster that has formed without this node's confirmation is another one if its members are others (R25)", () => {
+    const n1 = formation("n1", "init", ["n1", "n2"]);
+    const all = [member("n1", { serverId: n1.record.serverId }), member("n2"), member("n3")];
+    const refusal = n1.meet(formed("n2", all, 0));
+    expect(refusal?.message).to.contain("n2 has formed one of n1,n2,n3");
+    expect(n1.formed).to.equal(false);
+    expect(formation("n1", "init").meet(formed("n2", all, 0))).to.equal(null);
+  });
+
+  it("a snapshot stays that of the members for whom it was restored, whatever list a start has (R23)", () => {
+    const { record } = formation("n1", "init", ["n1", "n2"]);
+    const restored = { index: 7, term: 2, source: "s" };
+    saveRecord(join(dir, "n1"), { ...record, restored });
+    expect(formation("n1", "init").members.map(({ name }) => name)).to.deep.equal(["n1", "n2"]);
+  });
+
+  it("a node for a new cluster is not taken for one that joins, and says how it should be started (R25)", () => {
+    const node = formation("n1", "init");
+    const all = [member("n1", { serverId: null }), member("n2"), member("n3")];
+    const refusal = node.meet(formed("n2", all, 7));
+    expect(refusal?.code).to.equal("WRONG_CLUSTER");
+    expect(refusal?.message).to.contain("--join");
+    expect(node.formed).to.equal(false);
+  });
+});

@@ -1,0 +1,129 @@
+import { createServer } from "node:net";
+import type { Server } from "node:net";
+import { freePorts } from "@raftkv/node";
+import { PEER_VERSION_MAX, encodePeerWelcome } from "@raftkv/protocol";
+import { expect } from "chai";
+import { WebSocketServer } from "ws";
+import { LaneConnection } from "../../dist/peer/lane.js";
+import { createLogger } from "../../dist/log-lines/logger.js";
+import type { Logger } from "../../dist/log-lines/logger.js";
+import { until } from "../support/nodes.js";
+
+const unheard = {
+  lane: "bulk",
+  name: "n1",
+  peerName: "n2",
+  frameBytesMax: 1024,
+  certificates: null,
+  logger: createLogger("fatal", "n1", () => ({ group: 1, term: 0 })),
+  identity: () => {
+    throw new Error("nobody is greeted here");
+  },
+  meet: () => null,
+  onRefused: () => undefined,
+  onUp: () => undefined,
+  onDown: () => undefined,
+} as const;
+
+describe("a lane to an address that is none", () => {
+  it("says so, and ends nobody: it may stand in the log", () => {
+    const said: string[] = [];
+    const lane = new LaneConnection({
+      ...unheard,
+      address: "10.0.0.256:7501",
+      logger: { warn: (_facts: object, message: string) => said.push(message) } as unknown as Logger,
+    });
+    lane.dial();
+    expect(said).to.deep.equal(["no connection to n2: Invalid URL: ws://10.0.0.256:7501/v1/peer"]);
+    lane.close();
+  });
+});
+
+describe("a lane to a peer that was away", () => {
+  const realSetTimeout = globalThis.setTimeout;
+  let server: Server;
+  let dials = 0;
+  let retries = 0;
+
+  /** Whoever waits for its next try waits for ever: only a hurry can dial. */
+  function withoutRetries(): void {
+    const patched = (callback: () => void, ms: number, ...rest: unknown[]): NodeJS.Timeout => {
+      const isRetry = callback.toString().includes("this.dial()");
+      if (isRetry) retries += 1;
+      return realSetTimeout(isRetry ? () => undefined : callback, ms, ...(rest as []));
+    };
+    globalThis.setTimeout = patched as typeof setTimeout;
+  }
+
+  async function listen(port: number): Promise<void> {
+    server = createServer((socket) => {
+      dials += 1;
+      socket.on("error", () => undefined);
+      socket.destroy();
+    });
+    await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
+  }
+
+  afterEach(() => {
+    globalThis.setTimeout = realSetTimeout;
+    server.close();
+  });
+
+  it("dials at once when that one has dialled, and not a second time while it does", async () => {
+    const [port = 0] = await freePorts(1);
+    withoutRetries();
+    const lane = new LaneConnection({ ...unheard, address: `127.0.0.1:${port}` });
+    lane.dial();
+    await until("the first try to fail", () => (retries === 1 ? true : null));
+    await listen(port);
+    lane.hurry();
+    lane.hurry();
+    await until("the hurried one to fail", () => (retries === 2 ? true : null));
+    expect(dials).to.equal(1);
+    lane.close();
+    lane.hurry();
+    expect(dials).to.equal(1);
+  });
+});
+
+describe("a lane to a peer that cuts it for what comes over it", () => {
+  const realSetTimeout = globalThis.setTimeout;
+  afterEach(() => (globalThis.setTimeout = realSetTimeout));
+
+  it("is dialled ever more seldom, though each time it is welcome", async () => {
+    const delaysMs: number[] = [];
+    const patched = (callback: () => void, ms: number, ...rest: unknown[]): NodeJS.Timeout => {
+      if (callback.toString().includes("this.dial()")) delaysMs.push(ms);
+      return realSetTimeout(callback, ms, ...(rest as []));
+    };
+    globalThis.setTimeout = patched as typeof setTimeout;
+    const identity = {
+      clusterId: null,
+      name: "n1",
+      serverId: "1111111111111111",
+      advertisePeer: "127.0.0.1:1",
+      advertiseClient: "127.0.0.1:2",
+      members: [],
+      membersIndex: 0,
+      restored: null,
+      logFormat: 1,
+    };
+    const [port = 0] = await freePorts(1);
+    const server = new WebSocketServer({ host: "127.0.0.1", port });
+    server.on("connection", (socket) =>
+      socket.on("message", () => {
+        socket.send(encodePeerWelcome(identity, PEER_VERSION_MAX));
+        socket.close();
+      }),
+    );
+    let ups = 0;
+    const options = { ...unheard, identity: () => identity, onUp: () => (ups += 1) };
+    const lane = new LaneConnection({ ...options, address: `127.0.0.1:${port}` });
+    lane.dial();
+    await until("six connections are lost", () => (delaysMs.length >= 6 ? true : null));
+    lane.close();
+    server.close();
+    expect(ups).to.be.at.least(5);
+    expect(delaysMs[5]).to.be.at.least(300);
+  });
+});

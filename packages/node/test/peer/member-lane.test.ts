@@ -1,0 +1,76 @@
+import { freePorts } from "@raftkv/node";
+import { expect } from "chai";
+import { createLogger } from "../../dist/log-lines/logger.js";
+import { MemberLane } from "../../dist/peer/member-lane.js";
+import { until } from "../support/nodes.js";
+import { WaitingNode } from "../support/waiting-node.js";
+
+const freePort = async (): Promise<number> => (await freePorts(1))[0] ?? 0;
+const nowhere = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
+
+describe("a lane to a member whose address changes (R21)", () => {
+  let old: WaitingNode;
+  let lane: MemberLane;
+  /** Where the member answered, connection for connection. */
+  let met: string[];
+
+  beforeEach(async () => {
+    old = await WaitingNode.listen("n2", await freePort());
+    met = [];
+    lane = new MemberLane({
+      lane: "control",
+      name: "n1",
+      peerName: "n2",
+      address: old.peer,
+      frameBytesMax: 1024,
+      certificates: null,
+      logger: createLogger("fatal", "n1", () => ({ group: 1, term: 0 })),
+      identity: () => old.identity,
+      meet: (_peer, address) => {
+        met.push(address);
+        return null;
+      },
+      onRefused: () => undefined,
+      onUp: () => undefined,
+      onDown: () => undefined,
+    });
+    lane.dial();
+    await until("it is connected", () => (lane.up ? true : null));
+  });
+  afterEach(() => {
+    lane.close();
+    old.close();
+  });
+
+  it("stays connected to where it was until the member answers at the new one, and not longer", async () => {
+    lane.move(await nowhere());
+    expect(lane.up).to.equal(true);
+    const next = await WaitingNode.listen("n2", await freePort());
+    try {
+      // The one before was mistyped.
+      lane.move(next.peer);
+      expect(lane.up).to.equal(true);
+      await until("the older connection is given up", () => (old.connections === 0 ? true : null));
+      expect(lane.up).to.equal(true);
+      expect(met).to.deep.equal([old.peer, next.peer]);
+    } finally {
+      next.close();
+    }
+  });
+
+  it("finds the member again where it was, as long as it does not answer at the new one", async () => {
+    lane.move(await nowhere());
+    old.cut();
+    await until("it is connected again", () => (lane.up && met.length === 2 ? true : null));
+    expect(met).to.deep.equal([old.peer, old.peer]);
+  });
+
+  it("is as it was when the change is taken back", async () => {
+    lane.move(await nowhere());
+    lane.move(old.peer);
+    expect(lane.up).to.equal(true);
+    await until("the answer was read", () => (old.greeted === 1 ? true : null));
+    expect(old.connections).to.equal(1);
+    expect(met).to.deep.equal([old.peer]);
+  });
+});

@@ -1,0 +1,100 @@
+import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
+import { expect } from "chai";
+import { Whereabouts } from "../../dist/peer/whereabouts.js";
+
+const member = (name: string, peer = `${name}:7501`): PeerMember => ({
+  name,
+  serverId: `id-${name}`,
+  peer,
+  client: null,
+  witness: false,
+});
+
+function identity(name: string, more: Partial<PeerIdentity> = {}): PeerIdentity {
+  return {
+    clusterId: "c",
+    name,
+    serverId: `id-${name}`,
+    advertisePeer: `${name}:7501`,
+    advertiseClient: `${name}:7401`,
+    members: ["n1", "n2", "n3"].map((one) => member(one)),
+    membersIndex: 0,
+    restored: null,
+    logFormat: 1,
+    ...more,
+  };
+}
+
+describe("where else a member is looked for (R25)", () => {
+  const listed = [{ name: "n2", host: "listed", port: 7501, witness: false }];
+
+  it("is nowhere for one that was added and never met, whatever an old list says of its name", () => {
+    const whereabouts = new Whereabouts(listed);
+    expect(whereabouts.elsewhere(member("n2"))).to.deep.equal(["listed:7501"]);
+    expect(whereabouts.elsewhere({ ...member("n2"), serverId: null })).to.deep.equal([]);
+  });
+
+  it("is nowhere for one that has not moved, and that this node reaches through a tunnel of its own", () => {
+    const whereabouts = new Whereabouts([]);
+    const tunnel = member("n2", "tunnel:1");
+    const own = identity("n1", { members: [member("n1"), tunnel, member("n3")] });
+    for (const name of ["n2", "n3"]) whereabouts.heard(identity(name), own);
+    expect(whereabouts.elsewhere(tunnel)).to.deep.equal([]);
+  });
+
+  it("is where it said last that it is, and no longer once it is back", () => {
+    const whereabouts = new Whereabouts([]);
+    const found = ["first:1", "second:1", "n2:7501"].map((advertisePeer) => {
+      whereabouts.heard(identity("n2", { advertisePeer }), identity("n1"));
+      return whereabouts.elsewhere(member("n2"));
+    });
+    expect(found).to.deep.equal([["first:1"], ["second:1"], []]);
+  });
+});
+
+describe("where others are told that a member is (R25)", () => {
+  /** Handshakes with n2, each with what it said and where it was dialled, and the address that is told afterwards. */
+  const cases: readonly (readonly [string, readonly (readonly [string, string | null])[], string])[] = [
+    ["is the configured address while it answers there", [["inner:1", "n2:7501"]], "n2:7501"],
+    [
+      "stays that when it dials in and says the same",
+      [
+        ["inner:1", "n2:7501"],
+        ["inner:1", null],
+      ],
+      "n2:7501",
+    ],
+    [
+      "is that again once it answers there",
+      [
+        ["inner:1", "inner:1"],
+        ["inner:1", "n2:7501"],
+      ],
+      "n2:7501",
+    ],
+    [
+      "is what it says when it dials in from a new place",
+      [
+        ["n2:7501", "n2:7501"],
+        ["new:1", null],
+      ],
+      "new:1",
+    ],
+    [
+      "is what it says when it answers only there",
+      [
+        ["inner:1", "n2:7501"],
+        ["inner:1", "inner:1"],
+      ],
+      "inner:1",
+    ],
+  ];
+  for (const [title, handshakes, told] of cases) {
+    it(title, () => {
+      const whereabouts = new Whereabouts([]);
+      for (const [advertisePeer, dialled] of handshakes)
+        whereabouts.heard(identity("n2", { advertisePeer }), identity("n1"), dialled);
+      expect(whereabouts.asHeard([member("n2")])).to.deep.equal([member("n2", told)]);
+    });
+  }
+});
