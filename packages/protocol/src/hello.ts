@@ -8,7 +8,8 @@ import { addressesFromWire, addressesToWire } from "./cluster/members.js";
 import type { MemberAddress } from "./cluster/members.js";
 import { pack } from "./wire/frame-writer.js";
 import type { PackedFrame } from "./wire/frame-writer.js";
-import { count, describe, text, unpackArray } from "./wire/msgpack.js";
+import { unpackArray } from "./wire/frame-reader.js";
+import { count, describe, text } from "./wire/values.js";
 
 /** Path of the WebSocket upgrade on a node's client address. */
 export const CLIENT_PATH = "/v1/client";

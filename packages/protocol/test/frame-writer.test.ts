@@ -4,7 +4,7 @@ import {
   ProtocolError,
   decodeClientFrame,
   decodeNodeFrame,
-  deleteRequest,
+  Op,
   encodePeerFrame,
   encodeReplies,
   encodeRequests,
@@ -14,7 +14,6 @@ import {
   putRequest,
   withHead,
 } from "@raftkv/protocol";
-import type { WireRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Packr } from "msgpackr";
 import type { GroupId } from "raft-ts";
@@ -106,34 +105,46 @@ describe("Frames with nothing but puts, gets and their replies", () => {
   const key = Buffer.from("key");
   const value = Buffer.alloc(300, 7);
 
-  /** As the general decoder has it: no frame with another operation in it is read the short way. */
-  function generally(requests: readonly WireRequest[]): unknown {
-    const { requests: all } = decodeClientFrame(
-      encodeRequests([...requests, deleteRequest(9, 0, key)]),
-      DEFAULT_LIMITS,
-    );
-    return all.slice(0, -1);
-  }
-
-  it("are decoded as the general decoder does, request for request", () => {
+  it("are decoded as they were sent, with numbers of every width", () => {
     for (const number of EDGES.filter((edge) => edge > 0)) {
+      const deadlineMs = Math.min(number, 2 ** 31 - 1);
+      const [empty, long] = [Buffer.alloc(0), Buffer.alloc(10_000)];
       const requests = [
-        putRequest(number, Math.min(number, 2 ** 31 - 1), key, value),
-        putRequest(number, 0, value, Buffer.alloc(0)),
+        putRequest(number, deadlineMs, key, value),
+        putRequest(number, 0, value, empty),
         getRequest(number, 5, key, true),
-        getRequest(number, 5, Buffer.alloc(10_000), false),
+        getRequest(number, 5, long, false),
       ];
-      const frame = encodeRequests(requests, { session: number, answeredBelow: number });
-      expect(decodeClientFrame(frame, DEFAULT_LIMITS).requests).to.deep.equal(generally(requests));
-      const replies = [putReply(number, number), getReply(number, number, null)];
+      const session = { session: number, answeredBelow: number };
+      const put = { requestId: number, op: Op.put, lease: 0, wantPrevious: false };
+      const get = { requestId: number, op: Op.get, deadlineMs: 5, revision: 0 };
+      expect(decodeClientFrame(encodeRequests(requests, session), DEFAULT_LIMITS)).to.deep.equal({
+        session,
+        refused: [],
+        requests: [
+          { ...put, deadlineMs, key, value },
+          { ...put, deadlineMs: 0, key: value, value: empty },
+          { ...get, key, linearizable: true },
+          { ...get, key: long, linearizable: false },
+        ],
+      });
       const entry = { value, createRevision: number, modRevision: number, version: number, lease: number };
-      const found = [...replies, getReply(number, number, entry)];
-      const [short = Buffer.alloc(0)] = encodeReplies(found, 100_000);
-      const [long = Buffer.alloc(0)] = encodeReplies([...found, putReply(number, number, null)], 100_000);
-      const decoded = decodeNodeFrame(short);
-      const other = decodeNodeFrame(long);
-      if (decoded.kind !== "replies" || other.kind !== "replies") throw new Error("replies are wanted");
-      expect(decoded.replies).to.deep.equal(other.replies.slice(0, -1));
+      const none = { value: null, createRevision: 0, modRevision: 0, version: 0, lease: 0 };
+      const replies = [
+        putReply(number, number),
+        getReply(number, number, null),
+        getReply(number, number, entry),
+      ];
+      const [frame = empty] = encodeReplies(replies, 100_000);
+      const head = { requestId: number, revision: number };
+      expect(decodeNodeFrame(frame)).to.deep.equal({
+        kind: "replies",
+        replies: [
+          { ...head, op: Op.put, previous: null },
+          { ...head, op: Op.get, ...none },
+          { ...head, op: Op.get, ...entry },
+        ],
+      });
     }
   });
 

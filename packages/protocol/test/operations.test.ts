@@ -348,7 +348,7 @@ describe("every operation", () => {
 });
 
 describe("ranges", () => {
-  it("have the same entries in a frame with other replies, which the general decoder reads", () => {
+  it("have the same entries in a frame with other replies", () => {
     const empty = { ...kv, value: Buffer.alloc(0) };
     const range = rangeReply(7, 5, { entries: [kv, empty], more: false, count: 2 });
     const [bytes] = encodeReplies([range, leaseListReply(8, []), range], 100_000);

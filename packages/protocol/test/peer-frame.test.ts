@@ -8,7 +8,7 @@ const common = { ...ends, term: term(3) };
 const large = logIndex(2 ** 40);
 
 const heartbeat: PeerMessage = { kind: "heartbeatResponse", ...common, readRound: 1, sentMicros: 2 ** 40 };
-/** Those that go with each batch, which are read without the general decoder. */
+/** Those that go with each batch. */
 const usual: readonly PeerMessage[] = [
   {
     kind: "appendRequest",
@@ -35,11 +35,11 @@ function frameOf(...messages: readonly PeerMessage[]): Buffer {
 }
 
 describe("frames of peers", () => {
-  it("mean the same whether the general decoder reads them or not", () => {
+  it("are decoded as they were sent, alone and beside another", () => {
     for (const message of usual) {
       expect(decodePeerFrame(frameOf(message), ends)).to.deep.equal({ group: 9, messages: [message] });
       const both = [message, heartbeat];
-      expect(decodePeerFrame(frameOf(...both), ends), "the general decoder").to.deep.equal({
+      expect(decodePeerFrame(frameOf(...both), ends)).to.deep.equal({
         group: 9,
         messages: both,
       });

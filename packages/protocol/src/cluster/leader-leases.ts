@@ -1,5 +1,5 @@
 import { ProtocolError } from "../errors.js";
-import { count, describe, tuple } from "../wire/msgpack.js";
+import { count, describe, tuple } from "../wire/values.js";
 import { Op } from "../op.js";
 import type { WireReply } from "../reply/reply-encode.js";
 import type { WireRequest } from "../request/request-encode.js";

@@ -1,5 +1,5 @@
 import type { LeaderHint } from "../errors.js";
-import { count, text, tuple } from "../wire/msgpack.js";
+import { count, text, tuple } from "../wire/values.js";
 
 /** `[name, address, term]`, or nil when no leader is known. */
 export type WireLeader = readonly [string, string, number] | null;

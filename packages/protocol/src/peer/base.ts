@@ -9,7 +9,7 @@ import type {
   Term,
 } from "raft-ts";
 import { ProtocolError } from "../errors.js";
-import { count, describe, text, tuple } from "../wire/msgpack.js";
+import { count, describe, text, tuple } from "../wire/values.js";
 
 /** The base under a log as it travels: `[index, term, configuration]`, the last as the JSON that a log entry holds. */
 export function baseToWire(base: LogBase): readonly unknown[] {

@@ -1,7 +1,8 @@
 import { ProtocolError } from "../errors.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
-import { count, describe, text, tuple, unpackArray } from "../wire/msgpack.js";
+import { unpackArray } from "../wire/frame-reader.js";
+import { count, describe, text, tuple } from "../wire/values.js";
 
 /** Path of the WebSocket upgrade on a node's peer address. */
 export const PEER_PATH = "/v1/peer";

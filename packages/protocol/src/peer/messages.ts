@@ -2,9 +2,9 @@ import type { AppendRequest, GroupId, LogBase, Message, MessageKind, ServerId } 
 import { ProtocolError } from "../errors.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
-import { count, describe, tuple, unpackArray } from "../wire/msgpack.js";
+import { unpackArray } from "../wire/frame-reader.js";
+import { count, describe, tuple } from "../wire/values.js";
 import { baseFromWire, baseToWire } from "./base.js";
-import { APPEND_REQUEST, APPEND_RESPONSE, COMMIT_NOTICE, usualPeerFrame } from "./usual-frame.js";
 
 /** As it travels: the entries of an append are the frames themselves, one behind the other (W2). */
 export type PeerMessage = Exclude<Message, AppendRequest> | PeerAppendRequest;
@@ -46,7 +46,7 @@ const LAYOUTS: { readonly [K in MessageKind]: LayoutOf<Extract<PeerMessage, { re
   },
   voteResponse: { code: 4, fields: [["granted", "boolean"]] },
   appendRequest: {
-    code: APPEND_REQUEST,
+    code: 5,
     fields: [
       ["prevLogIndex", "count"],
       ["prevLogTerm", "count"],
@@ -55,7 +55,7 @@ const LAYOUTS: { readonly [K in MessageKind]: LayoutOf<Extract<PeerMessage, { re
     ],
   },
   appendResponse: {
-    code: APPEND_RESPONSE,
+    code: 6,
     fields: [
       ["success", "boolean"],
       ["prevLogIndex", "count"],
@@ -80,7 +80,7 @@ const LAYOUTS: { readonly [K in MessageKind]: LayoutOf<Extract<PeerMessage, { re
       ["sentMicros", "count"],
     ],
   },
-  commitNotice: { code: COMMIT_NOTICE, fields: [["commitIndex", "count"]] },
+  commitNotice: { code: 9, fields: [["commitIndex", "count"]] },
   readIndexRequest: {
     code: 10,
     fields: [
@@ -155,8 +155,6 @@ export function decodePeerFrame(
   bytes: Buffer,
   ends: { readonly from: ServerId; readonly to: ServerId },
 ): PeerFrame {
-  const usual = usualPeerFrame(bytes, ends);
-  if (usual !== null) return usual;
   const frame = tuple(unpackArray(bytes), 2, "a peer's frame");
   const items = frame[1];
   if (!Array.isArray(items))
@@ -183,9 +181,8 @@ function decodeMessage(item: unknown, ends: { readonly from: ServerId; readonly 
     to: ends.to,
     term: count(fields[1], "the term"),
   };
-  for (const [at, [name, type]] of layout.fields.entries()) {
-    message[name] = decodeField(fields[at + 2], type, name);
-  }
+  let at = 2;
+  for (const [name, type] of layout.fields) message[name] = decodeField(fields[at++], type, name);
   return message as unknown as PeerMessage;
 }
 

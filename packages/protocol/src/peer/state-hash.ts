@@ -2,7 +2,7 @@ import type { GroupId, LogIndex } from "raft-ts";
 import { ProtocolError } from "../errors.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
-import { count, describe, tuple } from "../wire/msgpack.js";
+import { count, describe, tuple } from "../wire/values.js";
 
 /**
  * A member with data tells what it is, as a hash of all that it holds at an applied index at which the log wants replicas to be equal. With `asks` it

@@ -66,17 +66,3 @@ export class FrameKeyValues {
     };
   }
 }
-
-/** Of entries whose bytes are views of `frame`. */
-export function columnsIn(frame: Buffer, entries: readonly KeyValue[]): FrameKeyValues {
-  const columns = new FrameKeyValues(frame, entries.length);
-  let at = 0;
-  for (const { key, value, createRevision, modRevision, version, lease } of entries) {
-    const keyFrom = key.byteOffset - frame.byteOffset;
-    const valueFrom = value.byteOffset - frame.byteOffset;
-    const places = [keyFrom, keyFrom + key.length, valueFrom, valueFrom + value.length];
-    columns.numbers.set([...places, createRevision, modRevision, version, lease], at);
-    at += COLUMNS;
-  }
-  return columns;
-}

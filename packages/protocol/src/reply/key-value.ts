@@ -1,5 +1,5 @@
 import { ProtocolError } from "../errors.js";
-import { count, describe, tuple } from "../wire/msgpack.js";
+import { count, describe, tuple } from "../wire/values.js";
 import { ENTRY_FIELDS } from "../op.js";
 
 /** A key with its value as they stood at one revision. Decoded ones are views of the frame: who keeps them copies. */

@@ -1,13 +1,14 @@
 import { UNKNOWN_GROUP_MARK, errorCodeOfWire, factOfErrorCode } from "../error-codes.js";
 import { ProtocolError } from "../errors.js";
 import type { LeaderHint } from "../errors.js";
-import { columnsIn } from "./key-value-columns.js";
+import { readColumns } from "./read-columns.js";
 import { bytes, keyValuesFromWire, list, previousFromWire } from "./key-value.js";
 import { leaderFromWire } from "../cluster/leader.js";
 import { leaderLeasesFromWire } from "../cluster/leader-leases.js";
 import { addressesFromWire, membersFromWire, newLeaderFromWire } from "../cluster/members.js";
 import type { MemberAddress } from "../cluster/members.js";
-import { count, describe, isCount, text, tuple, unpackArray } from "../wire/msgpack.js";
+import { FrameReader } from "../wire/frame-reader.js";
+import { count, describe, isCount, text, tuple } from "../wire/values.js";
 import {
   NODE_FRAME_EVENTS,
   NODE_FRAME_LEADER,
@@ -27,10 +28,10 @@ import type {
   TxnOpResult,
   TxnResult,
 } from "./reply.js";
-import { usualEvents } from "../wire/usual-events.js";
-import { usualReplies } from "../wire/usual-frames.js";
 import { watchEventsFromWire } from "./watch-frame.js";
 import type { WatchEvents } from "./watch-frame.js";
+
+const RANGE_REPLY_FIELDS = 6;
 
 export type NodeFrame =
   | { readonly kind: "replies"; readonly replies: readonly Reply[] }
@@ -47,18 +48,20 @@ export type NodeFrame =
  * @throws {ProtocolError} it is none: the connection must be cut.
  */
 export function decodeNodeFrame(frameBytes: Buffer): NodeFrame {
-  const usual = usualReplies(frameBytes);
-  if (usual !== null) return { kind: "replies", replies: usual };
-  const events = usualEvents(frameBytes);
-  if (events !== null) return { kind: "events", ...events };
-  const frame = unpackArray(frameBytes);
+  const reader = new FrameReader(frameBytes);
+  const length = reader.frameHead();
+  const kind = length === 0 ? undefined : reader.value(1);
+  const frame =
+    kind === NODE_FRAME_REPLIES
+      ? readReplies(reader, length)
+      : toNotice([kind, ...reader.values(Math.max(0, length - 1), 1)]);
+  reader.end();
+  return frame;
+}
+
+/** What a node says without being asked. */
+function toNotice(frame: readonly unknown[]): NodeFrame {
   switch (frame[0]) {
-    case NODE_FRAME_REPLIES: {
-      tuple(frame, 2, "a frame of replies");
-      const replies: Reply[] = [];
-      for (const item of list(frame[1], "the replies")) replies.push(toReply(item, frameBytes));
-      return { kind: "replies", replies };
-    }
     case NODE_FRAME_LEADER:
       tuple(frame, 2, "a leader notice");
       return { kind: "leader", leader: leaderFromWire(frame[1]) };
@@ -77,9 +80,37 @@ export function decodeNodeFrame(frameBytes: Buffer): NodeFrame {
   }
 }
 
-function toReply(item: unknown, frame: Buffer): Reply {
-  if (!Array.isArray(item)) throw new ProtocolError(`a reply is ${describe(item)}: an array is wanted`);
-  const fields = item as readonly unknown[];
+function readReplies(reader: FrameReader, frameLength: number): NodeFrame {
+  if (frameLength !== 2) throw wrongLength("a frame of replies", frameLength, 2);
+  const length = reader.arrayHead();
+  if (length < 0) throw new ProtocolError(`the replies are ${describe(reader.value(1))}: an array is wanted`);
+  const replies: Reply[] = [];
+  while (replies.length < length) replies.push(readReply(reader));
+  return { kind: "replies", replies };
+}
+
+function readReply(reader: FrameReader): Reply {
+  const length = reader.arrayHead();
+  if (length < 0) throw new ProtocolError(`a reply is ${describe(reader.value(2))}: an array is wanted`);
+  if (length !== RANGE_REPLY_FIELDS) return toReply(reader.values(length, 3));
+  // The entries of a range stand last. There may be thousands, so they stay in the frame.
+  const fields = reader.values(length - 1, 3);
+  if (fields[1] !== Op.range) return toReply([...fields, reader.value(3)]);
+  return {
+    requestId: count(fields[0], "a reply's number"),
+    op: Op.range,
+    revision: count(fields[2], "the revision"),
+    entries: readColumns(reader, 3),
+    more: toBoolean(fields[3], "whether there is more"),
+    count: countOrNull(fields[4], "the number of keys"),
+  };
+}
+
+function wrongLength(name: string, length: number, wanted: number): ProtocolError {
+  return new ProtocolError(`${name} is an array of ${length}: an array of ${wanted} is wanted`);
+}
+
+function toReply(fields: readonly unknown[]): Reply {
   const requestId = count(fields[0], "a reply's number");
   switch (fields[1]) {
     case Op.put: {
@@ -100,12 +131,8 @@ function toReply(item: unknown, frame: Buffer): Reply {
         previous: keyValuesFromWire(fields[4]),
       };
     }
-    case Op.range: {
-      tuple(fields, 6, "the reply to a range");
-      const revision = count(fields[2], "the revision");
-      const found = toFound(fields, 3);
-      return { requestId, op: Op.range, revision, ...found, entries: columnsIn(frame, found.entries) };
-    }
+    case Op.range:
+      throw wrongLength("the reply to a range", fields.length, RANGE_REPLY_FIELDS);
     case Op.txn: {
       tuple(fields, 5, "the reply to a transaction");
       const revision = count(fields[2], "the revision");
@@ -194,8 +221,16 @@ function toRareReply(requestId: number, fields: readonly unknown[]): Reply {
 function toGetReply(requestId: number, fields: readonly unknown[]): GetReply {
   const revision = count(fields[2], "the revision");
   if (fields.length === 3) {
-    const none = { value: null, createRevision: 0, modRevision: 0, version: 0, lease: 0 };
-    return { requestId, op: Op.get, revision, ...none };
+    return {
+      requestId,
+      op: Op.get,
+      revision,
+      value: null,
+      createRevision: 0,
+      modRevision: 0,
+      version: 0,
+      lease: 0,
+    };
   }
   tuple(fields, 8, "the reply to a get");
   return {

@@ -11,7 +11,7 @@ import { addressesToWire } from "../cluster/members.js";
 import type { MemberAddress } from "../cluster/members.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
-import { packedBytesMax } from "../wire/msgpack.js";
+import { packedBytesMax } from "../wire/values.js";
 import { NODE_FRAME_LEADER, NODE_FRAME_MEMBERS, NODE_FRAME_REPLIES, Op, REPLY_ERROR } from "../op.js";
 import type { LeaseInfo, RangeFound, Route, TxnOpResult, TxnResult } from "./reply.js";
 

@@ -3,7 +3,7 @@ import { bytes, keyValueToWire, list, previousFromWire } from "./key-value.js";
 import type { KeyValue } from "./key-value.js";
 import { Packed, pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
-import { count, describe, isCount, tuple } from "../wire/msgpack.js";
+import { count, describe, isCount, tuple } from "../wire/values.js";
 import { EVENTS_MORE_OF_REVISION, EVENTS_PROGRESS, NODE_FRAME_EVENTS, NODE_FRAME_WATCH_END } from "../op.js";
 import { refusalToWire } from "./reply-encode.js";
 import type { ReplyFacts, WireRefusal } from "./reply-encode.js";
@@ -32,7 +32,7 @@ export interface WatchEvents {
   readonly moreOfRevision: boolean;
 }
 
-export const EVENT_PUT = 1;
+const PUT = 1;
 const DELETE = 2;
 
 /** Beside the events and the watches. */
@@ -106,7 +106,7 @@ function eventToWire(event: WatchEvent): readonly unknown[] {
   const previous = event.previous === null ? null : keyValueToWire(event.previous);
   if (event.kind === "delete") return [DELETE, event.key, event.modRevision, previous];
   const { key, value, createRevision, modRevision, version, lease } = event;
-  return [EVENT_PUT, key, value, createRevision, modRevision, version, lease, previous];
+  return [PUT, key, value, createRevision, modRevision, version, lease, previous];
 }
 
 /** @throws {ProtocolError} `frame` is none of events. */
@@ -153,7 +153,7 @@ function eventFromWire(item: unknown): WatchEvent {
     };
   }
   tuple(fields, 8, "a put's event");
-  if (fields[0] !== EVENT_PUT)
+  if (fields[0] !== PUT)
     throw new ProtocolError(`an event is of kind ${describe(fields[0])}: 1 and 2 are known`);
   return {
     kind: "put",

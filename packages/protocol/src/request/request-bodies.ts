@@ -2,7 +2,7 @@ import { marginOf } from "../cluster/leader-leases.js";
 import { TTL_MS_MAX } from "../limits.js";
 import type { Limits } from "../limits.js";
 import { membersChangeOf, transferTargetOf } from "../cluster/members.js";
-import { describe } from "../wire/msgpack.js";
+import { describe } from "../wire/values.js";
 import {
   Op,
   WATCH_NO_DELETE,
@@ -59,12 +59,12 @@ export function toBody(
   limits: Limits,
   operations: { left: number },
 ): ClientRequest {
-  const head = { requestId, deadlineMs };
   switch (op) {
     case Op.put:
       return {
-        ...head,
+        requestId,
         op,
+        deadlineMs,
         key: wantKey(fields[3], limits),
         value: wantBytes(fields[4], "value", limits.valueBytes),
         lease: wantCount(fields[5], "the lease"),
@@ -73,18 +73,18 @@ export function toBody(
     case Op.get: {
       const key = wantKey(fields[3], limits);
       const linearizable = wantConsistency(fields[4]);
-      return { ...head, op, key, linearizable, revision: wantCount(fields[5], "the revision") };
+      return { requestId, op, deadlineMs, key, linearizable, revision: wantCount(fields[5], "the revision") };
     }
     case Op.delete: {
       const range = wantRange(fields[3], fields[4], limits);
       const flags = wantCount(fields[5], "the flags", WRITE_WANTS_PREVIOUS);
-      return { ...head, op, range, wantPrevious: flags === WRITE_WANTS_PREVIOUS };
+      return { requestId, op, deadlineMs, range, wantPrevious: flags === WRITE_WANTS_PREVIOUS };
     }
     case Op.range: {
       const range = wantRange(fields[3], fields[4], limits);
       const linearizable = wantConsistency(fields[5]);
       const revision = wantCount(fields[6], "the revision");
-      return { ...head, op, linearizable, revision, ...selectionFromWire(range, fields, 7) };
+      return { requestId, op, deadlineMs, linearizable, revision, ...selectionFromWire(range, fields, 7) };
     }
     case Op.txn: {
       const predecessor = wantCount(fields[3], "the predecessor");
@@ -92,49 +92,55 @@ export function toBody(
         throw new RequestFault(`the predecessor is ${predecessor}: a number below ${requestId} is wanted`);
       }
       const reader = new TxnReader(limits, operations);
-      return { ...head, op, predecessor, ...reader.read(fields, 4) };
+      return { requestId, op, deadlineMs, predecessor, ...reader.read(fields, 4) };
     }
     case Op.leaseGrant:
     case Op.sessionOpen:
-      return { ...head, op, ttlMs: wantId(fields[3], "the time to live", TTL_MS_MAX) };
+      return { requestId, op, deadlineMs, ttlMs: wantId(fields[3], "the time to live", TTL_MS_MAX) };
     case Op.leaseRevoke:
-      return { ...head, op, lease: wantId(fields[3], "the lease") };
+      return { requestId, op, deadlineMs, lease: wantId(fields[3], "the lease") };
     case Op.leaseKeepAlive: {
       const leases = countedList(fields[3], "leases", limits, operations);
-      return { ...head, op, leases: leases.map((lease) => wantId(lease, "a lease")) };
+      return { requestId, op, deadlineMs, leases: leases.map((lease) => wantId(lease, "a lease")) };
     }
     case Op.leaseTimeToLive: {
       const withKeys = fields[4];
       if (typeof withKeys !== "boolean") {
         throw new RequestFault(`whether keys are wanted is ${describe(withKeys)}: a boolean is wanted`);
       }
-      return { ...head, op, lease: wantId(fields[3], "the lease"), withKeys };
+      return { requestId, op, deadlineMs, lease: wantId(fields[3], "the lease"), withKeys };
     }
     case Op.compact:
-      return { ...head, op, revision: wantId(fields[3], "the revision") };
+      return { requestId, op, deadlineMs, revision: wantId(fields[3], "the revision") };
     case Op.catalogChange: {
       const expectedVersion = wantCount(fields[3], "the expected version");
       const routes = countedList(fields[4], "routes", limits, operations);
-      return { ...head, op, expectedVersion, routes: routes.map((route) => toRoute(route, limits)) };
+      return {
+        requestId,
+        op,
+        deadlineMs,
+        expectedVersion,
+        routes: routes.map((route) => toRoute(route, limits)),
+      };
     }
     case Op.watch:
-      return { ...head, op, ...toWatch(fields, limits) };
+      return { requestId, op, deadlineMs, ...toWatch(fields, limits) };
     case Op.watchCancel:
-      return { ...head, op, watchId: wantCount(fields[3], "the watch") };
+      return { requestId, op, deadlineMs, watchId: wantCount(fields[3], "the watch") };
     case Op.memberList:
-      return { ...head, op, linearizable: wantConsistency(fields[3]) };
+      return { requestId, op, deadlineMs, linearizable: wantConsistency(fields[3]) };
     case Op.memberChange:
-      return { ...head, op, change: membersChangeOf(fields) };
+      return { requestId, op, deadlineMs, change: membersChangeOf(fields) };
     case Op.leaderTransfer:
-      return { ...head, op, to: transferTargetOf(fields) };
+      return { requestId, op, deadlineMs, to: transferTargetOf(fields) };
     case Op.leaderLeasesSet:
-      return { ...head, op, marginPercent: marginOf(fields) };
+      return { requestId, op, deadlineMs, marginPercent: marginOf(fields) };
     case Op.leaderLeasesShow:
     case Op.leaseList:
     case Op.sessionClose:
     case Op.sessionKeepAlive:
     case Op.catalog:
-      return { ...head, op };
+      return { requestId, op, deadlineMs };
   }
 }
 

@@ -1,13 +1,13 @@
 import { ProtocolError } from "../errors.js";
 import { DEADLINE_MS_MAX } from "../limits.js";
 import type { Limits } from "../limits.js";
-import { describe, isCount, tuple, unpackArray } from "../wire/msgpack.js";
+import { unpackArray } from "../wire/frame-reader.js";
+import { describe, isCount, tuple } from "../wire/values.js";
 import { CLIENT_FRAME_REQUESTS } from "../op.js";
 import type { Op } from "../op.js";
 import { FIELDS, toBody } from "./request-bodies.js";
 import { RequestFault } from "./request-fault.js";
 import type { ClientFrame, ClientRequest, RefusedRequest, SessionPlace } from "./request.js";
-import { usualClientFrame } from "../wire/usual-frames.js";
 
 /** The three of the frame, and the two of a session's place. */
 const FRAME_VALUES = 5;
@@ -23,10 +23,6 @@ export function decodeClientFrame(bytes: Buffer, limits: Limits): ClientFrame {
   if (bytes.length > limits.frameBytes) {
     throw new ProtocolError(`a frame of ${bytes.length} bytes: ${limits.frameBytes} are allowed`);
   }
-  return usualClientFrame(bytes, limits) ?? anyClientFrame(bytes, limits);
-}
-
-function anyClientFrame(bytes: Buffer, limits: Limits): ClientFrame {
   // So that one small frame cannot ask for more work than its requests would (C5).
   const operations = { left: Math.max(limits.frameRequests, limits.operationsInTxn + 1) };
   const frame = unpackArray(bytes, FRAME_VALUES + operations.left * OPERATION_VALUES_MAX);

@@ -3,7 +3,7 @@ import type { KeyRange } from "../key-range.js";
 import { REQUEST_OVERHEAD_BYTES } from "../limits.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
-import { packedBytesMax } from "../wire/msgpack.js";
+import { packedBytesMax } from "../wire/values.js";
 import {
   CLIENT_FRAME_REQUESTS,
   Op,

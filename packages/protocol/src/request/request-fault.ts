@@ -1,4 +1,4 @@
-import { describe, isCount } from "../wire/msgpack.js";
+import { describe, isCount } from "../wire/values.js";
 
 /** One request is wrong, and is to be refused by itself. Thrown and caught within the decoder. */
 export class RequestFault extends Error {

@@ -1,28 +1,6 @@
-import { Unpackr } from "msgpackr";
+// What is asked of the values in a frame: their size before they are encoded, their type after they are decoded.
 import { ProtocolError } from "../errors.js";
 import { WireKeyValues } from "../reply/key-value-columns.js";
-import { shapeFault } from "./shape.js";
-
-// Plain MessagePack, so that a client in any language can speak it: no records, and 64-bit integers as numbers,
-// because every index and revision is exact below 2^53.
-const unpackr = new Unpackr({ useRecords: false, int64AsType: "number" });
-
-/**
- * Decodes one frame, an array. Byte strings in it are views of `bytes`, not copies (J): who keeps one copies it.
- * @throws {ProtocolError} `bytes` is anything else, or has more than `valuesMax` values in it (C6).
- */
-export function unpackArray(bytes: Buffer, valuesMax = Infinity): readonly unknown[] {
-  const fault = shapeFault(bytes, valuesMax);
-  if (fault !== null) throw new ProtocolError(fault);
-  let value: unknown;
-  try {
-    value = unpackr.unpack(bytes);
-  } catch (error) {
-    throw new ProtocolError(`the frame cannot be decoded: ${String(error)}`, error);
-  }
-  if (!Array.isArray(value)) throw new ProtocolError(`a frame is an array, this is ${describe(value)}`);
-  return value as readonly unknown[];
-}
 
 /** An upper bound of the bytes that `value` takes when it is encoded. */
 export function packedBytesMax(value: unknown): number {
