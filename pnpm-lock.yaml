@@ -143,6 +143,9 @@ importers:
         specifier: workspace:*
         version: link:../store
     devDependencies:
+      '@raftkv/protocol':
+        specifier: workspace:*
+        version: link:../protocol
       fast-check:
         specifier: ^4.10.2
         version: 4.10.2

@@ -12,7 +12,7 @@ const MAY_IMPORT = {
   store: [],
   checker: [],
   protocol: ["raft"],
-  fsm: ["store"],
+  fsm: ["store", "protocol"],
   client: ["protocol"],
   node: ["raft", "fsm", "store", "protocol"],
   cli: ["node", "client"],

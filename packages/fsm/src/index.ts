@@ -8,19 +8,18 @@ export {
 } from "./state/catalog.js";
 export type { Catalog, Route } from "./state/catalog.js";
 export { NO_SESSION } from "./command/command.js";
+export type { Command, Envelope } from "./command/command.js";
 export type {
-  Command,
   Compare,
   CompareNumberTarget,
   CompareRelation,
-  Delete,
-  Envelope,
-  Get,
-  Op,
-  Put,
   RouteChange,
   Txn,
-} from "./command/command.js";
+  TxnDelete as Delete,
+  TxnGet as Get,
+  TxnOp as Op,
+  TxnPut as Put,
+} from "@raftkv/protocol/model";
 export { decode, encodeInto, encodedSize } from "./command/command-codec.js";
 export type { DecodedCommand } from "./command/command-codec.js";
 export {

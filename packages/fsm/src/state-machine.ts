@@ -1,5 +1,6 @@
+import type { Txn } from "@raftkv/protocol/model";
 import type { Catalog } from "./state/catalog.js";
-import type { Command, Txn } from "./command/command.js";
+import type { Command } from "./command/command.js";
 import { CommandReader } from "./command/command-codec.js";
 import { decide } from "./apply/decision.js";
 import type { Decision } from "./apply/decision.js";

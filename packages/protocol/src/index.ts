@@ -69,7 +69,7 @@ export {
   type MemberRole,
   type MembersChange,
 } from "./cluster/members.js";
-export { isSingleKey, prefixRange, singleKey, type KeyRange } from "./key-range.js";
+export { isSingleKey, prefixRange, singleKey } from "./key-range.js";
 export type { KeyValue } from "./reply/key-value.js";
 export { COLUMNS } from "./reply/key-value-columns.js";
 export type { FrameKeyValues, KeyValueColumns } from "./reply/key-value-columns.js";
@@ -89,19 +89,8 @@ export {
   tlsFaultOfAnswer,
   type TlsFault,
 } from "./tls/tls-fault.js";
-export {
-  EVERYTHING,
-  type Compare,
-  type CompareRelation,
-  type CompareTarget,
-  type NestedTxn,
-  type RangeSelection,
-  type Txn,
-  type TxnDelete,
-  type TxnGet,
-  type TxnOp,
-  type TxnPut,
-} from "./transaction/transaction.js";
+export type * from "./model.js";
+export { EVERYTHING } from "./transaction/transaction.js";
 export { isReadOnly } from "./transaction/transaction-keys.js";
 export {
   encodeWatchEnd,

@@ -1,9 +1,4 @@
-/** Keys in [start, end), in byte order. */
-export interface KeyRange {
-  readonly start: Uint8Array;
-  /** Null: no upper bound. */
-  readonly end: Uint8Array | null;
-}
+import type { KeyRange } from "./model.js";
 
 /** The range that holds `key` alone: up to the next key in byte order, which is the same with a 0 behind it. */
 export function singleKey(key: Uint8Array): KeyRange {

@@ -1,5 +1,5 @@
 import { prefixRange } from "./key-range.js";
-import type { KeyRange } from "./key-range.js";
+import type { KeyRange } from "./model.js";
 import { COLUMNS } from "./reply/key-value-columns.js";
 import type { FrameKeyValues } from "./reply/key-value-columns.js";
 import type { KeyValue } from "./reply/key-value.js";

@@ -1,5 +1,5 @@
+import type { Compare } from "@raftkv/protocol/model";
 import { compareBytes } from "../bytes/bytes.js";
-import type { Compare } from "../command/command.js";
 import type { KeyValue } from "@raftkv/store";
 
 /** Whether a compare holds for one key of its range; null: the key is not there, or no key is. */

@@ -1,5 +1,5 @@
+import type { TxnDelete } from "@raftkv/protocol/model";
 import { expire, routeOf } from "./evaluate.js";
-import type { Delete } from "../command/command.js";
 import { invariant } from "@raftkv/store";
 import type { MutationBatch } from "@raftkv/store";
 import { deletionTooLarge } from "./loading.js";
@@ -53,7 +53,7 @@ export function decide(command: LoadedCommand, context: DecisionContext, loaded:
   }
 }
 
-function decideDelete(command: Delete, { batch, state }: DecisionContext, loaded: Loaded): Decision {
+function decideDelete(command: TxnDelete, { batch, state }: DecisionContext, loaded: Loaded): Decision {
   const found = loaded.keys.get(command);
   invariant(found !== undefined, "what stands in a range is loaded before it is deleted");
   const refusal = routeOf(command.range, state) ?? deletionTooLarge(found, state);

@@ -1,7 +1,7 @@
+import type { KeyRange, TxnDelete } from "@raftkv/protocol/model";
 import { changedCatalog, wrongRoute } from "../state/catalog-change.js";
-import type { Command, Delete } from "../command/command.js";
+import type { Command } from "../command/command.js";
 import { rangeOfKey } from "../bytes/key-range.js";
-import type { KeyRange } from "@raftkv/store";
 import type { MachineState } from "../state/machine-state.js";
 import type { MutationBatch } from "@raftkv/store";
 import { refused } from "../command/result.js";
@@ -95,7 +95,7 @@ export function evaluatePut(
   return { kind: "put", revision: batch.put(key, value, lease), previous };
 }
 
-function evaluateDelete({ range, wantPrevious }: Delete, { batch, state }: EntryContext): CommandResult {
+function evaluateDelete({ range, wantPrevious }: TxnDelete, { batch, state }: EntryContext): CommandResult {
   const wrong = routeOf(range, state);
   if (wrong !== null) return wrong;
   const before = wantPrevious ? batch.get(range.start) : null;

@@ -1,7 +1,7 @@
+import type { Compare, KeyRange, Txn, TxnDelete, TxnGet, TxnOp } from "@raftkv/protocol/model";
 import { compareHolds } from "./compare.js";
-import type { Command, Compare, Delete, Get, Op, Txn } from "../command/command.js";
+import type { Command } from "../command/command.js";
 import { isOneKey, rangesIntersect, rangeOfKey } from "../bytes/key-range.js";
-import type { KeyRange } from "@raftkv/store";
 import { SKIPS_FORMAT } from "../command/log-format.js";
 import type { MachineState } from "../state/machine-state.js";
 import type { HeldRevision, RangeList, RangeQuery, RangeResult, Store } from "@raftkv/store";
@@ -29,11 +29,11 @@ export interface Loaded {
   /** The branch of each transaction that is on the way through the branches: whether its compares hold. */
   readonly branches: ReadonlyMap<Txn, boolean>;
   /** What stands in the range of a get on that way, before the entry. */
-  readonly ranges: ReadonlyMap<Get, Found>;
+  readonly ranges: ReadonlyMap<TxnGet, Found>;
   /** The keys alone, of all that was there, in the range of a delete, and of a get where that is stale. */
-  readonly keys: ReadonlyMap<Delete | Get, FoundKeys>;
+  readonly keys: ReadonlyMap<TxnDelete | TxnGet, FoundKeys>;
   /** Operations in whose range the transaction writes before them. */
-  readonly stale: ReadonlySet<Delete | Get>;
+  readonly stale: ReadonlySet<TxnDelete | TxnGet>;
   /** Keys attached to the leases that end, in the order in which those end. */
   readonly leases: ReadonlyMap<number, readonly { readonly key: Uint8Array }[]>;
   /** There was too much to look at; nothing more was read then. */
@@ -97,9 +97,9 @@ type ReadRange = (query: Omit<RangeQuery, "revision" | "isForEntry">) => Promise
 
 class Loader implements Loaded {
   readonly branches = new Map<Txn, boolean>();
-  readonly ranges = new Map<Get, Found>();
-  readonly keys = new Map<Delete | Get, FoundKeys>();
-  readonly stale = new Set<Delete | Get>();
+  readonly ranges = new Map<TxnGet, Found>();
+  readonly keys = new Map<TxnDelete | TxnGet, FoundKeys>();
+  readonly stale = new Set<TxnDelete | TxnGet>();
   readonly leases = new Map<number, readonly { readonly key: Uint8Array }[]>();
   refusal: Refused | null = null;
   readonly #store: Store;
@@ -129,7 +129,7 @@ class Loader implements Loaded {
     if (this.refusal === null) await this.#operations(txn);
   }
 
-  async delete(command: Delete): Promise<void> {
+  async delete(command: TxnDelete): Promise<void> {
     const { rangeDeleteKeysMax, answerBytesMax } = this.#state.settings;
     const { range, wantPrevious } = command;
     const query: RangeQuery = { range, limit: rangeDeleteKeysMax + 1, keysOnly: !wantPrevious };
@@ -214,7 +214,7 @@ class Loader implements Loaded {
     return this.#keys > rangeDeleteKeysMax || this.#answerBytes > answerBytesMax;
   }
 
-  async #range(op: Delete | Get): Promise<void> {
+  async #range(op: TxnDelete | TxnGet): Promise<void> {
     const { rangeDeleteKeysMax, answerBytesMax } = this.#state.settings;
     const isStale = this.#written.some((range) => rangesIntersect(range, op.range));
     if (isStale) this.stale.add(op);
@@ -237,7 +237,7 @@ class Loader implements Loaded {
   }
 }
 
-function queryOf(get: Get): RangeQuery {
+function queryOf(get: TxnGet): RangeQuery {
   const { range, limit, order, keysOnly, countOnly, minModRevision, minCreateRevision } = get;
   const { maxModRevision, maxCreateRevision } = get;
   return {
@@ -261,7 +261,7 @@ function hasRange(txn: Txn): boolean {
   );
 }
 
-function opHasRange(op: Op): boolean {
+function opHasRange(op: TxnOp): boolean {
   if (op.kind === "put") return false;
   return op.kind === "txn" ? hasRange(op) : !isOneKey(op.range);
 }

@@ -1,8 +1,8 @@
+import type { KeyRange, TxnPut } from "@raftkv/protocol/model";
 import { compareBytes, nameOf } from "../bytes/bytes.js";
-import type { Put } from "../command/command.js";
 import { rangeContains } from "../bytes/key-range.js";
 import type { FoundKeys } from "./loading.js";
-import type { KeyRange, KeyValue } from "@raftkv/store";
+import type { KeyValue } from "@raftkv/store";
 import type { MutationBatch } from "@raftkv/store";
 
 export const NO_VALUE = new Uint8Array();
@@ -15,7 +15,7 @@ export type KeysBefore = Pick<MutationBatch, "revision" | "get" | "peek">;
 interface Written {
   readonly key: Uint8Array;
   /** The last put of it; null: it is deleted. */
-  put: Put | null;
+  put: TxnPut | null;
   /** Puts since the key was deleted in the transaction, or since its start. */
   puts: number;
   /** What was there before is gone. */
@@ -35,7 +35,7 @@ export class TxnView {
   readonly #emptied: { readonly range: KeyRange; readonly keys: FoundKeys["entries"] }[] = [];
   /** In order, for `changes`; null deletes. */
   readonly #writes: (
-    | { readonly key: Uint8Array; readonly put: Put | null }
+    | { readonly key: Uint8Array; readonly put: TxnPut | null }
     | { readonly keys: FoundKeys["entries"] }
   )[] = [];
 
@@ -76,7 +76,7 @@ export class TxnView {
     return gain;
   }
 
-  put(put: Put): void {
+  put(put: TxnPut): void {
     const written = this.#writtenAt(put.key);
     written.put = put;
     written.puts += 1;

@@ -1,11 +1,11 @@
+import type { Compare, KeyRange, Txn, TxnDelete, TxnGet, TxnPut } from "@raftkv/protocol/model";
 import { wrongRoute } from "../state/catalog-change.js";
-import type { Compare, Delete, Get, Put, Txn } from "../command/command.js";
 import { compareHolds } from "./compare.js";
 import type { Decision, DecisionContext } from "./decision.js";
 import type { EntryContext } from "./evaluate.js";
 import { rangeOfKey } from "../bytes/key-range.js";
 import { invariant } from "@raftkv/store";
-import type { HeldRevision, KeyRange, KeyValue, Store } from "@raftkv/store";
+import type { HeldRevision, KeyValue, Store } from "@raftkv/store";
 import { loadReads } from "./loading.js";
 import type { FoundKeys, Loaded } from "./loading.js";
 import type { MachineState } from "../state/machine-state.js";
@@ -136,7 +136,7 @@ class TxnPlan {
     return { succeeded, results };
   }
 
-  #put(op: Put): OpResult {
+  #put(op: TxnPut): OpResult {
     if (op.lease !== 0 && !this.#state.leases.has(op.lease)) {
       this.refusal = refused("LEASE_NOT_FOUND", { lease: op.lease });
     }
@@ -146,7 +146,7 @@ class TxnPlan {
     return { kind: "put", previous };
   }
 
-  *#delete(op: Delete): Steps<OpResult> {
+  *#delete(op: TxnDelete): Steps<OpResult> {
     const { range, wantPrevious } = op;
     const found = this.#loaded?.keys.get(op);
     if (found !== undefined) {
@@ -174,7 +174,7 @@ class TxnPlan {
     return { kind: "delete", deleted, previous };
   }
 
-  *#get(op: Get): Steps<OpResult> {
+  *#get(op: TxnGet): Steps<OpResult> {
     const { range, limit, keysOnly } = op;
     const { answerBytesMax } = this.#state.settings;
     const whole = this.#loaded?.ranges.get(op);
@@ -221,7 +221,7 @@ class TxnPlan {
   }
 }
 
-function matches(get: Get, entry: KeyValue): boolean {
+function matches(get: TxnGet, entry: KeyValue): boolean {
   return (
     entry.modRevision >= get.minModRevision &&
     (get.maxModRevision === 0 || entry.modRevision <= get.maxModRevision) &&

@@ -1,4 +1,4 @@
-import type { KeyRange } from "@raftkv/store";
+import type { KeyRange } from "@raftkv/protocol/model";
 import { compareBytes } from "./bytes.js";
 
 /** The range that holds `key` and nothing else. */

@@ -1,6 +1,7 @@
+import type { RouteChange } from "@raftkv/protocol/model";
 import { ByteReader } from "../bytes/byte-reader.js";
 import { ByteWriter } from "../bytes/byte-writer.js";
-import type { Command, Envelope, RouteChange } from "./command.js";
+import type { Command, Envelope } from "./command.js";
 import { CommandFormatError } from "../errors.js";
 import { LOG_FORMAT, LOG_FORMAT_BASE, demandKnownFormat, formatOf } from "./log-format.js";
 import { readDelete, readPut, readTxn, writeDelete, writePut, writeTxn } from "./operation-codec.js";

@@ -1,8 +1,16 @@
+import type {
+  Compare,
+  KeyRange,
+  NestedTxn,
+  Txn,
+  TxnDelete,
+  TxnGet,
+  TxnOp,
+  TxnPut,
+} from "@raftkv/protocol/model";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
-import type { Compare, Delete, Get, Op, Put, Txn } from "./command.js";
 import { isOneKey, rangeOfKey } from "../bytes/key-range.js";
-import type { KeyRange } from "@raftkv/store";
 
 /** What stands before a range: how much of it follows. */
 export const ONE_KEY = 0;
@@ -18,7 +26,7 @@ const DESCENDING = 1;
 const KEYS_ONLY = 2;
 const COUNT_ONLY = 4;
 
-const OPS = ["put", "delete", "get", "txn"] as const satisfies readonly Op["kind"][];
+const OPS = ["put", "delete", "get", "txn"] as const satisfies readonly TxnOp["kind"][];
 const TARGETS = [
   "value",
   "version",
@@ -28,14 +36,14 @@ const TARGETS = [
 ] as const satisfies readonly Compare["target"][];
 const RELATIONS = ["=", "!=", "<", ">"] as const satisfies readonly Compare["relation"][];
 
-export function writePut(writer: ByteWriter, put: Put): void {
+export function writePut(writer: ByteWriter, put: TxnPut): void {
   writer.byte((put.wantPrevious ? WANT_PREVIOUS : 0) | (put.lease === 0 ? 0 : HAS_LEASE));
   if (put.lease !== 0) writer.varint(put.lease);
   writer.blob(put.key);
   writer.blob(put.value);
 }
 
-export function readPut(reader: ByteReader): Put {
+export function readPut(reader: ByteReader): TxnPut {
   const flags = reader.byte();
   const lease = (flags & HAS_LEASE) === 0 ? 0 : reader.varint();
   const key = reader.blob();
@@ -43,12 +51,12 @@ export function readPut(reader: ByteReader): Put {
   return { kind: "put", key, value, lease, wantPrevious: (flags & WANT_PREVIOUS) !== 0 };
 }
 
-export function writeDelete(writer: ByteWriter, command: Delete): void {
+export function writeDelete(writer: ByteWriter, command: TxnDelete): void {
   writer.byte(command.wantPrevious ? WANT_PREVIOUS : 0);
   writeRange(writer, command.range);
 }
 
-export function readDelete(reader: ByteReader): Delete {
+export function readDelete(reader: ByteReader): TxnDelete {
   const flags = reader.byte();
   return { kind: "delete", range: readRange(reader), wantPrevious: (flags & WANT_PREVIOUS) !== 0 };
 }
@@ -63,20 +71,20 @@ export function writeTxn(writer: ByteWriter, txn: Txn): void {
   }
 }
 
-export function readTxn(reader: ByteReader): Txn & { readonly kind: "txn" } {
+export function readTxn(reader: ByteReader): NestedTxn {
   const compares: Compare[] = [];
   for (let left = reader.varint(); left > 0; left--) compares.push(readCompare(reader));
   const then = readOps(reader);
   return { kind: "txn", compares, then, else: readOps(reader) };
 }
 
-function readOps(reader: ByteReader): Op[] {
-  const ops: Op[] = [];
+function readOps(reader: ByteReader): TxnOp[] {
+  const ops: TxnOp[] = [];
   for (let left = reader.varint(); left > 0; left--) ops.push(readOp(reader));
   return ops;
 }
 
-function writeOp(writer: ByteWriter, op: Op): void {
+function writeOp(writer: ByteWriter, op: TxnOp): void {
   writer.byte(OPS.indexOf(op.kind) + 1);
   switch (op.kind) {
     case "put":
@@ -94,7 +102,7 @@ function writeOp(writer: ByteWriter, op: Op): void {
   }
 }
 
-function readOp(reader: ByteReader): Op {
+function readOp(reader: ByteReader): TxnOp {
   const number = reader.byte();
   const kind = OPS[number - 1];
   switch (kind) {
@@ -111,7 +119,7 @@ function readOp(reader: ByteReader): Op {
   }
 }
 
-function writeGet(writer: ByteWriter, get: Get): void {
+function writeGet(writer: ByteWriter, get: TxnGet): void {
   writer.byte(
     (get.order === "descending" ? DESCENDING : 0) |
       (get.keysOnly ? KEYS_ONLY : 0) |
@@ -125,7 +133,7 @@ function writeGet(writer: ByteWriter, get: Get): void {
   writer.varint(get.maxCreateRevision);
 }
 
-function readGet(reader: ByteReader): Get {
+function readGet(reader: ByteReader): TxnGet {
   const flags = reader.byte();
   return {
     kind: "get",

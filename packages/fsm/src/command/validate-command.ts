@@ -1,9 +1,9 @@
+import type { Compare, KeyRange, Txn, TxnOp } from "@raftkv/protocol/model";
 import { nameOf } from "../bytes/bytes.js";
 import { routesProblem } from "../state/catalog-change.js";
-import type { Command, Compare, Op, Txn } from "./command.js";
+import type { Command } from "./command.js";
 import { CommandTooLargeError, InvalidCommandError } from "../errors.js";
 import { isEmptyRange } from "../bytes/key-range.js";
-import type { KeyRange } from "@raftkv/store";
 import { SETTING_NAMES } from "../state/settings.js";
 
 /** What a node admits (C7, F1): a knob each. What is in the log has passed some node's limits and is not judged again. */
@@ -143,7 +143,7 @@ function checkCompare(compare: Compare, limits: CommandLimits): void {
   if (compare.target === "value") checkValue(compare.operand, limits);
 }
 
-function checkOp(op: Op, limits: CommandLimits): void {
+function checkOp(op: TxnOp, limits: CommandLimits): void {
   switch (op.kind) {
     case "put":
       checkKey(op.key, limits);
@@ -178,7 +178,7 @@ function checkWrites(txn: Txn): Writes {
   };
 }
 
-function writesOf(ops: readonly Op[]): Writes {
+function writesOf(ops: readonly TxnOp[]): Writes {
   const all: Writes = { puts: new Set(), deletes: [] };
   for (const op of ops) {
     const writes = writesOfOp(op);
@@ -195,7 +195,7 @@ function writesOf(ops: readonly Op[]): Writes {
   return all;
 }
 
-function writesOfOp(op: Op): Writes {
+function writesOfOp(op: TxnOp): Writes {
   switch (op.kind) {
     case "put":
       return { puts: new Set([nameOf(op.key)]), deletes: [] };

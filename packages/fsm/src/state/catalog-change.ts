@@ -1,8 +1,7 @@
+import type { KeyRange, RouteChange } from "@raftkv/protocol/model";
 import { compareBytes } from "../bytes/bytes.js";
 import type { Catalog, Route } from "./catalog.js";
-import type { RouteChange } from "../command/command.js";
 import { isEmptyRange, rangesIntersect } from "../bytes/key-range.js";
-import type { KeyRange } from "@raftkv/store";
 import { refused } from "../command/result.js";
 import type { Refused } from "../command/result.js";
 

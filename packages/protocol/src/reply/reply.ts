@@ -5,7 +5,7 @@ import type { KeyValue } from "./key-value.js";
 import type { LeaderLeases } from "../cluster/leader-leases.js";
 import type { MemberInfo } from "../cluster/members.js";
 import type { Op, REPLY_ERROR } from "../op.js";
-import type { RouteChange } from "../request/request.js";
+import type { RouteChange } from "../model.js";
 
 interface ReplyFields {
   readonly requestId: number;

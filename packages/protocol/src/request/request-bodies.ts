@@ -12,7 +12,8 @@ import {
   WRITE_WANTS_PREVIOUS,
 } from "../op.js";
 import { RequestFault, wantArray, wantBytes, wantCount, wantId, wantTuple } from "./request-fault.js";
-import type { ClientRequest, RouteChange, WatchRequest } from "./request.js";
+import type { RouteChange } from "../model.js";
+import type { ClientRequest, WatchRequest } from "./request.js";
 import { TxnReader, selectionFromWire, wantKey, wantRange } from "../transaction/transaction-decode.js";
 
 /** How many fields a request with an operation has, number, operation and deadline included. By operation. */

@@ -1,5 +1,5 @@
 import { rangeToWire } from "../key-range.js";
-import type { KeyRange } from "../key-range.js";
+import type { KeyRange, RouteChange, Txn } from "../model.js";
 import { REQUEST_OVERHEAD_BYTES } from "../limits.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
@@ -13,8 +13,7 @@ import {
   WATCH_WANTS_PREVIOUS,
   WRITE_WANTS_PREVIOUS,
 } from "../op.js";
-import type { RangeRequest, RouteChange, SessionPlace, WatchRequest } from "./request.js";
-import type { Txn } from "../transaction/transaction.js";
+import type { RangeRequest, SessionPlace, WatchRequest } from "./request.js";
 import {
   selectionFlags,
   selectionOrder,

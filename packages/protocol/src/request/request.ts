@@ -1,7 +1,6 @@
-import type { KeyRange } from "../key-range.js";
+import type { KeyRange, RangeSelection, RouteChange, Txn } from "../model.js";
 import type { MembersChange } from "../cluster/members.js";
 import type { Op } from "../op.js";
-import type { RangeSelection, Txn } from "../transaction/transaction.js";
 
 interface RequestFields {
   /**
@@ -86,15 +85,6 @@ export interface CatalogRequest extends RequestFields {
   readonly op: typeof Op.catalog;
 }
 
-/** One route of the whole catalog as it is to be. */
-export interface RouteChange {
-  /** Of a route that there is; 0 for a new one. */
-  readonly routeId: number;
-  readonly start: Uint8Array;
-  /** Null: no upper bound. */
-  readonly end: Uint8Array | null;
-  readonly groupId: number;
-}
 export interface CatalogChangeRequest extends RequestFields {
   readonly op: typeof Op.catalogChange;
   readonly expectedVersion: number;

@@ -1,12 +1,11 @@
 import { singleKey } from "../key-range.js";
-import type { KeyRange } from "../key-range.js";
+import type { Compare, KeyRange, RangeSelection, Txn, TxnOp } from "../model.js";
 import { TXN_DEPTH_MAX } from "../limits.js";
 import type { Limits } from "../limits.js";
 import { describe } from "../wire/values.js";
 import { Op, RANGE_COUNT_ONLY, RANGE_KEYS_ONLY, WRITE_WANTS_PREVIOUS } from "../op.js";
 import { RequestFault, wantArray, wantBytes, wantCount, wantTuple } from "../request/request-fault.js";
 import { COMPARE_RELATIONS, COMPARE_TARGETS } from "./transaction.js";
-import type { Compare, RangeSelection, Txn, TxnOp } from "./transaction.js";
 import { refuseDoubleWrites } from "./transaction-keys.js";
 
 export function wantKey(value: unknown, limits: Limits): Buffer {

@@ -1,7 +1,7 @@
 import { rangeToWire } from "../key-range.js";
 import { Op, RANGE_COUNT_ONLY, RANGE_KEYS_ONLY, WRITE_WANTS_PREVIOUS } from "../op.js";
 import { COMPARE_RELATIONS, COMPARE_TARGETS } from "./transaction.js";
-import type { Compare, RangeSelection, Txn, TxnOp } from "./transaction.js";
+import type { Compare, RangeSelection, Txn, TxnOp } from "../model.js";
 
 /** `[compares, then, else]` */
 export function txnToWire(txn: Txn): readonly [unknown[], unknown[], unknown[]] {

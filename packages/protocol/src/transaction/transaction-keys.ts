@@ -1,5 +1,5 @@
 import { RequestFault } from "../request/request-fault.js";
-import type { Txn, TxnOp } from "./transaction.js";
+import type { Txn, TxnOp } from "../model.js";
 
 /** A put or a delete. Keys are strings of one character a byte, which compare as bytes. */
 interface Write {
