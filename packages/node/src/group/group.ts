@@ -1,27 +1,20 @@
 import type { CommandResult } from "@raftkv/fsm";
 import type { LeaderHint, LeaderLeases, PeerFrame, PeerMessage, SnapshotMessage } from "@raftkv/protocol";
-import type { LogIndex, RaftEvent, RaftStatus, ServerId, Term } from "raft-ts";
-import { Applier } from "./replica/applier.js";
-import type { Applies } from "./replica/applier.js";
-import { ArrivingWrites } from "./writes/arriving-writes.js";
-import { Audience } from "./audience.js";
-import { CatchUp } from "./catch-up.js";
-import type { GroupOptions } from "./group-options.js";
+import type { LogIndex, RaftEvent, RaftStatus, Ready, ServerId, StorageWrite, Term } from "raft-ts";
+import type { GroupHost } from "./group-host.js";
+import { assembleGroup } from "./group-parts.js";
+import type { GroupParts, RecoveredGroup } from "./group-parts.js";
 import { incoming } from "./incoming.js";
-import { LeaderDuties, isOwn } from "./leader-duties.js";
-import { Leadership } from "./leadership.js";
-import { formatOfAll } from "./log-format.js";
-import type { LogProposal } from "./writes/log-proposal.js";
+import { isOwn } from "./leader-duties.js";
+import type { Leadership } from "./leadership.js";
 import { leasesOf } from "./members/leases.js";
-import { Members } from "./members/members.js";
+import type { Members } from "./members/members.js";
 import { monotonicMicros } from "./monotonic-clock.js";
-import { PendingReads } from "./pending-reads.js";
-import type { ReadRequest } from "./pending-reads.js";
-import { PendingWrites } from "./writes/pending-writes.js";
+import type { PendingReads, ReadRequest } from "./pending-reads.js";
 import type { Pace } from "./raft-options.js";
-import { ReadyHandler } from "./ready-handler.js";
-import { STOPPING, notLeader } from "./writes/refusals.js";
-import { WitnessApplier } from "./replica/witness-applier.js";
+import type { GroupData } from "./replica/group-data.js";
+import type { LogProposal } from "./writes/log-proposal.js";
+import { STOPPING, notLeader, rejected } from "./writes/refusals.js";
 
 /**
  * The event loop of one Raft group: everything that arrives within one turn of Node's loop is stepped, then one Ready
@@ -30,96 +23,46 @@ import { WitnessApplier } from "./replica/witness-applier.js";
  */
 export class Group {
   readonly members: Members;
-  readonly #options: GroupOptions;
-  readonly #applier: Applies;
-  readonly #leadership: Leadership;
-  readonly #duties: LeaderDuties;
-  readonly #catchUp: CatchUp;
-  readonly #writes = new PendingWrites();
-  readonly #reads: PendingReads;
-  readonly #arriving: ArrivingWrites;
-  readonly #readyHandler: ReadyHandler;
+  /** Null at a witness (R24). */
+  readonly data: GroupData | null;
+  readonly #host: GroupHost;
+  readonly #parts: GroupParts;
   #turnScheduled = false;
-  readonly #audience = new Audience();
   #stopped = false;
   #committed = 0;
 
-  constructor(options: GroupOptions) {
-    this.#options = options;
-    this.#leadership = new Leadership(options);
-    const { id: group, log, data, appliedIndex, checkpointer, raft, settings } = options;
-    const ofAll = (): number | null => formatOfAll(raft, options.logFormatOf);
-    this.#reads = new PendingReads({ leaseHolds: (grant) => raft.leaseHolds(grant, monotonicMicros()) });
-    this.#arriving = new ArrivingWrites(options.batchWaitMs, () => this.#schedule());
-    this.members = new Members({
-      ...options,
-      step: (event) => this.happened(event),
-      leader: () => this.leader,
-      logFormat: () => this.#duties.logFormat,
-      formatOfAll: ofAll,
-    });
-    this.#duties = new LeaderDuties({
-      machine: () => options.data?.replica.machine ?? null,
-      settings,
-      formatOfAll: ofAll,
-      hashCheckDue: (nowMs) => options.data?.hashChecks.due(nowMs) ?? null,
-      compactionDue: (nowMs) => options.data?.retention.due(nowMs) ?? null,
-      nowMs: () => performance.now(),
-    });
-    const unapplied = (): number => this.status.commitIndex - this.appliedIndex;
-    this.#catchUp = new CatchUp({ ...options, unapplied }, (append) =>
-      this.#receive(append, monotonicMicros()),
-    );
-    const onApplied = (index: LogIndex, entries: number, bytes: number): void => {
-      checkpointer.applied(bytes, entries);
-      this.#reads.applied(index);
-      options.onApplied();
-      this.#proposeOwn();
-      this.happened({ kind: "applied", index });
-    };
-    this.#applier =
-      data === null
-        ? new WitnessApplier(appliedIndex, onApplied)
-        : new Applier({
-            group,
-            log,
-            machine: () => data.replica.machine,
-            appliedIndex,
-            isAwaited: () => raft.isLeader || this.#writes.size > 0 || this.#audience.isThere(data.replica),
-            onTook: (tookMs) => options.timings.apply.observe(tookMs),
-            onResult: (index, term, result) => this.#answer(index, term, result),
-            onApplied,
-            onFailed: (error) => this.#fail(error),
-          });
-    this.#readyHandler = new ReadyHandler(options, {
-      leadership: this.#leadership,
-      duties: this.#duties,
-      members: this.members,
-      arriving: this.#arriving,
-      writes: this.#writes,
-      reads: this.#reads,
-      applier: this.#applier,
+  constructor(host: GroupHost, recovered: RecoveredGroup) {
+    this.#host = host;
+    this.#parts = assembleGroup(host, recovered, {
       isStopped: () => this.#stopped,
+      schedule: () => this.#schedule(),
       step: (event) => this.happened(event),
+      receive: (message) => this.#receive(message, monotonicMicros()),
+      onPersisted: (write) => this.#persisted(write),
+      onResult: (index, term, result) => this.#answer(index, term, result),
+      onApplied: (index, entries, bytes) => this.#applied(index, entries, bytes),
+      onInstalled: (index) => this.#installed(index),
       onFailed: (error) => this.#fail(error),
     });
+    this.members = this.#parts.members;
+    this.data = this.#parts.data;
   }
 
   get status(): RaftStatus {
-    return this.#options.raft.status();
+    return this.#parts.raft.status();
   }
 
   get term(): Term {
-    return this.#leadership.term ?? this.status.currentTerm;
+    return this.#parts.leadership.term ?? this.status.currentTerm;
   }
 
   get appliedIndex(): LogIndex {
-    return this.#applier.appliedIndex;
+    return this.#parts.applier.appliedIndex;
   }
 
   /** The leader's log time, at others that of the last entry applied (F5). */
   get logTimeMs(): number {
-    return this.#duties.logTimeMs();
+    return this.#parts.duties.logTimeMs();
   }
 
   /** Commands of clients that were applied since the start. */
@@ -128,20 +71,20 @@ export class Group {
   }
 
   get pendingWrites(): number {
-    return this.#writes.size;
+    return this.#parts.writes.size;
   }
 
   get pendingReads(): number {
-    return this.#reads.size;
+    return this.#parts.reads.size;
   }
 
-  /** Its log's disk has finished nothing for long, while others commit: they can elect another. */
+  /** The log's disk has finished nothing for long while the others commit, so they could elect another leader. */
   get isStalled(): boolean {
-    return this.#readyHandler.logWrites.isStalled && this.status.commitIndex > this.status.durableIndex;
+    return this.#parts.logWrites.isStalled && this.status.commitIndex > this.status.durableIndex;
   }
 
   get pace(): Pace {
-    return this.#options.pace;
+    return this.#parts.pace;
   }
 
   get leaderLeases(): LeaderLeases {
@@ -150,30 +93,30 @@ export class Group {
 
   /** Reads that a lease granted since the start, and how often it had ended before the answer (R19). */
   get leaseReads(): PendingReads["leases"] {
-    return this.#reads.leases;
+    return this.#parts.reads.leases;
   }
 
   get elections(): Leadership["elections"] {
-    return this.#leadership.elections;
+    return this.#parts.leadership.elections;
   }
 
-  /** Of the last checkpoint since the start; null before the first. */
+  /** The index of the last checkpoint since the start; null before the first. */
   get checkpointIndex(): LogIndex | null {
-    return this.#options.checkpointer.lastIndex;
+    return this.#parts.checkpointer.lastIndex;
   }
 
   get leader(): LeaderHint | null {
-    return this.#leadership.leader;
+    return this.#parts.leadership.leader;
   }
 
   /** Whether this server leads at this moment, as the core has it. */
   get leads(): boolean {
-    return !this.#stopped && this.#options.raft.isLeader;
+    return !this.#stopped && this.#parts.raft.isLeader;
   }
 
   /** False at a witness (R24). */
   get hasData(): boolean {
-    return this.#options.data !== null;
+    return this.data !== null;
   }
 
   propose(proposal: LogProposal): void {
@@ -181,71 +124,71 @@ export class Group {
       proposal.refused(STOPPING);
       return;
     }
-    this.#arriving.add(proposal);
+    this.#parts.arriving.add(proposal);
     this.#schedule();
   }
 
   read(request: ReadRequest): void {
     if (this.#stopped) request.refused();
-    else this.#reads.add(request);
+    else this.#parts.reads.add(request);
     this.#schedule();
   }
 
-  /** Somebody reads what is applied here, and perhaps again: it is kept up to date from now on, for a while. */
+  /** A client is about to read this replica, so committed entries are applied without delay for a while. */
   willRead(): void {
-    this.#audience.reads();
-    this.#applier.hurry();
+    this.#parts.audience.reads();
+    this.#parts.applier.hurry();
   }
 
-  /** A read that no lease may grant: one that did had ended before the answer was there (R19), or a majority is to be heard. */
+  /** Has a majority confirm the read even if there is a lease, as when the lease ended before the answer was ready (R19). */
   readByMajority(request: ReadRequest): void {
     if (this.#stopped) request.refused();
-    else this.#reads.addByMajority(request);
+    else this.#parts.reads.addByMajority(request);
     this.#schedule();
   }
 
   /**
-   * Messages of a peer.
+   * Steps the messages of a peer.
    * @throws {FrameError | BadEntriesError} the bytes are not what they claim to be: the connection is cut (C6).
    */
   receive(frame: PeerFrame): void {
     if (this.#stopped) return;
-    // Behind the arrival of all of them, as a promise demands (R19).
+    // The clock is read after all of them arrived, so a promise to the leader never counts from too early (R19).
     const nowMicros = monotonicMicros();
     for (const received of frame.messages)
-      if (!this.#catchUp.holds(received)) this.#receive(received, nowMicros);
+      if (!this.#parts.catchUp.holds(received)) this.#receive(received, nowMicros);
   }
 
   #receive(received: PeerMessage, nowMicros: number): void {
-    const { bodies, raft, space } = this.#options;
-    const message = incoming(received, { bodies, space, hasData: this.hasData });
+    const { bodies, outgoing, raft } = this.#parts;
+    const message = incoming(received, { bodies, space: this.#host.space, hasData: this.hasData });
     if (message === null) return;
-    this.#options.outgoing.received(message);
+    outgoing.received(message);
     this.#step(() => raft.step({ kind: "receive", message }, nowMicros));
   }
 
-  /** About the data of a snapshot (R23). */
+  /** Takes a message about the data of a snapshot (R23). */
   snapshotMessage(from: ServerId, message: SnapshotMessage): void {
-    if (!this.#stopped) this.#options.data?.snapshots.message(from, message);
+    if (!this.#stopped) this.data?.snapshots.message(from, message);
   }
 
-  /** Anything else that happened: to a connection, by an operator's word, in other parts of the node. */
+  /** Steps any other event: from a connection, an operator, or another part of the node. */
   happened(event: RaftEvent<LogProposal>): void {
-    const { raft } = this.#options;
-    if (event.kind === "connectionLost") this.#catchUp.connectionLost(event.peer);
-    // Three turns for each batch would find nothing to do at a follower, and nearly all ticks do.
+    const { catchUp, raft } = this.#parts;
+    if (event.kind === "connectionLost") catchUp.connectionLost(event.peer);
+    // These events mostly leave the core idle, and a turn for each would cost a follower three turns a batch.
     const isDone = event.kind === "applied" || event.kind === "persisted" || event.kind === "tick";
     this.#step(() => raft.step(event, monotonicMicros()), isDone);
   }
 
-  /** Makes a checkpoint now; null when the group is ending, or that ends it. */
+  /** Makes a checkpoint now; null when the group has stopped, or the checkpoint has failed. */
   async checkpoint(): Promise<LogIndex | null> {
-    return this.#stopped ? null : this.#options.checkpointer.now();
+    return this.#stopped ? null : this.#parts.checkpointer.now();
   }
 
   /**
-   * Leadership goes to whoever is best placed, if there is somebody (§3.10); not while it is on its way to a member already: the core's
-   * refusal would be taken for the end of that transfer.
+   * Transfers leadership to the best placed member, if there is one (§3.10). It does nothing during another transfer, because the
+   * core's refusal would be taken for the end of that one.
    */
   handOver(): void {
     if (this.status.transfer === null) this.happened({ kind: "transferLeadership", to: null });
@@ -255,44 +198,44 @@ export class Group {
   tick(nowMs: number, ticks: number): void {
     for (let left = ticks; left > 0; left -= 1) {
       this.happened({ kind: "tick" });
-      this.#readyHandler.logWrites.tick();
+      this.#parts.logWrites.tick();
     }
-    this.#options.checkpointer.tick(nowMs);
-    this.#options.data?.tick(nowMs);
+    this.#parts.checkpointer.tick(nowMs);
+    this.data?.tick(nowMs);
     this.members.tick(nowMs);
-    this.#writes.tick(nowMs);
-    this.#reads.tick(nowMs);
+    this.#parts.writes.tick(nowMs);
+    this.#parts.reads.tick(nowMs);
     this.#proposeOwn();
   }
 
-  /** The node is broken: nothing more is stepped, sent or applied, and who waits is told what is known (W1, C4). */
+  /** The node is broken: nothing more is stepped, sent or applied, and waiting requests are told what is known (W1, C4). */
   halt(): void {
     this.#stopped = true;
-    this.#catchUp.drop();
-    this.#options.data?.hashChecks.stop();
-    void this.#applier.stop();
+    this.#parts.catchUp.drop();
+    this.data?.hashChecks.stop();
+    void this.#parts.applier.stop();
     this.#abandon();
   }
 
   /** Takes no more in, and answers what waits with what is known of it (C4). */
   async stop(): Promise<void> {
     this.#stopped = true;
-    this.#catchUp.drop();
-    await this.#options.data?.stop();
-    await this.#applier.stop();
+    this.#parts.catchUp.drop();
+    await this.data?.stop();
+    await this.#parts.applier.stop();
     this.#abandon();
-    await this.#options.checkpointer.idle();
+    await this.#parts.checkpointer.idle();
   }
 
   #abandon(): void {
-    this.#arriving.abandon();
-    this.#writes.abandon();
-    this.#reads.abandon();
+    this.#parts.arriving.abandon();
+    this.#parts.writes.abandon();
+    this.#parts.reads.abandon();
     this.members.abandon();
   }
 
-  /** Runs what touches the core; whatever it throws is the end of this server. `mayRest`: it may have left nothing to do. */
-  #step(action: () => void, mayRest = false): void {
+  /** Runs an action on the core; an exception ends this server. With `skipsIdleTurn` no turn follows if the core is idle. */
+  #step(action: () => void, skipsIdleTurn = false): void {
     if (this.#stopped) return;
     try {
       action();
@@ -300,7 +243,7 @@ export class Group {
       this.#fail(error);
       return;
     }
-    if (!mayRest || !this.#options.raft.isIdle) this.#schedule();
+    if (!skipsIdleTurn || !this.#parts.raft.isIdle) this.#schedule();
   }
 
   #schedule(): void {
@@ -314,35 +257,93 @@ export class Group {
     if (this.#stopped) return;
     try {
       this.#stepArrivals();
-      const ready = this.#options.raft.ready();
-      if (ready !== null) this.#readyHandler.carryOut(ready);
+      const ready = this.#parts.raft.ready();
+      if (ready !== null) this.#carryOut(ready);
       this.members.observe();
-      this.#options.bodies.clear();
+      this.#parts.bodies.clear();
     } catch (error) {
       this.#fail(error);
     }
   };
 
   #proposeOwn(): void {
-    const proposal = this.#duties.next();
+    const proposal = this.#parts.duties.next();
     if (proposal !== null) this.propose(proposal);
   }
 
   #stepArrivals(): void {
-    const { raft } = this.#options;
+    const { arriving, raft, reads, writes } = this.#parts;
     const nowMicros = monotonicMicros();
-    const proposals = this.#arriving.take(this.#writes.size);
+    const proposals = arriving.take(writes.size);
     if (proposals !== null) raft.step({ kind: "propose", proposals }, nowMicros);
-    const { byMajorityId, readId } = this.#reads.takeTurn();
+    const { byMajorityId, readId } = reads.takeTurn();
     if (readId !== null || byMajorityId !== null) this.willRead();
     if (readId !== null) raft.step({ kind: "read", readId }, nowMicros);
     if (byMajorityId !== null) raft.step({ kind: "readByMajority", readId: byMajorityId }, nowMicros);
   }
 
+  /**
+   * The order in here is a rule: the log gets the entries before anybody reads them, and a message that promises that something
+   * is on disk waits for `#persisted` (R1).
+   */
+  #carryOut(ready: Ready<LogProposal>): void {
+    const { applier, bodies, data, duties, leadership, logWrites, members } = this.#parts;
+    const { outgoing, raft, reads, snapshotTasks, writes } = this.#parts;
+    if (ready.softState !== null) {
+      leadership.changed(ready.softState);
+      if (!raft.isLeader) {
+        data?.snapshots.notLeading();
+        duties.ended();
+      }
+    }
+    for (const appended of ready.appended) {
+      if (appended.kind === "configuration") members.appended(appended.firstIndex, appended.term);
+      if (appended.kind === "noop") duties.began(appended.firstIndex, appended.term);
+      bodies.encode(appended, duties.stampMs());
+      writes.add(appended);
+    }
+    const carryOutTasks = snapshotTasks.prepare(ready.snapshots);
+    if (ready.write !== null) logWrites.write(ready.write);
+    carryOutTasks(logWrites.lastSeq);
+    outgoing.send(ready.sendNow);
+    data?.snapshots.announced(ready.sendNow);
+    if (ready.apply !== null) applier.add(ready.apply);
+    for (const grant of ready.reads) reads.granted(grant, applier.appliedIndex);
+    for (const rejection of ready.rejected) {
+      if (rejection.kind === "read") reads.rejected(rejection.readId);
+      else rejection.proposal.refused(rejected(rejection.reason, leadership.leader));
+    }
+    for (const refusal of ready.refused) {
+      const { command, reason } = refusal;
+      if (!members.refused(refusal))
+        this.#host.logger.info({ command, reason }, `${command} was not carried out: ${reason}`);
+    }
+  }
+
+  #persisted(write: StorageWrite): void {
+    if (this.#stopped) return;
+    this.#parts.outgoing.send(write.thenSend);
+    this.happened({ kind: "persisted", writeSeq: write.writeSeq });
+  }
+
+  #applied(index: LogIndex, entries: number, bytes: number): void {
+    this.#parts.checkpointer.applied(bytes, entries);
+    this.#parts.reads.applied(index);
+    this.#host.onApplied();
+    this.#proposeOwn();
+    this.happened({ kind: "applied", index });
+  }
+
+  #installed(index: LogIndex): void {
+    this.#parts.writes.covered(index);
+    this.#parts.reads.applied(index);
+    this.#host.onApplied();
+  }
+
   #answer(index: LogIndex, term: Term, result: CommandResult | null): void {
-    this.#duties.applied(index, term);
+    this.#parts.duties.applied(index, term);
     if (result !== null && !isOwn(result)) this.#committed += 1;
-    this.#writes.applied(index, term, result, this.#lost);
+    this.#parts.writes.applied(index, term, result, this.#lost);
   }
 
   /** Another leader's entry is committed in its place: it never happened, and may be sent again. */
@@ -351,6 +352,6 @@ export class Group {
   #fail(error: unknown): void {
     if (this.#stopped) return;
     this.#stopped = true;
-    this.#options.onFailed(error);
+    this.#host.onFailed(error);
   }
 }

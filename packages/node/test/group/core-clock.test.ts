@@ -1,44 +1,23 @@
 import { expect } from "chai";
-import { groupId, logIndex } from "raft-ts";
+import { groupId } from "raft-ts";
 import type { RaftEvent } from "raft-ts";
-import { Group } from "../../dist/group/group.js";
-import type { GroupOptions } from "../../dist/group/group-options.js";
 import type { LogProposal } from "../../dist/group/writes/log-proposal.js";
 import { until } from "../support/nodes.js";
 import { proposalOf, told } from "../support/proposals.js";
+import { groupOver } from "./group-over.js";
 
 describe("the core's clock (R8, R19)", () => {
   it("is told with every step, in whole microseconds above 0", async () => {
     const steps: [RaftEvent<LogProposal>["kind"], number | undefined][] = [];
-    const group = new Group({
-      id: groupId(1),
-      appliedIndex: logIndex(0),
-      data: null,
-      raft: {
-        step: ({ kind }: RaftEvent<LogProposal>, nowMicros?: number) => steps.push([kind, nowMicros]),
-        ready: () => null,
-        status: () => ({ leader: null, configuration: {} }),
-        isLeader: false,
-        commitIndex: 0,
-        configurationIndex: 0,
-        configuration: { voters: [], outgoing: [], learners: [] },
-      },
-      outgoing: { received: () => undefined },
-      bodies: { clear: () => undefined },
-      space: { takesEntries: true },
-      checkpointer: { idle: async () => undefined, tick: () => undefined, applied: () => undefined },
-      places: {
-        entries: () => [],
-        member: () => null,
-        answered: () => null,
-        runsAt: () => null,
-        logFormatOf: () => null,
-      },
-      onConfiguration: () => undefined,
-      onFailed: (error: unknown) => {
-        throw error;
-      },
-    } as unknown as GroupOptions);
+    const group = groupOver({
+      step: ({ kind }: RaftEvent<LogProposal>, nowMicros?: number) => steps.push([kind, nowMicros]),
+      ready: () => null,
+      status: () => ({ leader: null, configuration: {} }),
+      isLeader: false,
+      commitIndex: 0,
+      configurationIndex: 0,
+      configuration: { voters: [], outgoing: [], learners: [] },
+    });
     group.tick(1, 1);
     group.happened({ kind: "unreachable", peer: "b" as never });
     group.receive({ group: groupId(1), messages: [{ kind: "commitNotice" }] } as never);

@@ -1,0 +1,243 @@
+import type { PeerMessage } from "@raftkv/protocol";
+import { serverId, term } from "raft-ts";
+import type { LogIndex, Raft, RaftEvent, StorageWrite } from "raft-ts";
+import { PolitePace } from "../pace/polite-pace.js";
+import { replicatedSettings } from "../settings/limits.js";
+import { GroupSnapshots } from "../snapshot/group-snapshots.js";
+import { VERSION } from "../version.js";
+import { Audience } from "./audience.js";
+import { CatchUp } from "./catch-up.js";
+import type { GroupHost } from "./group-host.js";
+import { LeaderDuties } from "./leader-duties.js";
+import { Leadership } from "./leadership.js";
+import { formatOfAll } from "./log-format.js";
+import { Members } from "./members/members.js";
+import { monotonicMicros } from "./monotonic-clock.js";
+import { Outgoing } from "./outgoing/outgoing.js";
+import { PendingReads } from "./pending-reads.js";
+import type { Pace } from "./raft-options.js";
+import { Applier } from "./replica/applier.js";
+import type { ApplierOptions, Applies } from "./replica/applier.js";
+import { PART_LIMITS } from "./replica/checked-part.js";
+import { Checkpointer } from "./replica/checkpointer.js";
+import { GroupData } from "./replica/group-data.js";
+import { HashChecks } from "./replica/hash-checks.js";
+import { HistoryRetention } from "./replica/history-retention.js";
+import { LogCompaction } from "./replica/log-compaction.js";
+import { durable } from "./replica/recovery.js";
+import type { Replica } from "./replica/replica.js";
+import { SnapshotTasks } from "./replica/snapshot-tasks.js";
+import { WitnessApplier } from "./replica/witness-applier.js";
+import { ArrivingWrites } from "./writes/arriving-writes.js";
+import { EntryBodies } from "./writes/entry-bodies.js";
+import type { LogProposal } from "./writes/log-proposal.js";
+import { LogWrites } from "./writes/log-writes.js";
+import { PendingWrites } from "./writes/pending-writes.js";
+
+/** The core and the store of a group, as `openGroup` has recovered them from the disk. */
+export interface RecoveredGroup {
+  readonly raft: Raft<LogProposal>;
+  readonly pace: Pace;
+  /** Null at a witness, which applies nothing (R24). */
+  readonly replica: Replica | null;
+  readonly appliedIndex: LogIndex;
+}
+
+/** The parts report to the group's event loop through these functions. None of them is called during the assembly. */
+export interface GroupLoop extends Pick<ApplierOptions, "onResult" | "onApplied"> {
+  readonly isStopped: () => boolean;
+  /** Asks for a turn. */
+  readonly schedule: () => void;
+  readonly step: (event: RaftEvent<LogProposal>) => void;
+  /** Steps a message that was held back. */
+  readonly receive: (message: PeerMessage) => void;
+  readonly onPersisted: (write: StorageWrite) => void;
+  /** A snapshot has brought everything up to `index`. */
+  readonly onInstalled: (index: LogIndex) => void;
+  /** Stops the loop and tells the host; once the group has stopped, the error is ignored. */
+  readonly onFailed: (error: unknown) => void;
+}
+
+export interface GroupParts {
+  readonly raft: Raft<LogProposal>;
+  readonly pace: Pace;
+  readonly leadership: Leadership;
+  readonly duties: LeaderDuties;
+  readonly members: Members;
+  readonly arriving: ArrivingWrites;
+  readonly bodies: EntryBodies;
+  readonly logWrites: LogWrites;
+  readonly outgoing: Outgoing;
+  readonly catchUp: CatchUp;
+  readonly writes: PendingWrites;
+  readonly reads: PendingReads;
+  readonly audience: Audience;
+  /** Null at a witness (R24). */
+  readonly data: GroupData | null;
+  readonly applier: Applies;
+  readonly checkpointer: Checkpointer;
+  readonly snapshotTasks: SnapshotTasks;
+}
+
+/** Builds and connects all parts of a group, for a member with data and for a witness alike. It starts nothing. */
+export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: GroupLoop): GroupParts {
+  const { id: group, log, logger, options } = host;
+  const { appliedIndex, pace, raft, replica } = recovered;
+  const { isStopped, onApplied, onFailed, onInstalled, onPersisted, onResult, step } = loop;
+
+  const writes = new PendingWrites();
+  const reads = new PendingReads({ leaseHolds: (grant) => raft.leaseHolds(grant, monotonicMicros()) });
+  const audience = new Audience();
+  const arriving = new ArrivingWrites(options.batchWaitMs, loop.schedule);
+  const bodies = new EntryBodies(group);
+  const logWrites = new LogWrites({ group, log, bodies, arriving, onPersisted, onFailed });
+  const outgoing = new Outgoing({
+    group,
+    log,
+    cached: replica !== null,
+    self: serverId(host.record.serverId),
+    raft,
+    spareWaitMs: options.spareWaitMs,
+    send: host.send,
+    onFailed: host.onFailed,
+  });
+
+  // One pace covers both ways of catching up, by entries and by a snapshot.
+  const politePace = new PolitePace();
+  const data = replica === null ? null : assembleData(host, { raft, replica, outgoing, politePace, step });
+  const applier =
+    replica === null
+      ? new WitnessApplier(appliedIndex, onApplied)
+      : new Applier({
+          group,
+          log,
+          machine: () => replica.machine,
+          appliedIndex,
+          isAwaited: () => raft.isLeader || writes.size > 0 || audience.isThere(replica),
+          onTook: (tookMs) => host.timings.apply.observe(tookMs),
+          onResult,
+          onApplied,
+          onFailed,
+        });
+  const checkpointer = assembleCheckpointer(host, { raft, data, applier, step });
+  const snapshots = data?.snapshots ?? null;
+  const snapshotTasks = new SnapshotTasks({ log, applier, snapshots, isStopped, onInstalled, onFailed });
+  const unapplied = (): number => raft.status().commitIndex - applier.appliedIndex;
+  const catchUp = new CatchUp({ pace, politePace, unapplied, logger }, loop.receive);
+
+  const leadership = new Leadership(host);
+  const ofAll = (): number | null => formatOfAll(raft, host.logFormatOf);
+  const duties = new LeaderDuties({
+    machine: () => replica?.machine ?? null,
+    settings: replicatedSettings(options),
+    formatOfAll: ofAll,
+    hashCheckDue: (nowMs) => data?.hashChecks.due(nowMs) ?? null,
+    compactionDue: (nowMs) => data?.retention.due(nowMs) ?? null,
+    nowMs: () => performance.now(),
+  });
+  const members = new Members({
+    raft,
+    step,
+    leader: () => leadership.leader,
+    places: host.places,
+    logFormat: () => duties.logFormat,
+    formatOfAll: ofAll,
+    onConfiguration: host.onConfiguration,
+  });
+
+  return {
+    raft,
+    pace,
+    leadership,
+    duties,
+    members,
+    arriving,
+    bodies,
+    logWrites,
+    outgoing,
+    catchUp,
+    writes,
+    reads,
+    audience,
+    data,
+    applier,
+    checkpointer,
+    snapshotTasks,
+  };
+}
+
+/** Builds the parts that only a member with a store has. */
+function assembleData(
+  host: GroupHost,
+  parts: Pick<GroupParts, "raft" | "outgoing"> &
+    Pick<GroupLoop, "step"> & { readonly replica: Replica; readonly politePace: PolitePace },
+): GroupData {
+  const { id: group, logger, options, space } = host;
+  const { outgoing, politePace, raft, replica, step } = parts;
+  const snapshots = new GroupSnapshots({
+    group,
+    raft,
+    replica,
+    politePace,
+    bytesPerSecond: options.snapshotBytesPerSecond,
+    idleMs: options.snapshotIdleMs,
+    savesMax: options.maxSnapshotSaves,
+    hasRoom: (bytes) => {
+      // A fast transfer could fill the disk between two checks of the free space.
+      space.spend(bytes);
+      return space.takesEntries;
+    },
+    sendBytes: (peer, bytes) => host.send(peer, "snapshot", bytes),
+    announce: (message) => outgoing.send([message]),
+    step,
+    logger,
+  });
+  const hashChecks = new HashChecks({
+    group,
+    self: serverId(host.record.serverId),
+    version: VERSION,
+    store: () => replica.store,
+    configuration: () => raft.status().configuration,
+    nameOf: (server) => host.hintOf(server, term(0))?.name ?? server,
+    intervalMs: options.hashCheckIntervalMs,
+    partLimits: PART_LIMITS,
+    percent: options.hashCheckPercent,
+    send: (peer, bytes) => host.send(peer, "snapshot", bytes),
+    logger,
+    onDiffers: host.onDiffers,
+    onFailed: host.onFailed,
+  });
+  replica.onHashCheck = (point) => hashChecks.begin(point);
+  const retention = new HistoryRetention({ keepMs: options.historyKeepMs, store: () => replica.store });
+  return new GroupData({ replica, snapshots, hashChecks, retention });
+}
+
+/** Builds the checkpointer, and the compaction of the log that follows each checkpoint (W5). */
+function assembleCheckpointer(
+  { id: group, log, logger, onFailed, options, space, timings }: GroupHost,
+  { applier, data, raft, step }: Pick<GroupParts, "raft" | "data" | "applier"> & Pick<GroupLoop, "step">,
+): Checkpointer {
+  const hasSpare = (): boolean => space.hasSpare;
+  const compaction = new LogCompaction({
+    group,
+    raft,
+    log,
+    policy: options,
+    isWitness: data === null,
+    hasSpare,
+    logger,
+    coveredFor: (peer) => data?.snapshots.coveredFor(peer) ?? null,
+    onCompacted: (index) => step({ kind: "compacted", index }),
+  });
+  return new Checkpointer({
+    policy: options,
+    logger,
+    onTook: (tookMs) => timings.checkpoint.observe(tookMs),
+    // A witness has nothing to make durable: it keeps its log only for the members with data that lack it (R24).
+    checkpoint:
+      data === null ? async () => applier.appliedIndex : () => data.replica.checkpoint(() => durable(log)),
+    afterwards: (checkpoint) => compaction.after(checkpoint),
+    hasSpare,
+    onFailed,
+  });
+}

@@ -1,0 +1,39 @@
+import { parseNodeOptions } from "@raftkv/node";
+import { groupId, logIndex } from "raft-ts";
+import { Group } from "../../dist/group/group.js";
+import type { GroupHost } from "../../dist/group/group-host.js";
+import type { RecoveredGroup } from "../../dist/group/group-parts.js";
+
+const NEVER_STARTED = {
+  name: "n1",
+  dataDir: "unused",
+  listenClient: "127.0.0.1:7401",
+  listenPeer: "127.0.0.1:7501",
+};
+
+/** Makes a group without log, store or peers over a stand-in for the core. Any failure of the group fails the test. */
+export function groupOver(raft: object): Group {
+  const host = {
+    id: groupId(1),
+    options: parseNodeOptions(NEVER_STARTED, {}),
+    record: { serverId: "1111111111111111" },
+    space: { takesEntries: true, hasSpare: true },
+    places: {
+      entries: () => [],
+      member: () => null,
+      answered: () => null,
+      runsAt: () => null,
+      logFormatOf: () => null,
+    },
+    onConfiguration: () => undefined,
+    onFailed: (error: unknown) => {
+      throw error;
+    },
+  } as unknown as GroupHost;
+  return new Group(host, {
+    raft: raft as RecoveredGroup["raft"],
+    pace: { heartbeatMs: 100, electionTimeoutMs: 1_000 },
+    replica: null,
+    appliedIndex: logIndex(0),
+  });
+}
