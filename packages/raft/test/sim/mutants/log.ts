@@ -345,7 +345,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
       "  return left >= 0 * (before ? mark : mark * (1 + HYSTERESIS));",
     ],
     "writes are taken until the disk is full",
-    ["disk-space.test.js"],
+    ["data-dir/disk-space.test.js"],
   ),
   nodeMutant(
     "W12",
@@ -353,7 +353,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     "data-dir/disk-space.ts",
     ["append: reserve * 0.75 + segmentBytes,", "append: 0 * segmentBytes,"],
     "a follower takes entries until there is no room for a segment",
-    ["disk-space.test.js"],
+    ["data-dir/disk-space.test.js"],
   ),
   logMutant(
     "C8",

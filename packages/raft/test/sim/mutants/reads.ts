@@ -154,7 +154,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
       "    if (leave.holds() || bytes >= 0) asker.answer(reply, bytes);",
     ],
     "a process that stood still between the reading and the answer answers what is old",
-    ["lease-ended-reads.test.js"],
+    ["client/lease-ended-reads.test.js"],
   ),
   nodeMutant(
     "R19",
@@ -162,7 +162,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     "group/group.ts",
     ["raft.step(event, monotonicMicros())", "raft.step(event)"],
     "a node counts no time, so it promises nothing, and never waits for what it promised before a restart",
-    ["core-clock.test.js"],
+    ["group/core-clock.test.js"],
   ),
   mutant(
     "R19",
