@@ -17,19 +17,19 @@ import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { ClientTraffic } from "../metrics/client-traffic.js";
 import type { RepeatedLines } from "../log-lines/repeated-lines.js";
 import type { WatchOutlet } from "../watch/watcher.js";
-import type { Asker } from "./asker.js";
-import type { FairShare } from "./fair-share.js";
+import type { Requester } from "./requester.js";
+import type { RequestScheduler } from "./scheduling/request-scheduler.js";
 import { Inbox } from "./inbox.js";
 import { KeepAlive } from "./keep-alive.js";
 import type { KeyValueService } from "./services/key-value-service.js";
 import { Outbox } from "./outbox.js";
-import type { Pressing } from "./press-gate.js";
-import type { Reader, ReadTurns } from "./reads/read-turns.js";
+import type { Throttled } from "./scheduling/request-throttle.js";
+import type { ThrottledSocket, SocketThrottle } from "./scheduling/socket-throttle.js";
 import { refusalReply, resultReply } from "./replies.js";
 
 /** How long a connection that was cut may take to say goodbye. */
 const CUT_MS = 1_000;
-/** Of why, in a goodbye (RFC 6455, 5.5): `ws` throws when there are more. */
+/** The reason in a close frame has at most so many bytes (RFC 6455, 5.5); `ws` throws on more. */
 const WHY_BYTES_MAX = 123;
 const ENDLESS = "it pings without end";
 /** Replies that are not held back until the turn ends. */
@@ -43,8 +43,8 @@ const UNREAD_BYTES_MIN = 256 * 1024;
 export interface ConnectionHost {
   readonly service: KeyValueService;
   readonly traffic: ClientTraffic;
-  readonly share: FairShare;
-  readonly readTurns: ReadTurns;
+  readonly scheduler: RequestScheduler;
+  readonly socketThrottle: SocketThrottle;
   readonly lines: RepeatedLines;
   readonly handshakeMs: number;
   /** Replies that a client does not read pile up in memory; past this it is cut (C7). */
@@ -61,7 +61,7 @@ export interface ConnectionHost {
 }
 
 /** One client: decodes what it sends, collects the replies of a turn, and sends them as one frame. */
-export class ClientConnection implements Asker, Pressing, Reader, WatchOutlet {
+export class ClientConnection implements Requester, Throttled, ThrottledSocket, WatchOutlet {
   readonly socket: Socket;
   turn = 0;
   turnBytes = 0;
@@ -79,9 +79,9 @@ export class ClientConnection implements Asker, Pressing, Reader, WatchOutlet {
   /** Requests that were answered in this turn. */
   #answers = 0;
   #closed = false;
-  /** What it sent waits for its turn. */
+  /** Requests of it wait in the inbox. */
   #isFull = false;
-  /** Others are read first. */
+  /** The socket throttle holds it, so that others are read first. */
   #isHeld = false;
 
   constructor(webSocket: WebSocket, socket: Socket, remote: string, host: ConnectionHost) {
@@ -93,7 +93,7 @@ export class ClientConnection implements Asker, Pressing, Reader, WatchOutlet {
     this.#outbox = new Outbox(host.service.limits.frameBytes);
     this.#inbox = new Inbox({
       limits: host.service.limits,
-      share: host.share,
+      scheduler: host.scheduler,
       serve: (request, session) => host.service.serve(request, session, this),
       refuse: (requestId, refusal) => this.refused(requestId, refusal),
       onFull: (isFull) => {
@@ -104,7 +104,7 @@ export class ClientConnection implements Asker, Pressing, Reader, WatchOutlet {
     });
     this.#helloTimer = setTimeout(() => this.#cut("no hello came in time", null), host.handshakeMs);
     socket.on("data", (bytes: Buffer) => {
-      host.readTurns.came(this, bytes.length);
+      host.socketThrottle.came(this, bytes.length);
       host.onReceived(bytes.length);
     });
     webSocket.on("message", (data, isBinary) => {

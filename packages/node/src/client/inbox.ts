@@ -2,14 +2,14 @@ import { performance } from "node:perf_hooks";
 import { ProtocolError, decodeClientFrame } from "@raftkv/protocol";
 import type { ClientRequest, Limits, RefusedRequest, SessionPlace } from "@raftkv/protocol";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
-import type { FairShare, ShareWindow } from "./fair-share.js";
-import type { Pressing } from "./press-gate.js";
+import type { RequestScheduler, RequestWindow } from "./scheduling/request-scheduler.js";
+import type { Throttled } from "./scheduling/request-throttle.js";
 import { withTimeLeft } from "./time-left.js";
 
-/** What is refused costs more than a request and is worth nothing to anybody: it counts as so many where it is measured out. */
+/** A refusal costs more than a request and is of no use to anybody, so the throttle counts it as so many requests. */
 const REFUSED_WEIGHT = 8;
 
-/** One like this keeps the log and the store of all nodes busy for some milliseconds: it goes where those go who press. */
+/** A frame this large keeps log and store of all nodes busy for some milliseconds, so it goes through the throttle. */
 const LARGE_FRAME_BYTES = 128 * 1024;
 
 const TOO_LATE: RequestRefusal = {
@@ -20,14 +20,14 @@ const TOO_LATE: RequestRefusal = {
 
 export interface InboxOptions {
   readonly limits: Limits;
-  readonly share: FairShare;
+  readonly scheduler: RequestScheduler;
   /** Exactly one answer follows, now or later; `sent` tells of it. The request has the deadline that its wait has left. */
   readonly serve: (request: ClientRequest, session: SessionPlace | null) => void;
   readonly refuse: (requestId: number, refusal: RequestRefusal) => void;
   /** Whether anything waits: then the socket is not to be read on. */
   readonly onFull: (isFull: boolean) => void;
-  /** Whom to tell when what waits may go on: it calls `goOn`. */
-  readonly owner: Pressing;
+  /** The throttle wakes this connection, which then calls `goOn` of the inbox. */
+  readonly owner: Throttled;
 }
 
 /** A frame of which not all requests were begun. */
@@ -42,17 +42,17 @@ interface Begun {
   next: number;
 }
 
-/** What one client has sent, in its order. It is begun as far as the client's share of the node goes; the rest waits. */
+/** Holds one client's requests in their order, and begins them as far as its share of the node goes. */
 export class Inbox {
   readonly #options: InboxOptions;
-  readonly #window: ShareWindow;
+  readonly #window: RequestWindow;
   #frames: { readonly bytes: Buffer; readonly cameMs: number }[] = [];
   #begun: Begun | null = null;
   #isFull = false;
 
   constructor(options: InboxOptions) {
     this.#options = options;
-    this.#window = options.share.window();
+    this.#window = options.scheduler.window();
   }
 
   /** @throws {ProtocolError} the connection must be cut. */
@@ -85,7 +85,7 @@ export class Inbox {
       const [frame] = this.#frames;
       if (frame === undefined) break;
       if (frame.bytes.length >= LARGE_FRAME_BYTES) {
-        this.#window.press();
+        this.#window.beginThrottling();
         if (!this.#window.hasRoom) break;
       }
       this.#frames.shift();
@@ -100,7 +100,7 @@ export class Inbox {
     const { requests, refused, session } = decodeClientFrame(bytes, this.#options.limits);
     if (requests.length + refused.length === 0) throw new ProtocolError("a frame without requests");
     this.#window.frameCame(bytes.length);
-    if (refused.length > 0) this.#window.press();
+    if (refused.length > 0) this.#window.beginThrottling();
     const bytesEach = bytes.length / (requests.length + refused.length);
     this.#begun = { requests, refused, session, cameMs, bytesEach, next: 0 };
   }

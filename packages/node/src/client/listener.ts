@@ -16,17 +16,17 @@ import type { ClientTraffic } from "../metrics/client-traffic.js";
 import type { LiveCertificates } from "../tls/live-certificates.js";
 import { ClientConnection } from "./connection.js";
 import type { ConnectionHost } from "./connection.js";
-import { FairShare } from "./fair-share.js";
+import { RequestScheduler } from "./scheduling/request-scheduler.js";
 import type { KeyValueService } from "./services/key-value-service.js";
-import { ReadTurns } from "./reads/read-turns.js";
-import { Watchman } from "./watchman.js";
+import { SocketThrottle } from "./scheduling/socket-throttle.js";
+import { ConnectionMonitor } from "./connection-monitor.js";
 
 /** How long clients have to take their last replies when the node stops. */
 const GOODBYE_MS = 1_000;
 /** How often all connections are looked at. */
 const LOOK_MS = 250;
 
-/** What strangers may take of this node; each is a knob (C7). */
+/** The limits on what clients may take of this node; each is a knob (C7). */
 export interface ClientListenerLimits {
   readonly connections: number;
   readonly waitingConnections: number;
@@ -61,7 +61,7 @@ export class ClientListener {
   readonly #door: Door;
   readonly #lines: RepeatedLines;
   readonly #host: ConnectionHost;
-  readonly #watchman: Watchman;
+  readonly #monitor: ConnectionMonitor;
   readonly #connections = new Set<ClientConnection>();
   readonly #greeted = new Set<ClientConnection>();
   #toFlush: ClientConnection[] = [];
@@ -94,7 +94,7 @@ export class ClientListener {
       onUpgrade: (request, socket, head) => this.#upgrade(request, socket, head),
       wantsCertificates: certificates?.areWanted ?? false,
     });
-    this.#watchman = new Watchman(
+    this.#monitor = new ConnectionMonitor(
       {
         silenceMs: limits.silenceMs,
         allUnreadBytesMax: limits.allUnreadBytes,
@@ -142,7 +142,7 @@ export class ClientListener {
     this.#looker = setInterval(() => {
       const nowMs = performance.now();
       this.#options.certificates?.look(nowMs);
-      this.#watchman.look(nowMs, LOOK_MS);
+      this.#monitor.look(nowMs, LOOK_MS);
       this.#door.look(nowMs);
     }, LOOK_MS);
     return bound;
@@ -166,7 +166,7 @@ export class ClientListener {
     for (const connection of this.#connections) connection.tellMembers(notice);
   }
 
-  /** Those that are connected go elsewhere; who comes still hears why. */
+  /** Sends the connected clients elsewhere; a client that connects later is still told why. */
   disconnect(): void {
     this.flush();
     for (const socket of this.#sockets.clients) socket.close(CLOSE_GOING_AWAY, "the node does not serve");
@@ -200,12 +200,12 @@ export class ClientListener {
     return {
       service,
       traffic,
-      share: new FairShare({ requests: limits.inflightRequests, bytes: limits.inflightBytes }),
-      readTurns: new ReadTurns(),
+      scheduler: new RequestScheduler({ requests: limits.inflightRequests, bytes: limits.inflightBytes }),
+      socketThrottle: new SocketThrottle(),
       lines: this.#lines,
       handshakeMs: limits.handshakeMs,
       unreadBytesMax: limits.unreadBytes,
-      isCrowded: () => this.#watchman.isCrowded,
+      isCrowded: () => this.#monitor.isCrowded,
       onGreeted: (connection) => this.#admit(connection),
       onReplies: (connection) => {
         this.#toFlush.push(connection);
@@ -213,8 +213,8 @@ export class ClientListener {
         this.#flushScheduled = true;
         setImmediate(() => this.flush());
       },
-      onSent: (bytes) => this.#watchman.sent(bytes),
-      onReceived: (bytes) => this.#watchman.received(bytes),
+      onSent: (bytes) => this.#monitor.sent(bytes),
+      onReceived: (bytes) => this.#monitor.received(bytes),
       onCut: () => (this.#cut += 1),
     };
   }
@@ -251,7 +251,7 @@ export class ClientListener {
     });
   }
 
-  /** Those who came before it may have said hello first. */
+  /** The limit is checked again, since other connections may have said hello since the upgrade. */
   #admit(connection: ClientConnection): boolean {
     if (this.#greeted.size >= this.#options.limits.connections) return false;
     this.#greeted.add(connection);

@@ -1,23 +1,23 @@
 import { encodeReplies, withHead } from "@raftkv/protocol";
 import type { EncodedEvent, PackedFrame, WireReply } from "@raftkv/protocol";
-import { ToldEvents } from "./told-events.js";
+import { EventFanOut } from "./event-fan-out.js";
 
 /**
- * What leaves for one client at the end of a turn, in the order in which it came: replies together in as few frames as they fit into, and
- * events once for all watches that are told the same.
+ * Collects what leaves for one client at the end of a turn, in its order: replies in as few frames as they fit into, and events once
+ * for all watches that get the same.
  */
 export class Outbox {
   readonly #frameBytes: number;
   #replies: WireReply[] = [];
   #repliesBytes = 0;
-  readonly #events: ToldEvents;
+  readonly #events: EventFanOut;
   #frames: Buffer[] = [];
   #framesBytes = 0;
 
   /** @param frameBytes of one frame, at most, if it can be cut. */
   constructor(frameBytes: number) {
     this.#frameBytes = frameBytes;
-    this.#events = new ToldEvents(frameBytes);
+    this.#events = new EventFanOut(frameBytes);
   }
 
   /** The client speaks VERSION_OF_SHARED_EVENTS. */
@@ -29,7 +29,7 @@ export class Outbox {
     return this.#replies.length === 0 && this.#events.isEmpty && this.#frames.length === 0;
   }
 
-  /** Of all that waits here, about. */
+  /** The approximate size of all that waits here. */
   get bytes(): number {
     return this.#repliesBytes + this.#events.bytes + this.#framesBytes;
   }

@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { Server as TlsServer } from "node:tls";
 import { CERTIFICATE_REFUSED, LinkProgress } from "@raftkv/protocol";
-import { HttpTurns } from "../http/http-turns.js";
+import { HttpThrottle } from "../http/http-throttle.js";
 import { hasBody, refuseUpgrade } from "./refuse-upgrade.js";
 import type { RepeatedLines } from "../log-lines/repeated-lines.js";
 import { certificateFault, handshakeFailure, isOver, isTlsHandshake } from "../tls/who-connects.js";
@@ -64,7 +64,7 @@ export class Door {
   readonly #asking = new Map<Socket, Asking>();
   /** How many requests of a connection have no answer yet, those among them that are refused. */
   readonly #pipelined = new WeakMap<Socket, number>();
-  readonly #turns = new HttpTurns();
+  readonly #httpThrottle = new HttpThrottle();
   #requests = 0;
 
   constructor(options: DoorOptions) {
@@ -124,7 +124,7 @@ export class Door {
     } else asking.requests += 1;
     response.once("close", () => this.#answered(socket));
     if (isHealth) onRequest(request, response);
-    else this.#turns.add(response, () => onRequest(request, response));
+    else this.#httpThrottle.add(response, () => onRequest(request, response));
   }
 
   /**

@@ -2,7 +2,7 @@ import type { PeerMessage } from "@raftkv/protocol";
 import type { ServerId } from "raft-ts";
 import type { Logger } from "../log-lines/logger.js";
 import type { Pace } from "./raft-options.js";
-import type { PolitePace } from "../pace/polite-pace.js";
+import type { CpuThrottle } from "../pace/cpu-throttle.js";
 
 /** A member that lacks more than this catches up; one that lacks less is needed, or will be soon. */
 const FAR_ENTRIES = 20_000;
@@ -23,17 +23,17 @@ type Append = Extract<PeerMessage, { kind: "appendRequest" }>;
 
 export interface CatchUpOptions {
   readonly pace: Pick<Pace, "electionTimeoutMs">;
-  readonly politePace: PolitePace;
+  readonly cpuThrottle: CpuThrottle;
   /** Entries of the log here that are committed and not applied. */
   readonly unapplied: () => number;
   readonly logger: Logger;
 }
 
 /**
- * Entries that a member which is far behind is sent are taken at a polite pace, one message after the other, and not faster than they are
- * applied: a machine that it shares with the others answers clients meanwhile, and the leader reads its log no faster than it is of
- * use. Once what comes next is near the end of the log, all of it is taken as fast as it can be. Where commits wait for this very member, since others are gone, clients do not load the machine, and it
- * goes at full speed unless somebody else does. Heartbeats, votes and everything else pass by.
+ * Throttles the appends to a member that is far behind. They are stepped one after the other, as `CpuThrottle` allows and no faster
+ * than they are applied: so a shared machine still answers clients, and the leader reads its log no faster than is of use. Near the
+ * end of the log they are taken at full speed. When commits wait for this very member, clients put no load on the machine, and the
+ * throttle opens by itself. Heartbeats, votes and all other messages pass by.
  */
 export class CatchUp {
   readonly #options: CatchUpOptions;
@@ -41,12 +41,12 @@ export class CatchUp {
   #held: Append[] = [];
   #heldBytes = 0;
   #timer: NodeJS.Timeout | null = null;
-  /** When whoever sent what is held was heard last. */
+  /** The sender of the held appends was last heard at this time. */
   #heardMs = 0;
-  /** It seems to have fallen silent. */
+  /** That sender seems to have fallen silent. */
   #isDoubted = false;
   #lookedMs = 0;
-  /** When that was looked at last; 0 while nothing is held. */
+  /** So many entries were lacking at the last look; 0 while nothing is held. */
   #lackedThen = 0;
   #lackedMost = 0;
 
@@ -71,11 +71,11 @@ export class CatchUp {
     if (this.#held.length === 0) this.#heardMs = performance.now();
     this.#held.push(message);
     this.#heldBytes += message.entries.length;
-    this.#timer ??= setTimeout(this.#next, this.#options.politePace.restMs());
+    this.#timer ??= setTimeout(this.#next, this.#options.cpuThrottle.pauseMs());
     return true;
   }
 
-  /** Whoever sent what is held is gone, or sends it again (R4). */
+  /** The held appends of a lost connection are dropped: their sender is gone, or sends them again (R4). */
   connectionLost(peer: ServerId): void {
     if (this.#held[0]?.from === peer) this.drop();
   }
@@ -113,7 +113,7 @@ export class CatchUp {
     this.#watch(lacks(first));
     this.#takeTogether();
     if (this.#held.length === 0) return;
-    this.#timer ??= setTimeout(this.#next, isFar ? this.#options.politePace.restMs() : 0);
+    this.#timer ??= setTimeout(this.#next, isFar ? this.#options.cpuThrottle.pauseMs() : 0);
   };
 
   /** One that is larger than all that may be held is held alone. */
@@ -139,7 +139,7 @@ export class CatchUp {
     }
   }
 
-  /** Clients may write faster than a polite member takes it in: then it must not be polite. */
+  /** Clients may write faster than a throttled member catches up: then the throttle must open. */
   #watch(lacked: number): void {
     const nowMs = performance.now();
     if (nowMs - this.#lookedMs < PROGRESS_MS) return;
@@ -147,8 +147,8 @@ export class CatchUp {
     const closed = this.#lackedThen - lacked;
     const wanted = PROGRESS_PART * this.#lackedMost;
     if (this.#lackedThen > 0) {
-      if (closed < wanted) this.#options.politePace.hurry();
-      else if (closed > EASY_FACTOR * wanted) this.#options.politePace.ease();
+      if (closed < wanted) this.#options.cpuThrottle.hurry();
+      else if (closed > EASY_FACTOR * wanted) this.#options.cpuThrottle.ease();
     }
     this.#lookedMs = nowMs;
     this.#lackedThen = lacked;
@@ -157,7 +157,7 @@ export class CatchUp {
   #ended(): void {
     this.#lackedThen = 0;
     this.#lackedMost = 0;
-    this.#options.politePace.done();
+    this.#options.cpuThrottle.done();
   }
 }
 

@@ -1,11 +1,11 @@
 import type { PeerMessage } from "@raftkv/protocol";
 import { serverId, term } from "raft-ts";
 import type { LogIndex, Raft, RaftEvent, StorageWrite } from "raft-ts";
-import { PolitePace } from "../pace/polite-pace.js";
+import { CpuThrottle } from "../pace/cpu-throttle.js";
 import { replicatedSettings } from "../settings/limits.js";
 import { GroupSnapshots } from "../snapshot/group-snapshots.js";
 import { VERSION } from "../version.js";
-import { Audience } from "./audience.js";
+import { Readers } from "./readers.js";
 import { CatchUp } from "./catch-up.js";
 import type { GroupHost } from "./group-host.js";
 import { LeaderDuties } from "./leader-duties.js";
@@ -71,7 +71,7 @@ export interface GroupParts {
   readonly catchUp: CatchUp;
   readonly writes: PendingWrites;
   readonly reads: PendingReads;
-  readonly audience: Audience;
+  readonly readers: Readers;
   /** Null at a witness (R24). */
   readonly data: GroupData | null;
   readonly applier: Applies;
@@ -87,7 +87,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
 
   const writes = new PendingWrites();
   const reads = new PendingReads({ leaseHolds: (grant) => raft.leaseHolds(grant, monotonicMicros()) });
-  const audience = new Audience();
+  const readers = new Readers();
   const arriving = new ArrivingWrites(options.batchWaitMs, loop.schedule);
   const bodies = new EntryBodies(group);
   const logWrites = new LogWrites({ group, log, bodies, arriving, onPersisted, onFailed });
@@ -102,9 +102,9 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
     onFailed: host.onFailed,
   });
 
-  // One pace covers both ways of catching up, by entries and by a snapshot.
-  const politePace = new PolitePace();
-  const data = replica === null ? null : assembleData(host, { raft, replica, outgoing, politePace, step });
+  // One throttle covers both ways of catching up, by entries and by a snapshot.
+  const cpuThrottle = new CpuThrottle();
+  const data = replica === null ? null : assembleData(host, { raft, replica, outgoing, cpuThrottle, step });
   const applier =
     replica === null
       ? new WitnessApplier(appliedIndex, onApplied)
@@ -113,7 +113,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
           log,
           machine: () => replica.machine,
           appliedIndex,
-          isAwaited: () => raft.isLeader || writes.size > 0 || audience.isThere(replica),
+          isAwaited: () => raft.isLeader || writes.size > 0 || readers.arePresent(replica),
           onTook: (tookMs) => host.timings.apply.observe(tookMs),
           onResult,
           onApplied,
@@ -123,7 +123,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
   const snapshots = data?.snapshots ?? null;
   const snapshotTasks = new SnapshotTasks({ log, applier, snapshots, isStopped, onInstalled, onFailed });
   const unapplied = (): number => raft.status().commitIndex - applier.appliedIndex;
-  const catchUp = new CatchUp({ pace, politePace, unapplied, logger }, loop.receive);
+  const catchUp = new CatchUp({ pace, cpuThrottle, unapplied, logger }, loop.receive);
 
   const leadership = new Leadership(host);
   const ofAll = (): number | null => formatOfAll(raft, host.logFormatOf);
@@ -158,7 +158,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
     catchUp,
     writes,
     reads,
-    audience,
+    readers,
     data,
     applier,
     checkpointer,
@@ -170,15 +170,15 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
 function assembleData(
   host: GroupHost,
   parts: Pick<GroupParts, "raft" | "outgoing"> &
-    Pick<GroupLoop, "step"> & { readonly replica: Replica; readonly politePace: PolitePace },
+    Pick<GroupLoop, "step"> & { readonly replica: Replica; readonly cpuThrottle: CpuThrottle },
 ): GroupData {
   const { id: group, logger, options, space } = host;
-  const { outgoing, politePace, raft, replica, step } = parts;
+  const { outgoing, cpuThrottle, raft, replica, step } = parts;
   const snapshots = new GroupSnapshots({
     group,
     raft,
     replica,
-    politePace,
+    cpuThrottle,
     bytesPerSecond: options.snapshotBytesPerSecond,
     idleMs: options.snapshotIdleMs,
     savesMax: options.maxSnapshotSaves,

@@ -136,7 +136,7 @@ export class Group {
 
   /** A client is about to read this replica, so committed entries are applied without delay for a while. */
   willRead(): void {
-    this.#parts.audience.reads();
+    this.#parts.readers.noteRead();
     this.#parts.applier.hurry();
   }
 

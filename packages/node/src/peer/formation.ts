@@ -8,7 +8,7 @@ import { clusterIdOf, saveRecord } from "../data-dir/identity.js";
 import type { MemberRecord, NodeRecord } from "../data-dir/identity.js";
 import type { NodeOptions } from "../settings/options.js";
 import { judgePeer } from "./judge-peer.js";
-import { Whereabouts } from "./whereabouts.js";
+import { AddressBook } from "./address-book.js";
 
 /** Why a peer is not talked to. */
 export interface PeerRefusal {
@@ -44,7 +44,7 @@ export interface FormationContext {
 export class Formation {
   readonly #options: NodeOptions;
   readonly #context: FormationContext;
-  readonly #whereabouts: Whereabouts;
+  readonly #addressBook: AddressBook;
   #record: NodeRecord;
   /** Of the configuration in force, while that is not committed. */
   #uncommitted: Members = NONE;
@@ -64,7 +64,7 @@ export class Formation {
     this.#options = options;
     this.#context = context;
     this.#record = record;
-    this.#whereabouts = new Whereabouts(options.initialCluster);
+    this.#addressBook = new AddressBook(options.initialCluster);
   }
 
   get record(): NodeRecord {
@@ -135,12 +135,12 @@ export class Formation {
   runsAt(id: string): string | null {
     return id === this.#record.serverId
       ? formatHostPort(this.#options.advertisePeer)
-      : this.#whereabouts.said(id);
+      : this.#addressBook.said(id);
   }
 
   /** Where else a member is looked for. */
   elsewhere(member: MemberRecord): string[] {
-    return this.#whereabouts.elsewhere(member);
+    return this.#addressBook.elsewhere(member);
   }
 
   /** The members as they stand in a configuration's directory. */
@@ -164,7 +164,7 @@ export class Formation {
       serverId: own,
       advertisePeer: formatHostPort(this.#options.advertisePeer),
       advertiseClient: formatHostPort(this.#options.advertiseClient),
-      members: this.#whereabouts.asHeard(members),
+      members: this.#addressBook.asHeard(members),
       membersIndex,
       restored: restored?.source ?? null,
       logFormat: this.#context.logFormat,
@@ -254,7 +254,7 @@ export class Formation {
       return;
     const all = (): string => JSON.stringify(this.members.map((member) => this.elsewhere(member)));
     const before = all();
-    this.#whereabouts.heard(peer, this.identity(), address);
+    this.#addressBook.heard(peer, this.identity(), address);
     if (all() !== before) this.#context.onMembers();
   }
 

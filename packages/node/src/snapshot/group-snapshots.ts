@@ -17,7 +17,7 @@ import type {
 import type { LogProposal } from "../group/writes/log-proposal.js";
 import type { Replica } from "../group/replica/replica.js";
 import type { Logger } from "../log-lines/logger.js";
-import type { PolitePace } from "../pace/polite-pace.js";
+import type { CpuThrottle } from "../pace/cpu-throttle.js";
 import { Bandwidth } from "./bandwidth.js";
 import { SnapshotReceiver } from "./receiver.js";
 import { sendSaved } from "./save.js";
@@ -27,8 +27,8 @@ export interface GroupSnapshotsOptions {
   readonly group: GroupId;
   readonly raft: Raft<LogProposal>;
   readonly replica: Replica;
-  /** At which the data of a snapshot is taken in. */
-  readonly politePace: PolitePace;
+  /** Slows down the receiving of a snapshot while processors are short. */
+  readonly cpuThrottle: CpuThrottle;
   readonly bytesPerSecond: number;
   readonly idleMs: number;
   /** Snapshots that are saved at one time. */
@@ -42,7 +42,7 @@ export interface GroupSnapshotsOptions {
   readonly logger: Logger;
 }
 
-/** What metrics tell of the snapshots of a node. */
+/** The metrics of a node's snapshots. */
 export interface SnapshotCounts {
   readonly sent: number;
   readonly sentBytes: number;
@@ -80,7 +80,7 @@ export class GroupSnapshots {
       storeOptions: replica.storeOptions,
       expects: (from, term) => raft.expectsSnapshot(from, term),
       hasRoom,
-      pace: options.politePace,
+      cpuThrottle: options.cpuThrottle,
       send,
       onReceived: (received) => step({ kind: "snapshotReceived", ...received }),
       logger,

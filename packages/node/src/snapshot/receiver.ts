@@ -4,11 +4,11 @@ import { discardSnapshot, receiveSnapshot } from "@raftkv/store";
 import type { SnapshotWriter, StoreOptions } from "@raftkv/store";
 import type { LogBase, ServerId, SnapshotTask, Term } from "raft-ts";
 import type { Logger } from "../log-lines/logger.js";
-import type { PolitePace } from "../pace/polite-pace.js";
+import type { CpuThrottle } from "../pace/cpu-throttle.js";
 
 /** A leader that is silent for so long is asked again: chunks, or the question, may be lost. */
 const FETCH_AGAIN_MS = 500;
-/** Each time that so long went by the rest of a snapshot is taken in with less politeness. */
+/** The throttle opens a little each time that a snapshot has taken so much longer. */
 const HURRY_MS = 15_000;
 /** Without room for all of it, it is tried again after this: each time fills what room there is. */
 const ROOM_AGAIN_MS = 60_000;
@@ -22,7 +22,7 @@ export interface SnapshotReceiverOptions {
   readonly expects: (from: ServerId, term: Term) => boolean;
   /** Whether there is room on the disk for so many bytes more (W12), which are taken then. Asked for each chunk. */
   readonly hasRoom: (bytes: number) => boolean;
-  readonly pace: PolitePace;
+  readonly cpuThrottle: CpuThrottle;
   readonly send: (to: ServerId, message: Omit<SnapshotMessage, "group" | "kind"> & SnapshotBody) => void;
   /** A snapshot is whole, verified and durable beside the live store. */
   readonly onReceived: (received: ReceivedSnapshot) => void;
@@ -197,10 +197,10 @@ export class SnapshotReceiver {
       await writer.add(message.bytes);
       if (nowMs - incoming.hurriedMs >= HURRY_MS) {
         incoming.hurriedMs = nowMs;
-        this.#options.pace.hurry();
+        this.#options.cpuThrottle.hurry();
       }
-      const restMs = this.#options.pace.restMs();
-      if (restMs > 0) await pause(restMs);
+      const pauseMs = this.#options.cpuThrottle.pauseMs();
+      if (pauseMs > 0) await pause(pauseMs);
       this.#receivedBytes += message.bytes.length;
       if (this.#incoming !== incoming) return;
       this.#acknowledge(incoming, writer);

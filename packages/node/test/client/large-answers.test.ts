@@ -4,11 +4,11 @@ import { expect } from "chai";
 import { Op } from "@raftkv/protocol";
 import type { GetRequest, RangeRequest } from "@raftkv/protocol";
 import type { RangeQuery } from "@raftkv/store";
-import type { Asker } from "../../dist/client/asker.js";
-import { ReadQueue } from "../../dist/client/reads/read-queue.js";
+import type { Requester } from "../../dist/client/requester.js";
+import { ReadScheduler } from "../../dist/client/scheduling/read-scheduler.js";
 import { Reads } from "../../dist/client/reads/reads.js";
 import type { ReadsOptions } from "../../dist/client/reads/reads.js";
-import { Watchman } from "../../dist/client/watchman.js";
+import { ConnectionMonitor } from "../../dist/client/connection-monitor.js";
 import type { ClientConnection } from "../../dist/client/connection.js";
 
 setFlagsFromString("--expose-gc");
@@ -30,7 +30,7 @@ function countOf(requestId: number, deadlineMs: number): RangeRequest {
 describe("reads with large answers (C5, C7)", () => {
   it("are no more in one turn than its bytes allow; what waits goes on by itself, one owner after the other", async () => {
     const order: string[] = [];
-    const queue = new ReadQueue<{ name: string }>({
+    const queue = new ReadScheduler<{ name: string }>({
       concurrency: 16,
       waitingMax: 10,
       turnBytesMax: 100,
@@ -57,7 +57,7 @@ describe("reads with large answers (C5, C7)", () => {
   });
 
   it("leave nothing behind, though their client always asks for the next one before the last is done (C7)", async () => {
-    const queue = new ReadQueue<object>({
+    const queue = new ReadScheduler<object>({
       concurrency: 1,
       waitingMax: 10,
       turnBytesMax: 100,
@@ -97,14 +97,14 @@ describe("reads with large answers (C5, C7)", () => {
       },
     } as unknown as ReadsOptions);
     const answered: string[] = [];
-    const asker = (name: string): Asker =>
+    const requester = (name: string): Requester =>
       ({
         closed: false,
         isBehind: false,
         largeAnswerAtMs: null,
         answer: () => answered.push(name),
-      }) as unknown as Asker;
-    const [greedy, modest, unknown] = [asker("greedy"), asker("modest"), asker("unknown")];
+      }) as unknown as Requester;
+    const [greedy, modest, unknown] = [requester("greedy"), requester("modest"), requester("unknown")];
     reads.serve(getOf(11, "small"), modest);
     answered.length = 0;
     for (let i = 0; i < 10; i += 1) reads.serve(getOf(i, "large"), greedy);
@@ -141,20 +141,20 @@ describe("reads with large answers (C5, C7)", () => {
       },
     } as unknown as ReadsOptions);
     const told: unknown[] = [];
-    const asker = {
+    const requester = {
       closed: false,
       isBehind: false,
       largeAnswerAtMs: null,
       answer: () => told.push("an answer"),
       refused: (_id: number, { code }: { code: string }) => told.push(code),
     };
-    reads.serve(countOf(1, 5), asker as unknown as Asker);
+    reads.serve(countOf(1, 5), requester as unknown as Requester);
     while (told.length === 0) await turn();
     expect(told).to.deep.equal(["TIMEOUT"]);
-    reads.serve(countOf(2, 0), asker as unknown as Asker);
+    reads.serve(countOf(2, 0), requester as unknown as Requester);
     await turn();
     expect(seen.reading).to.equal(1);
-    asker.closed = true;
+    requester.closed = true;
     while (seen.reading > 0) await turn();
     expect(seen.turns).to.be.below(turnsMax);
   });
@@ -167,7 +167,7 @@ describe("what all clients together leave in memory (C7)", () => {
     cut: string | null;
   }
 
-  function watchmanOver(clients: readonly Fake[]): Watchman {
+  function watchmanOver(clients: readonly Fake[]): ConnectionMonitor {
     const connections = clients.map((client) =>
       Object.assign(client, {
         look: () => undefined,
@@ -178,7 +178,7 @@ describe("what all clients together leave in memory (C7)", () => {
         },
       }),
     );
-    return new Watchman(
+    return new ConnectionMonitor(
       { silenceMs: 1e9, allUnreadBytesMax: 1_000, partialBytesMax: 1_000 },
       new Set(connections as unknown as ClientConnection[]),
     );

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { Op } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
 import { FutureRevisionError } from "@raftkv/store";
-import type { Asker } from "../../dist/client/asker.js";
+import type { Requester } from "../../dist/client/requester.js";
 import { Reads } from "../../dist/client/reads/reads.js";
 import type { ReadOperation, ReadsOptions } from "../../dist/client/reads/reads.js";
 import type { ReadLeave, ReadRequest } from "../../dist/group/pending-reads.js";
@@ -110,14 +110,14 @@ class Scene {
   }
 
   async answerTo(request: ReadOperation): Promise<unknown> {
-    const asker = {
+    const requester = {
       closed: false,
       isBehind: false,
       largeAnswerAtMs: -Infinity,
       answer: (reply: WireReply) => this.told.push(reply),
       refused: (_id: number, refusal: unknown) => this.told.push(refusal),
-    } as unknown as Asker;
-    this.reads.serve(request, asker);
+    } as unknown as Requester;
+    this.reads.serve(request, requester);
     for (let turns = 0; turns < 10; turns += 1) await new Promise((resolve) => setImmediate(resolve));
     expect(this.told).to.have.length(1);
     return JSON.parse(JSON.stringify(this.told[0]));

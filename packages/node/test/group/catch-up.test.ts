@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { CatchUp } from "../../dist/group/catch-up.js";
 import { createLogger } from "../../dist/log-lines/logger.js";
-import { PolitePace } from "../../dist/pace/polite-pace.js";
+import { CpuThrottle } from "../../dist/pace/cpu-throttle.js";
 import { until } from "../support/nodes.js";
 
 type Append = Parameters<ConstructorParameters<typeof CatchUp>[1]>[0];
@@ -26,7 +26,7 @@ describe("Entries for a member that was away", () => {
   it("are taken one message after the other, in their order, and so is what comes behind them", async () => {
     const taken: number[] = [];
     const catchUp = new CatchUp(
-      { pace, politePace: new PolitePace(), unapplied: () => 0, logger },
+      { pace, cpuThrottle: new CpuThrottle(), unapplied: () => 0, logger },
       ({ prevLogIndex }) => taken.push(prevLogIndex),
     );
     expect(catchUp.holds(append(1, 20_001))).to.equal(false);
@@ -45,7 +45,7 @@ describe("Entries for a member that was away", () => {
     let asked = 0;
     const options = {
       pace,
-      politePace: new PolitePace(),
+      cpuThrottle: new CpuThrottle(),
       logger,
       unapplied: () => ((asked += 1), unapplied),
     };
@@ -59,7 +59,7 @@ describe("Entries for a member that was away", () => {
 
   it("C7: are held once, however often the leader sends them, and no more than a leader has on its way", async () => {
     const taken: number[] = [];
-    const options = { pace, politePace: new PolitePace(), logger, unapplied: () => 0 };
+    const options = { pace, cpuThrottle: new CpuThrottle(), logger, unapplied: () => 0 };
     const catchUp = new CatchUp(options, ({ prevLogIndex }) => taken.push(prevLogIndex));
     for (let i = 0; i < 3; i++) expect(catchUp.holds(append(7, 100_000))).to.equal(true);
     for (let i = 1; i <= 100; i++)
@@ -71,7 +71,7 @@ describe("Entries for a member that was away", () => {
 
   it("are held however large one is, and behind one without entries in the same place", async () => {
     const taken: number[] = [];
-    const options = { pace, politePace: new PolitePace(), logger, unapplied: () => 0 };
+    const options = { pace, cpuThrottle: new CpuThrottle(), logger, unapplied: () => 0 };
     const catchUp = new CatchUp(options, ({ entries }) => taken.push(entries.length));
     const large = { entries: Buffer.alloc(17 * 1024 * 1024) };
     catchUp.holds(append(7, 100_000, large));
@@ -85,7 +85,7 @@ describe("Entries for a member that was away", () => {
   it("R4: are dropped when another leader sends, or the connection to this one is lost", async () => {
     const taken: string[] = [];
     let unapplied = 100_000;
-    const options = { pace, politePace: new PolitePace(), logger, unapplied: () => unapplied };
+    const options = { pace, cpuThrottle: new CpuThrottle(), logger, unapplied: () => unapplied };
     const catchUp = new CatchUp(options, ({ prevLogIndex, term }) => taken.push(`${term}/${prevLogIndex}`));
     catchUp.holds(append(1, 100_000));
     catchUp.connectionLost("n2" as never);
@@ -102,7 +102,7 @@ describe("Entries for a member that was away", () => {
   it("R4: are dropped when their leader fell silent, though its connection is there", async () => {
     const taken: number[] = [];
     let unapplied = 100_000;
-    const options = { pace: { electionTimeoutMs: 20 }, politePace: new PolitePace(), logger };
+    const options = { pace: { electionTimeoutMs: 20 }, cpuThrottle: new CpuThrottle(), logger };
     const catchUp = new CatchUp({ ...options, unapplied: () => unapplied }, ({ prevLogIndex }) =>
       taken.push(prevLogIndex),
     );
@@ -116,7 +116,7 @@ describe("Entries for a member that was away", () => {
   it("come to an end under load: small ones near the end of the log are taken together", async () => {
     let last = 30_000;
     let taken = 0;
-    const options = { pace, politePace: new PolitePace(), logger, unapplied: () => 0 };
+    const options = { pace, cpuThrottle: new CpuThrottle(), logger, unapplied: () => 0 };
     const catchUp = new CatchUp(options, () => (taken += 1));
     catchUp.holds(append(0, last));
     // As many are on their way as a leader may have, and each turn brings more.
@@ -128,7 +128,7 @@ describe("Entries for a member that was away", () => {
 
   it("C6: that are not what they claim to be are dropped, with all behind them", async () => {
     let tries = 0;
-    const catchUp = new CatchUp({ pace, politePace: new PolitePace(), unapplied: () => 0, logger }, () => {
+    const catchUp = new CatchUp({ pace, cpuThrottle: new CpuThrottle(), unapplied: () => 0, logger }, () => {
       tries += 1;
       throw new Error("not a frame");
     });

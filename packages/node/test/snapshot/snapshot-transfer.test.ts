@@ -9,7 +9,7 @@ import { groupId, logIndex, serverId, term } from "raft-ts";
 import type { InstallSnapshot, LogBase, ServerId } from "raft-ts";
 import { createLogger } from "../../dist/log-lines/logger.js";
 import { Bandwidth } from "../../dist/snapshot/bandwidth.js";
-import { PolitePace } from "../../dist/pace/polite-pace.js";
+import { CpuThrottle } from "../../dist/pace/cpu-throttle.js";
 import { SnapshotReceiver } from "../../dist/snapshot/receiver.js";
 import type { ReceivedSnapshot } from "../../dist/snapshot/receiver.js";
 import { SnapshotSender } from "../../dist/snapshot/sender.js";
@@ -45,10 +45,10 @@ interface OnTheWay {
 }
 
 /** Without rests; counts how often it is told to hurry. */
-class CountingPace extends PolitePace {
+class CountingThrottle extends CpuThrottle {
   hurried = 0;
 
-  override restMs(): number {
+  override pauseMs(): number {
     return 0;
   }
 
@@ -64,7 +64,7 @@ class Link {
   readonly sender: SnapshotSender;
   receiver: SnapshotReceiver;
   nowMs = 1;
-  readonly pace = new CountingPace();
+  readonly cpuThrottle = new CountingThrottle();
   readonly carried: SnapshotMessage[] = [];
   readonly reports: { readonly peer: ServerId; readonly ok: boolean }[] = [];
   readonly announcements: InstallSnapshot[] = [];
@@ -127,7 +127,7 @@ class Link {
       storeOptions: {},
       expects: (from, ofTerm) => this.expects(from, ofTerm),
       hasRoom: (bytes) => this.hasRoom(bytes),
-      pace: this.pace,
+      cpuThrottle: this.cpuThrottle,
       send: (to, message) => this.carry(to, { group: GROUP, ...message }),
       onReceived: (received) => this.received.push(received),
       logger: createLogger("silent", "n2", () => ({ group: 1, term: 1 })),
@@ -422,7 +422,7 @@ describe("a snapshot on its way (S10, R23)", function () {
     expect(readdirSync(link.directory)).to.include("checkpoint.incoming");
   });
 
-  it("is taken in with less politeness every ten seconds that it takes", async () => {
+  it("is throttled less the longer it takes", async () => {
     await link.apply(2_000);
     link.onWay = ({ message }) => {
       if (message.kind === "chunk") link.nowMs += 400;
@@ -432,7 +432,7 @@ describe("a snapshot on its way (S10, R23)", function () {
     await link.installs();
     const chunks = link.kinds().get("chunk") ?? 0;
     expect(chunks).to.be.above(60);
-    expect(link.pace.hurried)
+    expect(link.cpuThrottle.hurried)
       .to.be.at.least(Math.floor(chunks / 25) - 1)
       .and.below(chunks / 2);
   });

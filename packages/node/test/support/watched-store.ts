@@ -3,7 +3,7 @@ import { CompactedError, StoreClosedError } from "@raftkv/store";
 import type { Change, KeyValue } from "@raftkv/store";
 import { decodeNodeFrame } from "@raftkv/protocol";
 import type { EncodedEvent, NodeFrame, WatchEvent, WireReply } from "@raftkv/protocol";
-import { ToldEvents } from "../../dist/client/told-events.js";
+import { ToldEvents } from "../../dist/client/event-fan-out.js";
 import type { RequestRefusal } from "../../dist/group/writes/log-proposal.js";
 import type { WatchOutlet } from "../../dist/watch/watcher.js";
 import type { WatchedStore } from "../../dist/watch/watches.js";

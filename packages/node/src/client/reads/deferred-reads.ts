@@ -1,14 +1,14 @@
 import type { Limits } from "@raftkv/protocol";
 import type { RequestRefusal } from "../../group/writes/log-proposal.js";
-import type { Asker } from "../asker.js";
-import { ReadQueue } from "./read-queue.js";
+import type { Requester } from "../requester.js";
+import { ReadScheduler } from "../scheduling/read-scheduler.js";
 import { readRefusal, readableData } from "../serving.js";
 import type { ServingData, ServingGroup } from "../serving.js";
 import { expiryOf } from "../time-left.js";
 
 /** Ranges that are read at one time over the whole node. */
 const CONCURRENCY = 8;
-/** Who was given so much in one answer waits for its turn with what it reads next, for so long. */
+/** After an answer of so many bytes, the gets of that client are deferred too, for so long. */
 const LARGE_BYTES = 64 * 1024;
 const LARGE_MS = 1_000;
 /** Large answers of one turn, all together: about half a millisecond of work. */
@@ -44,12 +44,12 @@ export interface DeferredReadsOptions {
  */
 export class DeferredReads {
   readonly #options: DeferredReadsOptions;
-  readonly #queue: ReadQueue<Asker>;
+  readonly #scheduler: ReadScheduler<Requester>;
   #others = 0;
 
   constructor(options: DeferredReadsOptions) {
     this.#options = options;
-    this.#queue = new ReadQueue({
+    this.#scheduler = new ReadScheduler({
       concurrency: CONCURRENCY,
       waitingMax: options.limits.frameRequests,
       turnBytesMax: TURN_BYTES,
@@ -59,7 +59,7 @@ export class DeferredReads {
   }
 
   get waiting(): number {
-    return this.#queue.waiting;
+    return this.#scheduler.waiting;
   }
 
   /** A read of a single key, or the like, has come. */
@@ -67,43 +67,43 @@ export class DeferredReads {
     this.#others += 1;
   }
 
-  /** In its turn, if somebody still waits for it then. */
+  /** Runs `read` in its turn, if the requester still waits for it then. */
   add(
     { deadlineMs, requestId }: { readonly requestId: number; readonly deadlineMs: number },
-    asker: Asker,
+    requester: Requester,
     read: (data: ServingData, isWanted: () => boolean) => Promise<void>,
   ): void {
     const { serving, whyNot } = this.#options;
     const expiresAtMs = expiryOf(deadlineMs, this.#options);
-    const isWanted = (): boolean => !asker.closed && performance.now() <= expiresAtMs;
-    const added = this.#queue.add(asker, async () => {
-      if (asker.closed) return;
+    const isWanted = (): boolean => !requester.closed && performance.now() <= expiresAtMs;
+    const added = this.#scheduler.add(requester, async () => {
+      if (requester.closed) return;
       const data = readableData(serving());
-      if (data === null) asker.refused(requestId, readRefusal(serving(), whyNot));
-      else if (asker.isBehind) asker.refused(requestId, TOO_MUCH_UNREAD);
-      else if (!isWanted()) asker.refused(requestId, TOO_LATE);
+      if (data === null) requester.refused(requestId, readRefusal(serving(), whyNot));
+      else if (requester.isBehind) requester.refused(requestId, TOO_MUCH_UNREAD);
+      else if (!isWanted()) requester.refused(requestId, TOO_LATE);
       else await read(data, isWanted);
     });
-    if (!added) asker.refused(requestId, TOO_MANY_WAIT);
+    if (!added) requester.refused(requestId, TOO_MANY_WAIT);
   }
 
-  /** Keys and values were given: who got many waits for its turn with the next. */
-  answered(asker: Asker, bytes: number): void {
+  /** Notes the size of an answer: after a large one, the next reads of that client are deferred. */
+  answered(requester: Requester, bytes: number): void {
     if (bytes < LARGE_BYTES) {
-      asker.largeAnswerAtMs ??= -Infinity;
+      requester.largeAnswerAtMs ??= -Infinity;
       return;
     }
-    asker.largeAnswerAtMs = performance.now();
-    this.#queue.answered(bytes);
+    requester.largeAnswerAtMs = performance.now();
+    this.#scheduler.answered(bytes);
   }
 
-  disconnected(asker: Asker): void {
-    this.#queue.remove(asker);
+  disconnected(requester: Requester): void {
+    this.#scheduler.remove(requester);
   }
 }
 
-/** Or may: nothing is known of it yet. The clock is asked for those alone who have had a large answer. */
-export function readsMuch({ largeAnswerAtMs }: Asker): boolean {
+/** Tells whether the client had a large answer lately, or no answer yet. The clock is read only after a large answer. */
+export function readsMuch({ largeAnswerAtMs }: Requester): boolean {
   if (largeAnswerAtMs === null) return true;
   return largeAnswerAtMs > 0 && performance.now() - largeAnswerAtMs < LARGE_MS;
 }

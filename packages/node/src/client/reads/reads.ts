@@ -22,7 +22,7 @@ import { LASTING_LEAVE } from "../../group/pending-reads.js";
 import type { ReadLeave } from "../../group/pending-reads.js";
 import { NOT_SHOWN, notLeader } from "../../group/writes/refusals.js";
 import type { Timings } from "../../metrics/timings.js";
-import type { Asker } from "../asker.js";
+import type { Requester } from "../requester.js";
 import { DeferredReads, TOO_LATE, TOO_MUCH_UNREAD, readsMuch } from "./deferred-reads.js";
 import type { DeferredReadsOptions } from "./deferred-reads.js";
 import { HeldRevisions } from "./held-revisions.js";
@@ -56,23 +56,23 @@ export interface ReadsOptions extends DeferredReadsOptions {
 export class Reads {
   readonly #options: ReadsOptions;
   readonly #deferred: DeferredReads;
-  readonly #held = new HeldRevisions<Asker>();
+  readonly #held = new HeldRevisions<Requester>();
 
   constructor(options: ReadsOptions) {
     this.#options = options;
     this.#deferred = new DeferredReads(options);
   }
 
-  serve(request: ReadOperation, asker: Asker): void {
+  serve(request: ReadOperation, requester: Requester): void {
     if (request.op !== Op.range && request.op !== Op.txn) this.#deferred.otherCame();
     if ((request.op === Op.get || request.op === Op.range) && !request.linearizable) {
       this.#options.serving()?.group.willRead();
-      this.#read(request, asker, LASTING_LEAVE);
+      this.#read(request, requester, LASTING_LEAVE);
       return;
     }
     const serving = this.#options.serving();
     if (serving === null || !serving.group.hasData) {
-      asker.refused(request.requestId, this.#refusal());
+      requester.refused(request.requestId, this.#refusal());
       return;
     }
     const beganMs = performance.now();
@@ -81,9 +81,9 @@ export class Reads {
       granted: (leave) => {
         const tookMs = performance.now() - beganMs;
         this.#options.timings.read.observe(tookMs);
-        this.#read(withTimeLeft(request, tookMs), asker, leave);
+        this.#read(withTimeLeft(request, tookMs), requester, leave);
       },
-      refused: (isLate) => this.#notGranted(request, asker, isLate),
+      refused: (isLate) => this.#notGranted(request, requester, isLate),
     });
   }
 
@@ -97,95 +97,95 @@ export class Reads {
     this.#held.tick(nowMs, hasSpare);
   }
 
-  disconnected(asker: Asker): void {
-    this.#deferred.disconnected(asker);
-    this.#held.disconnected(asker);
+  disconnected(requester: Requester): void {
+    this.#deferred.disconnected(requester);
+    this.#held.disconnected(requester);
   }
 
-  #read(request: ReadOperation, asker: Asker, leave: ReadLeave): void {
-    if (asker.closed) return;
+  #read(request: ReadOperation, requester: Requester, leave: ReadLeave): void {
+    if (requester.closed) return;
     // A small frame of reads can ask for more than there is memory (C7).
-    if (asker.isBehind) {
-      asker.refused(request.requestId, TOO_MUCH_UNREAD);
+    if (requester.isBehind) {
+      requester.refused(request.requestId, TOO_MUCH_UNREAD);
       return;
     }
     if (request.op === Op.range) {
-      this.#deferred.add(request, asker, async (data, isWanted) =>
-        this.#range(request, data, asker, leave, isWanted),
+      this.#deferred.add(request, requester, async (data, isWanted) =>
+        this.#range(request, data, requester, leave, isWanted),
       );
       return;
     }
     if (request.op === Op.txn) {
-      this.#deferred.add(request, asker, async (data) => this.#txn(request, data, asker, leave));
+      this.#deferred.add(request, requester, async (data) => this.#txn(request, data, requester, leave));
       return;
     }
-    if (request.op === Op.get && readsMuch(asker)) {
-      this.#deferred.add(request, asker, async (data) => this.#get(request, data, asker, leave));
+    if (request.op === Op.get && readsMuch(requester)) {
+      this.#deferred.add(request, requester, async (data) => this.#get(request, data, requester, leave));
       return;
     }
     const data = readableData(this.#options.serving());
-    if (data === null) asker.refused(request.requestId, this.#refusal());
-    else this.#readNow(request, data, asker, leave);
+    if (data === null) requester.refused(request.requestId, this.#refusal());
+    else this.#readNow(request, data, requester, leave);
   }
 
   /** Its lease ended before the answer was there (R19). Of what a majority confirms, the leave lasts: so this comes once. */
-  #readAgain(request: ReadOperation, asker: Asker): void {
+  #readAgain(request: ReadOperation, requester: Requester): void {
     const serving = this.#options.serving();
-    if (serving === null) this.#notGranted(request, asker);
+    if (serving === null) this.#notGranted(request, requester);
     else
       serving.group.readByMajority({
         expiresAtMs: expiryOf(request.deadlineMs, this.#options),
-        granted: (leave) => this.#read(request, asker, leave),
-        refused: (isLate) => this.#notGranted(request, asker, isLate),
+        granted: (leave) => this.#read(request, requester, leave),
+        refused: (isLate) => this.#notGranted(request, requester, isLate),
       });
   }
 
-  #notGranted({ requestId }: ReadOperation, asker: Asker, isLate = false): void {
-    asker.refused(requestId, isLate ? NOT_SHOWN : this.#refusal());
+  #notGranted({ requestId }: ReadOperation, requester: Requester, isLate = false): void {
+    requester.refused(requestId, isLate ? NOT_SHOWN : this.#refusal());
   }
 
   #readNow(
     request: Exclude<ReadOperation, RangeRequest | TxnRequest>,
     data: ServingData,
-    asker: Asker,
+    requester: Requester,
     leave: ReadLeave,
   ): void {
     switch (request.op) {
       case Op.get:
-        this.#get(request, data, asker, leave);
+        this.#get(request, data, requester, leave);
         return;
       case Op.catalog: {
         const { version, routes } = data.machine.catalog;
-        this.#answer(request, asker, leave, catalogReply(request.requestId, version, routes), 0);
+        this.#answer(request, requester, leave, catalogReply(request.requestId, version, routes), 0);
         return;
       }
       case Op.leaseList:
       case Op.leaseTimeToLive: {
         // How long a lease has left is the leader's to say: log time goes on there alone (F5).
-        if (!data.group.leads) asker.refused(request.requestId, notLeader(data.group.leader));
-        else if (request.op === Op.leaseList) this.#leases(request, data, asker, leave);
-        else this.#lease(request, data, asker, leave);
+        if (!data.group.leads) requester.refused(request.requestId, notLeader(data.group.leader));
+        else if (request.op === Op.leaseList) this.#leases(request, data, requester, leave);
+        else this.#lease(request, data, requester, leave);
       }
     }
   }
 
-  #get(request: GetRequest, { store }: ServingData, asker: Asker, leave: ReadLeave): void {
+  #get(request: GetRequest, { store }: ServingData, requester: Requester, leave: ReadLeave): void {
     const { key, requestId, revision } = request;
     try {
       const entry = revision === 0 ? store.get(key) : store.get(key, { revision });
       const bytes = entry === null ? 0 : entry.value.length;
       const reply = getReply(requestId, revision === 0 ? store.revision : revision, entry);
-      this.#answerValues(request, asker, leave, reply, bytes);
+      this.#answerValues(request, requester, leave, reply, bytes);
     } catch (error) {
-      this.#failed(request, error, asker, leave);
+      this.#failed(request, error, requester, leave);
     }
   }
 
-  /** Who gives up a long one asks again: read to their ends, they would keep everybody else's waiting (C7). */
+  /** A range is abandoned once nobody waits for it: its client asks again, and the old ones would block all others (C7). */
   async #range(
     request: RangeRequest,
     { store }: ServingData,
-    asker: Asker,
+    requester: Requester,
     leave: ReadLeave,
     isWanted: () => boolean,
   ): Promise<void> {
@@ -194,91 +194,108 @@ export class Reads {
     try {
       const found = await (revision === 0
         ? store.rangeList(query)
-        : this.#held.rangeList(asker, store, { ...query, revision }));
+        : this.#held.rangeList(requester, store, { ...query, revision }));
       if (!isWanted()) {
-        asker.refused(requestId, TOO_LATE);
+        requester.refused(requestId, TOO_LATE);
         return;
       }
       const reply = rangeReply(requestId, found.revision, found);
-      this.#answerValues(request, asker, leave, reply, replyBytes(reply));
+      this.#answerValues(request, requester, leave, reply, replyBytes(reply));
     } catch (error) {
-      this.#failed(request, error, asker, leave);
+      this.#failed(request, error, requester, leave);
     }
   }
 
-  async #txn(request: TxnRequest, { machine }: ServingData, asker: Asker, leave: ReadLeave): Promise<void> {
+  async #txn(
+    request: TxnRequest,
+    { machine }: ServingData,
+    requester: Requester,
+    leave: ReadLeave,
+  ): Promise<void> {
     try {
       const reply = resultReply(request.requestId, await machine.read(request));
-      this.#answerValues(request, asker, leave, reply, replyBytes(reply));
+      this.#answerValues(request, requester, leave, reply, replyBytes(reply));
     } catch (error) {
-      this.#failed(request, error, asker, leave);
+      this.#failed(request, error, requester, leave);
     }
   }
 
-  #answer(request: ReadOperation, asker: Asker, leave: ReadLeave, reply: WireReply, bytes: number): void {
-    // Behind the reading, never before it: in between this process may have stood still (R19).
-    if (leave.holds()) asker.answer(reply, bytes);
-    else this.#readAgain(request, asker);
-  }
-
-  /** Keys and values: who was given many waits for its turn with the next (C5). */
-  #answerValues(
-    request: GetRequest | RangeRequest | TxnRequest,
-    asker: Asker,
+  #answer(
+    request: ReadOperation,
+    requester: Requester,
     leave: ReadLeave,
     reply: WireReply,
     bytes: number,
   ): void {
-    this.#answer(request, asker, leave, reply, bytes);
-    this.#deferred.answered(asker, bytes);
+    // Behind the reading, never before it: in between this process may have stood still (R19).
+    if (leave.holds()) requester.answer(reply, bytes);
+    else this.#readAgain(request, requester);
   }
 
-  /** Because of what was read: another state would have brought another answer. */
-  #refuse(request: ReadOperation, asker: Asker, leave: ReadLeave, refusal: RequestRefusal): void {
-    if (leave.holds()) asker.refused(request.requestId, refusal);
-    else this.#readAgain(request, asker);
+  /** Answers with keys and values; after many of them, the next reads of that client are deferred (C5). */
+  #answerValues(
+    request: GetRequest | RangeRequest | TxnRequest,
+    requester: Requester,
+    leave: ReadLeave,
+    reply: WireReply,
+    bytes: number,
+  ): void {
+    this.#answer(request, requester, leave, reply, bytes);
+    this.#deferred.answered(requester, bytes);
   }
 
-  #leases(request: LeaseListRequest, { group, machine }: ServingData, asker: Asker, leave: ReadLeave): void {
+  /** This refusal depends on the state that was read, so it needs the same check of the lease as an answer. */
+  #refuse(request: ReadOperation, requester: Requester, leave: ReadLeave, refusal: RequestRefusal): void {
+    if (leave.holds()) requester.refused(request.requestId, refusal);
+    else this.#readAgain(request, requester);
+  }
+
+  #leases(
+    request: LeaseListRequest,
+    { group, machine }: ServingData,
+    requester: Requester,
+    leave: ReadLeave,
+  ): void {
     const leases = machine.leases(group.logTimeMs);
     const reply = leaseListReply(request.requestId, leases);
-    this.#answer(request, asker, leave, reply, leases.length * ENTRY_OVERHEAD_BYTES);
+    this.#answer(request, requester, leave, reply, leases.length * ENTRY_OVERHEAD_BYTES);
   }
 
   #lease(
     request: LeaseTimeToLiveRequest,
     { group, machine }: ServingData,
-    asker: Asker,
+    requester: Requester,
     leave: ReadLeave,
   ): void {
     const { lease, requestId, withKeys } = request;
     const status = machine.lease(lease, group.logTimeMs);
-    if (status === null) this.#refuse(request, asker, leave, leaseNotFound(lease));
-    else if (!withKeys) this.#answer(request, asker, leave, leaseTimeToLiveReply(requestId, status, []), 0);
+    if (status === null) this.#refuse(request, requester, leave, leaseNotFound(lease));
+    else if (!withKeys)
+      this.#answer(request, requester, leave, leaseTimeToLiveReply(requestId, status, []), 0);
     else {
-      this.#deferred.add(request, asker, async ({ store }) => {
+      this.#deferred.add(request, requester, async ({ store }) => {
         const { rangeEntries } = this.#options.limits;
         const limit = { maxKeys: rangeEntries, maxBytes: RANGE_REPLY_BYTES };
         try {
           const { keys, more } = await store.keysOfLease(lease, limit);
-          if (more) this.#refuse(request, asker, leave, tooManyKeys(rangeEntries));
+          if (more) this.#refuse(request, requester, leave, tooManyKeys(rangeEntries));
           else {
             const reply = leaseTimeToLiveReply(requestId, status, keys);
-            this.#answer(request, asker, leave, reply, RANGE_REPLY_BYTES);
+            this.#answer(request, requester, leave, reply, RANGE_REPLY_BYTES);
           }
         } catch (error) {
-          this.#failed(request, error, asker, leave);
+          this.#failed(request, error, requester, leave);
         }
       });
     }
   }
 
-  #failed(request: ReadOperation, error: unknown, asker: Asker, leave: ReadLeave): void {
+  #failed(request: ReadOperation, error: unknown, requester: Requester, leave: ReadLeave): void {
     const refusal = revisionRefusal(error);
-    if (refusal !== null) this.#refuse(request, asker, leave, refusal);
+    if (refusal !== null) this.#refuse(request, requester, leave, refusal);
     // A snapshot took the store's place while it was read, or the node ends.
     else if (error instanceof StoreClosedError || error instanceof StoreFailedError) {
-      asker.refused(request.requestId, this.#refusal());
+      requester.refused(request.requestId, this.#refusal());
     } else throw error;
   }
 

@@ -9,7 +9,7 @@ import type { RequestRefusal } from "../../group/writes/log-proposal.js";
 import { FIRST_GROUP } from "../../group/open-group.js";
 import { unavailable } from "../../group/writes/refusals.js";
 import type { WriteAdmission } from "../admission.js";
-import type { Asker } from "../asker.js";
+import type { Requester } from "../requester.js";
 import { commandOf, envelopeOf, needOfSession } from "../commands.js";
 import type { WriteRequest } from "../commands.js";
 import { LeaderLeaseService } from "./leader-lease-service.js";
@@ -63,37 +63,37 @@ export class KeyValueService {
     return { ...this.#options.identity(), limits: this.#options.limits };
   }
 
-  /** `session` is that of the frame. The answer comes through `asker`, later or at once. */
-  serve(request: ClientRequest, session: SessionPlace | null, asker: Asker & WatchOutlet): void {
+  /** `session` is that of the frame. The answer comes through `requester`, later or at once. */
+  serve(request: ClientRequest, session: SessionPlace | null, requester: Requester & WatchOutlet): void {
     switch (request.op) {
       case Op.get:
       case Op.range:
       case Op.leaseTimeToLive:
       case Op.leaseList:
       case Op.catalog:
-        this.#reads.serve(request, asker);
+        this.#reads.serve(request, requester);
         return;
       case Op.memberList:
       case Op.memberChange:
       case Op.leaderTransfer:
-        this.#members.serve(request, asker);
+        this.#members.serve(request, requester);
         return;
       case Op.leaderLeasesShow:
       case Op.leaderLeasesSet:
-        this.#leaderLeases.serve(request, asker);
+        this.#leaderLeases.serve(request, requester);
         return;
       case Op.watch:
       case Op.watchCancel:
-        this.#options.watches.serve(request, asker);
+        this.#options.watches.serve(request, requester);
         return;
       case Op.txn:
         // In a session it is one of the writes there, also when it writes nothing: an appender's next batch names it as its predecessor (F3).
         if (session === null && request.predecessor === 0 && isReadOnly(request))
-          this.#reads.serve(request, asker);
-        else this.#write(request, session, asker);
+          this.#reads.serve(request, requester);
+        else this.#write(request, session, requester);
         return;
       default:
-        this.#write(request, session, asker);
+        this.#write(request, session, requester);
     }
   }
 
@@ -102,23 +102,23 @@ export class KeyValueService {
     this.#reads.tick(nowMs, hasSpare);
   }
 
-  disconnected(asker: Asker & WatchOutlet): void {
-    this.#options.admission.disconnected(asker);
-    this.#options.watches.disconnected(asker);
-    this.#reads.disconnected(asker);
+  disconnected(requester: Requester & WatchOutlet): void {
+    this.#options.admission.disconnected(requester);
+    this.#options.watches.disconnected(requester);
+    this.#reads.disconnected(requester);
   }
 
-  #write(request: WriteRequest, session: SessionPlace | null, asker: Asker): void {
+  #write(request: WriteRequest, session: SessionPlace | null, requester: Requester): void {
     const { admission, requestTimeoutMs, serving, timings, whyNot } = this.#options;
     const { requestId } = request;
     if (serving() === null) {
-      asker.refused(requestId, unavailable(whyNot()));
+      requester.refused(requestId, unavailable(whyNot()));
       return;
     }
     const command = commandOf(request);
     const refusal = this.#refusalOf(request, command, session);
     if (refusal !== null) {
-      asker.refused(requestId, refusal);
+      requester.refused(requestId, refusal);
       return;
     }
     const envelope = envelopeOf(request, session);
@@ -130,7 +130,7 @@ export class KeyValueService {
         command,
         envelope,
         requestId,
-        origin: asker,
+        origin: requester,
         expiresAtMs: beganMs + waitMs,
         budget: admission.budget,
         beganMs,

@@ -4,7 +4,7 @@ import type { LeaseSettings } from "raft-ts";
 import type { RequestRefusal } from "../../group/writes/log-proposal.js";
 import type { Pace } from "../../group/raft-options.js";
 import { NOT_SHOWN, notLeader, unavailable } from "../../group/writes/refusals.js";
-import type { Asker } from "../asker.js";
+import type { Requester } from "../requester.js";
 import type { MemberServiceOptions } from "./member-service.js";
 import type { ServingGroup } from "../serving.js";
 import { expiryOf } from "../time-left.js";
@@ -17,35 +17,40 @@ export class LeaderLeaseService {
     this.#options = options;
   }
 
-  serve(request: LeaderLeasesShowRequest | LeaderLeasesSetRequest, asker: Asker): void {
+  serve(request: LeaderLeasesShowRequest | LeaderLeasesSetRequest, requester: Requester): void {
     const { deadlineMs, requestId } = request;
     const serving = this.#options.serving();
-    if (serving === null) asker.refused(requestId, unavailable(this.#options.whyNot()));
+    if (serving === null) requester.refused(requestId, unavailable(this.#options.whyNot()));
     else if (request.op === Op.leaderLeasesShow)
-      show(requestId, expiryOf(deadlineMs, this.#options), serving.group, asker);
-    else this.#set(request, serving.group, asker);
+      show(requestId, expiryOf(deadlineMs, this.#options), serving.group, requester);
+    else this.#set(request, serving.group, requester);
   }
 
-  #set(request: LeaderLeasesSetRequest, group: ServingGroup["group"], asker: Asker): void {
+  #set(request: LeaderLeasesSetRequest, group: ServingGroup["group"], requester: Requester): void {
     const { deadlineMs, marginPercent, requestId } = request;
     const lease = marginPercent === null ? null : leaseOf(group.pace, marginPercent);
     if (lease !== null && "code" in lease) {
-      asker.refused(requestId, lease);
+      requester.refused(requestId, lease);
       return;
     }
     group.members.setLeases(lease, {
       expiresAtMs: expiryOf(deadlineMs, this.#options),
-      done: () => asker.answer(leaderLeasesSetReply(requestId, group.leaderLeases), 0),
-      refused: (refusal) => asker.refused(requestId, refusal),
+      done: () => requester.answer(leaderLeasesSetReply(requestId, group.leaderLeases), 0),
+      refused: (refusal) => requester.refused(requestId, refusal),
     });
   }
 }
 
 /** The leader knows what is left of its lease; that it leads, a majority says now. */
-function show(requestId: number, expiresAtMs: number, group: ServingGroup["group"], asker: Asker): void {
+function show(
+  requestId: number,
+  expiresAtMs: number,
+  group: ServingGroup["group"],
+  requester: Requester,
+): void {
   const refused = (isLate = false): void =>
-    asker.refused(requestId, isLate ? NOT_SHOWN : notLeader(group.leader));
-  const answer = (): void => asker.answer(leaderLeasesShowReply(requestId, group.leaderLeases), 0);
+    requester.refused(requestId, isLate ? NOT_SHOWN : notLeader(group.leader));
+  const answer = (): void => requester.answer(leaderLeasesShowReply(requestId, group.leaderLeases), 0);
   if (!group.leads) refused();
   else
     group.readByMajority({

@@ -7,9 +7,9 @@ import type {
   MemberListRequest,
 } from "@raftkv/protocol";
 import type { RequestRefusal } from "../../group/writes/log-proposal.js";
-import type { MembersAsker } from "../../group/members/members.js";
+import type { MembersRequester } from "../../group/members/members.js";
 import { NOT_SHOWN, notLeader, unavailable } from "../../group/writes/refusals.js";
-import type { Asker } from "../asker.js";
+import type { Requester } from "../requester.js";
 import type { ServingGroup } from "../serving.js";
 import { expiryOf } from "../time-left.js";
 
@@ -30,27 +30,27 @@ export class MemberService {
     this.#options = options;
   }
 
-  serve(request: MemberRequest, asker: Asker): void {
+  serve(request: MemberRequest, requester: Requester): void {
     const { requestId } = request;
     const serving = this.#options.serving();
     if (serving === null) {
-      asker.refused(requestId, unavailable(this.#options.whyNot()));
+      requester.refused(requestId, unavailable(this.#options.whyNot()));
       return;
     }
     const { group } = serving;
-    if (request.op === Op.memberList) this.#list(request, group, asker);
+    if (request.op === Op.memberList) this.#list(request, group, requester);
     else if (request.op === Op.memberChange)
-      group.members.change(request.change, this.#waiting(request, asker));
-    else group.members.transfer(request.to, this.#waiting(request, asker));
+      group.members.change(request.change, this.#waiting(request, requester));
+    else group.members.transfer(request.to, this.#waiting(request, requester));
   }
 
   #list(
     { deadlineMs, linearizable, requestId }: MemberListRequest,
     group: ServingGroup["group"],
-    asker: Asker,
+    requester: Requester,
   ): void {
     const answer = (members: readonly MemberInfo[]): void =>
-      asker.answer(memberListReply(requestId, members), 0);
+      requester.answer(memberListReply(requestId, members), 0);
     if (!linearizable) {
       answer(group.members.list());
       return;
@@ -60,11 +60,11 @@ export class MemberService {
       group.members.listCommitted({
         expiresAtMs,
         done: (_leader, members) => answer(members),
-        refused: (refusal) => asker.refused(requestId, refusal),
+        refused: (refusal) => requester.refused(requestId, refusal),
       });
     // The leader alone knows who is alive, and how far each is; that it leads, a majority says now.
     const refused = (isLate = false): void =>
-      asker.refused(requestId, isLate ? NOT_SHOWN : notLeader(group.leader));
+      requester.refused(requestId, isLate ? NOT_SHOWN : notLeader(group.leader));
     if (!group.leads) refused();
     else
       group.readByMajority({
@@ -74,16 +74,16 @@ export class MemberService {
       });
   }
 
-  #waiting(request: MemberChangeRequest | LeaderTransferRequest, asker: Asker): MembersAsker {
+  #waiting(request: MemberChangeRequest | LeaderTransferRequest, requester: Requester): MembersRequester {
     const { deadlineMs, op, requestId } = request;
     return {
       expiresAtMs: expiryOf(deadlineMs, this.#options),
       done(leader: LeaderHint | null, members: readonly MemberInfo[]): void {
-        if (op === Op.memberChange) asker.answer(memberChangeReply(requestId, members), 0);
-        else if (leader === null) asker.refused(requestId, unavailable("no leader is known"));
-        else asker.answer(leaderTransferReply(requestId, leader), 0);
+        if (op === Op.memberChange) requester.answer(memberChangeReply(requestId, members), 0);
+        else if (leader === null) requester.refused(requestId, unavailable("no leader is known"));
+        else requester.answer(leaderTransferReply(requestId, leader), 0);
       },
-      refused: (refusal: RequestRefusal): void => asker.refused(requestId, refusal),
+      refused: (refusal: RequestRefusal): void => requester.refused(requestId, refusal),
     };
   }
 }

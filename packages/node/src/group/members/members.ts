@@ -17,7 +17,7 @@ import type { LogProposal, RequestRefusal } from "../writes/log-proposal.js";
 import { OUTCOME_UNKNOWN, STOPPING, notLeader, unavailable } from "../writes/refusals.js";
 import { isSameLease, leasesRefusal } from "./leases.js";
 import type { LeasesWish } from "./leases.js";
-import { Pace } from "./pace.js";
+import { LearnerProgress } from "./learner-progress.js";
 import { planOf, removalOf } from "./plan.js";
 import type { Binding } from "./plan.js";
 import { membersOf, viewOf } from "./view.js";
@@ -26,11 +26,11 @@ import type { MembersView, Places } from "./view.js";
 /** How often it is looked whether a node that was added can be taken in, or a learner be given its vote. */
 const LOOK_MS = 100;
 
-/** Who asks for a change of the members, or for another leader. Told once how it went. */
-export interface MembersAsker {
+/** The requester of a change of members or of leader. It is told the outcome once. */
+export interface MembersRequester {
   /** Monotonic milliseconds after which nobody waits any more. */
   readonly expiresAtMs: number;
-  /** Who leads now, and the members as they are now. */
+  /** Reports success, with the present leader and members. */
   done(leader: LeaderHint | null, members: readonly MemberInfo[]): void;
   refused(refusal: RequestRefusal): void;
 }
@@ -53,12 +53,12 @@ type Wish = MembersChange | Binding | LeasesWish | { readonly kind: "transfer"; 
 interface Asked {
   readonly wish: Wish;
   /** Null when the leader does it of its own. */
-  readonly asker: MembersAsker | null;
+  readonly requester: MembersRequester | null;
   /** Nobody took over from this leader, which is to be removed: it removes itself. */
   alone: boolean;
 }
 
-/** What the core was asked for, and has not answered. One at a time (R21). */
+/** A request that the core has not answered yet. There is one at a time (R21). */
 interface UnderWay extends Asked {
   readonly doing: "change" | "transfer";
   /** Of the configuration entry, once it stands in the log. */
@@ -74,28 +74,28 @@ export class Members {
   readonly #options: MembersOptions;
   #queue: Asked[] = [];
   #underWay: UnderWay | null = null;
-  /** Those who wait for the configuration to be committed, to be told the members. */
-  readonly #listers: MembersAsker[] = [];
+  /** These requesters get the list of members once the configuration is committed. */
+  readonly #listers: MembersRequester[] = [];
   #seen: { readonly configuration: Configuration; readonly isCommitted: boolean } | null = null;
-  readonly #pace = new Pace();
+  readonly #learners = new LearnerProgress();
   #nextLookMs = 0;
 
   constructor(options: MembersOptions) {
     this.#options = options;
   }
 
-  change(change: MembersChange, asker: MembersAsker): void {
-    this.#ask({ wish: change, asker, alone: false });
+  change(change: MembersChange, requester: MembersRequester): void {
+    this.#ask({ wish: change, requester, alone: false });
   }
 
   /** Leadership goes to that member, or to whoever is best placed (§3.10, R20). */
-  transfer(to: string | null, asker: MembersAsker): void {
-    this.#ask({ wish: { kind: "transfer", to }, asker, alone: false });
+  transfer(to: string | null, requester: MembersRequester): void {
+    this.#ask({ wish: { kind: "transfer", to }, requester, alone: false });
   }
 
   /** Leader leases are used with these figures from now on, or not at all (R19): they stand in the log as the members do. */
-  setLeases(lease: LeaseSettings | null, asker: MembersAsker): void {
-    this.#ask({ wish: { kind: "leases", lease }, asker, alone: false });
+  setLeases(lease: LeaseSettings | null, requester: MembersRequester): void {
+    this.#ask({ wish: { kind: "leases", lease }, requester, alone: false });
   }
 
   /** As this server knows them. */
@@ -105,8 +105,8 @@ export class Members {
   }
 
   /** As a leader has them once they are committed: a change that is only in its log may yet be truncated (R21). */
-  listCommitted(asker: MembersAsker): void {
-    this.#listers.push(asker);
+  listCommitted(requester: MembersRequester): void {
+    this.#listers.push(requester);
     this.#tellListers();
   }
 
@@ -153,9 +153,9 @@ export class Members {
     const asked = this.#underWay;
     this.#queue = [];
     this.#underWay = null;
-    for (const { asker } of queue) asker?.refused(STOPPING);
-    for (const asker of this.#listers.splice(0)) asker.refused(STOPPING);
-    asked?.asker?.refused(asked.entry === null ? STOPPING : OUTCOME_UNKNOWN);
+    for (const { requester } of queue) requester?.refused(STOPPING);
+    for (const requester of this.#listers.splice(0)) requester.refused(STOPPING);
+    asked?.requester?.refused(asked.entry === null ? STOPPING : OUTCOME_UNKNOWN);
   }
 
   /** Whether the configuration in force is. */
@@ -168,9 +168,9 @@ export class Members {
     if (this.#listers.length === 0) return;
     const { leader, raft } = this.#options;
     if (raft.isLeader && !this.#isCommitted) return;
-    for (const asker of this.#listers.splice(0)) {
-      if (raft.isLeader) asker.done(leader(), this.list());
-      else asker.refused(notLeader(leader()));
+    for (const requester of this.#listers.splice(0)) {
+      if (raft.isLeader) requester.done(leader(), this.list());
+      else requester.refused(notLeader(leader()));
     }
   }
 
@@ -200,9 +200,9 @@ export class Members {
 
   #begin(asked: Asked): void {
     const { leader, raft } = this.#options;
-    const { asker, wish } = asked;
+    const { requester, wish } = asked;
     if (!raft.isLeader) {
-      asker?.refused(notLeader(leader()));
+      requester?.refused(notLeader(leader()));
       return;
     }
     if (wish.kind === "transfer") {
@@ -215,7 +215,7 @@ export class Members {
     }
     const view = this.#view();
     const plan = planOf(wish, view);
-    if (plan.kind === "refused") asker?.refused(plan.refusal);
+    if (plan.kind === "refused") requester?.refused(plan.refusal);
     else if (plan.kind === "done") this.#done(asked);
     else if (plan.kind === "change") this.#beginChange(asked, plan.change);
     else if (asked.alone) this.#beginChange(asked, removalOf(view.own, view));
@@ -232,7 +232,7 @@ export class Members {
     const isOn = isSameLease(lease, raft.configuration.lease ?? null);
     const refusal = lease === null ? null : leasesRefusal({ inForce: logFormat(), ofAll: formatOfAll() });
     if (isOn) this.#done(asked);
-    else if (refusal !== null) asked.asker?.refused(refusal);
+    else if (refusal !== null) asked.requester?.refused(refusal);
     else {
       this.#underWay = { ...asked, doing: "change", entry: null };
       step({ kind: "changeLease", lease });
@@ -249,7 +249,7 @@ export class Members {
     const entry = directory.members.find((member) => member.name === name);
     if (entry === undefined) {
       const names = directory.members.map((member) => member.name).join(", ");
-      asked.asker?.refused({
+      asked.requester?.refused({
         code: "MEMBER_NOT_FOUND",
         message: `there is no member "${name}": there are ${names}`,
       });
@@ -257,10 +257,13 @@ export class Members {
       this.#done(asked);
     } else if (entry.id === null || !configuration.voters.includes(entry.id) || entry.witness) {
       const why = entry.witness ? "is a witness" : "has no vote";
-      asked.asker?.refused({ code: "TRANSFER_FAILED", message: `${name} cannot lead: it ${why}` });
+      asked.requester?.refused({ code: "TRANSFER_FAILED", message: `${name} cannot lead: it ${why}` });
     } else if (!view.isAlive(entry.id)) {
       // To try it would refuse all writes for an election timeout (R20).
-      asked.asker?.refused({ code: "TRANSFER_FAILED", message: `${name} cannot lead: it does not answer` });
+      asked.requester?.refused({
+        code: "TRANSFER_FAILED",
+        message: `${name} cannot lead: it does not answer`,
+      });
     } else {
       this.#stepTransfer(asked, entry.id);
     }
@@ -281,22 +284,22 @@ export class Members {
       if (raft.isLeader || leader() === null) return;
       this.#underWay = null;
       if (asked.wish.kind === "transfer") this.#done(asked);
-      else asked.asker?.refused(notLeader(leader()));
+      else asked.requester?.refused(notLeader(leader()));
     } else if (asked.entry !== null && asked.entry.index <= raft.commitIndex) {
       const standing = raft.termAt(asked.entry.index);
       this.#underWay = null;
       // Another leader's entry stands there: the change never happened.
       if (standing === null || standing === asked.entry.term) this.#done(asked);
-      else asked.asker?.refused(notLeader(leader()));
+      else asked.requester?.refused(notLeader(leader()));
     } else if (!raft.isLeader) {
       this.#underWay = null;
-      asked.asker?.refused(asked.entry === null ? notLeader(leader()) : OUTCOME_UNKNOWN);
+      asked.requester?.refused(asked.entry === null ? notLeader(leader()) : OUTCOME_UNKNOWN);
     }
     if (this.#underWay === null) this.#next();
   }
 
-  #done({ asker }: Asked): void {
-    asker?.done(this.#options.leader(), this.list());
+  #done({ requester }: Asked): void {
+    requester?.done(this.#options.leader(), this.list());
   }
 
   #notChanged(asked: UnderWay, reason: MembershipRefusal | TransferRefusal): void {
@@ -308,23 +311,26 @@ export class Members {
         this.#queue.unshift(asked);
         break;
       case "notCaughtUp":
-        asked.asker?.refused({ code: "MEMBER_LAGS", message: "the learner lacks too many entries (R22)" });
+        asked.requester?.refused({
+          code: "MEMBER_LAGS",
+          message: "the learner lacks too many entries (R22)",
+        });
         break;
       case "noDataVoter":
-        asked.asker?.refused({
+        asked.requester?.refused({
           code: "QUORUM_AT_RISK",
           message: "the last voter with data cannot be removed",
         });
         break;
       default:
-        asked.asker?.refused(notLeader(this.#options.leader()));
+        asked.requester?.refused(notLeader(this.#options.leader()));
     }
   }
 
   #notTransferred(asked: UnderWay, reason: MembershipRefusal | TransferRefusal): void {
     this.#underWay = null;
     if (reason === "notLeader" || reason === "noLeader") {
-      asked.asker?.refused(notLeader(this.#options.leader()));
+      asked.requester?.refused(notLeader(this.#options.leader()));
     } else if (asked.wish.kind !== "transfer") {
       this.#queue.unshift({ ...asked, alone: true });
     } else {
@@ -333,37 +339,43 @@ export class Members {
         inProgress: "another transfer is under way",
         noTarget: "no other voter with data is there",
       }[reason as Exclude<TransferRefusal, "notLeader" | "noLeader">];
-      asked.asker?.refused({ code: "TRANSFER_FAILED", message: `leadership was not handed over: ${why}` });
+      asked.requester?.refused({
+        code: "TRANSFER_FAILED",
+        message: `leadership was not handed over: ${why}`,
+      });
     }
   }
 
   #expire(nowMs: number): void {
-    for (const asker of this.#listers.splice(0)) {
-      if (asker.expiresAtMs > nowMs) this.#listers.push(asker);
-      else asker.refused(unavailable("a change of the members is not committed yet"));
+    for (const requester of this.#listers.splice(0)) {
+      if (requester.expiresAtMs > nowMs) this.#listers.push(requester);
+      else requester.refused(unavailable("a change of the members is not committed yet"));
     }
-    const isLate = ({ asker }: Asked): boolean => asker !== null && asker.expiresAtMs <= nowMs;
+    const isLate = ({ requester }: Asked): boolean => requester !== null && requester.expiresAtMs <= nowMs;
     const late = this.#queue.filter(isLate);
     if (late.length > 0) this.#queue = this.#queue.filter((asked) => !isLate(asked));
-    for (const { asker } of late) asker?.refused(unavailable("another change of the members is under way"));
+    for (const { requester } of late)
+      requester?.refused(unavailable("another change of the members is under way"));
     const asked = this.#underWay;
     if (asked === null || !isLate(asked)) return;
     this.#underWay = null;
-    asked.asker?.refused(asked.entry === null ? unavailable("no member took over in time") : OUTCOME_UNKNOWN);
+    asked.requester?.refused(
+      asked.entry === null ? unavailable("no member took over in time") : OUTCOME_UNKNOWN,
+    );
   }
 
   /** What the leader does without being asked. What is not possible now is looked at again later. */
   #ownWish(): void {
     const view = this.#view();
-    this.#pace.look(view);
+    this.#learners.look(view);
     for (const { id, name, willVote } of view.directory.members) {
       // Asked for each time: a binding may be truncated (R21).
       const answered = id === null ? this.#options.places.answered(name) : null;
       const binding: Wish | null = answered === null ? null : { kind: "bind", name, ...answered };
-      const isReady = id !== null && willVote && this.#pace.keeps(id);
+      const isReady = id !== null && willVote && this.#learners.keepsUp(id);
       const wish: Wish | null = binding ?? (isReady ? { kind: "promote", name, force: false } : null);
       if (wish === null || planOf(wish, view).kind !== "change") continue;
-      this.#queue.push({ wish, asker: null, alone: false });
+      this.#queue.push({ wish, requester: null, alone: false });
       return;
     }
   }

@@ -1,4 +1,4 @@
-import { BatchWait } from "./batch-wait.js";
+import { Linger } from "./linger.js";
 import type { LogProposal } from "./log-proposal.js";
 import { STOPPING, overloaded } from "./refusals.js";
 
@@ -6,31 +6,31 @@ import { STOPPING, overloaded } from "./refusals.js";
 const HOLD_MS_MAX = 3;
 /** The log takes 512 MiB at one time, and one write may have most of that. */
 const TURN_BYTES_MAX = 128 * 1024 * 1024;
-/** Of timers. */
+/** Timers are no more exact than this. */
 const EXACT_TO_MS = 1;
 const TOO_LATE = overloaded("its deadline passed while it waited for others: nothing was done");
 
 /**
  * Writes that are not proposed yet: those of this turn, those that came while this server's own disk was busy, and those that
- * others are about to follow (see `BatchWait`). The log would not begin to write them sooner while it is busy, and together they
+ * others are about to follow (see `Linger`). The log would not begin to write them sooner while it is busy, and together they
  * are one message to each follower, one sync there, one acknowledgement and one commit.
- * No fixed linger: a client that is alone and has one write under way does not wait, unless its answer came from the followers' disks before this one's was done.
+ * The linger is not fixed: a client that is alone and has one write under way does not wait, unless its answer came from the followers' disks before this one's was done.
  */
 export class ArrivingWrites {
   /** Asks for a turn, in which `take` is asked again. */
   readonly #wake: () => void;
   readonly #nowMs: () => number;
-  readonly #wait: BatchWait;
+  readonly #linger: Linger;
   #timer: NodeJS.Timeout | null = null;
   #timerDueMs = 0;
   #waiting: LogProposal[] = [];
   /** Writes with entries that are on their way to the disk. */
   #unsynced = 0;
-  /** Since when something is held; null: nothing is. */
+  /** The time since which the busy disk holds writes back; null while it holds none. */
   #heldSinceMs: number | null = null;
 
-  constructor(waitMsMax: number, wake: () => void, nowMs = (): number => performance.now()) {
-    this.#wait = new BatchWait(waitMsMax);
+  constructor(lingerMsMax: number, wake: () => void, nowMs = (): number => performance.now()) {
+    this.#linger = new Linger(lingerMsMax);
     this.#wake = wake;
     this.#nowMs = nowMs;
   }
@@ -54,7 +54,7 @@ export class ArrivingWrites {
    */
   take(unanswered: number): readonly LogProposal[] | null {
     const nowMs = this.#nowMs();
-    const waitMs = this.#wait.waitMs(this.#waiting.length, unanswered, nowMs);
+    const waitMs = this.#linger.waitMs(this.#waiting.length, unanswered, nowMs);
     if (this.#waiting.length === 0) return null;
     const leftMs = Math.max(waitMs, this.#holdMs(nowMs));
     if (leftMs > 0) {
@@ -65,7 +65,7 @@ export class ArrivingWrites {
     this.#waiting = [];
     this.#heldSinceMs = null;
     this.#stopTimer();
-    this.#wait.leave(waiting.length, nowMs);
+    this.#linger.leave(waiting.length, nowMs);
     const proposals = waiting.filter(({ expiresAtMs }) => expiresAtMs > nowMs);
     if (proposals.length < waiting.length)
       for (const proposal of waiting) if (proposal.expiresAtMs <= nowMs) proposal.refused(TOO_LATE);

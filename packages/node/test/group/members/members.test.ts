@@ -94,7 +94,7 @@ function over(
 }
 
 /** Asks, and tells what came of it at once. */
-function asked(ask: (asker: Parameters<Members["change"]>[1]) => void): string {
+function asked(ask: (requester: Parameters<Members["change"]>[1]) => void): string {
   let said = "nothing yet";
   ask({
     expiresAtMs: Number.POSITIVE_INFINITY,
@@ -157,7 +157,7 @@ describe("the members of a group, as they are changed", () => {
       expect(raft.steps.length, `by itself, ${state}`).to.equal(state === "replicate" ? 1 : 0);
       if (state === "replicate") continue;
       const promote = { kind: "promote", name: "n2", force: true } as const;
-      expect(asked((asker) => members.change(promote, asker))).to.equal("MEMBER_LAGS");
+      expect(asked((requester) => members.change(promote, requester))).to.equal("MEMBER_LAGS");
     }
   });
 
@@ -183,7 +183,7 @@ describe("the members of a group, as they are changed", () => {
     const raft = new FakeRaft([entry("n1", N1), entry("n2", N2)]);
     raft.recentlyActive = false;
     const members = over(raft);
-    expect(asked((asker) => members.transfer("n2", asker))).to.equal("TRANSFER_FAILED");
+    expect(asked((requester) => members.transfer("n2", requester))).to.equal("TRANSFER_FAILED");
     expect(raft.steps).to.deep.equal([]);
   });
 
@@ -212,10 +212,10 @@ describe("the members of a group, as they are changed", () => {
     const raft = new FakeRaft([entry("n1", N1), entry("n2", null), entry("n3", null, { willVote: true })]);
     const members = over(raft);
     const add = (name: string, learnerOnly: boolean): string =>
-      asked((asker) =>
+      asked((requester) =>
         members.change(
           { kind: "add", name, peer: `127.0.0.1:750${name.slice(1)}`, witness: false, learnerOnly },
-          asker,
+          requester,
         ),
       );
     expect(add("n2", true)).to.equal("done");

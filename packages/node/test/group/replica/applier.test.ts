@@ -123,7 +123,7 @@ describe("the applier", () => {
   describe("while nobody looks at the state", () => {
     function idle() {
       const applied: number[] = [];
-      const audience = { isThere: false };
+      const readers = { isThere: false };
       const frame = { index: logIndex(1), size: 1 };
       const applier = new Applier({
         group: groupId(1),
@@ -133,7 +133,7 @@ describe("the applier", () => {
         },
         machine: () => ({ apply: async (entries: readonly unknown[]) => entries.map(() => null) }),
         appliedIndex: logIndex(0),
-        isAwaited: () => audience.isThere,
+        isAwaited: () => readers.isThere,
         onResult: () => undefined,
         onApplied: (index: number) => applied.push(index),
         onTook: () => undefined,
@@ -142,7 +142,7 @@ describe("the applier", () => {
         },
       } as unknown as ApplierOptions);
       const add = (from: number, to: number): void => applier.add({ from: logIndex(from), to: logIndex(to) });
-      return { add, applied, applier, audience };
+      return { add, applied, applier, readers };
     }
 
     it("applies what comes within a moment together", async () => {
@@ -155,13 +155,13 @@ describe("the applier", () => {
     });
 
     it("applies many at once, and few as soon as somebody is about to read", async () => {
-      const { add, applied, applier, audience } = idle();
+      const { add, applied, applier, readers } = idle();
       add(1, 500);
       expect(await settled(applied)).to.deep.equal([499]);
       add(500, 502);
       applier.hurry();
       expect(await settled(applied)).to.deep.equal([499, 501]);
-      audience.isThere = true;
+      readers.isThere = true;
       add(502, 503);
       expect(await settled(applied)).to.deep.equal([499, 501, 502]);
       await applier.stop();

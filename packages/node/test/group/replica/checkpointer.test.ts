@@ -78,9 +78,9 @@ describe("checkpoints that are asked for during another one (S2)", () => {
       },
     );
     const asked = [one.now()];
-    for (const askers of [2, 1, 3]) {
+    for (const requesters of [2, 1, 3]) {
       appliedIndex += 1;
-      for (let i = 0; i < askers; i += 1) asked.push(one.now());
+      for (let i = 0; i < requesters; i += 1) asked.push(one.now());
       one.applied(1_000, 1_000);
       expect(ends, "under way").to.have.length(1);
       ends.pop()?.();

@@ -150,8 +150,8 @@ export const READ_MUTANTS: readonly Mutant[] = [
     "lease not looked at behind the reading",
     "client/reads/reads.ts",
     [
-      "    if (leave.holds()) asker.answer(reply, bytes);",
-      "    if (leave.holds() || bytes >= 0) asker.answer(reply, bytes);",
+      "    if (leave.holds()) requester.answer(reply, bytes);",
+      "    if (leave.holds() || bytes >= 0) requester.answer(reply, bytes);",
     ],
     "a process that stood still between the reading and the answer answers what is old",
     ["client/lease-ended-reads.test.js"],

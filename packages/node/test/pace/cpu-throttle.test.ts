@@ -3,15 +3,15 @@ import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { PolitePace } from "../../dist/pace/polite-pace.js";
+import { CpuThrottle } from "../../dist/pace/cpu-throttle.js";
 import { processorWaitMs } from "../../dist/pace/processor-wait.js";
 
-/** A process that works in pieces of 10 ms, and rests behind each as it is told. */
+/** A process that works in pieces of 10 ms, and pauses after each as it is told. */
 class Worked {
   #nowMs = 0;
   #ranMs = 0;
   #waitedMs = 0;
-  readonly pace = new PolitePace({
+  readonly throttle = new CpuThrottle({
     nowMs: () => this.#nowMs,
     ranMs: () => this.#ranMs,
     waitedMs: () => this.#waitedMs,
@@ -24,17 +24,17 @@ class Worked {
       this.#nowMs += 10 + waits;
       this.#ranMs += 10;
       this.#waitedMs += waits;
-      this.#nowMs += this.pace.restMs();
+      this.#nowMs += this.throttle.pauseMs();
     }
     return (this.#ranMs - ranMs) / (this.#nowMs - beganMs);
   }
 }
 
-describe("A polite pace", () => {
-  const directory = mkdtempSync(join(tmpdir(), "raftkv-pace-"));
+describe("The CPU throttle", () => {
+  const directory = mkdtempSync(join(tmpdir(), "raftkv-throttle-"));
   after(() => rmSync(directory, { recursive: true }));
 
-  it("does not rest while nobody waits for a processor", () => {
+  it("does not pause while nobody waits for a processor", () => {
     expect(new Worked().work(10_000)).to.equal(1);
   });
 
@@ -49,14 +49,14 @@ describe("A polite pace", () => {
   it("takes more each time that it is told to hurry, until it is told to ease off or is done", () => {
     const worked = new Worked();
     worked.work(2_000, 2);
-    for (let i = 0; i < 3; i++) worked.pace.hurry();
+    for (let i = 0; i < 3; i++) worked.throttle.hurry();
     expect(worked.work(5_000, 2)).to.be.within(0.28, 0.34);
-    for (let i = 0; i < 12; i++) worked.pace.hurry();
+    for (let i = 0; i < 12; i++) worked.throttle.hurry();
     expect(worked.work(5_000, 2)).to.be.above(0.8);
-    for (let i = 0; i < 12; i++) worked.pace.ease();
+    for (let i = 0; i < 12; i++) worked.throttle.ease();
     worked.work(2_000, 2);
     expect(worked.work(5_000, 2)).to.be.within(0.28, 0.34);
-    worked.pace.done();
+    worked.throttle.done();
     worked.work(2_000, 2);
     expect(worked.work(5_000, 2)).to.be.within(0.18, 0.25);
   });

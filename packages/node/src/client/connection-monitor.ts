@@ -1,36 +1,36 @@
 import type { ClientConnection } from "./connection.js";
 
-export interface WatchmanOptions {
-  /** So long a client may be silent, pings unanswered. */
+export interface ConnectionMonitorOptions {
+  /** A client may be silent for so long, with its pings unanswered. */
   readonly silenceMs: number;
-  /** Replies that all clients together have not read. */
+  /** All clients together may leave so many bytes of replies unread. */
   readonly allUnreadBytesMax: number;
-  /** Bytes of frames that have begun and are not whole, of all clients together. */
+  /** All clients together may have so many bytes in frames that are not complete yet. */
   readonly partialBytesMax: number;
 }
 
-/** How soon after one look sizes may be looked at again: a look at some thousand connections takes a fraction of a millisecond. */
+/** Sizes are summed at most this often: some thousand connections take a fraction of a millisecond. */
 const SIZES_EVERY_MS = 20;
 
 const UNREAD = "too many bytes of replies wait unread, and it has most of them";
 const PARTIAL = "too many bytes of frames are not whole, and it has most of them";
 
 /**
- * Looks at all client connections from time to time: what is half open is found out, and what many clients together leave in this
- * process's memory is bounded, by cutting those who leave most (C7). Between two looks both sizes are known from above, so that what comes
- * fast is not found out late.
+ * Checks all client connections periodically. It finds those that are half open, and bounds the memory that all clients
+ * together take by cutting those that take most (C7). Between two checks it keeps upper bounds of both sizes, so that fast
+ * growth is noticed early.
  */
-export class Watchman {
-  readonly #options: WatchmanOptions;
+export class ConnectionMonitor {
+  readonly #options: ConnectionMonitorOptions;
   readonly #connections: ReadonlySet<ClientConnection>;
   #lookedAtMs = performance.now();
   #sizedAtMs = performance.now();
-  /** At the last look, and what was sent since: never less than there is. */
+  /** An upper bound: the sum at the last check, plus all that was sent since. */
   #unreadBytes = 0;
-  /** The same of what came. */
+  /** An upper bound too: the sum at the last check, plus all that was received since. */
   #partialBytes = 0;
 
-  constructor(options: WatchmanOptions, connections: ReadonlySet<ClientConnection>) {
+  constructor(options: ConnectionMonitorOptions, connections: ReadonlySet<ClientConnection>) {
     this.#options = options;
     this.#connections = connections;
   }
@@ -45,14 +45,14 @@ export class Watchman {
     if (this.#partialBytes > this.#options.partialBytesMax) this.#sizeSoon();
   }
 
-  /** Half of what all may leave unread is: whoever has a part in it gets no more for now. */
+  /** Half of the limit for unread replies is used, so clients with many unread bytes get no more for now. */
   get isCrowded(): boolean {
     return this.#unreadBytes * 2 > this.#options.allUnreadBytesMax;
   }
 
   look(nowMs: number, everyMs: number): void {
     const { silenceMs } = this.#options;
-    // It was this process that stood still, and what came meanwhile is not read yet: the silence was ours.
+    // If this process stood still, it has not read what came meanwhile, and the clients are not to blame for the silence.
     const wasAsleep = nowMs - this.#lookedAtMs > 2 * everyMs + silenceMs / 4;
     this.#lookedAtMs = nowMs;
     for (const connection of this.#connections) connection.look(nowMs, wasAsleep, silenceMs);

@@ -1,9 +1,9 @@
 import type { ServerId } from "raft-ts";
 import type { MembersView } from "./view.js";
 
-/** Looks in a row at which a learner must have had everything of the look before. */
+/** A learner keeps up if, at so many looks in a row, it had everything of the look before. */
 const LOOKS = 5;
-/** Who has lacked little at so many in a row is as quick as it will be: it is far away, or its disk is slow. */
+/** A learner that lacked little at so many looks in a row will get no quicker: it is far away, or its disk is slow. */
 const LOOKS_NEAR = 50;
 
 interface Looked {
@@ -15,10 +15,10 @@ interface Looked {
 }
 
 /**
- * Which learners keep pace with the leader. One that lacks few entries may still be slow to acknowledge any, as a node is
- * that has just been started; with its vote, what it acknowledges late is committed late (R22).
+ * Tells which learners keep up with the leader. One that lacks few entries may still be slow to acknowledge them, as a node is
+ * just after its start, and as a voter it would delay commits (R22).
  */
-export class Pace {
+export class LearnerProgress {
   readonly #looks = new Map<ServerId, Looked>();
 
   look(view: MembersView): void {
@@ -33,7 +33,7 @@ export class Pace {
     }
   }
 
-  keeps(id: ServerId): boolean {
+  keepsUp(id: ServerId): boolean {
     const looked = this.#looks.get(id);
     return looked !== undefined && (looked.kept >= LOOKS || looked.near >= LOOKS_NEAR);
   }

@@ -1,10 +1,10 @@
 import { encodeRequests, getRequest } from "@raftkv/protocol";
 import type { WireRequest } from "@raftkv/protocol";
 import { expect } from "chai";
-import { FairShare } from "../../dist/client/fair-share.js";
+import { RequestScheduler } from "../../dist/client/scheduling/request-scheduler.js";
 import { Inbox } from "../../dist/client/inbox.js";
-import { ReadTurns } from "../../dist/client/reads/read-turns.js";
-import type { Reader } from "../../dist/client/reads/read-turns.js";
+import { SocketThrottle } from "../../dist/client/scheduling/socket-throttle.js";
+import type { ThrottledSocket } from "../../dist/client/scheduling/socket-throttle.js";
 import { openFilesMax, withinFiles } from "../../dist/settings/file-limit.js";
 import { RepeatedLines } from "../../dist/log-lines/repeated-lines.js";
 import type { Logger } from "../../dist/log-lines/logger.js";
@@ -30,10 +30,10 @@ class Client {
   begun = 0;
   isFull = false;
 
-  constructor(share: FairShare) {
+  constructor(scheduler: RequestScheduler) {
     this.inbox = new Inbox({
       limits: LIMITS,
-      share,
+      scheduler,
       serve: () => (this.begun += 1),
       refuse: () => (this.begun += 1),
       onFull: (isFull) => (this.isFull = isFull),
@@ -44,7 +44,7 @@ class Client {
 
 describe("the share of a busy client (C5, C7)", () => {
   it("is everything when nobody else is busy, and what is beyond it waits, in order", () => {
-    const client = new Client(new FairShare({ requests: 1_000, bytes: 1e9 }));
+    const client = new Client(new RequestScheduler({ requests: 1_000, bytes: 1e9 }));
     client.inbox.add(frame(600));
     expect(client.isFull).to.equal(false);
     client.inbox.add(frame(600));
@@ -57,22 +57,22 @@ describe("the share of a busy client (C5, C7)", () => {
   });
 
   it("is the same for all who are busy, and 64 requests at least; who is not busy has room", () => {
-    const share = new FairShare({ requests: 1_000, bytes: 1e9 });
-    const busy = Array.from({ length: 4 }, () => new Client(share));
+    const scheduler = new RequestScheduler({ requests: 1_000, bytes: 1e9 });
+    const busy = Array.from({ length: 4 }, () => new Client(scheduler));
     for (const client of busy) client.inbox.add(frame(4_000));
     // The first ones began while there were fewer; once those are answered, each has a quarter.
     for (const client of busy) client.inbox.sent(client.begun);
     for (const client of busy) client.inbox.sent(Math.max(0, client.begun - 1_000));
-    const little = new Client(share);
+    const little = new Client(scheduler);
     little.inbox.add(frame(60));
     expect([little.begun, little.isFull]).to.deep.equal([60, false]);
-    const many = Array.from({ length: 100 }, () => new Client(share));
+    const many = Array.from({ length: 100 }, () => new Client(scheduler));
     for (const client of many) client.inbox.add(frame(100));
     expect(Math.min(...many.map(({ begun }) => begun))).to.be.at.least(64);
   });
 
   it("goes by bytes as well, and the largest request is begun all the same", () => {
-    const client = new Client(new FairShare({ requests: 1_000, bytes: 300 * 1024 }));
+    const client = new Client(new RequestScheduler({ requests: 1_000, bytes: 300 * 1024 }));
     client.inbox.add(frame(40, 60 * 1024));
     expect([client.begun, client.isFull]).to.deep.equal([1, true]);
     client.inbox.sent(1);
@@ -82,20 +82,20 @@ describe("the share of a busy client (C5, C7)", () => {
   });
 
   it("is measured out to large frames from the first one on, while others are there", () => {
-    const share = new FairShare({ requests: 1_000, bytes: 1e9 });
-    const [modest, one, other] = [new Client(share), new Client(share), new Client(share)];
+    const scheduler = new RequestScheduler({ requests: 1_000, bytes: 1e9 });
+    const [modest, one, other] = [new Client(scheduler), new Client(scheduler), new Client(scheduler)];
     modest.inbox.add(frame(1));
     one.inbox.add(frame(2, 64 * 1024));
     other.inbox.add(frame(2, 64 * 1024));
     expect([modest.begun, one.begun, other.begun]).to.deep.equal([1, 1, 0]);
-    const alone = new Client(new FairShare({ requests: 1_000, bytes: 1e9 }));
+    const alone = new Client(new RequestScheduler({ requests: 1_000, bytes: 1e9 }));
     alone.inbox.add(frame(2, 64 * 1024));
     expect(alone.begun).to.equal(2);
   });
 
   it("is measured out to what is refused from the first one on, eight times as little", () => {
-    const share = new FairShare({ requests: 1_000, bytes: 1e9 });
-    const [modest, other] = [new Client(share), new Client(share)];
+    const scheduler = new RequestScheduler({ requests: 1_000, bytes: 1e9 });
+    const [modest, other] = [new Client(scheduler), new Client(scheduler)];
     modest.inbox.add(frame(1));
     const unknown = Array.from({ length: 40 }, (_, i) => [i + 1, 99, 0] as unknown as WireRequest);
     other.inbox.add(encodeRequests(unknown));
@@ -103,8 +103,8 @@ describe("the share of a busy client (C5, C7)", () => {
   });
 
   it("returns to the others when a client is gone", () => {
-    const share = new FairShare({ requests: 1_000, bytes: 1e9 });
-    const [one, other] = [new Client(share), new Client(share)];
+    const scheduler = new RequestScheduler({ requests: 1_000, bytes: 1e9 });
+    const [one, other] = [new Client(scheduler), new Client(scheduler)];
     one.inbox.add(frame(4_000));
     other.inbox.add(frame(4_000));
     expect(other.begun).to.equal(500);
@@ -114,22 +114,22 @@ describe("the share of a busy client (C5, C7)", () => {
   });
 });
 
-describe("reading by turns (C5)", () => {
+describe("the socket throttle (C5)", () => {
   it("holds those who send most until the next turns, never those who send little", async () => {
-    const turns = new ReadTurns();
-    const held = new Set<Reader>();
-    const reader = (): Reader => {
-      const one: Reader = {
+    const throttle = new SocketThrottle();
+    const held = new Set<ThrottledSocket>();
+    const socket = (): ThrottledSocket => {
+      const one: ThrottledSocket = {
         turn: 0,
         turnBytes: 0,
         hold: (isHeld) => void (isHeld ? held.add(one) : held.delete(one)),
       };
       return one;
     };
-    const greedy = Array.from({ length: 100 }, reader);
-    const modest = reader();
-    for (const one of greedy) turns.came(one, 64 * 1024);
-    turns.came(modest, 1_024);
+    const greedy = Array.from({ length: 100 }, socket);
+    const modest = socket();
+    for (const one of greedy) throttle.came(one, 64 * 1024);
+    throttle.came(modest, 1_024);
     expect(held.size).to.equal(100 - 8);
     expect(held.has(modest)).to.equal(false);
     while (held.size === 100 - 8) await new Promise((resolve) => setImmediate(resolve));

@@ -1,57 +1,57 @@
-/** The last few may be held up by anything. */
+/** A batch does not wait for the last few writes, which anything may delay. */
 const NEARLY_ALL = 0.9;
-/** Timers know no less. */
+/** Timers cannot wait for less. */
 const WAIT_MS_MIN = 1;
-/** A longer wait costs those who wait more than the larger batch brings. */
+/** A wait longer than this part of a batch's time costs more than the larger batch saves. */
 const SHARE_OF_BATCH = 1 / 2;
-/** How often nearly all of those that are expected came, over the last several waits; below, waiting is no use. */
+/** Lingering is given up when the expected writes came in less than this part of the recent waits. */
 const WORTH_IT = 0.6;
 const AT_FIRST = 0.75;
 const NEWEST_COUNTS = 1 / 8;
-/** So many batches go without waiting then, and twice as many each time that another attempt fails. */
+/** So many batches then leave without lingering, and twice as many after each further failure. */
 const BATCHES_WITHOUT_MIN = 64;
 const BATCHES_WITHOUT_MAX = 4_096;
 
 /**
- * Whether writes that arrived should wait for those that are likely to come with them. Clients that wait for their answers ask again
- * as soon as they have them: 64 of them, answered together, are back within a few milliseconds, and whoever is first would leave alone. A batch
+ * Decides how long writes linger for others that are likely to follow. Clients that wait for their answers write again at
+ * once: 64 that were answered together are back within a few milliseconds, and the first would otherwise leave alone. A batch
  * costs three servers some 2 ms of CPU for syncs, frames and wake-ups, whether it has one write or 64.
  *
- * As many are expected as were answered together, for half as long behind the answers as a batch takes, and no longer than `maxMs`. So nobody waits who
- * comes alone, or for writes that are still under way; and where some of those that are expected never come, others go without waiting for a while: a
- * client that is answered together with slower ones would be held back to their pace otherwise.
+ * It expects as many writes as were answered together, and waits for them half as long after the answers as a batch takes, at
+ * most `maxMs`. So a lone client never waits, and nobody waits for writes that are still under way. When the expected writes
+ * keep failing to come, lingering stops for a while: a fast client would otherwise be held to the pace of slower ones.
  */
-export class BatchWait {
+export class Linger {
   readonly #maxMs: number;
-  /** Writes that have gone since the beginning, and how many of them were answered when that was looked at last. */
+  /** So many writes have left since the start, and so many of them were answered at the last look. */
   #taken = 0;
   #answered = 0;
-  /** Answered since `#answeredSinceMs`, without as many as have gone since. */
+  /** The writes answered since `#answeredSinceMs`, less those that have left since. */
   #expected = 0;
   #answeredSinceMs = 0;
-  /** How long a batch takes from here to its answers, as measured last; one at a time is looked at. */
+  /** The latest measured time from a batch's leaving to its answers; one batch at a time is sampled. */
   #tookMs = 0;
   #sample: { readonly atMs: number; readonly taken: number } | null = null;
-  /** Since when those that arrived wait; null: they do not. */
+  /** The start of the current wait; null when no write lingers. */
   #waitsSinceMs: number | null = null;
   #came = AT_FIRST;
   #without = 0;
   #withoutNext = BATCHES_WITHOUT_MIN;
 
-  /** `maxMs`: nobody waits longer, for however long a batch takes; 0: nobody waits. */
+  /** `maxMs` bounds every wait, however long a batch takes; 0 switches lingering off. */
   constructor(maxMs: number) {
     this.#maxMs = maxMs;
   }
 
   /**
-   * To be asked in every turn. For how many milliseconds those that arrived had better wait, if nothing more comes; 0: not at all. `unanswered`
-   * are the writes that went before.
+   * Returns how long the `arrived` writes should still wait if no more come; 0 for not at all. `unanswered` counts the writes
+   * that left before. It must be called in every turn.
    */
   waitMs(arrived: number, unanswered: number, nowMs: number): number {
     this.#look(unanswered, nowMs);
     if (arrived === 0 || this.#without > 0 || arrived >= this.#expected * NEARLY_ALL) return 0;
     const limitMs = this.#limitMs();
-    // Others that are answered when a wait is over do not make it longer.
+    // Answers that come as a wait ends do not make it longer.
     const sinceMs = Math.min(this.#answeredSinceMs, this.#waitsSinceMs ?? nowMs);
     const leftMs = sinceMs + limitMs - nowMs;
     if (limitMs < WAIT_MS_MIN || leftMs < WAIT_MS_MIN) return 0;
@@ -59,7 +59,7 @@ export class BatchWait {
     return leftMs;
   }
 
-  /** So many go now. */
+  /** A batch of so many writes leaves now. */
   leave(writes: number, nowMs: number): void {
     if (this.#waitsSinceMs !== null) this.#learn(writes >= this.#expected * NEARLY_ALL);
     else if (this.#without > 0) this.#without -= 1;

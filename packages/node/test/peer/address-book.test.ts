@@ -1,6 +1,6 @@
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
 import { expect } from "chai";
-import { Whereabouts } from "../../dist/peer/whereabouts.js";
+import { AddressBook } from "../../dist/peer/address-book.js";
 
 const member = (name: string, peer = `${name}:7501`): PeerMember => ({
   name,
@@ -29,24 +29,24 @@ describe("where else a member is looked for (R25)", () => {
   const listed = [{ name: "n2", host: "listed", port: 7501, witness: false }];
 
   it("is nowhere for one that was added and never met, whatever an old list says of its name", () => {
-    const whereabouts = new Whereabouts(listed);
-    expect(whereabouts.elsewhere(member("n2"))).to.deep.equal(["listed:7501"]);
-    expect(whereabouts.elsewhere({ ...member("n2"), serverId: null })).to.deep.equal([]);
+    const addressBook = new AddressBook(listed);
+    expect(addressBook.elsewhere(member("n2"))).to.deep.equal(["listed:7501"]);
+    expect(addressBook.elsewhere({ ...member("n2"), serverId: null })).to.deep.equal([]);
   });
 
   it("is nowhere for one that has not moved, and that this node reaches through a tunnel of its own", () => {
-    const whereabouts = new Whereabouts([]);
+    const addressBook = new AddressBook([]);
     const tunnel = member("n2", "tunnel:1");
     const own = identity("n1", { members: [member("n1"), tunnel, member("n3")] });
-    for (const name of ["n2", "n3"]) whereabouts.heard(identity(name), own);
-    expect(whereabouts.elsewhere(tunnel)).to.deep.equal([]);
+    for (const name of ["n2", "n3"]) addressBook.heard(identity(name), own);
+    expect(addressBook.elsewhere(tunnel)).to.deep.equal([]);
   });
 
   it("is where it said last that it is, and no longer once it is back", () => {
-    const whereabouts = new Whereabouts([]);
+    const addressBook = new AddressBook([]);
     const found = ["first:1", "second:1", "n2:7501"].map((advertisePeer) => {
-      whereabouts.heard(identity("n2", { advertisePeer }), identity("n1"));
-      return whereabouts.elsewhere(member("n2"));
+      addressBook.heard(identity("n2", { advertisePeer }), identity("n1"));
+      return addressBook.elsewhere(member("n2"));
     });
     expect(found).to.deep.equal([["first:1"], ["second:1"], []]);
   });
@@ -91,10 +91,10 @@ describe("where others are told that a member is (R25)", () => {
   ];
   for (const [title, handshakes, told] of cases) {
     it(title, () => {
-      const whereabouts = new Whereabouts([]);
+      const addressBook = new AddressBook([]);
       for (const [advertisePeer, dialled] of handshakes)
-        whereabouts.heard(identity("n2", { advertisePeer }), identity("n1"), dialled);
-      expect(whereabouts.asHeard([member("n2")])).to.deep.equal([member("n2", told)]);
+        addressBook.heard(identity("n2", { advertisePeer }), identity("n1"), dialled);
+      expect(addressBook.asHeard([member("n2")])).to.deep.equal([member("n2", told)]);
     });
   }
 });

@@ -1,28 +1,28 @@
 import { WATCH_ID_BYTES, encodeWatchEvents, eventsFrameBytes } from "@raftkv/protocol";
 import type { EncodedEvent, PackedFrame } from "@raftkv/protocol";
 
-/** The same events for some watches. */
-interface Telling {
+/** A run of events, and the watches that get exactly that run. */
+interface Delivery {
   readonly events: readonly EncodedEvent[];
   readonly eventBytes: number;
   readonly moreOfRevision: boolean;
   readonly watchIds: number[];
-  /** How many came before it. */
+  /** Its position among the deliveries. */
   readonly place: number;
 }
 
 /**
- * Events on their way to the watches of one connection. Those that are told the same share a frame: a thousand watches of one key cost
- * node and client one frame for each put, not a thousand.
+ * Collects the events for the watches of one connection. Watches that get the same events share a frame, so a thousand watches
+ * of one key cost node and client one frame for each put, not a thousand.
  */
-export class ToldEvents {
+export class EventFanOut {
   readonly #frameBytes: number;
   /** Whether the client takes frames for several watches. */
   isShared = false;
-  #tellings: Telling[] = [];
-  /** The last ones that begin with an event. */
-  readonly #byFirst = new Map<EncodedEvent, Telling>();
-  /** Where the last one of a watch stands: it joins none before that, so that its events stay in their order (F6). */
+  #deliveries: Delivery[] = [];
+  /** The latest delivery that begins with each event. */
+  readonly #byFirst = new Map<EncodedEvent, Delivery>();
+  /** The position of each watch's latest delivery. A watch joins no earlier one, so that its events stay in order (F6). */
   readonly #lastOf = new Map<number, number>();
   #bytes = 0;
 
@@ -31,7 +31,7 @@ export class ToldEvents {
   }
 
   get isEmpty(): boolean {
-    return this.#tellings.length === 0;
+    return this.#deliveries.length === 0;
   }
 
   get bytes(): number {
@@ -50,43 +50,43 @@ export class ToldEvents {
     }
     let eventBytes = 0;
     for (const { wire } of events) eventBytes += wire.bytes.length;
-    const place = this.#tellings.length;
-    const telling = { events, eventBytes, moreOfRevision, watchIds: [watchId], place };
-    this.#tellings.push(telling);
+    const place = this.#deliveries.length;
+    const delivery = { events, eventBytes, moreOfRevision, watchIds: [watchId], place };
+    this.#deliveries.push(delivery);
     this.#bytes += eventsFrameBytes(1, eventBytes);
     if (!this.isShared) return;
-    this.#byFirst.set(first, telling);
+    this.#byFirst.set(first, delivery);
     this.#lastOf.set(watchId, place);
   }
 
-  /** As frames; none are left. */
+  /** Encodes all deliveries as frames, and forgets them. */
   take(): readonly PackedFrame[] {
-    const tellings = this.#tellings;
-    this.#tellings = [];
+    const deliveries = this.#deliveries;
+    this.#deliveries = [];
     this.#byFirst.clear();
     this.#lastOf.clear();
     this.#bytes = 0;
-    return tellings.flatMap(({ watchIds, events, moreOfRevision }) =>
+    return deliveries.flatMap(({ watchIds, events, moreOfRevision }) =>
       encodeWatchEvents(watchIds, events, this.#frameBytes, moreOfRevision),
     );
   }
 
   #takes(
-    telling: Telling,
+    delivery: Delivery,
     watchId: number,
     events: readonly EncodedEvent[],
     moreOfRevision: boolean,
   ): boolean {
     return (
-      telling.moreOfRevision === moreOfRevision &&
-      eventsFrameBytes(telling.watchIds.length + 1, telling.eventBytes) <= this.#frameBytes &&
-      (this.#lastOf.get(watchId) ?? -1) < telling.place &&
-      areSame(telling.events, events)
+      delivery.moreOfRevision === moreOfRevision &&
+      eventsFrameBytes(delivery.watchIds.length + 1, delivery.eventBytes) <= this.#frameBytes &&
+      (this.#lastOf.get(watchId) ?? -1) < delivery.place &&
+      areSame(delivery.events, events)
     );
   }
 }
 
-/** Asked for each event of each watch, so without a function for it. */
+/** This runs for each event of each watch, so it is a plain loop without a callback. */
 function areSame(some: readonly EncodedEvent[], others: readonly EncodedEvent[]): boolean {
   if (some.length !== others.length) return false;
   for (let at = 0; at < some.length; at += 1) if (some[at] !== others[at]) return false;

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { BatchWait } from "../../../dist/group/writes/batch-wait.js";
+import { Linger } from "../../../dist/group/writes/linger.js";
 
 const MAX_MS = 5;
 const TOOK_MS = 4;
@@ -7,14 +7,14 @@ const WAIT_MS = TOOK_MS / 2;
 
 /** Clients that wait for their answers, as the leader sees them: which have arrived, and which have left and wait. */
 class Clients {
-  readonly wait = new BatchWait(MAX_MS);
+  readonly linger = new Linger(MAX_MS);
   nowMs = 1_000;
   arrived = 0;
   unanswered = 0;
 
   /** For how long those that arrived had better wait now. */
   waitMs(): number {
-    return this.wait.waitMs(this.arrived, this.unanswered, this.nowMs);
+    return this.linger.waitMs(this.arrived, this.unanswered, this.nowMs);
   }
 
   /** `writes` more arrive; the wait. */
@@ -25,7 +25,7 @@ class Clients {
 
   leave(): number {
     const left = this.arrived;
-    this.wait.leave(left, this.nowMs);
+    this.linger.leave(left, this.nowMs);
     this.unanswered += left;
     this.arrived = 0;
     return left;
@@ -59,7 +59,7 @@ class Clients {
   }
 }
 
-describe("a batch that waits for others", () => {
+describe("a batch that lingers for others", () => {
   it("does not while nobody else was there lately: a lone client never waits", () => {
     const clients = new Clients();
     for (let i = 0; i < 200; i++) expect(clients.batch(1)).to.deep.equal({ writes: 1, waitedMs: 0 });
@@ -184,11 +184,11 @@ describe("a batch that waits for others", () => {
   });
 
   it("does not at all when it may not", () => {
-    const wait = new BatchWait(0);
-    wait.waitMs(64, 0, 0);
-    wait.leave(64, 0);
-    wait.waitMs(0, 64, 0);
-    wait.waitMs(0, 0, 4);
-    expect(wait.waitMs(1, 0, 4)).to.equal(0);
+    const linger = new Linger(0);
+    linger.waitMs(64, 0, 0);
+    linger.leave(64, 0);
+    linger.waitMs(0, 64, 0);
+    linger.waitMs(0, 0, 4);
+    expect(linger.waitMs(1, 0, 4)).to.equal(0);
   });
 });

@@ -9,7 +9,7 @@ import {
 import type { NodeFrame } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Outbox } from "../../dist/client/outbox.js";
-import { ToldEvents } from "../../dist/client/told-events.js";
+import { EventFanOut } from "../../dist/client/event-fan-out.js";
 import { seededRandom } from "../support/random.js";
 
 const FRAME_BYTES = 1_000;
@@ -38,9 +38,9 @@ function decoded(frames: readonly Buffer[]): EventsFrame[] {
 }
 
 describe("what several watches of a connection are told (F6)", () => {
-  let told: ToldEvents;
+  let told: EventFanOut;
   beforeEach(() => {
-    told = new ToldEvents(FRAME_BYTES);
+    told = new EventFanOut(FRAME_BYTES);
     told.isShared = true;
   });
 

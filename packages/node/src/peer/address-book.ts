@@ -3,13 +3,13 @@ import { formatHostPort } from "../settings/host-port.js";
 import type { InitialMember } from "../settings/options.js";
 
 /**
- * Where members may be when they are not where the configuration has them. A change of the configuration needs a leader, and there is
+ * Keeps the other addresses at which members may be found. A change of the configuration needs a leader, and there is
  * none while most members have come back under other addresses. So they are also looked for where `--initial-cluster` has them, where
  * they say that they are, and where others have heard so. All of that only says whom to dial: the server id in the answer decides (R25).
  * Nothing of it is stored, since it is heard again after a restart.
  */
-export class Whereabouts {
-  /** Of this start's `--initial-cluster`, by name. */
+export class AddressBook {
+  /** The addresses in this start's `--initial-cluster`, by name. */
   readonly #listed: ReadonlyMap<string, string>;
   /** Where members have said that they are, by server id. */
   readonly #said = new Map<string, string>();

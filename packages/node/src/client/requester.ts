@@ -1,0 +1,13 @@
+import type { WireReply } from "@raftkv/protocol";
+import type { WriteOrigin } from "../group/writes/client-proposal.js";
+
+/** The client connection that a request came from, and that gets its answer. */
+export interface Requester extends WriteOrigin {
+  readonly closed: boolean;
+  /** This client has left so much unread that it must not be given more (C7). */
+  readonly isBehind: boolean;
+  /** `DeferredReads` keeps here when the last large answer left: null before any answer, -Infinity after small ones only. */
+  largeAnswerAtMs: number | null;
+  /** `bytes` is about the size of the keys and values in the reply. */
+  answer(reply: WireReply, bytes: number): void;
+}

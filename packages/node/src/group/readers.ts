@@ -1,0 +1,19 @@
+import type { Replica } from "./replica/replica.js";
+
+/** A client that has read within this time is likely to read again. */
+const READERS_MS = 1_000;
+
+/** Tells whether clients read or watch this replica. While they do, committed entries are applied without delay. */
+export class Readers {
+  #readAtMs = -Infinity;
+
+  noteRead(): void {
+    this.#readAtMs = performance.now();
+  }
+
+  arePresent({ store }: Pick<Replica, "store">): boolean {
+    // Only watches listen to the store's changes.
+    if (store !== null && store.onChanges !== null) return true;
+    return performance.now() - this.#readAtMs < READERS_MS;
+  }
+}
