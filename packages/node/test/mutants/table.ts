@@ -1,6 +1,7 @@
 import { mutantsIn } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
 
+const opening = mutantsIn("group/open-group.ts", "group/log-format");
 const reads = mutantsIn("group/pending-reads.ts", "group/pending");
 const writes = mutantsIn("group/writes/pending-writes.ts", "group/pending");
 const compaction = mutantsIn("group/replica/log-compaction.ts", "group/replica/log-cut");
@@ -12,8 +13,12 @@ const sender = mutantsIn("snapshot/sender.ts", "snapshot/snapshot-sender");
 const holds = mutantsIn("client/reads/held-revisions.ts", "client/held-revisions");
 const watches = mutantsIn("watch/watches.ts", "watch/watch-states");
 
-/** Errors that show only where there are two of something: two reads, members, leaders, snapshots, holds or watches. */
+/** Errors that show only where there are two of something: two openings, reads, members, leaders, snapshots, holds or watches. */
 export const MUTANTS: readonly Mutant[] = [
+  opening("S3", "the store stays open after a failed opening, and a second opening cannot lock it", [
+    "await replica?.close({ checkpoint: null });",
+    "",
+  ]),
   reads("R18", "a read whose index is applied lets all others go that wait", [
     "const ready = this.#waiting.filter(({ grant }) => grant.index <= index);",
     "const ready = this.#waiting.some(({ grant }) => grant.index <= index) ? this.#waiting.splice(0) : [];",
