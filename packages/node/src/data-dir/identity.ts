@@ -265,18 +265,16 @@ function readRecord(dataDir: string): NodeRecord {
     Array.isArray(members) &&
     members.every(isMember);
   if (!sound) throw new DataDirectoryError("DAMAGED", `${path} lacks name, serverId, clusterId or members`);
+  // The other fields may be missing. A node rewrites the file only when something in it changes, so a directory that is in use
+  // can still hold the form of the version that made it.
   return {
     ...(record as NodeRecord),
     begun: record.begun === true,
-    // Missing in what was written before there were snapshots to restore.
     restored: record.restored ?? null,
-    // Missing in what was written before members could change.
     membersIndex: record.membersIndex ?? 0,
-    // Missing in what was written before the list could change.
     former: record.former ?? [],
     removed: record.removed === true,
     unfinished: record.unfinished === true,
-    // Missing in what was written before there were witnesses.
     members: (members as readonly OlderMemberRecord[]).map((member) => ({
       ...member,
       witness: member.witness ?? false,
