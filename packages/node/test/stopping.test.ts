@@ -6,11 +6,11 @@ import { LOG_FORMAT } from "@raftkv/fsm";
 import type { RunningNode } from "@raftkv/node";
 import { PEER_PATH, PEER_VERSION_MAX, PEER_VERSION_MIN, encodePeerHello } from "@raftkv/protocol";
 import { expect } from "chai";
-import { groupId, logIndex } from "raft-ts";
+import { groupId } from "raft-ts";
 import { WebSocket } from "ws";
-import { Group } from "../dist/group/group.js";
-import type { GroupOptions } from "../dist/group/group-options.js";
+import type { Group } from "../dist/group/group.js";
 import { leave } from "../dist/group/leave.js";
+import { groupOver } from "./group/group-over.js";
 import { TestNodes, until } from "./support/nodes.js";
 import { proposalOf, told } from "./support/proposals.js";
 import { RawClient } from "./support/raw-client.js";
@@ -20,16 +20,7 @@ function stoppable(): Group {
   const stepped = (): never => {
     throw new Error("the core of a group that stopped was stepped");
   };
-  return new Group({
-    id: groupId(1),
-    appliedIndex: logIndex(0),
-    raft: { step: stepped, ready: stepped },
-    bodies: { receive: stepped },
-    checkpointer: { idle: async () => undefined, tick: () => undefined },
-    onFailed: (error: unknown) => {
-      throw error;
-    },
-  } as unknown as GroupOptions);
+  return groupOver({ step: stepped, ready: stepped });
 }
 
 function ask(group: Group): string[] {

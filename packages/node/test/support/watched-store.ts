@@ -3,7 +3,7 @@ import { CompactedError, StoreClosedError } from "@raftkv/store";
 import type { Change, KeyValue } from "@raftkv/store";
 import { decodeNodeFrame } from "@raftkv/protocol";
 import type { EncodedEvent, NodeFrame, WatchEvent, WireReply } from "@raftkv/protocol";
-import { ToldEvents } from "../../dist/client/event-fan-out.js";
+import { EventFanOut } from "../../dist/client/event-fan-out.js";
 import type { RequestRefusal } from "../../dist/group/writes/log-proposal.js";
 import type { WatchOutlet } from "../../dist/watch/watcher.js";
 import type { WatchedStore } from "../../dist/watch/watches.js";
@@ -103,7 +103,7 @@ export class ScriptedOutlet implements WatchOutlet {
   readonly replies: WireReply[] = [];
   readonly refusals: RequestRefusal[] = [];
   readonly #frames: NodeFrame[] = [];
-  readonly #told = new ToldEvents(FRAME_BYTES);
+  readonly #told = new EventFanOut(FRAME_BYTES);
   #unsentBytes = 0;
 
   constructor() {
