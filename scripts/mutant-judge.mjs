@@ -34,7 +34,7 @@ export class MutantError extends Error {
  */
 export const SUITES = {
   store: {
-    first: ["record", "checkpoint-file", "store", "direct-writes", "checkpoint", "ranges", "collection"],
+    first: ["store", "direct-writes", "checkpoint/checkpoint", "read/ranges", "collection/collection"],
     last: ["histories", "power-loss", "contents"],
     leftOut: [],
     histories: null,
@@ -182,7 +182,7 @@ function orderedTests({ first, last, leftOut }, folder, part) {
   const there = testsIn(folder);
   const near = there.filter((name) => part !== "." && name.startsWith(`${part}/`));
   const others = there.filter((name) => ![...near, ...first, ...last, ...leftOut].includes(name));
-  return [...near, ...first, ...others, ...last];
+  return [...new Set([...near, ...first, ...others, ...last])];
 }
 
 async function failingTest(folder, tests) {

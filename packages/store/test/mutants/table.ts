@@ -47,7 +47,7 @@ export const MUTANTS: readonly Mutant[] = [
     "0);",
   ]),
   ...noticedBy(
-    "change-packs",
+    "disk/change-packs",
     mutant("S7", "a change of the empty key is packed", "disk/change-run.ts", [
       "sub === 0 && place.keyFrom < place.headerFrom",
       "sub === 0",
@@ -98,7 +98,7 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   ...noticedBy(
-    "header-index",
+    "memory/header-index",
     mutant("S3", "a header is found where later ones were written over it", "memory/header-cache.ts", [
       "    return start !== 0 && this.#ageOf(start) < this.#ring.length;\n",
       "    return start !== 0;\n",
@@ -162,14 +162,14 @@ export const MUTANTS: readonly Mutant[] = [
     "  if (version.previous >= 0) return version.previous;\n  for (",
   ]),
   ...noticedBy(
-    "return-to-checkpoint",
+    "checkpoint/return-to-checkpoint",
     mutant("S3", "the return leaves the index of leases as it is", "checkpoint/return-to-checkpoint.ts", [
       "    if (change.lease !== 0) batch.del(attachedKey(change.lease, keyBehindNumber(recordKey)));\n",
       "",
     ]),
   ),
   ...noticedBy(
-    "return-to-checkpoint",
+    "checkpoint/return-to-checkpoint",
     mutant(
       "S3",
       "the return does not bring back what was attached to a lease",
@@ -214,7 +214,7 @@ export const MUTANTS: readonly Mutant[] = [
     "const collected = 0;",
   ]),
   ...noticedBy(
-    "merge-beside-snapshot",
+    "collection/merge-beside-snapshot",
     mutant(
       "S8",
       "what is removed beside a snapshot is merged while that is open",
@@ -276,7 +276,7 @@ export const MUTANTS: readonly Mutant[] = [
     "if (older === 0) return null;",
   ]),
   ...noticedBy(
-    "return-to-checkpoint",
+    "checkpoint/return-to-checkpoint",
     mutant("S4", "a return demands a deletion that was collected", "checkpoint/return-to-checkpoint.ts", [
       "if (revision > checkpoint.floor) return",
       "if (revision > 0) return",

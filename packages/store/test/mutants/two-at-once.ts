@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.js";
 /** Errors that show only where there are two of something: two readers, holds, snapshots or earlier stores. */
 export const MUTANTS_OF_TWO: readonly Mutant[] = [
   ...noticedBy(
-    "several-readers",
+    "read/several-readers",
     mutant("S8", "a newer reader lets history be collected under an older one", "read/revision-pins.ts", [
       "this.#lowest = Math.min(this.#lowest, revision);",
       "this.#lowest = revision;",
@@ -31,7 +31,7 @@ export const MUTANTS_OF_TWO: readonly Mutant[] = [
     ),
   ),
   ...noticedBy(
-    "old-generations",
+    "disk/old-generations",
     mutant(
       "S10",
       "a second earlier store stays when the first cannot be removed",

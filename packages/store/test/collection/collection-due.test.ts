@@ -1,0 +1,66 @@
+import { expect } from "chai";
+import { CollectionDue } from "../../dist/collection/collection-due.js";
+import type { Database } from "../../dist/disk/database.js";
+import { revisionOfChange } from "../../dist/record/record-keys.js";
+
+/** Each change takes a kibibyte. */
+const CHANGE_BYTES = 1024;
+const BUSY = 20_000;
+
+const database = {
+  approximateSize: async (start: Buffer, end: Buffer) =>
+    CHANGE_BYTES * (revisionOfChange(end) - revisionOfChange(start)),
+} as unknown as Database;
+
+describe("When history is collected", () => {
+  function begun(
+    revision: number,
+    quietMs?: number,
+  ): { due: CollectionDue; put: (count: number) => void; quiet: Promise<void> } {
+    const position = { index: 0, term: 1, revision, floor: 0, keys: 1 };
+    let onQuiet = (): void => undefined;
+    const quiet = new Promise<void>((resolve) => (onQuiet = resolve));
+    const due = new CollectionDue({
+      database,
+      position,
+      onQuiet,
+      ...(quietMs === undefined ? {} : { quietMs }),
+    });
+    const put = (count: number): void => {
+      position.revision += count;
+      due.checkpointed();
+    };
+    return { due, put, quiet };
+  }
+
+  it("S8: is at once while little is written, however much there is, also behind an opening", async () => {
+    const { due, put } = begun(1_000_000);
+    expect(await due.isDue(999_000, 999_100)).to.equal(true);
+    put(100);
+    expect(await due.isDue(999_000, 999_100)).to.equal(true);
+    due.stop();
+  });
+
+  it("S8: is put off while much is written, until it takes as much room as all other history", async () => {
+    const { due, put } = begun(0);
+    put(BUSY);
+    put(BUSY);
+    expect(await due.isDue(0, BUSY - 1)).to.equal(false);
+    expect(await due.isDue(0, BUSY)).to.equal(true);
+    // What is left of history that was collected counts as well.
+    expect(await due.isDue(10, BUSY)).to.equal(false);
+    due.stop();
+  });
+
+  it("S8: is not put off for good when nothing more is written", async () => {
+    const { due, put, quiet } = begun(0, 1);
+    put(BUSY);
+    expect(due.writtenPerMs).to.be.above(0);
+    await quiet;
+    expect(due.writtenPerMs).to.equal(0);
+    expect(await due.isDue(0, 1)).to.equal(true);
+    put(BUSY);
+    expect(await due.isDue(0, 1)).to.equal(false);
+    due.stop();
+  });
+});

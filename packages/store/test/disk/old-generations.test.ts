@@ -1,0 +1,39 @@
+import { mkdir, readdir, writeFile } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
+import { expect } from "chai";
+import { nodeFileSystem } from "../../dist/disk/file-system.js";
+import { OldGenerations } from "../../dist/disk/old-generations.js";
+import { makeDirectory, removeDirectories } from "../support/directory.js";
+import { until } from "../support/until.js";
+
+const NAMES = ["store-1", "store-2", "store-3"];
+
+describe("The data of several earlier stores (S10)", function () {
+  this.timeout(60_000);
+  afterEach(removeDirectories);
+
+  for (const stuck of [[], ["store-1"], ["store-1", "store-2"]]) {
+    it(`all goes, but for ${stuck.length} that cannot be removed, of which each is told`, async () => {
+      const root = await makeDirectory();
+      const locations = NAMES.map((name) => join(root, name));
+      for (const location of locations) {
+        await mkdir(location);
+        for (const file of ["1.ldb", "2.ldb"]) await writeFile(join(location, file), "data");
+      }
+      const remove = (path: string): Promise<void> => {
+        const name = basename(dirname(path));
+        return stuck.includes(name) ? Promise.reject(new Error(name)) : nodeFileSystem.remove(path);
+      };
+      const told: string[] = [];
+      const old = new OldGenerations({
+        locations,
+        fileSystem: { ...nodeFileSystem, remove },
+        onNotRemoved: ({ message }) => void told.push(message),
+      });
+      await until("the others are gone", async () => (await readdir(root)).length === stuck.length);
+      await old.stop();
+      expect(await readdir(root)).to.have.members(stuck);
+      expect(told).to.deep.equal(stuck);
+    });
+  }
+});

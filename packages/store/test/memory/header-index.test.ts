@@ -1,0 +1,250 @@
+import { expect } from "chai";
+import { Entry, HeaderCache } from "../../dist/memory/header-cache.js";
+import { HeaderIndex } from "../../dist/memory/header-index.js";
+import { ROOT_NUMBERS_MAX, encodeHeader, headerBytesMax } from "../../dist/record/record.js";
+import { ValueSlabs } from "../../dist/memory/value-slabs.js";
+import type { Version } from "../../dist/record/version.js";
+import type { Random } from "../support/random.js";
+import { withSeeds } from "../support/random.js";
+
+/** All of a version but its value and where that is. */
+type Header = Omit<Version, "source" | "valueStart" | "valueEnd">;
+
+const NO_BYTES = Buffer.alloc(0);
+
+function randomHeader(random: Random, key: string): Header {
+  const deleted = random.chance(0.2);
+  const numbers = (count: number): number[] => Array.from({ length: count }, () => random.below(2 ** 31));
+  return {
+    key,
+    modRevision: 1 + random.below(2 ** 31),
+    sub: random.below(100),
+    createRevision: deleted ? 0 : random.below(2 ** 31),
+    version: deleted ? 0 : 1 + random.below(1_000),
+    lease: deleted ? 0 : random.below(3),
+    previous: random.below(2 ** 31),
+    rank: random.below(20),
+    roots: numbers(2 * random.below(6)),
+    bases: numbers(2 * random.below(3)),
+  };
+}
+
+function versionOf(header: Header): Version {
+  return { ...header, source: NO_BYTES, valueStart: header.version === 0 ? 0 : -1, valueEnd: 0 };
+}
+
+const KEY_BYTES_MAX = 64 * 1024;
+const SCRATCH = Buffer.alloc(KEY_BYTES_MAX + headerBytesMax(ROOT_NUMBERS_MAX));
+const NO_VALUES = new ValueSlabs(0);
+
+function find(index: HeaderIndex, key: string): boolean {
+  const bytes = Buffer.from(key, "latin1");
+  return index.find(bytes, 0, bytes.length);
+}
+
+/** What the index is told of a version whose value is nowhere in memory. */
+function entryOf(version: Version): Entry {
+  const entry = new Entry();
+  entry.source = SCRATCH;
+  entry.headerFrom = SCRATCH.write(version.key, "latin1");
+  entry.headerTo = encodeHeader(version, SCRATCH, entry.headerFrom);
+  entry.modRevision = version.modRevision;
+  entry.isEmpty = version.valueStart === version.valueEnd;
+  return entry;
+}
+
+/** Tells the index of a version whose value is nowhere in memory. */
+function tell(index: HeaderIndex, header: Header, newest = header.modRevision): void {
+  find(index, header.key);
+  index.set(entryOf(versionOf(header)), newest);
+}
+
+function told(index: HeaderIndex, key: string): Version | null {
+  return find(index, key) ? index.version(key, NO_VALUES) : null;
+}
+
+/** That of the i-th of many keys of 16 bytes. */
+function usualHeader(i: number): Header {
+  return {
+    key: `key-${i}`.padEnd(16),
+    modRevision: 1_000_000 + i,
+    sub: 0,
+    createRevision: 1_000 + i,
+    version: 3,
+    lease: 0,
+    previous: 500_000 + i,
+    rank: 1,
+    roots: [],
+    bases: [],
+  };
+}
+
+function headerOf({ source, valueStart, valueEnd, ...header }: Version): Header {
+  const elsewhere = valueStart === -1 && source.length > 0;
+  const none = header.version === 0 && valueStart === valueEnd;
+  if (!elsewhere && !none) expect.fail("a header has no value in memory");
+  return header;
+}
+
+describe("Headers that are kept without their values", () => {
+  it("S3: are those of the latest version that was told of, or none, however often the ring was written over", async () => {
+    await withSeeds(6, (random) => {
+      const index = new HeaderIndex(random.pick([0, 200, 1_000, 4_000, 17_000, 60_000, 1_000_000]), "a test");
+      const keys = Array.from(
+        { length: 1 + random.below(400) },
+        (_, i) =>
+          String.fromCharCode(random.below(256)).repeat(random.chance(0.02) ? 1_100 : random.below(30)) +
+          `${i}`,
+      );
+      const newestOf = new Map<string, Header>();
+      for (let i = 0; i < 2_000; i++) {
+        const key = random.pick(keys);
+        if (random.chance(0.5)) {
+          const header = randomHeader(random, key);
+          tell(index, header);
+          newestOf.set(key, header);
+        }
+        const asked = random.chance(0.5) ? key : random.pick(keys);
+        const found = told(index, asked);
+        if (found !== null) expect(headerOf(found)).to.deep.equal(newestOf.get(asked));
+      }
+    });
+  });
+
+  it("S3: are missed only where that is told: of keys that were pushed out, written over, or too long", async () => {
+    await withSeeds(6, (random) => {
+      const index = new HeaderIndex(random.pick([0, 1_000, 4_000, 17_000, 60_000]), "a test");
+      const newestOf = new Map<string, number>();
+      const long = random.chance(0.5) ? 0.02 : 0;
+      let missed = 0;
+      for (let i = 1; i <= 3_000; i++) {
+        const key = random.chance(long) ? "k".repeat(1_100) : random.below(300).toString(36);
+        tell(index, { ...usualHeader(0), key, modRevision: i });
+        newestOf.set(key, i);
+        const asked = random.chance(0.5) ? key : random.pick([...newestOf.keys()]);
+        if (find(index, asked)) continue;
+        missed += 1;
+        expect(newestOf.get(asked)).to.be.at.most(index.lostRevision);
+      }
+      expect(missed).to.be.at.least(index.bytes < 10_000 ? 100 : 0);
+    });
+  });
+
+  it("S3: tell of the oldest key of a hash that gave way to another one, while the ring has room", () => {
+    const cache = new HeaderCache(16 * 1024, "a test");
+    const hash = 7;
+    const isThere = (key: string): boolean => cache.find(Buffer.from(key), 0, key.length, hash);
+    let count = 0;
+    do {
+      count += 1;
+      const key = `${count}`;
+      expect(isThere(key)).to.equal(false);
+      cache.set(entryOf(versionOf({ ...usualHeader(0), key, modRevision: count })), hash, count);
+    } while (isThere("1"));
+    expect(count).to.be.above(8);
+    expect(cache.lostRevision).to.equal(1);
+    for (let i = 2; i <= count; i++) expect(isThere(`${i}`), `${i}`).to.equal(true);
+  });
+
+  it("S3: tell of the first one when the ring is full to its last byte, whatever the length of the keys", () => {
+    for (let length = 3; length <= 160; length++) {
+      const index = new HeaderIndex(16 * 1024, "a test");
+      const first = "1".padStart(length, "k");
+      for (let i = 1; i === 1 || find(index, first); i++)
+        tell(index, { ...usualHeader(0), key: `${i}`.padStart(length, "k"), modRevision: 2 ** 20 + i });
+      expect(index.lostRevision, `keys of ${length} bytes`).to.be.above(2 ** 20);
+    }
+  });
+
+  // An entry begins with the length of its key. Later keys that repeat this number look like the entry at whatever word it began.
+  for (const key of ["", "\x01", "\x02\x00"]) {
+    it(`S3: are not found in the bytes of later keys that look like the entry of a key of ${key.length} bytes`, () => {
+      const cache = new HeaderCache(16 * 1024, "a test");
+      const isThere = (name: string, hash: number): boolean =>
+        cache.find(Buffer.from(name, "latin1"), 0, name.length, hash);
+      const keep = (name: string, modRevision: number): void => {
+        const hash = modRevision * 1024;
+        isThere(name, hash);
+        cache.set(entryOf(versionOf({ ...usualHeader(0), key: name, modRevision })), hash, modRevision);
+      };
+      // The first entry moves the second to where the ring's next lap has the middle of a key.
+      keep("first".padEnd(100), 1);
+      keep(key, 2);
+      expect(isThere(key, 2 * 1024)).to.equal(true);
+      const alike = String.fromCharCode(key.length, 0).repeat(500);
+      const count = Math.ceil(cache.ring.length / alike.length);
+      for (let i = 0; i < count; i++) keep(`${alike}${i}`, 3 + i);
+      expect(isThere(key, 2 * 1024)).to.equal(false);
+    });
+  }
+
+  it("name the slab of a value however many there were", () => {
+    const index = new HeaderIndex(2 ** 16, "a test");
+    const version = versionOf(usualHeader(1));
+    for (const slab of [1, 2 ** 32 - 1, 2 ** 32, 2 ** 40 + 7]) {
+      const entry = entryOf(version);
+      Object.assign(entry, { slab, valueStart: 65_535, valueBytes: 2 ** 30, slot: 2 ** 32 - 1 });
+      find(index, version.key);
+      index.set(entry, version.modRevision);
+      expect(find(index, version.key)).to.equal(true);
+      expect([index.slab, index.slot]).to.deep.equal([slab, 2 ** 32 - 1]);
+    }
+  });
+
+  it("S3: go when a later one of the key finds no room", () => {
+    const index = new HeaderIndex(300, "a test");
+    const header = { key: "k", modRevision: 1, sub: 0, createRevision: 1, version: 1, lease: 0, previous: 0 };
+    tell(index, { ...header, rank: 0, roots: [], bases: [] });
+    expect(told(index, "k")?.modRevision).to.equal(1);
+    const roots = Array.from({ length: 100 }, () => 2 ** 40);
+    tell(index, { ...header, modRevision: 2, version: 2, rank: 0, roots, bases: [] });
+    expect(told(index, "k")).to.equal(null);
+  });
+
+  it("stay as long as there is room for them: 12,000 of keys of 16 bytes in a mebibyte, nearly all", () => {
+    const index = new HeaderIndex(2 ** 20, "a test");
+    const headers = Array.from({ length: 12_000 }, (_, i) => usualHeader(i));
+    for (const header of headers) tell(index, header);
+    const kept = headers.filter(({ key }) => told(index, key) !== null);
+    expect(kept.length).to.be.above(11_500);
+  });
+
+  it("take memory as keys come, and nearly all stay while there is more", () => {
+    const index = new HeaderIndex(2 ** 30, "a test");
+    const begun = index.bytes;
+    expect(begun).to.be.at.most(2 ** 23);
+    for (let i = 0; i < 200_000; i++) tell(index, usualHeader(i));
+    expect(index.bytes).to.be.above(1.2 * begun);
+    expect(index.bytes / 200_000).to.be.below(150);
+    let kept = 0;
+    for (let i = 0; i < 200_000; i++) {
+      const found = told(index, usualHeader(i).key);
+      if (found === null) continue;
+      kept += 1;
+      if (found.modRevision !== usualHeader(i).modRevision) expect.fail(`key ${i} has another's header`);
+    }
+    expect(kept).to.be.above(196_000);
+  });
+
+  it("take no memory for keys that are too long to be kept", () => {
+    const index = new HeaderIndex(64 * 1024 * 1024, "nowhere");
+    const { bytes } = index;
+    for (let i = 0; i < 500; i += 1) {
+      const header = { ...usualHeader(i), key: `key-${i}`.padEnd(60_000) };
+      tell(index, header);
+      expect(told(index, header.key)).to.equal(null);
+    }
+    expect(index.bytes).to.equal(bytes);
+  });
+
+  it("take no more memory for keys that are put again and again, however their headers grow and shrink", () => {
+    const index = new HeaderIndex(2 ** 30, "a test");
+    const roots = (count: number): number[] => Array.from({ length: 2 * count }, () => 2 ** 30);
+    const begun = index.bytes;
+    for (let round = 0; round < 20; round++)
+      for (let i = 0; i < 20_000; i++) tell(index, { ...usualHeader(i), roots: roots((round * 7 + i) % 10) });
+    expect(index.bytes).to.be.below(1.4 * begun);
+    for (let i = 0; i < 20_000; i += 100)
+      expect(told(index, usualHeader(i).key)?.roots).to.have.length(2 * ((19 * 7 + i) % 10));
+  });
+});

@@ -1,0 +1,91 @@
+import { expect } from "chai";
+import { EVERY_KEY } from "@raftkv/store";
+import type { HashedPart, KeysPart } from "@raftkv/store";
+import { makeDirectory, removeDirectories } from "../support/directory.js";
+import { applyInSplits, applyTo, modelOf, openWithGroup, randomLog } from "../support/log.js";
+import type { Operation } from "../support/model.js";
+import { Random, withSeeds } from "../support/random.js";
+
+const ALL = { start: Buffer.alloc(0), end: null };
+const atOnce = (): Promise<void> => Promise.resolve();
+
+type Limits = Omit<KeysPart, "start">;
+type Part = HashedPart & { readonly start: Uint8Array };
+
+/** One part after the other, of a store that is made of the log in its own way. */
+async function hashedParts(log: readonly Operation[], limits: Limits, random: Random): Promise<Part[]> {
+  const cacheBytes = random.pick([0, 1_000_000]);
+  const store = await openWithGroup(await makeDirectory(), { cacheBytes, headerBytesMax: cacheBytes });
+  await applyInSplits(store, log, log.length, random);
+  const parts: Part[] = [];
+  for (let start: Uint8Array | null = ALL.start; start !== null; start = parts.at(-1)?.next ?? null) {
+    parts.push({ start, ...(await store.hashSlowly(store.revision, { start, ...limits }, atOnce)) });
+  }
+  await store.close();
+  return parts;
+}
+
+/** Where parts begin that end with the key that fills them. */
+function expectedStarts(log: readonly Operation[], { bytesMax, keysMax }: Limits): string[] {
+  const starts = [""];
+  let [keys, bytes] = [0, 0];
+  for (const { key, value } of modelOf(log).range({ range: ALL })) {
+    if (keys >= keysMax || bytes >= bytesMax) {
+      starts.push(Buffer.from(key).toString("hex"));
+      [keys, bytes] = [0, 0];
+    }
+    keys += 1;
+    bytes += key.length + value.length;
+  }
+  return starts;
+}
+
+describe("The hashes of parts of the keys (promise 4)", function () {
+  this.timeout(60_000);
+  afterEach(removeDirectories);
+
+  it("each begin where the one before ended, are the same however a store came to them, and tell where two differ", async () => {
+    await withSeeds(6, async (random) => {
+      const log = randomLog(random, 300);
+      const ending = (value: string): Operation[] => [
+        ...log,
+        { kind: "put", key: Buffer.from("key-3"), value: Buffer.from(value) },
+      ];
+      const limits = { keysMax: 1 + random.below(5), bytesMax: random.pick([1, 100, Infinity]) };
+      const parts = await hashedParts(ending("1"), limits, random);
+      const starts = parts.map(({ start }) => Buffer.from(start).toString("hex"));
+      expect(starts).to.deep.equal(expectedStarts(ending("1"), limits));
+      expect(await hashedParts(ending("1"), limits, random)).to.deep.equal(parts);
+
+      const others = await hashedParts(ending("2"), limits, random);
+      const differing = parts.filter(({ hash }, i) => hash !== others[i]?.hash);
+      expect(differing).to.have.length(1);
+      const [{ next, start } = { next: null, start: Buffer.alloc(0) }] = differing;
+      expect(Buffer.compare(start, Buffer.from("key-3"))).to.be.at.most(0);
+      if (next !== null) expect(Buffer.compare(next, Buffer.from("key-3"))).to.equal(1);
+    });
+  });
+
+  it("tell whether the next one begins with the same key: who lacks that, or all that follow, would compare them with nobody", async () => {
+    const hashes = new Set<string | undefined>();
+    for (const keys of ["ab", "abd", "abdc"]) {
+      const log = keys.split("").map((key): Operation => ({
+        kind: "put",
+        key: Buffer.from(key),
+        value: Buffer.from("1"),
+      }));
+      const [first] = await hashedParts(log, { keysMax: 2, bytesMax: Infinity }, new Random(1));
+      hashes.add(first?.hash);
+    }
+    expect(hashes.size).to.equal(3);
+  });
+
+  it("are that of the contents where one part has all keys", async () => {
+    const log = randomLog(new Random(31), 300);
+    const store = await openWithGroup(await makeDirectory());
+    await applyTo(store, log, log.length);
+    const { hash, next } = await store.hashSlowly(store.revision, EVERY_KEY, atOnce);
+    expect([hash, next]).to.deep.equal([modelOf(log).hash(store.revision), null]);
+    await store.close();
+  });
+});

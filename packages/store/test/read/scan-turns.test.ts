@@ -1,0 +1,67 @@
+import { expect } from "chai";
+import { isTimeLeft, scanTurn } from "../../dist/read/scan-turns.js";
+import { nextTurn } from "../../dist/bytes/turns.js";
+
+describe("scans that go on at one time (C5)", () => {
+  const now = performance.now.bind(performance);
+  let clockMs = 1_000;
+  beforeEach(() => {
+    performance.now = () => clockMs;
+  });
+  afterEach(() => {
+    performance.now = now;
+  });
+
+  /** As a scan does: asks before each step, which takes half a millisecond, and goes on behind a promise. */
+  async function scan(steps: number, onStep: () => void, isFirst = false): Promise<void> {
+    for (let step = 0; step < steps; step += 1) {
+      if (!isTimeLeft()) await scanTurn(isFirst);
+      clockMs += 0.5;
+      onStep();
+      await Promise.resolve();
+    }
+  }
+
+  it("share 2 ms of each turn of the event loop, and all get on", async () => {
+    const stepsOf = Array.from({ length: 20 }, () => 0);
+    const all = { areDone: false };
+    const scans = Promise.all(
+      stepsOf.map((_, i) => scan(30, () => (stepsOf[i] = (stepsOf[i] ?? 0) + 1))),
+    ).then(() => (all.areDone = true));
+    let longestMs = 0;
+    let turns = 0;
+    let mostApart = 0;
+    while (!all.areDone) {
+      const beganMs = clockMs;
+      await nextTurn();
+      longestMs = Math.max(longestMs, clockMs - beganMs);
+      turns += 1;
+      mostApart = Math.max(mostApart, Math.max(...stepsOf) - Math.min(...stepsOf));
+    }
+    await scans;
+    expect(stepsOf).to.deep.equal(Array.from({ length: 20 }, () => 30));
+    // Between two looks of this test there may be the end of one turn and the beginning of the next.
+    expect(longestMs).to.be.at.most(4.5);
+    expect(turns).to.be.at.least((20 * 30 * 0.5) / 4.5);
+    expect(mostApart, "one that was ahead").to.be.at.most(8);
+  });
+
+  it("for an entry wait for no other: everything that is written waits for them", async () => {
+    let done = 0;
+    const readers = Promise.all(Array.from({ length: 20 }, () => scan(30, () => (done += 1))));
+    await nextTurn();
+    const before = done;
+    await scan(12, () => {}, true);
+    expect(done - before, "steps of readers meanwhile").to.be.below(40);
+    await readers;
+  });
+
+  it("do not wait where there is time", async () => {
+    await nextTurn();
+    let turns = 0;
+    const count = setImmediate(() => (turns += 1));
+    await scan(3, () => {});
+    expect(turns).to.equal(0);
+    clearImmediate(count);
+  });
+});
