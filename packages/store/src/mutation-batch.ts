@@ -9,27 +9,30 @@ import { UNNOTED } from "./disk/pack-notes.js";
 import type { Position } from "./record/position.js";
 import { keyValueOf, valued } from "./read/range.js";
 import { attachedKey } from "./record/record-keys.js";
-import type { Unsettled } from "./memory/unsettled.js";
+import type { Memtables } from "./memory/memtable.js";
 import { isDeletion } from "./record/version.js";
 import type { CheckpointMarks } from "./record/version.js";
 import type { WriteQueue } from "./disk/write-queue.js";
 
-/** What a batch changes: the store's own parts, which it shares with nobody else while the batch is open. */
+/** The parts of the store that a batch changes. Nothing else changes them while the batch is open. */
 export interface BatchTarget {
   readonly latest: LatestVersions;
-  readonly unsettled: Unsettled;
+  readonly memtables: Memtables;
   readonly queue: WriteQueue;
   readonly history: History;
   readonly marks: CheckpointMarks;
   readonly leaving: Set<string>;
-  /** Told how many keys are attached to a lease, less those that are taken off it. */
+  /** Called with the net number of keys that were attached to a lease. */
   readonly onLeaseKeys: (lease: number, change: number) => void;
   /** The store's position, moved on by the batch. */
   readonly position: { -readonly [Field in keyof Position]: Position[Field] };
 }
 
 const NOTHING = Buffer.alloc(0);
-/** Of an entry with more changes nothing is noted: who listens reads them from the store, in short turns (C5). */
+/**
+ * An entry with more changes is not reported to the listener, which reads them from the store in short turns
+ * (C5).
+ */
 const NOTED_CHANGES_MAX = 4_096;
 
 /**
@@ -41,13 +44,13 @@ const NOTED_CHANGES_MAX = 4_096;
  */
 export class MutationBatch {
   readonly #target: BatchTarget;
-  /** What changes move on: the store's own, or a copy of it while they are written ahead. */
+  /** The position that changes advance: the store's own, or a copy while they are written ahead. */
   #position: BatchTarget["position"];
-  /** How many keys changes that are written ahead attach to a lease, less those that they take off it. */
+  /** The net number of keys that the changes written ahead attach to each lease. */
   readonly #leaseKeys = new Map<number, number>();
   #sub = 0;
   #changedInEntry = false;
-  /** The revision before the batch's first one, when somebody wants to be told of its changes. */
+  /** The revision before the batch's first one, if a listener wants its changes. */
   #notedFrom: number | null = null;
 
   constructor(target: BatchTarget) {
@@ -56,8 +59,8 @@ export class MutationBatch {
   }
 
   /**
-   * What is written from here on is of the entry that is begun next, over as many turns as it takes (C5). Nobody sees any of it until then: all who read go by
-   * the revision, as they do of what came since.
+   * The changes from here on belong to the next entry, and may take many turns (C5). Readers ignore revisions
+   * above the store's, so they see none of them until that entry is begun.
    */
   writeAhead(): void {
     this.#position = { ...this.#target.position };
@@ -78,7 +81,7 @@ export class MutationBatch {
     else this.#showAhead();
   }
 
-  /** Begins what shares a revision without a log's entry behind it: a direct write. */
+  /** Begins a direct write: changes that share a revision, without an entry of the log. */
   beginTransaction(): void {
     this.#sub = 0;
     this.#changedInEntry = false;
@@ -96,7 +99,7 @@ export class MutationBatch {
     return latest === null || isDeletion(latest) ? null : valued(this.#target, latest, Buffer.from(bytes));
   }
 
-  /** The same with an empty value. */
+  /** As `get`, with an empty value. */
   peek(key: Uint8Array): KeyValue | null {
     const bytes = asBuffer(key);
     const latest = this.#target.latest.get(bytes);
@@ -108,7 +111,7 @@ export class MutationBatch {
     return this.putPlaced(placed(key, value), lease);
   }
 
-  /** The same of bytes within others, which are copied. */
+  /** As `put`, for a key and a value that lie within larger buffers. Both are copied. */
   putPlaced(put: PlacedPut, lease: number): number {
     this.#target.latest.lookUpBefore(put);
     return this.#change(put, true, lease);
@@ -134,18 +137,18 @@ export class MutationBatch {
     position.floor = floor;
   }
 
-  /** Begins to note the changes, or not to. */
+  /** Says whether this batch's changes are to be reported to a listener. */
   noteChanges(noted: boolean): void {
     this.#notedFrom = noted ? this.revision : null;
   }
 
-  /** What was noted, in order; null when nothing was to be. */
+  /** Returns the batch's changes in order; null if they are not to be reported. */
   takeChanges(): Change[] | null {
     const from = this.#notedFrom;
     this.#notedFrom = null;
     if (from === null) return null;
     const changes: Change[] = [];
-    for (const version of this.#target.unsettled.since(from + 1))
+    for (const version of this.#target.memtables.since(from + 1))
       changes.push(changeOf(version, Buffer.from(version.key, "latin1")));
     return changes;
   }
@@ -157,7 +160,7 @@ export class MutationBatch {
     this.#position.revision += 1;
   }
 
-  /** What was written ahead takes effect, in one step. */
+  /** Makes the changes that were written ahead take effect, in one step. */
   #showAhead(): void {
     const { onLeaseKeys, position } = this.#target;
     position.revision = this.#position.revision;
@@ -168,16 +171,16 @@ export class MutationBatch {
     if (this.#sub > NOTED_CHANGES_MAX) this.#notedFrom = null;
   }
 
-  /** The version before was looked up. */
+  /** The caller has looked up the version that this change replaces. */
   #change(put: PlacedPut, isPut: boolean, lease: number): number {
     this.takeRevision();
-    const { latest, unsettled, queue, marks, leaving } = this.#target;
+    const { latest, memtables, queue, marks, leaving } = this.#target;
     const position = this.#position;
     if (leaving.size > 0) leaving.delete(nameOf(put));
     const { lease: leaseBefore, modRevision: revisionBefore, version: versionBefore } = latest.before;
     latest.add(put, { modRevision: position.revision, sub: this.#sub, isPut, lease }, marks);
-    const { last } = unsettled.appended;
-    // A deletion that was the latest version goes by itself.
+    const { last } = memtables.appended;
+    // The collection removes a replaced deletion on its own account.
     const superseded = versionBefore > 0 ? revisionBefore : 0;
     queue.change(last, position.revision, this.#sub, isPut ? superseded : UNNOTED);
     this.#sub += 1;

@@ -10,7 +10,7 @@ import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
 import { levelOfLatestPath } from "./disk/database.js";
 import { databasePath, generationsIn } from "./disk/generations.js";
 import { levelFailure } from "./disk/level-failure.js";
-import type { StoreDisk, StoreOptions } from "./options.js";
+import type { StoreDisk, ResolvedOptions } from "./options.js";
 import { storeParts } from "./readable-store.js";
 import type { StoreParts } from "./readable-store.js";
 import { changesAfter } from "./record/record-keys.js";
@@ -33,7 +33,7 @@ export interface OpenedStore {
  */
 export async function openAtCheckpoint(
   directory: string,
-  options: StoreOptions,
+  options: ResolvedOptions,
   disk: StoreDisk,
 ): Promise<OpenedStore> {
   const { fileSystem } = disk;
@@ -42,7 +42,7 @@ export async function openAtCheckpoint(
   // A process that was killed behind the rename left a name that may be in memory only. Records would be written on
   // the strength of it, and a power loss would bring the old checkpoint back under them (W11).
   await fileSystem.syncDirectory(directory);
-  // A snapshot whose installation the log may ask to be completed, which is settled by who knows the log (S10).
+  // The log may ask for this snapshot to be installed; `settleSnapshot` decides that (S10).
   const incoming = await readCheckpointAt(fileSystem, incomingPath(directory));
   const found = await generationsIn(directory, fileSystem);
   // Never the number of one that is discarded: a removal that a power loss takes back must not mix with what is new.

@@ -8,36 +8,53 @@ import type { FsmSyncMode } from "./sync-mode.js";
 
 const MIB = 1024 * 1024;
 
-/** The knobs of a store. docs/decisions/0004-store-layout.md has the measurements behind the defaults. */
-export interface StoreOptions extends DatabaseOptions {
-  /** For writes that come out of the log. */
+/** The knobs of a store, with the defaults filled in. docs/decisions/0004-store-layout.md has the measurements behind them. */
+export interface ResolvedOptions extends DatabaseOptions {
+  /** The sync mode of writes that come out of the log. */
   readonly mode: FsmSyncMode;
-  /** Memory for values of latest versions; to it comes what LevelDB has not got yet. */
+  /** The size of the cache of latest values. The memtables come on top of it. */
   readonly cacheBytes: number;
-  /** Memory for what is known of keys without their values, at most; it is taken as keys come. */
+  /** The limit of the index of keys, which grows as keys come. */
   readonly headerBytesMax: number;
-  /** Changes that may be in memory and in the log, but not in LevelDB yet. */
+  /** The limit of changes that are in memory and in the log, but not in LevelDB yet. */
   readonly unwrittenBytesMax: number;
-  /** Latest versions whose records are in memory only, overhead included, that bring their being written; twice as much at most. */
-  readonly unsettledBytesMax: number;
+  /**
+   * The memtable of latest versions is flushed at this size, overhead included. Writes wait at twice this
+   * size.
+   */
+  readonly memtableBytesMax: number;
   /** A larger value is stored once, with its change, and not with the latest version. */
   readonly inlineValueBytesMax: number;
-  /** Removals in one batch of the collection, which is durable before the next; a window has 256 times as many revisions. */
+  /**
+   * The collection removes this many records in one durable batch. Its window has 256 times as many
+   * revisions.
+   */
   readonly collectedPerStep: number;
   /** Called once when the store failed: a write may fail in the background, with nobody waiting for it (S9). */
   readonly onFailure: (error: StoreFailedError) => void;
-  /** Called when the data of an earlier store, in whose place this one came, could not be removed. The next opening tries again. */
+  /** Called when the data of a replaced store could not be removed. The next opening tries again. */
   readonly onNotRemoved: (error: Error) => void;
-  /** Told while the store opens of so many records more that were gone through: with many, or a slow disk, it takes its time. */
+  /**
+   * Reports the progress of an opening, which can take long: the number of records processed since the last
+   * call.
+   */
   readonly onOpening: (records: number) => void;
 }
 
-const DEFAULTS: StoreOptions = {
+/** The knobs as callers give them. `memtableBytesMax` is optional, so that a value with only its alias has this type. */
+export interface StoreOptions extends Omit<ResolvedOptions, "memtableBytesMax"> {
+  /** The memtable of latest versions is flushed at this size. Writes wait at twice this size. */
+  readonly memtableBytesMax?: number;
+  /** @deprecated Use `memtableBytesMax`, which wins if both are given. */
+  readonly unsettledBytesMax: number;
+}
+
+const DEFAULTS: ResolvedOptions = {
   mode: "nosync",
   cacheBytes: 40 * MIB,
   headerBytesMax: 1024 * MIB,
   unwrittenBytesMax: 2 * MIB,
-  unsettledBytesMax: 64 * MIB,
+  memtableBytesMax: 64 * MIB,
   inlineValueBytesMax: 64,
   collectedPerStep: 32_768,
   writeBufferBytes: 2 * MIB,
@@ -62,13 +79,15 @@ export const REAL_DISK: StoreDisk = { fileSystem: nodeFileSystem, openDatabase }
  * Fills in the defaults.
  * @throws {StoreError} INVALID_ARGUMENT: a size that is no whole number.
  */
-export function storeOptions(options: Partial<StoreOptions>): StoreOptions {
-  const complete = { ...DEFAULTS, ...options };
+export function storeOptions(options: Partial<StoreOptions>): ResolvedOptions {
+  const { unsettledBytesMax: alias = DEFAULTS.memtableBytesMax, ...others } = options;
+  checkSize("unsettledBytesMax", alias);
+  const complete = { ...DEFAULTS, memtableBytesMax: alias, ...others };
   for (const name of [
     "cacheBytes",
     "headerBytesMax",
     "unwrittenBytesMax",
-    "unsettledBytesMax",
+    "memtableBytesMax",
     "inlineValueBytesMax",
     "collectedPerStep",
     "writeBufferBytes",
@@ -76,10 +95,13 @@ export function storeOptions(options: Partial<StoreOptions>): StoreOptions {
     "blockBytes",
     "tableBytes",
   ] as const) {
-    const value = complete[name];
-    if (!Number.isSafeInteger(value) || value < 0) {
-      throw new StoreError("INVALID_ARGUMENT", `${name} is ${value}, it must be a whole number, 0 or more`);
-    }
+    checkSize(name, complete[name]);
   }
   return complete;
+}
+
+function checkSize(name: string, value: number): void {
+  if (!Number.isSafeInteger(value) || value < 0) {
+    throw new StoreError("INVALID_ARGUMENT", `${name} is ${value}, it must be a whole number, 0 or more`);
+  }
 }

@@ -11,7 +11,7 @@ import type { KeyValue } from "./record/key-value.js";
 import { LatestVersions } from "./memory/latest-versions.js";
 import { keysOfLease, loadLease, loadRange } from "./read/loaded-range.js";
 import type { LeaseKeys, LoadedRange } from "./read/loaded-range.js";
-import type { StoreOptions } from "./options.js";
+import type { ResolvedOptions } from "./options.js";
 import { EMPTY_POSITION } from "./record/position.js";
 import type { Position } from "./record/position.js";
 import { readRange } from "./read/range.js";
@@ -22,7 +22,7 @@ import { collectState } from "./checkpoint/small-state.js";
 import type { SmallStateSlices } from "./checkpoint/small-state.js";
 import { sizesOf } from "./disk/sizes.js";
 import type { StoreSizes } from "./disk/sizes.js";
-import { Unsettled } from "./memory/unsettled.js";
+import { Memtables } from "./memory/memtable.js";
 import { ValueSlabs } from "./memory/value-slabs.js";
 import { WriteQueue } from "./disk/write-queue.js";
 
@@ -52,25 +52,25 @@ export interface StateHash {
   readonly hash: string;
 }
 
-/** What stands at one revision, for who reads it in many steps: it stays, however far the floor is raised meanwhile. */
+/** One revision, held for a read of many steps. It stays readable however far the floor is raised. */
 export interface HeldRevision {
   readonly revision: number;
   /** As `Store.get`. */
   get(key: Uint8Array): KeyValue | null;
-  /** The same with an empty value. */
+  /** As `get`, with an empty value. */
   peek(key: Uint8Array): KeyValue | null;
   /** As `Store.range` and `Store.rangeList`; the query's own revision does not count. */
   range(query: RangeQuery): Promise<RangeResult>;
   rangeList(query: RangeQuery): Promise<RangeList>;
-  /** To be called in the end: until then history from that revision on is not collected. */
+  /** Ends the hold. Until then, history from this revision on is not collected. */
   release(): void;
 }
 
-/** What reading and writing share. */
+/** The parts that reading and writing share. */
 export interface StoreParts {
   readonly database: Database;
   readonly queue: WriteQueue;
-  readonly unsettled: Unsettled;
+  readonly memtables: Memtables;
   readonly latest: LatestVersions;
   readonly history: History;
   readonly pins: RevisionPins;
@@ -81,26 +81,26 @@ export interface StoreParts {
 export function storeParts(
   database: Database,
   checkpoint: Checkpoint | null,
-  options: StoreOptions,
+  options: ResolvedOptions,
 ): StoreParts {
   const { index, term, revision, floor, keys } = checkpoint ?? EMPTY_POSITION;
   const { unwrittenBytesMax } = options;
   const queue = new WriteQueue(database, { revision, unwrittenBytesMax });
   const slabs = new ValueSlabs(options.cacheBytes);
-  const unsettled = new Unsettled(revision, slabs, database.location);
-  const latest = new LatestVersions(database, options, { slabs, unsettled });
+  const memtables = new Memtables(revision, slabs, database.location);
+  const latest = new LatestVersions(database, options, { slabs, memtables });
   return {
     database,
     queue,
-    unsettled,
+    memtables,
     latest,
-    history: new History(database, unsettled, queue, latest),
+    history: new History(database, memtables, queue, latest),
     pins: new RevisionPins(),
     position: { index, term, revision, floor, keys },
   };
 }
 
-/** What can be read of a store. */
+/** The reading half of a store. */
 export abstract class ReadableStore {
   protected readonly parts: StoreParts;
   #lastHash: { readonly revision: number; readonly hash: Promise<string> } | null = null;
@@ -112,7 +112,7 @@ export abstract class ReadableStore {
   /** Throws when the store is closed or has failed. */
   protected abstract assertServing(): void;
 
-  /** One moment: called between two batches, and to be taken to the end. */
+  /** Returns the small state of this moment. It is called between two batches, and always read to the end. */
   protected abstract sampleState(): SmallStateSlices;
 
   /** Counts the transactions that changed a key, as in etcd; 0 in an empty store. */
@@ -163,15 +163,16 @@ export abstract class ReadableStore {
     return withArray(await this.rangeList(query));
   }
 
-  /** The same without an object for each entry: for whoever encodes them. */
+  /** As `range`, without an object for each entry, for callers that only encode them. */
   async rangeList(query: RangeQuery): Promise<RangeList> {
     const revision = this.#readable(query.revision);
     return this.#reading(revision, () => readRange(this.parts, query, revision));
   }
 
   /**
-   * The same of the current revision, for an entry that is to be applied next: what it finds is held until that is handed over, so that the
-   * entry looks up none of it again (C5): no value either, where `needsValues`. Nothing may be applied until it resolves.
+   * Reads a range at the current revision for the next entry to be applied. The versions found, and with
+   * `needsValues` their values, stay in memory until that entry is handed over, so it need not read them
+   * again (C5). Nothing may be applied until this resolves.
    */
   async rangeForEntry(query: Omit<RangeQuery, "revision">, needsValues = false): Promise<RangeList> {
     this.assertServing();
@@ -183,7 +184,8 @@ export abstract class ReadableStore {
   }
 
   /**
-   * Holds on to a revision. Who holds it can read it as long as the store is open; to all others it is gone once it is compacted (S8).
+   * Holds a revision. The holder can read it as long as the store is open; other readers lose it once it is
+   * compacted (S8).
    * @throws {FutureRevisionError} the revision is above the current one.
    * @throws {CompactedError} the revision is below the compaction floor.
    */
@@ -221,7 +223,9 @@ export abstract class ReadableStore {
     return this.#reading(fromRevision - 1, () => listChanges(this.parts, fromRevision, revision, limit));
   }
 
-  /** What is alive in a range now: for an entry that reads it. Nothing may be applied until it resolves. */
+  /**
+   * Loads the live keys of a range for an entry that reads it. Nothing may be applied until this resolves.
+   */
   async loadRange(range: KeyRange): Promise<LoadedRange> {
     this.assertServing();
     const { revision } = this.parts.position;
@@ -259,8 +263,8 @@ export abstract class ReadableStore {
   }
 
   /**
-   * Hashes a part of the contents at `revision`, at the pace of the caller; nothing is kept of it. What it needs is held on to from the call on, and so
-   * is all newer history: the smaller the part, the shorter.
+   * Hashes a part of the contents at `revision`, at the caller's pace, and does not cache the result. It
+   * holds back the collection of all history from that revision on, so small parts are better.
    * @throws {CompactedError} `revision` is below the compaction floor.
    */
   async hashSlowly(asked: number, part: KeysPart, pace: Pace): Promise<HashedPart> {
@@ -301,18 +305,18 @@ export abstract class ReadableStore {
     }
   }
 
-  /** Reads over several turns: what `revision` needs stays, whatever the floor is raised to meanwhile. */
+  /** Runs a read of several turns, and keeps `revision` from being collected meanwhile. */
   async #reading<Result>(revision: number, read: () => Promise<Result>): Promise<Result> {
     try {
       return await this.parts.pins.during(revision, read);
     } catch (error) {
-      // LevelDB was closed under it; the reason is told instead.
+      // If LevelDB was closed during the read, the caller gets the reason for that instead.
       this.assertServing();
       throw error;
     }
   }
 
-  /** The revision to read, by default the current one, if it can be (S8). */
+  /** Returns the revision to read, by default the current one. Throws if it cannot be read (S8). */
   #readable(asked: number | undefined): number {
     this.assertServing();
     const { revision, floor } = this.parts.position;

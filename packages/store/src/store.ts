@@ -11,10 +11,10 @@ import { OldGenerations } from "./disk/old-generations.js";
 import { openAtCheckpoint } from "./open.js";
 import type { OpenedStore } from "./open.js";
 import { REAL_DISK, storeOptions } from "./options.js";
-import type { StoreDisk, StoreOptions } from "./options.js";
+import type { ResolvedOptions, StoreDisk, StoreOptions } from "./options.js";
 import { ReadableStore } from "./readable-store.js";
 import type { Applied } from "./readable-store.js";
-import { Settler } from "./checkpoint/settler.js";
+import { Flusher } from "./checkpoint/flusher.js";
 import { collectState } from "./checkpoint/small-state.js";
 import type { SmallStateSlices } from "./checkpoint/small-state.js";
 import { SnapshotReader } from "./snapshot/snapshot-reader.js";
@@ -29,14 +29,15 @@ export type Mutation =
   | { readonly kind: "delete"; readonly key: Uint8Array }
   | { readonly kind: "setState"; readonly name: string; readonly value: Uint8Array };
 
-/** Who writes a store out of a log. */
+/** The state machine that writes a store from its log. */
 export interface AttachedGroup {
   /**
-   * The group's small state as of the last entry applied, whatever is applied before the last slice is taken; bytes that were given are
-   * not to be changed later. Called synchronously, in the turn in which a checkpoint is sampled, and taken to the end.
+   * Returns the group's small state as of the last entry applied, even if more is applied before the last
+   * slice is taken. Returned bytes must not change later. It is called in the turn in which a checkpoint is
+   * sampled, and always read to the end.
    */
   smallState(): SmallStateSlices;
-  /** Told how many keys an entry attaches to a lease, less those that it takes off or deletes, as that takes effect. */
+  /** Called when an entry takes effect, with the net number of keys that it attached to a lease. */
   leaseKeys?(lease: number, change: number): void;
 }
 
@@ -44,18 +45,18 @@ export interface AttachedGroup {
 export interface PrefixDeletion {
   /** The revision of the delete, or the current one when nothing was there to delete. */
   readonly revision: number;
-  /** Keys that were there. */
+  /** The number of keys deleted. */
   readonly deleted: number;
 }
 
-/** What writing an entry ahead takes of one turn of the event loop. Other entries wait for it, and scans have a time of their own. */
+/** Writing an entry ahead may take this much of a turn of the event loop. Scans have a separate share. */
 const WRITING_TURN_MS = 4;
 const ALREADY_DURABLE: WhenDurable = () => Promise.resolve();
 
 /** The multi-version key-value store of one group. docs/reference/storage-format.md shows what is on disk. */
 export class Store extends ReadableStore {
-  readonly #options: StoreOptions;
-  readonly #settler: Settler;
+  readonly #options: ResolvedOptions;
+  readonly #flusher: Flusher;
   readonly #checkpointer: Checkpointer;
   readonly #collector: Collector;
   readonly #oldGenerations: OldGenerations;
@@ -64,18 +65,19 @@ export class Store extends ReadableStore {
   readonly #directState: Map<string, Uint8Array>;
   readonly #undoneChanges: number;
   /**
-   * Told what each batch changed, in order, once its results may be told; reads show it earlier than that. Of a batch with an entry that changed thousands of
-   * keys nothing is told: who listens sees that revisions are missing, and reads them (C5). Set by the node; nothing is made for it while it is null.
+   * Called with the changes of each batch, in order, once its results may be answered; reads show them
+   * earlier. A batch in which one entry changed thousands of keys is skipped: the listener sees the gap in
+   * the revisions, and reads them (C5). While this is null, no changes are gathered.
    */
   onChanges: ((changes: readonly Change[]) => void) | null = null;
   #group: AttachedGroup | null = null;
   #batchOpen = false;
   #failure: StoreFailedError | null = null;
   #closing: Promise<void> | null = null;
-  /** While a snapshot is being opened: settled when the next entries may follow. */
+  /** While a snapshot is being opened, this resolves when the next entries may follow. */
   #snapshotOpening: Promise<void> | null = null;
 
-  private constructor(directory: string, opened: OpenedStore, options: StoreOptions, disk: StoreDisk) {
+  private constructor(directory: string, opened: OpenedStore, options: ResolvedOptions, disk: StoreDisk) {
     const { parts, checkpoint, generation, old } = opened;
     super(parts);
     const { queue, position } = parts;
@@ -91,16 +93,16 @@ export class Store extends ReadableStore {
       collected: this.#collector.collected,
     });
     const state = (): SmallStateSlices => this.sampleState();
-    const { inlineValueBytesMax, collectedPerStep, tableBytes, unsettledBytesMax } = options;
-    this.#settler = new Settler({
+    const { inlineValueBytesMax, collectedPerStep, tableBytes, memtableBytesMax } = options;
+    this.#flusher = new Flusher({
       ...parts,
       fileSystem,
       inlineValueBytesMax,
-      unsettledBytesMax,
+      memtableBytesMax,
       onFailure,
     });
     this.#checkpointer = new Checkpointer(
-      { settler: this.#settler, directory, fileSystem, generation, sample, state, marks, onFailure },
+      { flusher: this.#flusher, directory, fileSystem, generation, sample, state, marks, onFailure },
       checkpoint,
     );
     const leaving = new Set<string>();
@@ -175,8 +177,9 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * Writes what the entry that is begun next changes, over as many turns as it takes (C5): `changes` hands one to the batch with each step. Nobody sees any of it
-   * before the entry is begun, and checkpoints and snapshots wait for its end (S5).
+   * Writes the changes of the next entry over as many turns as it takes (C5). Each step of `changes` adds one
+   * to the batch. Readers see none of them before the entry is begun, and checkpoints and snapshots wait for
+   * its end (S5).
    */
   async writeAhead(batch: MutationBatch, changes: Iterator<unknown>): Promise<void> {
     batch.writeAhead();
@@ -309,7 +312,7 @@ export class Store extends ReadableStore {
       if (this.#failure === null) await this.parts.queue.drained();
     } finally {
       await this.#checkpointer.idle();
-      await this.#settler.idle();
+      await this.#flusher.idle();
       await this.parts.queue.close();
       await this.parts.database.close();
       await removalStopped;
@@ -360,7 +363,7 @@ export class Store extends ReadableStore {
     const wait = this.parts.queue.handOver(sync);
     if (wait !== null) await wait;
     if (changes !== null && changes.length > 0) this.onChanges?.(changes);
-    const room = this.#settler.relieve();
+    const room = this.#flusher.relieve();
     if (room !== null) await room;
     if (this.#snapshotOpening !== null) await this.#snapshotOpening;
   }

@@ -90,7 +90,7 @@ const history = record({
   cacheBytes: constantFrom(0, 5_000, 1_000_000),
   headerBytesMax: constantFrom(0, 2_000, 1_000_000),
   unwrittenBytesMax: constantFrom(0, 1_000_000),
-  unsettledBytesMax: constantFrom(0, 3_000, 1_000_000),
+  memtableBytesMax: constantFrom(0, 3_000, 1_000_000),
   collectedPerStep: constantFrom(4, 30, 40_000),
 });
 type History = typeof history extends Arbitrary<infer Value> ? Value : never;
@@ -203,9 +203,9 @@ class Life {
   }
 
   async #open(): Promise<Store> {
-    const { cacheBytes, headerBytesMax, unwrittenBytesMax, unsettledBytesMax, collectedPerStep } =
+    const { cacheBytes, headerBytesMax, unwrittenBytesMax, memtableBytesMax, collectedPerStep } =
       this.#history;
-    const options = { cacheBytes, headerBytesMax, unwrittenBytesMax, unsettledBytesMax, collectedPerStep };
+    const options = { cacheBytes, headerBytesMax, unwrittenBytesMax, memtableBytesMax, collectedPerStep };
     const store = await openWithGroup(this.#directory, options, this.#disk);
     expect(store.revision).to.equal(this.#model.revisionAt[store.applied.index]);
     return store;

@@ -46,7 +46,7 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", fun
           {
             cacheBytes: random.pick([0, 20_000, 10_000_000]),
             headerBytesMax: random.pick([0, 5_000, 10_000_000]),
-            unsettledBytesMax: random.pick([5_000, 10_000_000, 10_000_000]),
+            memtableBytesMax: random.pick([5_000, 10_000_000, 10_000_000]),
             collectedPerStep: random.pick([20, 40_000, 40_000]),
           },
           disk,
@@ -101,7 +101,7 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", fun
       const directory = join(root, "before", "1");
       const disk = new RecordingDisk();
       for (const entries of discarded) {
-        const killed = await openWithGroup(directory, { unsettledBytesMax: 0 }, disk);
+        const killed = await openWithGroup(directory, { memtableBytesMax: 0 }, disk);
         await applyTo(killed, operations, entries);
         await killed.close();
       }

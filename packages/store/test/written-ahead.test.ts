@@ -57,7 +57,7 @@ describe("An entry that is written ahead", function () {
   this.timeout(60_000);
   afterEach(removeDirectories);
 
-  it("S5: is seen by nobody before it takes effect, and whole from then on, whatever is settled meanwhile", async () => {
+  it("S5: is seen by nobody before it takes effect, and whole from then on, whatever is flushed meanwhile", async () => {
     await withSeeds(6, async (random) => {
       const before: Operation[] = [
         ...randomLog(random, 200),
@@ -69,7 +69,7 @@ describe("An entry that is written ahead", function () {
       const directory = await makeDirectory();
       const options = {
         headerBytesMax: random.pick([0, 3_000, 1_000_000]),
-        unsettledBytesMax: random.pick([3_000, 1_000_000]),
+        memtableBytesMax: random.pick([3_000, 1_000_000]),
       };
       let store = await openWithGroup(directory, options);
       await applyInSplits(store, log, 200, random);

@@ -3,7 +3,7 @@ import type { Checkpoint } from "./checkpoint-file.js";
 import { invariant } from "../bytes/errors.js";
 import type { FileSystem } from "../disk/file-system.js";
 import type { Position } from "../record/position.js";
-import type { Settler } from "./settler.js";
+import type { Flusher } from "./flusher.js";
 import { collectState } from "./small-state.js";
 import type { SmallStateSlices } from "./small-state.js";
 
@@ -12,14 +12,14 @@ export type WhenDurable = (index: number) => Promise<void>;
 
 export interface CheckpointSource {
   readonly fileSystem: FileSystem;
-  readonly settler: Settler;
+  readonly flusher: Flusher;
   readonly directory: string;
   readonly generation: number;
-  /** Called when a checkpoint is sampled: between two batches, so it is one moment. */
+  /** Returns the store's position. It is called between two batches. */
   readonly sample: () => Position & { readonly collected: number };
-  /** The small state of the same moment, when it is called in the same turn. */
+  /** Returns the small state. Called in the same turn as `sample`, it belongs to the same moment. */
   readonly state: () => SmallStateSlices;
-  /** What every write looks at to know which checkpoints a return can lead to. */
+  /** The revisions that a return can lead to. Every write stores its key's base for them. */
   readonly marks: { recorded: number; pending: number | null };
   readonly onFailure: (error: Error) => void;
 }
@@ -40,14 +40,14 @@ export class Checkpointer {
     return this.#recorded;
   }
 
-  /** What a checkpoint, or a snapshot, of the call's moment is of. */
+  /** Takes the position and the small state as of the call, for a checkpoint or a snapshot. */
   async sample(): Promise<Checkpoint> {
     const { generation, sample, state } = this.#source;
     const position = sample();
     return { ...position, generation, state: await collectState(state()) };
   }
 
-  /** Makes a checkpoint of everything that was applied when its turn comes, at the latest of the call's moment. */
+  /** Makes a checkpoint after any earlier one. It covers at least everything applied before the call. */
   make(whenDurable: WhenDurable): Promise<Checkpoint> {
     const made = this.#last.then(() => this.#make(whenDurable));
     this.#last = made.catch(() => undefined);
@@ -60,10 +60,10 @@ export class Checkpointer {
   }
 
   async #make(whenDurable: WhenDurable): Promise<Checkpoint> {
-    const { fileSystem, directory, marks, settler } = this.#source;
+    const { fileSystem, directory, marks, flusher } = this.#source;
     let sample: Checkpoint;
     try {
-      const sampled = await settler.settle(() => {
+      const sampled = await flusher.flush(() => {
         const position = this.#source.sample();
         if (this.#recorded !== null && isSame(this.#recorded, position)) return null;
         // From here on every write names its base at the sample too: a crash leads to one or the other (S3).
@@ -86,7 +86,7 @@ export class Checkpointer {
     return sample;
   }
 
-  /** After a step that failed nobody knows which checkpoint counts: the store fails (S9). */
+  /** A failed step leaves it unknown which checkpoint counts, so it fails the store (S9). */
   async #orFail<Result>(step: () => Promise<Result>): Promise<Result> {
     try {
       return await step();
@@ -98,7 +98,10 @@ export class Checkpointer {
   }
 }
 
-/** Nothing was applied in between (even an entry without a change moves the index, and direct writes the revision), and nothing collected. */
+/**
+ * Whether nothing was applied or collected in between. An entry without a change moves only the index, and a
+ * direct write only the revision.
+ */
 function isSame(recorded: Checkpoint, sample: Position & { readonly collected: number }): boolean {
   return (
     recorded.index === sample.index &&

@@ -42,7 +42,7 @@ export interface ReturnSource {
  *
  * LevelDB may hold any subset of the batches after the checkpoint (S1). Each batch has, for every key it changes, the
  * change record and what it changes in the index of leases; and each change names the key's base at the checkpoint. A
- * record of the latest version is written when its change is durable (see `settle`). So where the latest version of a key is not the one
+ * record of the latest version is written when its change is durable (see `flushMemtable`). So where the latest version of a key is not the one
  * of the checkpoint, the change that made it is there, and tells which one was. Where the index has a key under a lease that
  * it did not have at the checkpoint, a change to that lease is there; where it lacks one, a change away from it is.
  *

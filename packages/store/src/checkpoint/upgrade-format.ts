@@ -4,7 +4,7 @@ import { latestPath, levelOfLatestPath, openLevel } from "../disk/database.js";
 import type { FileSystem } from "../disk/file-system.js";
 import { databasePath } from "../disk/generations.js";
 import { eachLatest } from "../disk/latest-records.js";
-import type { StoreOptions } from "../options.js";
+import type { ResolvedOptions } from "../options.js";
 import { SortedTables } from "../tables/sorted-tables.js";
 
 /** From here on latest versions lie in tables. */
@@ -18,7 +18,7 @@ const FORMAT_OF_TABLES = 3;
 export async function upgradeFormat(
   directory: string,
   { checkpoint, format }: { readonly checkpoint: Checkpoint; readonly format: number },
-  options: StoreOptions,
+  options: ResolvedOptions,
   fileSystem: FileSystem,
 ): Promise<void> {
   if (format >= FORMAT_OF_TABLES) {

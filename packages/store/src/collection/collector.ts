@@ -9,7 +9,7 @@ import { lookAtHistory } from "./history-look.js";
 import type { HistoryLook } from "./history-look.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
 import { writeApart } from "../disk/make-durable.js";
-import type { Flushable } from "../disk/make-durable.js";
+import type { DurabilityTarget } from "../disk/make-durable.js";
 import { decodeRecord } from "../record/record.js";
 import { changesIn, latestKey } from "../record/record-keys.js";
 import type { Position } from "../record/position.js";
@@ -20,7 +20,7 @@ const TOMBSTONES_PER_STEP = 4_096;
 /** Of history at which nobody looked. */
 const UNSEEN: HistoryLook = { changes: 0, bytes: 0, diskBytes: 0 };
 
-export interface CollectorSource extends Flushable {
+export interface CollectorSource extends DurabilityTarget {
   readonly latest: LatestVersions;
   readonly position: Position;
   readonly pins: RevisionPins;

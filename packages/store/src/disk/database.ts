@@ -40,23 +40,33 @@ export interface Database extends Records {
   latest(options: LatestOptions): LatestRecords;
   /** The records of changes as LevelDB has them, for `eachChange`; ascending. */
   storedChanges(options: IteratorOptions): DatabaseIterator;
-  /** No record of a latest version that is there for good is of a newer revision; null when that is not known. */
+  /** No durable `L` record is newer than this revision; null when that is not known. */
   readonly latestRevision: number | null;
   /**
-   * Makes every record but those of latest versions that was written before the call durable, as tables (S2), but for the directory. Writes may go on
-   * meanwhile. An error in it stays in LevelDB unseen, until the next write reports it: so a write must follow.
+   * Flushes LevelDB's write buffer. Every earlier record but the `L` records is then durable, once the
+   * directory is synced (S2). Writes may go on meanwhile. LevelDB reports an error only with the next write,
+   * so a write must follow.
    */
   flushChanges(): Promise<void>;
-  /** The same of the records of latest versions. These are durable when it resolves, with all their names, and it rejects when they are not. */
+  /**
+   * Flushes the write buffer of the sorted tables, which holds the `L` records that came in batches. They are
+   * durable, with their files' names, when this resolves.
+   */
   flushLatest(): Promise<void>;
-  /** Writes records of latest versions as one table, durable when it resolves, the newest of them of `revision`. No record of these keys is written meanwhile. */
+  /**
+   * Writes a memtable's `L` records as one durable table. `revision` is the newest among them. No record of
+   * these keys may be written meanwhile.
+   */
   addLatest(entries: EntrySource, revision: number): Promise<void>;
   /**
-   * The packs with changes in [start, end) anew without what was removed of them, as batches of `newBatch` that are to be written in their order. They change nothing that can be read. None has a pack without
-   * what belongs to it.
+   * Rewrites the packs in [start, end) without their removed changes. The batches must be written in order,
+   * and change nothing that can be read. A pack is always in one batch with the records that belong to it.
    */
   repackedChanges(start: Buffer, end: Buffer, newBatch: () => DatabaseBatch): AsyncIterable<DatabaseBatch>;
-  /** Brings changes in [start, end) and what removes them together, so that both go; writes go on meanwhile. Changes nothing that can be read. LevelDB keeps its errors to itself, and tells them with the next write. */
+  /**
+   * Has LevelDB compact [start, end), so that removed changes give back their room. Writes may go on
+   * meanwhile. LevelDB reports an error only with the next write.
+   */
   mergeChanges(start: Buffer, end: Buffer): Promise<void>;
 }
 
@@ -100,7 +110,10 @@ export interface DatabaseIterator {
 
 /** LevelDB's own knobs; the tables of the latest versions go by the first one as well. The defaults are measured: docs/decisions/0004-store-layout.md. */
 export interface DatabaseOptions {
-  /** A memtable of this size is written out as a table. Up to two are held in memory, of LevelDB's and of the latest versions. */
+  /**
+   * The size of LevelDB's write buffer (its own memtable), and of that of the sorted tables. Each holds up to
+   * two. The store's memtable has `memtableBytesMax`.
+   */
   readonly writeBufferBytes: number;
   /** Cache of uncompressed blocks of tables. */
   readonly blockCacheBytes: number;

@@ -3,34 +3,37 @@ import type { Database, DatabaseBatch } from "./database.js";
 import type { FileSystem } from "./file-system.js";
 import type { WriteQueue } from "./write-queue.js";
 
-/** What a flush needs. */
-export interface Flushable {
+/** The parts of the store that make LevelDB's writes durable. */
+export interface DurabilityTarget {
   readonly queue: WriteQueue;
   readonly database: Database;
   readonly fileSystem: FileSystem;
 }
 
-/** Makes every entry that was handed over before the call durable, as tables (S2). Writes may go on meanwhile. */
-export async function makeDurable(target: Flushable): Promise<void> {
+/**
+ * Makes every entry durable that was handed over before the call, by a flush of LevelDB's write buffer (S2).
+ * Writes may go on meanwhile.
+ */
+export async function makeDurable(target: DurabilityTarget): Promise<void> {
   const { database, queue } = target;
   await queue.drained();
   await database.flushChanges();
-  await confirmFlush(target);
+  await confirmLevelFlush(target);
 }
 
 /** Writes a batch of records that lie among old ones; durable when it resolves. */
-export async function writeApart(target: Flushable, batch: DatabaseBatch): Promise<void> {
+export async function writeApart(target: DurabilityTarget, batch: DatabaseBatch): Promise<void> {
   await target.queue.writeApart(batch);
-  await confirmFlush(target);
+  await confirmLevelFlush(target);
 }
 
-/** A flush keeps its errors to itself; the write behind it reports them (S2). */
-async function confirmFlush({ database, fileSystem, queue }: Flushable): Promise<void> {
+/** LevelDB does not report the errors of its flush until the next write, so one must follow (S2). */
+async function confirmLevelFlush({ database, fileSystem, queue }: DurabilityTarget): Promise<void> {
   await queue.barrier();
   await fileSystem.syncDirectory(database.location);
 }
 
-/** The same of everything, where nobody else writes. */
+/** Makes both LevelDB and the sorted tables durable. Nothing else may write meanwhile. */
 export async function makeAllDurable(database: Database, fileSystem: FileSystem): Promise<void> {
   await database.flushChanges();
   const barrier = database.batch();

@@ -40,9 +40,9 @@ class Group {
 }
 
 /**
- * The one way into LevelDB: one batch at a time, in order (S5). What is handed over while a batch is being written, or
- * shortly after one, goes into the next one. Readers need not wait for any of it: the latest versions are in memory
- * already, and so are the changes that LevelDB has not got, see `Unsettled`.
+ * The only way into LevelDB: one batch at a time, in order (S5). Changes that are handed over during a write,
+ * or shortly after one, go into the next batch. Readers need not wait for it, since the memtables have every
+ * change that LevelDB lacks.
  */
 export class WriteQueue {
   readonly #database: Database;

@@ -4,26 +4,36 @@ import type { ValueSlabs } from "./value-slabs.js";
 import type { Version } from "../record/version.js";
 
 /**
- * Places that a key can have, in two lines of a processor's cache, of which the first fills first. Where a third of all are taken, not one key in ten thousand finds its own all
- * taken; with half as many ways it is one in 200, and each of them makes the others of its part be looked for in order until it is settled.
+ * A bucket of the hash table has this many places, which fill two lines of the processor's cache. With a
+ * third of all places taken, fewer than one key in 10,000 finds its bucket full; with 8 places it would be
+ * one in 200. A full bucket evicts an entry, and until that version is flushed, every miss in this cache must
+ * also search the memtables.
  */
 const WAYS = 16;
-/** A place: the hash that belongs to it, and where its entry begins, see `#places`. */
+/** A place is two words: the key's hash, and the position of its entry (see `#places`). */
 const PLACE_WORDS = 2;
 const BUCKET_WORDS = WAYS * PLACE_WORDS;
-/** Longer ones are not kept: there are few, and each would push out many. */
+/** Longer keys are not cached: they are rare, and each would evict many others. */
 export const KEY_BYTES_MAX = 1_024;
-/** Bytes for which there is one place: three times as many places as entries that the ring holds, with keys of 16 bytes. */
+/** The table has one place for this many bytes of the cache. With keys of 16 bytes, a third are taken. */
 const BYTES_PER_PLACE = 32;
-/** A ring of this size goes round twice before numbers of 32 bits do. */
+/** Positions have 32 bits. A ring of this size wraps at least twice before a position does. */
 export const CACHE_BYTES_MAX = 2 ** 30;
-/** The lower bits of a hash are the index's, see HeaderIndex. */
+/** `HeaderIndex` uses the lower bits of a hash to choose the cache, so the bucket comes from the others. */
 const BUCKET_BITS_FROM = 9;
 const WORD_BYTES = Uint32Array.BYTES_PER_ELEMENT;
 const WORD_SHIFT = 2;
 /**
- * Words before the key: its length, and from HALF on the header's; room for key and header, and from HALF on where the value begins; the value's length; the
- * slot; the number of the slab, lower word first. A large value that is read is a slab of its own, and 2^32 of them come within weeks.
+ * An entry begins with six words, followed by the key and the header:
+ *
+ *     0     length of the key (lower half) and of the header (upper half)
+ *     1     room for key and header (lower half), offset of the value in its slab (upper half)
+ *     2     length of the value
+ *     3     the key's slot in its memtable
+ *     4, 5  number of the slab, lower word first
+ *
+ * The slab's number needs two words: each large value that is read gets a slab, so 2^32 are used within
+ * weeks.
  */
 const PREFIX_WORDS = 6;
 const PREFIX_BYTES = PREFIX_WORDS * WORD_BYTES;
@@ -31,17 +41,17 @@ const ROOM_AT = 1;
 const VALUE_BYTES_AT = 2;
 const SLOT_AT = 3;
 const SLAB_AT = 4;
-/** The lowest bit of a place that leads to an entry: those begin at words. */
+/** Entries are aligned to words, so the lowest bit of a position is free to mark its place as taken. */
 const TAKEN = 1;
 const HALF = 16;
 const LOWER = 0xffff;
 const TWO_POW_32 = 2 ** 32;
-/** A later header of the key may be longer by this much and still take the place of the one before. */
+/** An entry has this much spare room, so that the key's next header usually fits in place. */
 const SPARE_BYTES = 6;
 
 /**
- * What is kept of a version: its key and its header, which lie behind one another, where its value lies in memory, and its place among the unsettled
- * ones. One object is filled again and again.
+ * The argument of `set`: a key and its header, which are adjacent in `source`, the location of the value, and
+ * the key's slot in its memtable. One object is reused, so that a put allocates nothing.
  */
 export class Entry {
   source: Buffer = Buffer.alloc(0);
@@ -53,41 +63,44 @@ export class Entry {
   slab = 0;
   valueStart = 0;
   valueBytes = 0;
-  /** There is no value, or one without bytes: nobody need look for it. */
+  /** The version is a deletion or has an empty value, so there is no value to look up. */
   isEmpty = true;
   slot = 0;
 }
 
-/** One object is filled again and again. */
+/** Every call of `value` returns this one object, so that a scan allocates nothing. */
 const VALUE: OwnPlace = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0, isHeld: true };
 
 /**
- * The latest versions of some of the keys as far as memory has them; a part of HeaderIndex, which hashes the keys.
+ * Caches the header of the latest version for a share of the keys. `HeaderIndex` hashes the keys and spreads
+ * them over many such caches.
  *
- * A ring of bytes, in which the oldest entry is overwritten, and a table of places in it. A key has a choice of a few places by its hash, so
- * nobody who chooses keys makes a look-up slow. Nothing in here is known to the garbage collector one by one.
+ * Entries are appended to a ring of bytes, which overwrites the oldest, and are found through a hash table. A
+ * look-up examines one bucket only, so colliding keys cannot make it slow. Both are typed arrays, which the
+ * garbage collector does not traverse.
  */
 export class HeaderCache {
-  /** Of both, the ring and the table. */
+  /** The size of the ring and the table together. */
   readonly bytes: number;
   readonly #ring: Buffer;
-  /** The same bytes: entries begin at words. */
+  /** The ring, viewed as words. */
   readonly #words: Uint32Array;
   /**
-   * Of each place the hash, as an unsigned number, and where in the ring its entry begins, as if the ring had no end, with the lowest bit set; 0: none. Of that number 32 bits are kept: what was
-   * written over is taken out each time that the ring goes round.
+   * The hash table. Each place holds an unsigned hash and a position with the bit `TAKEN` set, or 0 if it is
+   * free. A position counts bytes as if the ring never wrapped. Only 32 bits of it are kept, so places of
+   * overwritten entries are freed each time the ring wraps, before they could look valid again.
    */
   readonly #places: Uint32Array;
   readonly #buckets: number;
   readonly #directory: string;
-  /** Where the next entry begins, as if the ring had no end. */
+  /** The position of the next entry. */
   #head: number;
-  /** Where the ring was begun anew last, in the same count. */
+  /** The position at which the ring last wrapped. */
   #lapStart: number;
-  /** Of the ring, of entries that nothing leads to any more; counted until the ring is written over. */
+  /** The bytes of entries that no place points to. The count matters only until the ring first wraps. */
   #deadBytes = 0;
   #lostRevision = 0;
-  /** Of what was found last: where in `#places` it stands, -1 for nowhere, and where in the ring it is. */
+  /** The result of the last `find`: its index in `#places` (-1 for a miss), and its offset in the ring. */
   #place = -1;
   #at = 0;
 
@@ -114,24 +127,26 @@ export class HeaderCache {
     this.#place = -1;
   }
 
-  /** A version above this one that was set here is still found here: none of them was pushed out, or found no room. */
+  /** No version above this revision was evicted or refused, so a miss proves that none was set. */
   get lostRevision(): number {
     return this.#lostRevision;
   }
 
-  /** The next `set` may come to the end of the ring for the first time: the last moment for `copyTo`. */
+  /** Whether setting this entry would wrap the ring for the first time. `copyTo` must come before that. */
   isAboutToTurn({ keyFrom, headerFrom, headerTo }: Entry): boolean {
     if (headerFrom - keyFrom > KEY_BYTES_MAX) return false;
     const ringBytes = this.#ring.length;
     return this.#head < 2 * ringBytes && this.#head + bytesFor(headerTo - keyFrom) >= 2 * ringBytes;
   }
 
-  /** At least half of the ring is of no use. */
+  /** Whether dead entries take at least half of the ring. */
   get isHalfDead(): boolean {
     return 2 * this.#deadBytes >= this.#ring.length;
   }
 
-  /** Copies the entries into another one, which is empty: of more bytes, or of as many where this one is half dead. `newest` as in `set`. */
+  /**
+   * Copies the live entries into an empty cache, to grow or to drop dead entries. `newest` is as in `set`.
+   */
   copyTo(other: HeaderCache, newest: number): void {
     other.#lostRevision = this.#lostRevision;
     const ring = this.#ring;
@@ -147,7 +162,7 @@ export class HeaderCache {
     }
   }
 
-  /** Whether the key in source[from, to) is here. What was found is what those below are about, until the next `set`. */
+  /** Looks up the key in source[from, to). The getters below describe its entry until the next `set`. */
   find(source: Uint8Array, from: number, to: number, hash: number): boolean {
     const first = this.#firstPlace(hash);
     const places = this.#places;
@@ -165,7 +180,7 @@ export class HeaderCache {
     return false;
   }
 
-  /** The bytes in which the header of what was found begins at `headerFrom`, until the next `set`. */
+  /** The header of the found entry lies in these bytes at `headerFrom`, until the next `set`. */
   get ring(): Buffer {
     return this.#ring;
   }
@@ -188,7 +203,7 @@ export class HeaderCache {
     return high === 0 ? low : high * TWO_POW_32 + low;
   }
 
-  /** What the last `set` of the key put here, with its value while that is in memory. */
+  /** Decodes the found entry. The version has its value only if that is still in memory. */
   version(name: string, slabs: ValueSlabs): Version {
     const from = this.headerFrom;
     const to = from + (this.#word(this.#at, 0) >>> HALF);
@@ -201,7 +216,7 @@ export class HeaderCache {
     return version;
   }
 
-  /** The value of what was found, see there, until the next call; null when it is not in memory. */
+  /** Locates the found entry's value; null if that is not in memory. The next call overwrites the result. */
   value(slabs: ValueSlabs): ValuePlace | null {
     const source = slabs.get(this.slab);
     if (source === undefined) return null;
@@ -211,7 +226,7 @@ export class HeaderCache {
     return VALUE;
   }
 
-  /** Keeps what `entry` says of the key that `find` was told last. `newest` is the newest revision that was set anywhere. */
+  /** Stores `entry` for the key of the last `find`. `newest` is the newest revision set in any cache. */
   set(entry: Entry, hash: number, newest: number): void {
     const { keyFrom, headerFrom, headerTo } = entry;
     const bytes = headerTo - keyFrom;
@@ -235,7 +250,7 @@ export class HeaderCache {
     this.#fill(at, entry, keyFrom);
   }
 
-  /** Writes the key when `from` is where that begins, or the header alone. */
+  /** Writes the entry at `at`. `from` is where its key begins, or its header if the key is there already. */
   #fill(at: number, entry: Entry, from: number): void {
     const { source, keyFrom, headerFrom, headerTo, slab, valueStart, valueBytes, slot } = entry;
     const ring = this.#ring;
@@ -253,7 +268,7 @@ export class HeaderCache {
     if (!entry.isEmpty) markValueElsewhere(ring, moved + headerFrom);
   }
 
-  /** The entry at `at` is of the key in source[from, to). */
+  /** Whether the entry at `at` has the key in source[from, to). */
   #isOf(at: number, source: Uint8Array, from: number, to: number): boolean {
     const ring = this.#ring;
     if ((this.#word(at, 0) & LOWER) !== to - from) return false;
@@ -266,7 +281,7 @@ export class HeaderCache {
     return this.#words[(at >>> WORD_SHIFT) + number] ?? 0;
   }
 
-  /** Leads to what begins at `start`: from a free place, or from the one whose entry would go first. */
+  /** Points a place of the hash's bucket to `start`. A full bucket evicts its oldest entry. */
   #claim(hash: number, start: number): void {
     const first = this.#firstPlace(hash);
     const places = this.#places;
@@ -289,28 +304,28 @@ export class HeaderCache {
     return ((hash >>> BUCKET_BITS_FROM) % this.#buckets) * BUCKET_WORDS;
   }
 
-  /** Nothing was written over what begins there. */
+  /** Whether the position belongs to an entry that has not been overwritten. */
   #isThere(start: number): boolean {
     return start !== 0 && this.#ageOf(start) < this.#ring.length;
   }
 
-  /** How far behind the head it begins. */
+  /** The distance in bytes from the position to the head. */
   #ageOf(start: number): number {
     return (this.#head - (start & ~TAKEN)) >>> 0;
   }
 
-  /** Where in the ring that is which begins at `start` and is there. */
+  /** Converts the position of a live entry into its offset in the ring. */
   #atOf(start: number): number {
     const at = ((start & ~TAKEN) - this.#lapStart) | 0;
     return at < 0 ? at + this.#ring.length : at;
   }
 
-  /** What the entry at `at` takes of the ring. */
+  /** The size of the entry at `at`, with its spare room. */
   #entryBytes(at: number): number {
     return PREFIX_BYTES + (this.#word(at, ROOM_AT) & LOWER);
   }
 
-  /** Room in the ring, in one piece. */
+  /** Allocates contiguous room in the ring, and returns its position. */
   #take(bytes: number, newest: number): number {
     const ringBytes = this.#ring.length;
     const left = this.#lapStart + ringBytes - this.#head;
@@ -321,7 +336,8 @@ export class HeaderCache {
     }
     const start = this.#head;
     this.#head = start + bytes;
-    // Written over what was there, or come up to it, which is gone then as well: nobody looks what that was.
+    // Once the head has reached the first entry, any entry may be lost. It is cheaper to assume the newest
+    // than to look.
     if (this.#head >= 2 * ringBytes) this.#lost(newest);
     return start;
   }
@@ -337,7 +353,7 @@ export class HeaderCache {
   }
 }
 
-/** Of an entry whose key and header take so many. */
+/** The size of an entry whose key and header take `bytes`. */
 function bytesFor(bytes: number): number {
   return PREFIX_BYTES + aligned(bytes + SPARE_BYTES);
 }

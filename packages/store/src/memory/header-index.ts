@@ -9,27 +9,29 @@ import type { Version } from "../record/version.js";
 /** A part is rebuilt in one turn when it grows: with 10,000,000 keys 20,000 entries, two milliseconds (C5). */
 const PARTS_MAX = 512;
 const PART_BYTES_MIN = 16 * 1024;
-/** A part that is full has so many times its size then. */
+/** A full part grows by this factor. */
 const GROWTH = 1.5;
 /** Most parts have one of two sizes at any time. */
 const SPARES_MAX = 3;
 
 /**
- * The latest versions of keys as far as memory has them: all that a put must know of the version before it, where the value lies, and the
- * slot of one that is not settled. 70 to 120 bytes a key with keys of 16 bytes, where a look-up in LevelDB takes 3 to 10 µs and this one or less.
+ * The index of latest versions in memory. For each key it has the header, which is all that a put needs of
+ * the version before it, the location of the value, and the key's slot in a memtable. It takes 70 to 120
+ * bytes for a key of 16 bytes. A look-up takes at most 1 µs, against 3 to 10 µs in LevelDB.
  *
- * It takes memory as keys come, up to a limit; from there on the keys that came last stay, and one that is put again keeps its place among them.
- * The keys are divided over parts by their hash, and each part grows by itself, so that no turn of the event loop copies everything.
+ * It grows as keys come, up to a limit. From there on new keys evict the oldest, and overwriting a key does
+ * not make it newer. The keys are divided over parts by their hash, and each part grows by itself, so that no
+ * turn of the event loop copies everything.
  */
 export class HeaderIndex {
   readonly #parts: HeaderCache[];
   readonly #partBytesMax: number;
   readonly #seed = randomBytes(4).readUInt32LE(0);
   #bytes: number;
-  /** Of the key that the last `find` was about. */
+  /** These belong to the key of the last `find`. */
   #hash = 0;
   #part: HeaderCache;
-  /** What were parts until they were renewed, the last of each size: the next one takes its memory. */
+  /** The last replaced part of each size is kept, so that the next part of that size can reuse its memory. */
   readonly #spares = new Map<number, HeaderCache>();
   readonly #directory: string;
 
@@ -46,12 +48,12 @@ export class HeaderIndex {
     this.#bytes = parts * bytes;
   }
 
-  /** What was taken so far. */
+  /** The memory allocated so far. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Whether the key in source[from, to) is known. It is what the others are about, until `set`. */
+  /** Looks up the key in source[from, to). The members below describe that key until the next `set`. */
   find(source: Uint8Array, from: number, to: number): boolean {
     const hash = this.#hashOf(source, from, to);
     const part = this.#parts[hash & (this.#parts.length - 1)] as HeaderCache;
@@ -60,7 +62,7 @@ export class HeaderIndex {
     return part.find(source, from, to, hash);
   }
 
-  /** Of a key that was not found: a version of it above this one was never set. */
+  /** After a miss: the key has no version above this revision, or the index would have found it. */
   get lostRevision(): number {
     return this.#part.lostRevision;
   }
@@ -77,31 +79,33 @@ export class HeaderIndex {
     return this.#part.slab;
   }
 
-  /** Where the header of what was found lies, until `set`. */
+  /** Reads the header of the found key. This must come before the next `set`. */
   readInto(predecessor: Predecessor): void {
     predecessor.read(this.#part.ring, this.#part.headerFrom);
   }
 
-  /** What the last `set` of the key put here, with its value while `slabs` has that. `name` is the one that was found. */
+  /** Decodes the version of the found key `name`. It has its value only if `slabs` still holds that. */
   version(name: string, slabs: ValueSlabs): Version {
     return this.#part.version(name, slabs);
   }
 
-  /** The value of what was found, until the next `find`; null when `slabs` has not got it. */
+  /** Locates the found key's value, until the next `find`; null if `slabs` no longer holds it. */
   value(slabs: ValueSlabs): ValuePlace | null {
     return this.#part.value(slabs);
   }
 
   /**
-   * Keeps what is said of the latest version of the key that `find` was told last. `newest` is the newest revision that was set of any
-   * key, this one included.
+   * Stores the latest version of the key of the last `find`. `newest` is the newest revision set for any key,
+   * this one included.
    */
   set(entry: Entry, newest: number): void {
     if (this.#part.isAboutToTurn(entry)) this.#renew(entry, newest);
     this.#part.set(entry, this.#hash, newest);
   }
 
-  /** The part that was found: without what is of no use in it, or with more room; as it is where neither can be. */
+  /**
+   * Rebuilds the current part without its dead entries, or larger. It stays as it is if neither is possible.
+   */
   #renew({ source, keyFrom, headerFrom }: Entry, newest: number): void {
     const part = this.#part;
     const bytes = part.isHalfDead ? part.bytes : Math.min(Math.ceil(GROWTH * part.bytes), this.#partBytesMax);
@@ -127,7 +131,7 @@ export class HeaderIndex {
     const spares = this.#spares;
     spares.delete(part.bytes);
     spares.set(part.bytes, part);
-    // Sizes that came long ago are those of parts that have grown since.
+    // Spares of older sizes are dropped, since the parts have outgrown them.
     for (const bytes of spares.keys()) if (spares.size > SPARES_MAX) spares.delete(bytes);
   }
 
@@ -136,7 +140,7 @@ export class HeaderIndex {
     for (let i = from; i < to; i++) hash = Math.imul(hash ^ (source[i] ?? 0), 0x01000193);
     hash = Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d);
     hash = Math.imul(hash ^ (hash >>> 12), 0x297a2d39);
-    // Signed: half of all others would be floating-point numbers to V8.
+    // The hash is signed, since V8 would hold half of all unsigned ones as floating-point numbers.
     return hash ^ (hash >>> 15);
   }
 }

@@ -5,11 +5,11 @@ import { markValueElsewhere } from "../record/record.js";
 import type { AscendingSlots, SortedSlots } from "./sorted-slots.js";
 import { EntryPlace, LENGTHS_BYTES_MAX, copyBytes, withRoom, writeVarint } from "../tables/entries.js";
 import type { EntrySource } from "../tables/entries.js";
-import type { UnsettledLayer } from "./unsettled.js";
+import type { Memtable } from "./memtable.js";
 
 const FIRST_KEY = Buffer.alloc(0);
 
-/** The `L` records of a layer's keys, in their order, each made out of its change's bytes. The layer stays as it is meanwhile. */
+/** Makes the `L` records of an immutable memtable in key order, each from the bytes of its change. */
 export class LatestEntries implements EntrySource {
   readonly countMax: number;
   readonly place = new EntryPlace();
@@ -21,8 +21,8 @@ export class LatestEntries implements EntrySource {
   readonly #inlineValueBytesMax: number;
   readonly #change = new ChangePlace();
 
-  /** A larger value is left out. */
-  constructor({ changes, slots }: UnsettledLayer, inlineValueBytesMax: number) {
+  /** A value larger than `inlineValueBytesMax` is left out of its record. */
+  constructor({ changes, slots }: Memtable, inlineValueBytesMax: number) {
     this.countMax = slots.size;
     this.#changes = changes;
     this.#slots = slots;

@@ -5,43 +5,52 @@ import { RecordHeader, damaged, decodeRecord } from "../record/record.js";
 import { LATEST_PREFIX_BYTES, latestIn } from "../record/record-keys.js";
 import { isTimeLeft, scanTurn } from "../read/scan-turns.js";
 import { compareKeys } from "../tables/key-order.js";
-import type { Unsettled } from "./unsettled.js";
-import type { UnsettledScan } from "./unsettled-scan.js";
+import type { Memtables } from "./memtable.js";
+import type { MemtableScan } from "./memtable-scan.js";
 import type { Version } from "../record/version.js";
 import type { WriteQueue } from "../disk/write-queue.js";
 
-/** Keys that a scan goes on by in one step, at most. */
+/** One step of a scan passes at most this many keys. */
 const KEYS_PER_STEP = 256;
-/** After so many it is looked whether there is time left in this turn of the event loop: where their values must be looked up in LevelDB, each takes as long as fifty others (C5). */
+/**
+ * A scan looks at the clock after this many keys, since a key whose value must be read from LevelDB takes as
+ * long as fifty others (C5).
+ */
 const KEYS_PER_LOOK = 16;
 
 export type Order = "ascending" | "descending";
 
-/** Where scans read. */
+/** The parts of the store that a scan reads. */
 export interface ScanSource {
   readonly database: Database;
   readonly queue: WriteQueue;
-  readonly unsettled: Unsettled;
+  readonly memtables: Memtables;
   readonly history: History;
 }
 
 export interface ScanOptions {
   readonly order?: Order | undefined;
-  /** About so many are taken of it: fewer are read at first where that is few. */
+  /** The caller expects to take about this many keys. A small number makes the first read small. */
   readonly keysWanted?: number | undefined;
-  /** For an entry that is to be applied: it waits for no other scan. */
+  /** The scan serves an entry that is about to be applied, so it waits for no other scan. */
   readonly isForEntry?: boolean;
 }
 
-/** A key, and the record of its latest version behind it, as ranges of bytes. One object is filled again and again, so that a scan leaves nothing behind. */
+/**
+ * A key and the record of its latest version, as adjacent ranges of bytes. One object is reused, so that a
+ * scan makes no garbage.
+ */
 export class ScannedKey {
   bytes: Buffer = Buffer.alloc(0);
   keyFrom = 0;
   keyTo = 0;
   to = 0;
-  /** Memory holds these bytes in any case; others were read with much else, and whoever keeps something of them copies it (C7). */
+  /**
+   * The bytes belong to a memtable. Otherwise they are part of a large read, and a caller must copy what it
+   * keeps, or all of that read stays in memory (C7).
+   */
   isHeld = false;
-  /** Of a deletion as well. */
+  /** A deletion has a header too. */
   readonly header = new RecordHeader();
   readonly #directory: string;
 
@@ -60,7 +69,7 @@ export class ScannedKey {
     if (fault !== null) throw damaged(this.#directory, bytes.toString("latin1", keyFrom, keyTo), fault);
   }
 
-  /** A copy. */
+  /** Returns a copy. */
   get key(): Buffer {
     return Buffer.from(this.bytes.subarray(this.keyFrom, this.keyTo));
   }
@@ -74,23 +83,23 @@ export class ScannedKey {
 }
 
 /**
- * The keys in a range, each with its latest version as of when the scan was created or with a later one: that of the tables as of then, under what was not
- * settled yet. Nothing has to be written out first. Whoever wants that moment goes back to its revision (see `History`), and
- * passes over the keys that are newer.
+ * Scans the keys in a range by merging the memtables over the tables, so nothing has to be flushed first.
+ * Each key comes with the version that was its latest when the scan began, or with a later one. A caller that
+ * wants one moment goes back to its revision (see `History`), and skips keys that are newer.
  *
  *     while (await scan.goOn()) for (; scan.isAtKey; scan.advance()) …
  */
 export class LatestScan {
   readonly at: ScannedKey;
-  /** `at` tells of the next key. Otherwise `goOn` is to be awaited. */
+  /** Whether `at` holds the next key. If not, the caller awaits `goOn`. */
   isAtKey = false;
   readonly #records: LatestRecords;
   readonly #sign: 1 | -1;
-  readonly #unsettled: UnsettledScan;
+  readonly #memtables: MemtableScan;
   readonly #isForEntry: boolean;
-  /** Keys that this step may still go on by, removed ones among them. */
+  /** The number of keys that this step may still pass, removed ones included. */
   #left = 0;
-  /** When so many are left it is looked whether there is time. */
+  /** The scan looks at the clock when `#left` has fallen to this. */
   #lookAt = 0;
   /** How long it waited for its turn, in ms. */
   waitedMs = 0;
@@ -98,20 +107,24 @@ export class LatestScan {
 
   constructor(source: ScanSource, range: KeyRange, options: ScanOptions = {}) {
     const { isForEntry = false, keysWanted = Infinity, order = "ascending" } = options;
-    const { database, unsettled } = source;
+    const { database, memtables } = source;
     this.#isForEntry = isForEntry;
     const reverse = order === "descending";
     this.at = new ScannedKey(database.location);
     this.#sign = reverse ? -1 : 1;
     this.#records = database.latest({ ...latestIn(range), reverse, isLong: keysWanted > KEYS_PER_STEP });
-    this.#unsettled = unsettled.scan(range, order);
+    this.#memtables = memtables.scan(range, order);
   }
 
-  /** Comes to the next key, and `advance` to up to `keysMax` of them in all, as long as there is time in this turn; false at the end. */
+  /**
+   * Moves to the next key; false at the end. `advance` then passes up to `keysMax` keys in all, while this
+   * turn has time left.
+   */
   async goOn(keysMax = KEYS_PER_STEP): Promise<boolean> {
     while (!this.#hasEnded) {
       if (!this.#records.isLoaded) await this.#records.load();
-      // Whoever reads one small range after the other would never let anything else happen where all of it is in memory (C5).
+      // Without this, a loop over small ranges that are all in memory would never yield to the event loop
+      // (C5).
       if (!isTimeLeft()) await this.#wait();
       this.#left = keysMax;
       this.#lookAt = keysMax - KEYS_PER_LOOK;
@@ -142,22 +155,24 @@ export class LatestScan {
     await this.#records.close();
   }
 
-  /** Comes to the lesser of the two sources' next keys in the order of the scan; where they are one, memory is newer. */
+  /**
+   * Moves to the next key of the tables or the memtables. If both have it, the memtables' version is newer.
+   */
   #step(): void {
     const records = this.#records;
     this.isAtKey = false;
     for (; records.isLoaded && this.#left > 0; records.advance()) {
       const record = records.current;
-      const unsettled = this.#unsettled.head();
-      this.#hasEnded = record === null && unsettled === null;
+      const inMemory = this.#memtables.head();
+      this.#hasEnded = record === null && inMemory === null;
       if (this.#hasEnded) return;
-      const order = this.#orderOf(record, unsettled);
-      if (order >= 0 && unsettled !== null) {
-        const { bytes, headerFrom, keyFrom, to } = unsettled;
+      const order = this.#orderOf(record, inMemory);
+      if (order >= 0 && inMemory !== null) {
+        const { bytes, headerFrom, keyFrom, to } = inMemory;
         this.at.read(bytes, keyFrom, headerFrom, to);
         this.at.isHeld = true;
         if (order === 0) records.advance();
-        this.#unsettled.pass();
+        this.#memtables.pass();
         this.isAtKey = true;
         return;
       }
@@ -174,10 +189,10 @@ export class LatestScan {
     }
   }
 
-  /** Below 0: the record comes first. */
-  #orderOf(record: LatestRecords["current"], unsettled: ReturnType<UnsettledScan["head"]>): number {
+  /** The result is negative if the record comes first. */
+  #orderOf(record: LatestRecords["current"], inMemory: ReturnType<MemtableScan["head"]>): number {
     if (record === null) return 1;
-    if (unsettled === null) return -1;
+    if (inMemory === null) return -1;
     const { keyFrom, keyTo } = record.place;
     return (
       this.#sign *
@@ -185,9 +200,9 @@ export class LatestScan {
         record.bytes,
         keyFrom + LATEST_PREFIX_BYTES,
         keyTo,
-        unsettled.bytes,
-        unsettled.keyFrom,
-        unsettled.headerFrom,
+        inMemory.bytes,
+        inMemory.keyFrom,
+        inMemory.headerFrom,
       )
     );
   }

@@ -9,52 +9,52 @@ import type { ScannedKey } from "./latest-scan.js";
 import type { NextVersion } from "../record/predecessor.js";
 import { ROOT_NUMBERS_MAX, decodeRecord, encodeHeader, headerBytesMax } from "../record/record.js";
 import { latestKey } from "../record/record-keys.js";
-import type { Unsettled } from "./unsettled.js";
+import type { Memtables } from "./memtable.js";
 import type { ValueSlabs } from "./value-slabs.js";
 import type { CheckpointMarks, Version } from "../record/version.js";
 
-/** A key and a header on their way into the index. */
+/** A key and its header are assembled here for the index. */
 const SCRATCH = Buffer.alloc(KEY_BYTES_MAX + headerBytesMax(ROOT_NUMBERS_MAX));
 const NO_SLOT = 0;
 const NO_PLACE = { slab: 0, start: 0 };
 
 /**
- * The latest version of each key: from memory, else from the tables.
+ * Finds the latest version of each key: in memory, or else in the tables.
  *
- * Memory knows all but the value of as many keys as find room, and the values that were written or read last; both in bytes that the
- * garbage collector does not look into. What is not settled `Unsettled` has: it is found through the index as
- * well, and in the order of keys where the index had no room for it. So a version is never taken for one before it: what the index has of a key is
- * its latest version, and what it has not got is not unsettled, or is looked for there.
+ * The index has the headers of as many keys as fit, and the slabs have the values that were written or read
+ * last. An entry of the index is always its key's latest version. If the index has lost a version that is not
+ * flushed yet, every miss searches the memtables before the tables. So an older version is never taken for
+ * the latest.
  */
 export class LatestVersions {
   readonly #database: Database;
-  readonly #unsettled: Unsettled;
-  /** What was read for the entry that is to be applied next, whatever else memory holds. */
+  readonly #memtables: Memtables;
+  /** Versions that were loaded for the next entry of the log. They are not evicted until `release`. */
   readonly #held = new Map<string, Version>();
   readonly #index: HeaderIndex;
   readonly #slabs: ValueSlabs;
   readonly #entry = new Entry();
-  /** What a change must know of the version before it, see `lookUpBefore`. */
+  /** The result of `lookUpBefore`. */
   readonly before = new Predecessor();
   #slotBefore: number | null = null;
 
   constructor(
     database: Database,
     { headerBytesMax: indexBytesMax }: { readonly headerBytesMax: number },
-    { slabs, unsettled }: { readonly slabs: ValueSlabs; readonly unsettled: Unsettled },
+    { slabs, memtables }: { readonly slabs: ValueSlabs; readonly memtables: Memtables },
   ) {
     this.#database = database;
     this.#index = new HeaderIndex(indexBytesMax, database.location);
     this.#slabs = slabs;
-    this.#unsettled = unsettled;
+    this.#memtables = memtables;
   }
 
-  /** Bytes of values that are held in memory, with what stands between them. */
+  /** The size of the slabs of values, dead space included. */
   get bytes(): number {
     return this.#slabs.bytes;
   }
 
-  /** Bytes that versions without their values take. */
+  /** The size of the index. */
   get headerBytes(): number {
     return this.#index.bytes;
   }
@@ -63,7 +63,7 @@ export class LatestVersions {
   get(key: Buffer): Version | null {
     const found = this.peek(key);
     if (found !== null && found.valueStart >= 0) {
-      if (found.modRevision <= this.#unsettled.settledRevision && this.#isOld()) this.keep(found);
+      if (found.modRevision <= this.#memtables.flushedRevision && this.#isOld()) this.keep(found);
       return found;
     }
     const held = this.#heldOf(key);
@@ -74,34 +74,37 @@ export class LatestVersions {
     return read;
   }
 
-  /** Looks up the version before a change: `before` tells of it until the next call, and `add` must follow for it to count. */
+  /** Reads the version that a change replaces into `before`. If the change is made, `add` must come next. */
   lookUpBefore({ keySource, keyFrom, keyTo }: PlacedPut): void {
     const index = this.#index;
-    const unsettled = this.#unsettled;
+    const memtables = this.#memtables;
     const { before } = this;
     this.#slotBefore = null;
     if (index.find(keySource, keyFrom, keyTo)) {
       index.readInto(before);
-      if (unsettled.keepsSlot(before.modRevision)) this.#slotBefore = index.slot;
+      if (memtables.keepsSlot(before.modRevision)) this.#slotBefore = index.slot;
       return;
     }
     const key = asBuffer(keySource.subarray(keyFrom, keyTo));
-    const isLost = index.lostRevision > unsettled.settledRevision;
-    const found = (isLost ? unsettled.find(key) : null) ?? this.#heldOf(key) ?? this.#lookUp(key);
+    const isLost = index.lostRevision > memtables.flushedRevision;
+    const found = (isLost ? memtables.find(key) : null) ?? this.#heldOf(key) ?? this.#lookUp(key);
     if (found === null) {
       before.clear();
       return;
     }
     encodeHeader(found, SCRATCH, 0);
     before.read(SCRATCH, 0);
-    if (isLost && unsettled.keepsSlot(found.modRevision)) this.#slotBefore = unsettled.slotOf(key);
+    if (isLost && memtables.keepsSlot(found.modRevision)) this.#slotBefore = memtables.slotOf(key);
   }
 
-  /** Makes what `next` says the latest version of the key that was looked up last. Its bytes lie where `appended` of `Unsettled` tells. */
+  /**
+   * Adds `next` as the latest version of the key of the last `lookUpBefore`. `Memtables.appended` locates its
+   * bytes.
+   */
   add(put: PlacedPut, next: NextVersion, marks: CheckpointMarks): void {
-    const unsettled = this.#unsettled;
-    const slot = unsettled.add(put, this.before, next, marks, this.#slotBefore);
-    const { last, lastSlab } = unsettled.appended;
+    const memtables = this.#memtables;
+    const slot = memtables.add(put, this.before, next, marks, this.#slotBefore);
+    const { last, lastSlab } = memtables.appended;
     const entry = this.#entry;
     entry.source = last.bytes;
     entry.keyFrom = last.keyFrom;
@@ -117,14 +120,17 @@ export class LatestVersions {
   }
 
   /**
-   * Keeps the latest version of a key until `release`, so that an entry which was loaded looks up nothing in LevelDB. A newer one comes
-   * before it, being unsettled, and nothing is applied in between.
+   * Keeps a key's latest version until `release`, so that applying a loaded entry reads no disk. It cannot go
+   * stale: nothing else is applied in between, and the entry's own changes are found first, in the memtable.
    */
   hold(version: Version): void {
     this.#held.set(version.key, version);
   }
 
-  /** The same of a key that a scan came to, unless memory has all that a change must know of it; `withValue`: its value is needed as well. */
+  /**
+   * Holds the version of a scanned key, unless memory has what the entry needs: the header, and with
+   * `withValue` the value.
+   */
   holdFound(found: ScannedKey, withValue: boolean): void {
     if (found.isHeld) return;
     if (withValue || !this.#index.find(found.bytes, found.keyFrom, found.keyTo)) this.hold(found.latest);
@@ -134,25 +140,34 @@ export class LatestVersions {
     if (this.#held.size > 0) this.#held.clear();
   }
 
-  /** What memory has of a key: everything that is not settled yet, and of the rest what found room, perhaps without its value. */
+  /**
+   * Looks in memory only. It finds every version that is not flushed, and others if they are cached, perhaps
+   * without the value.
+   */
   peek(key: Buffer): Version | null {
     const index = this.#index;
-    const unsettled = this.#unsettled;
+    const memtables = this.#memtables;
     if (index.find(key, 0, key.length))
       return (
-        unsettled.at(index.modRevision, index.slot) ?? index.version(key.toString("latin1"), this.#slabs)
+        memtables.at(index.modRevision, index.slot) ?? index.version(key.toString("latin1"), this.#slabs)
       );
-    return index.lostRevision > unsettled.settledRevision ? unsettled.find(key) : null;
+    return index.lostRevision > memtables.flushedRevision ? memtables.find(key) : null;
   }
 
-  /** The value that the key in source[from, to) got at `modRevision`, if memory has it; until the next look-up. */
+  /**
+   * Locates the value that the key in source[from, to) got at `modRevision`, if it is cached. The result is
+   * valid until the next look-up.
+   */
   findValue(source: Buffer, from: number, to: number, modRevision: number): ValuePlace | null {
     const index = this.#index;
     if (!index.find(source, from, to) || index.modRevision !== modRevision) return null;
     return index.value(this.#slabs);
   }
 
-  /** Keeps the value of a settled version that was read, if it is still the latest one: a range that is read again finds it ten times as fast. */
+  /**
+   * Caches a flushed version that a range read, if it is still the latest. The range is ten times as fast the
+   * next time.
+   */
   keepValue(version: Version): void {
     if (version.key.length > KEY_BYTES_MAX) return;
     SCRATCH.write(version.key, 0, "latin1");
@@ -160,10 +175,10 @@ export class LatestVersions {
     if (isKnown && this.#index.modRevision === version.modRevision) this.keep(version);
   }
 
-  /** Keeps what is the latest version of its key and is settled, with its value when it has that. */
+  /** Caches a version, with its value if it has that. It must be flushed, and be the latest of its key. */
   keep(version: Version): void {
     const { key, modRevision, source, valueStart: from, valueEnd } = version;
-    // There is no room for it, and who looks for it finds it in the tables.
+    // The index takes no key of this length, so readers find it in the tables.
     if (key.length > KEY_BYTES_MAX) return;
     const entry = this.#entry;
     SCRATCH.write(key, 0, "latin1");
@@ -179,10 +194,10 @@ export class LatestVersions {
     entry.valueStart = start;
     entry.slot = NO_SLOT;
     this.#index.find(SCRATCH, 0, key.length);
-    this.#index.set(entry, this.#unsettled.newest);
+    this.#index.set(entry, this.#memtables.newest);
   }
 
-  /** Of what `peek` found last: its value goes soon. */
+  /** Whether the value that `peek` found last will soon be evicted. */
   #isOld(): boolean {
     const { slab } = this.#index;
     return slab !== 0 && this.#slabs.isOld(slab);

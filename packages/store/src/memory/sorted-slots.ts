@@ -4,37 +4,41 @@ import { compareKeys } from "../tables/key-order.js";
 
 const SLOTS_MIN = 1_024;
 /**
- * So many are put in order at once, or of so many bytes: a millisecond or two (C5). Keys that differ late take longer the longer they are. It is done often enough to be
- * compiled: 100,000 at once, every ten seconds, took 30 to 170 ms.
+ * New keys are sorted once they reach this count or this size, which takes a millisecond or two (C5). The
+ * size counts because long common prefixes make comparisons slow. Sorting often also keeps the code compiled:
+ * 100,000 keys every ten seconds take 30 to 170 ms.
  */
 const RUN_SLOTS_MAX = 8 * 1024;
 const RUN_KEY_BYTES_MAX = 1024 * 1024;
-/** Larger runs are not merged: that, too, is done at once, in 15 to 30 ms for 64 Ki, and to go over three runs takes no longer than over two. */
+/**
+ * Larger runs are not merged: a merge of 64 Ki slots blocks for 15 to 30 ms, and three runs are scanned as
+ * fast as two.
+ */
 const MERGED_SLOTS_MAX = 32 * 1024;
 
 /**
- * A slot for each key that was changed, with the address of its latest change, and the byte order of their keys.
+ * Keeps a slot for each key of a memtable, with the address of its latest change, and sorts the slots by key.
  *
- * What is new is put in order when somebody asks for that, or when there is much of it: it becomes a run, and a run of about the size of the one before is
- * merged with it, so that there are few. So each key is sorted once, and merged a few times.
+ * New slots are sorted into a run when a reader needs the order, or when there are many. Runs of similar size
+ * are merged, so that there are few. Each key is thus sorted once, and merged a few times.
  */
 export class SortedSlots {
   readonly #keys: KeyList;
-  /** By the slots' numbers. */
+  /** The index is the slot's number. */
   #addresses = new Float64Array(SLOTS_MIN);
   #size = 0;
-  /** Slots from here on are in no run; of their keys the bytes. */
+  /** Slots from this number on are not sorted yet. The bytes of their keys are counted too. */
   #openFrom = 0;
   #openKeyBytes = 0;
-  /** Numbers of slots, each run ascending by itself, and the larger ones first. */
+  /** Each run lists slots in the order of their keys. Larger runs come first. */
   #runs: Uint32Array[] = [];
 
   constructor(keys = new KeyList()) {
     this.#keys = keys;
   }
 
-  /** The same as it is now, whatever is added or changed later. */
-  captured(): SortedSlots {
+  /** Returns a copy that later additions and changes do not affect. */
+  immutableCopy(): SortedSlots {
     this.#close();
     const other = new SortedSlots(this.#keys);
     other.#addresses = this.#addresses.slice(0, this.#size);
@@ -44,7 +48,7 @@ export class SortedSlots {
     return other;
   }
 
-  /** Makes it empty, and keeps its memory. Nothing that was captured may be in use. */
+  /** Removes all slots, and keeps the memory. No result of `immutableCopy` may be in use. */
   clear(): void {
     this.#keys.clear();
     this.#size = 0;
@@ -57,7 +61,7 @@ export class SortedSlots {
     return this.#size;
   }
 
-  /** Of the key's latest change. */
+  /** Returns the address of the key's latest change. */
   address(slot: number): number {
     return this.#addresses[slot] ?? 0;
   }
@@ -79,7 +83,7 @@ export class SortedSlots {
     return slot;
   }
 
-  /** The slot's key was changed again. */
+  /** Points the slot to a newer change of its key. */
   move(slot: number, address: number): void {
     this.#addresses[slot] = address;
   }
@@ -96,18 +100,21 @@ export class SortedSlots {
     return null;
   }
 
-  /** The addresses of the keys in [start, end), ascending; null for no end. What is added meanwhile does not come. */
+  /**
+   * Yields the addresses of the keys in [start, end), ascending, without those added meanwhile. A null `end`
+   * is open.
+   */
   *in(start: Buffer, end: Buffer | null): Generator<number, void, void> {
     const slots = this.ascending(start, end);
     for (let slot = slots.next(); slot >= 0; slot = slots.next()) yield this.address(slot);
   }
 
-  /** The same by hand, as slots: for who takes all of them, and would spend a fifth of the time on the generator. */
+  /** Returns a cursor over the same keys' slots. A flush would spend a fifth of its time on the generator. */
   ascending(start: Buffer, end: Buffer | null): AscendingSlots {
     return new AscendingSlots(this.#keys, this.#rests(start, end));
   }
 
-  /** The same, descending. */
+  /** Yields the same addresses as `in`, descending. */
   *back(start: Buffer, end: Buffer | null): Generator<number, void, void> {
     const rests = this.#rests(start, end);
     for (;;) {
@@ -130,7 +137,7 @@ export class SortedSlots {
     });
   }
 
-  /** Makes a run of what is in none. */
+  /** Sorts the new slots into a run. */
   #close(): void {
     if (this.#openFrom === this.#size) return;
     const run = new Uint32Array(this.#size - this.#openFrom);
@@ -150,7 +157,7 @@ export class SortedSlots {
     this.#runs.push(last);
   }
 
-  /** As the keys of a range come that is deleted. */
+  /** Keys often come sorted already, for example those of a range that is deleted. */
   #isAscending(run: Uint32Array): boolean {
     for (let i = 1; i < run.length; i++) if (this.#compare(run[i - 1] ?? 0, run[i] ?? 0) > 0) return false;
     return true;
@@ -202,7 +209,7 @@ export class SortedSlots {
 const A = new KeySpot();
 const B = new KeySpot();
 
-/** Slots in the order of their keys, out of several runs. */
+/** Merges several runs into one ascending sequence of slots. */
 export class AscendingSlots {
   readonly #keys: KeyList;
   readonly #rests: Rest[];
@@ -213,7 +220,7 @@ export class AscendingSlots {
     for (const rest of this.#rests) keys.locate(rest.run[rest.from] ?? 0, rest.spot);
   }
 
-  /** -1 at the end. */
+  /** Returns the next slot, or -1 at the end. */
   next(): number {
     const rests = this.#rests;
     let least = rests[0];
@@ -230,12 +237,12 @@ export class AscendingSlots {
   }
 }
 
-/** What is left of a run: the slots in [from, to). */
+/** The slots in [from, to) of a run, which have not been passed yet. */
 class Rest {
   readonly run: Uint32Array;
   from: number;
   to: number;
-  /** Where the key of the next slot lies, for who goes forward. */
+  /** The location of the next slot's key, in an ascending merge. */
   readonly spot = new KeySpot();
 
   constructor(run: Uint32Array, from: number, to: number) {

@@ -2,12 +2,12 @@ import { SlabPool } from "../bytes/slab-pool.js";
 import type { Slab } from "../bytes/slab-pool.js";
 
 const SLAB_BYTES = 64 * 1024;
-/** Of what is held in all, what is kept in reserve at most while less is needed. */
+/** Unused slabs are kept in reserve up to this share of the total. */
 const SPARE_SHARE = 1 / 4;
 /** A larger value gets a slab of its own, so that at most this much of a shared one is left unused. */
 const SHARED_BYTES_MAX = SLAB_BYTES / 8;
 
-/** A slab that is being filled, its number, and how far it is. */
+/** A slab that is being filled, with its number and the bytes used. */
 class Filling {
   slab: Slab;
   number = 0;
@@ -26,12 +26,13 @@ export interface Place {
 }
 
 /**
- * Values in memory: slabs of bytes that are written once, from the front. When there are too many the oldest one goes as a whole. So it costs
- * nothing to evict, memory is bounded in bytes with dead space counted, and what is read again is copied in time, see `isOld`.
+ * Holds values in slabs of bytes, each written once from the front. When there are too many, the oldest slab
+ * is evicted whole. So eviction costs nothing, and the limit counts dead space too. A value that is still
+ * being read is copied forward in time (see `isOld`).
  *
- * What is written and what is read fill slabs of their own. An unsettled version holds on to its slab longer than that is counted here, but
- * together they hold no more than was written since the last checkpoint, however much is read meanwhile. A slab that nobody holds any more, and of which nobody saw a part, is
- * filled again.
+ * Written values and read values fill separate slabs. A memtable keeps its slabs alive after their eviction,
+ * and this way it holds no more than was written since the last checkpoint, however much is read. A slab is
+ * reused once it has no holder, unless a part of it was handed out.
  */
 export class ValueSlabs {
   readonly #bytesMax: number;
@@ -54,7 +55,7 @@ export class ValueSlabs {
     return this.#bytes;
   }
 
-  /** Room for a record of up to `bytes`, at `slab.bytes[used]`, to be written there. It is taken by the `take` that follows. */
+  /** Reserves up to `bytes` at `slab.bytes[used]`. The caller writes there, and then calls `take`. */
   reserve(bytes: number): { readonly slab: Slab; readonly used: number } {
     if (bytes > SHARED_BYTES_MAX) return { slab: this.#pool.ofOwn(bytes), used: 0 };
     return this.#withRoom(this.#written, bytes);
@@ -82,7 +83,7 @@ export class ValueSlabs {
     return place;
   }
 
-  /** What a slab that was taken before holds, while it is there. These bytes never change. */
+  /** Returns a slab's bytes unless it was evicted. These bytes never change. */
   get(number: number): Buffer | undefined {
     const slab = this.#slabs.get(number);
     if (slab === undefined) return undefined;
@@ -90,7 +91,7 @@ export class ValueSlabs {
     return slab.bytes;
   }
 
-  /** Counts on what stands in the slab from now on, until `release`, for longer than `get` finds it. */
+  /** Keeps the slab's bytes valid until `release`, even after its eviction. */
   hold(slab: Slab): void {
     slab.holders += 1;
   }
@@ -99,7 +100,10 @@ export class ValueSlabs {
     this.#pool.release(slab);
   }
 
-  /** It is in the older half: what is used of it is to be copied, or it goes with the rest. A single one is not old. */
+  /**
+   * Whether the slab is in the older half, where values in use should be copied forward. A single slab is not
+   * old.
+   */
   isOld(number: number): boolean {
     return 2 * number < this.#first + this.#next - 1;
   }
@@ -111,13 +115,13 @@ export class ValueSlabs {
       filling.used = 0;
       filling.number = this.#add(filling.slab);
     } else if (filling.number < this.#first) {
-      // It went with the oldest. What is in it is not found any more, and the rest of it is as good as a new one.
+      // The slab was evicted while it was being filled. Its free part is used under a new number.
       filling.number = this.#add(filling.slab);
     }
     return filling;
   }
 
-  /** Adds one that nothing more is written to. */
+  /** Adds a slab that is complete. */
   #addOwn(slab: Slab): number {
     const number = this.#add(slab);
     this.release(slab);

@@ -6,13 +6,13 @@ import { changesIn, keyBehindNumber } from "../record/record-keys.js";
 
 const CHANGES_PER_TURN = 256;
 const READ_AHEAD_BYTES = 256 * 1024;
-/** More changes of one revision are not taken out of memory, which is done in one turn (C5). */
+/** A revision with more changes is not read from memory, since that happens in one turn (C5). */
 const UNWRITTEN_CHANGES_MAX = 4_096;
 
-/** Where to stop: behind the first revision with which one of them is reached. */
+/** A list ends after the first revision that reaches one of these limits. */
 export interface ChangesLimit {
   readonly maxChanges: number;
-  /** Of keys and values. */
+  /** This counts keys and values. */
   readonly maxBytes: number;
 }
 
@@ -49,8 +49,8 @@ function unwrittenChanges(
   limit: ChangesLimit,
 ): ChangeList | null {
   const list = new WholeRevisions(limit);
-  for (const version of source.unsettled.since(fromRevision)) {
-    // What an entry writes ahead is nobody's to see.
+  for (const version of source.memtables.since(fromRevision)) {
+    // Changes that an entry is writing ahead are not visible yet.
     if (version.modRevision > revision) break;
     if (version.sub >= UNWRITTEN_CHANGES_MAX) return null;
     if (!list.add(changeOf(version, Buffer.from(version.key, "latin1")))) return list.cut();
@@ -101,7 +101,7 @@ class WholeRevisions {
     this.#limit = limit;
   }
 
-  /** False when it belongs to the next revision and the limit is reached: it is not in then. */
+  /** Returns false, and adds nothing, if the change begins a new revision and the limit is reached. */
   add(change: Change): boolean {
     const { changes } = this;
     const last = changes.at(-1);
@@ -115,7 +115,7 @@ class WholeRevisions {
     return true;
   }
 
-  /** Behind the last change of a revision. */
+  /** Called after the last change of a revision. */
   end(): void {
     const { changes } = this;
     if (changes.length - this.#begin > 1) {

@@ -6,30 +6,32 @@ import type { ScannedKey } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
 import { decodeRecord } from "../record/record.js";
 import { changeKey } from "../record/record-keys.js";
-import type { Unsettled } from "../memory/unsettled.js";
+import type { Memtables } from "../memory/memtable.js";
 import type { Version } from "../record/version.js";
 import type { WriteQueue } from "../disk/write-queue.js";
 
 /** Reads versions that are not the latest any more, from LevelDB or, when it has not got them yet, from memory. */
 export class History {
   readonly #database: Database;
-  readonly #unsettled: Unsettled;
+  readonly #memtables: Memtables;
   readonly #queue: WriteQueue;
   readonly #latest: LatestVersions;
 
-  constructor(database: Database, unsettled: Unsettled, queue: WriteQueue, latest: LatestVersions) {
+  constructor(database: Database, memtables: Memtables, queue: WriteQueue, latest: LatestVersions) {
     this.#database = database;
-    this.#unsettled = unsettled;
+    this.#memtables = memtables;
     this.#queue = queue;
     this.#latest = latest;
   }
 
-  /** The newest version at or below `revision` of the key that `latest` is of; null when it had none by then. */
+  /**
+   * Returns the newest version of `latest`'s key at or below `revision`; null if the key had none by then.
+   */
   at(latest: Version, key: Buffer, revision: number): Version | null {
     let version = latest;
     while (version.modRevision > revision) {
       const older = stepBack(version, revision);
-      // Before a key's first put stands its deletion, or nothing: the deletion need not be there any more (S4).
+      // Version 1 follows a deletion or nothing, and that deletion may have been collected (S4).
       if (older === 0 || (older <= revision && version.version === 1)) return null;
       version = this.change(version.key, key, older);
     }
@@ -38,13 +40,13 @@ export class History {
 
   /** @throws {StoreCorruptError} there is no such change, or another one in its place. */
   change(name: string, key: Buffer, revision: number): Version {
-    const unwritten = revision > this.#queue.writtenRevision ? this.#unsettled.change(key, revision) : null;
+    const unwritten = revision > this.#queue.writtenRevision ? this.#memtables.change(key, revision) : null;
     return unwritten ?? readChange(this.#database, name, key, revision);
   }
 
   /**
-   * The version with its value in memory. One too large for the record of the latest may be there all the same, which costs a scan a tenth of reading it from its
-   * change.
+   * Returns the version with its value. A value that is too large for the `L` record may still be cached,
+   * which costs a tenth of reading its change.
    */
   withValue(version: Version, key: Buffer): Version {
     if (version.valueStart >= 0) return version;
@@ -53,7 +55,7 @@ export class History {
     return this.change(version.key, key, version.modRevision);
   }
 
-  /** The value of the latest version, which a scan came to. It lies there until the next look-up. */
+  /** Locates the latest value of a scanned key. The result is valid until the next look-up. */
   latestValue(scanned: ScannedKey): ValuePlace {
     const { bytes, header, keyFrom, keyTo, to } = scanned;
     if (header.valueFrom >= 0) {
@@ -80,7 +82,7 @@ export class History {
   }
 }
 
-/** A value that lies in its record. One object is filled again and again. */
+/** Locates a value within its record. One object is reused. */
 const INLINE: OwnPlace = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0, isHeld: false };
 
 /**
@@ -99,7 +101,7 @@ export function readChange(database: Database, name: string, key: Buffer, revisi
   return version;
 }
 
-/** The same, or null when there is none. */
+/** As above, but returns null when there is no such change. */
 export function findChange(database: Database, name: string, key: Buffer, revision: number): Version | null {
   const bytes = database.getSync(changeKey(revision, key));
   return bytes === undefined ? null : decodeRecord(name, bytes, database.location);

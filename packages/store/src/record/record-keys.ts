@@ -35,10 +35,16 @@ export function isMark(record: Buffer): boolean {
   return record.length === 0 || record[0] === MARKED;
 }
 
-/** Written with `sync: true` behind a flush, so that an error which the flush swallowed is reported (S2). For where nobody writes beside. */
+/**
+ * This key is written with `sync: true` after a flush of LevelDB, to bring out its errors (S2). It is used
+ * only while nothing else writes.
+ */
 export const BARRIER_KEY = Buffer.from([BARRIER]);
 
-/** Behind every key. compactRange over it flushes the memtable and touches no table (S2). */
+/**
+ * This range lies behind every key, so compacting it flushes LevelDB's write buffer and touches no table
+ * (S2).
+ */
 export const EMPTY_RANGE = { start: Buffer.from([0xff, 0x00]), end: Buffer.from([0xff, 0x01]) } as const;
 
 /** Where the keys of the latest versions begin, which come behind all others. */

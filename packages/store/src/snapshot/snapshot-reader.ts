@@ -11,16 +11,19 @@ const RECORDS_PER_CHUNK_MAX = 4_096;
 
 export interface SnapshotReaderOptions {
   readonly source: SnapshotSource;
-  /** Whoever takes it in goes on with the collection from `collected` on: removed once more, what is not there would take room for good. */
+  /**
+   * The receiver resumes the collection from `collected`. Removing records a second time would leave marks
+   * that take room for good.
+   */
   readonly position: Position & { readonly collected: number };
-  /** What comes out of the small state of this moment. */
+  /** The small state of this moment. */
   readonly state: Promise<SmallState>;
   readonly onClosed: () => void;
 }
 
 /**
- * The stream of a snapshot: the store as it stood at one applied index, while writes go on (S10). LevelDB keeps what the
- * iterator was opened on, and memory what was not settled, so a reader costs both for as long as it is open: close it.
+ * The stream of a snapshot: the store as it stood at one applied index, while writes go on (S10). An open
+ * reader keeps LevelDB's files and the memtables of that moment alive, so close it.
  *
  * Chunks are made in order, once. One that was handed out is kept until `release`, so that a receiver whose
  * connection was cut can go on where it was.
@@ -52,7 +55,7 @@ export class SnapshotReader {
       // The generation is of this replica alone.
       .then((pieces) => encodeCheckpoint({ ...position, state: pieces, generation: 0 }, SNAPSHOT_HEAD_FORMAT))
       .then((head) => void (this.#head = head));
-    // Told to who asks for a chunk.
+    // The caller that asks for a chunk gets the error.
     this.#headMade.catch(() => undefined);
   }
 
@@ -133,7 +136,7 @@ function encodeEnd(records: number, digest: Buffer): Buffer {
   return body;
 }
 
-/** Null when the body is none. */
+/** Returns null if the body is malformed. */
 export function decodeEnd(body: Buffer): { readonly records: number; readonly digest: Buffer } | null {
   if (body.length !== END_BYTES) return null;
   return { records: Number(body.readBigUInt64LE(0)), digest: body.subarray(8) };

@@ -1,13 +1,13 @@
 import type { Database, DatabaseIterator } from "../disk/database.js";
 import { encodeLatest } from "../record/record.js";
 import { ATTACHED, CHANGE, LATEST, latestKey } from "../record/record-keys.js";
-import type { Unsettled } from "../memory/unsettled.js";
+import type { Memtables } from "../memory/memtable.js";
 import type { Version } from "../record/version.js";
 
 /** What a snapshot carries: all kinds of records but the barrier, which says nothing (see record-keys.ts). */
 const KINDS: readonly number[] = [ATTACHED, CHANGE, LATEST];
 
-/** From the first to the last kind; the barrier lies in between and is passed over. */
+/** This range covers all kinds of records. The barrier lies within it, and is skipped. */
 const RECORD_RANGE = {
   gte: Buffer.from([Math.min(...KINDS)]),
   lt: Buffer.from([Math.max(...KINDS) + 1]),
@@ -21,30 +21,30 @@ type SnapshotRecord = [key: Buffer, record: Buffer];
 
 export interface SnapshotSource {
   readonly database: Database;
-  readonly unsettled: Unsettled;
+  readonly memtables: Memtables;
   readonly inlineValueBytesMax: number;
 }
 
 /**
- * All records of the moment at which it is created, in order: those of LevelDB, and in place of the `L` records that it has
- * not got, what they will be. `L` records are the last kind.
+ * Lists all records as of its creation, in key order. The `L` records come last; those that are not flushed
+ * yet are made from the memtables.
  */
 export class SnapshotRecords {
   readonly #iterator: DatabaseIterator;
   readonly #bytesMax: number;
   readonly #inlineValueBytesMax: number;
-  readonly #unsettled: Iterator<Version, void, void>;
-  #nextUnsettled: Version | null;
+  readonly #inMemory: Iterator<Version, void, void>;
+  #nextInMemory: Version | null;
   #read: SnapshotRecord[] = [];
   #readAt = 0;
   #readEnded = false;
 
   /** A single call of `next` gives about `bytesMax`, or one larger record. */
-  constructor({ database, unsettled, inlineValueBytesMax }: SnapshotSource, bytesMax: number) {
+  constructor({ database, memtables, inlineValueBytesMax }: SnapshotSource, bytesMax: number) {
     this.#iterator = database.iterator({ ...RECORD_RANGE, reverse: false, highWaterMarkBytes: bytesMax });
     this.#bytesMax = bytesMax;
-    this.#unsettled = unsettled.captured();
-    this.#nextUnsettled = this.#unsettled.next().value ?? null;
+    this.#inMemory = memtables.immutableView();
+    this.#nextInMemory = this.#inMemory.next().value ?? null;
     this.#inlineValueBytesMax = inlineValueBytesMax;
   }
 
@@ -70,22 +70,25 @@ export class SnapshotRecords {
     await this.#iterator.close();
   }
 
-  /** The lesser of the two sources' next records; where they are of one key, memory is newer. */
+  /**
+   * Takes the next record of the database or the memtables. If both have the key, the memtables' version is
+   * newer.
+   */
   #next(): SnapshotRecord | null {
     const record = this.#read[this.#readAt];
-    const unsettled = this.#nextUnsettled;
-    if (unsettled === null || (record !== undefined && record[0][0] !== LATEST)) {
+    const inMemory = this.#nextInMemory;
+    if (inMemory === null || (record !== undefined && record[0][0] !== LATEST)) {
       this.#readAt += 1;
       return record ?? null;
     }
     const name = record?.[0].toString("latin1", 1);
-    if (record !== undefined && name !== undefined && name < unsettled.key) {
+    if (record !== undefined && name !== undefined && name < inMemory.key) {
       this.#readAt += 1;
       return record;
     }
-    if (name === unsettled.key) this.#readAt += 1;
-    this.#nextUnsettled = this.#unsettled.next().value ?? null;
-    const key = latestKey(Buffer.from(unsettled.key, "latin1"));
-    return [key, encodeLatest(unsettled, this.#inlineValueBytesMax)];
+    if (name === inMemory.key) this.#readAt += 1;
+    this.#nextInMemory = this.#inMemory.next().value ?? null;
+    const key = latestKey(Buffer.from(inMemory.key, "latin1"));
+    return [key, encodeLatest(inMemory, this.#inlineValueBytesMax)];
   }
 }

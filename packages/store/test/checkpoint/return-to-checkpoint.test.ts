@@ -34,10 +34,10 @@ const LOGS: readonly (readonly [title: string, kept: Operation[], undone: Operat
   ],
 ];
 
-// The return takes another way once latest versions from behind the checkpoint were settled.
+// The return takes another way once latest versions from behind the checkpoint were flushed.
 for (const [tables, options] of [
   ["as they were", {}],
-  ["with later versions", { unsettledBytesMax: 0 }],
+  ["with later versions", { memtableBytesMax: 0 }],
 ] as const) {
   describe(`A return to the checkpoint that finds the tables ${tables}`, function () {
     this.timeout(60_000);

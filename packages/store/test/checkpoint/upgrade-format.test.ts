@@ -70,7 +70,7 @@ describe("A store of an earlier format", function () {
   /** At the checkpoint of entry 80, with changes behind it. */
   async function storeOf(format: 1 | 2, left: Left): Promise<string> {
     const directory = join(await makeDirectory(), "1");
-    const store = await openWithGroup(directory, { unsettledBytesMax: 1_000 });
+    const store = await openWithGroup(directory, { memtableBytesMax: 1_000 });
     await applyInSplits(store, operations, 80, random);
     await store.checkpoint(durableNow);
     await applyInSplits(store, operations, 120, random);

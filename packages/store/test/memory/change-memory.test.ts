@@ -1,16 +1,16 @@
 import { expect } from "chai";
-import { CapturedLayer } from "../../dist/memory/captured-layer.js";
+import { ImmutableMemtableView } from "../../dist/memory/immutable-memtable-view.js";
 import { ChangePlace } from "../../dist/record/change-place.js";
-import { UnsettledScan } from "../../dist/memory/unsettled-scan.js";
+import { MemtableScan } from "../../dist/memory/memtable-scan.js";
 import { ValueSlabs } from "../../dist/memory/value-slabs.js";
-import { Layer } from "../support/layer.js";
+import { TestMemtable } from "../support/memtable.js";
 import { withSeeds } from "../support/random.js";
 import { isWholeToV8 } from "../support/whole-number.js";
 
 const CHANGES = 20_000;
 
 /** What `act` looks at, in changes. */
-function lookedAt({ changes }: Layer, act: () => void): number {
+function lookedAt({ changes }: TestMemtable, act: () => void): number {
   let count = 0;
   const locate = changes.locate.bind(changes);
   changes.locate = (address, place) => {
@@ -22,33 +22,33 @@ function lookedAt({ changes }: Layer, act: () => void): number {
   return count;
 }
 
-function filled(): Layer {
-  const layer = new Layer();
-  for (let i = 1; i <= CHANGES; i++) layer.put(`k${i % 5_000}`, i, Buffer.alloc(i % 700));
-  return layer;
+function filled(): TestMemtable {
+  const memtable = new TestMemtable();
+  for (let i = 1; i <= CHANGES; i++) memtable.put(`k${i % 5_000}`, i, Buffer.alloc(i % 700));
+  return memtable;
 }
 
 describe("Changes in memory", () => {
   it("are found by revision and key, and listed from any revision on, as they were made", async () => {
     await withSeeds(20, (random) => {
-      const layer = new Layer();
+      const memtable = new TestMemtable();
       const made: { readonly name: string; readonly revision: number; readonly value: Buffer }[] = [];
       for (let revision = 1; revision <= 400; revision++) {
         const names = new Set(Array.from({ length: 1 + random.below(4) }, () => `k${random.below(50)}`));
         for (const name of names) {
           const value = Buffer.alloc(random.chance(0.02) ? 70_000 : random.below(300), revision);
-          layer.put(name, revision, value);
+          memtable.put(name, revision, value);
           made.push({ name, revision, value });
         }
       }
       for (let i = 0; i < 50; i++) {
         const { name, revision, value } = random.pick(made);
-        const found = layer.changes.find(Buffer.from(name), revision);
+        const found = memtable.changes.find(Buffer.from(name), revision);
         expect(found?.source.subarray(found.valueStart, found.valueEnd).equals(value)).to.equal(true);
-        expect(layer.changes.find(Buffer.from("no key"), revision)).to.equal(null);
+        expect(memtable.changes.find(Buffer.from("no key"), revision)).to.equal(null);
       }
       const from = random.below(402);
-      const listed = [...layer.changes.since(from)].map(({ key, modRevision }) => `${modRevision} ${key}`);
+      const listed = [...memtable.changes.since(from)].map(({ key, modRevision }) => `${modRevision} ${key}`);
       expect(listed).to.deep.equal(
         made.filter(({ revision }) => revision >= from).map(({ name, revision }) => `${revision} ${name}`),
       );
@@ -70,21 +70,21 @@ describe("Changes in memory", () => {
   });
 
   it("C5: are not gone through to find one, or the last ones", () => {
-    const layer = filled();
-    const { changes } = layer;
+    const memtable = filled();
+    const { changes } = memtable;
     const key = Buffer.from(`k${9_000 % 5_000}`);
-    expect(lookedAt(layer, () => changes.find(key, 9_000))).to.be.below(30);
-    expect(lookedAt(layer, () => [...changes.since(CHANGES - 2)])).to.be.below(30);
+    expect(lookedAt(memtable, () => changes.find(key, 9_000))).to.be.below(30);
+    expect(lookedAt(memtable, () => [...changes.since(CHANGES - 2)])).to.be.below(30);
   });
 
-  it("C5, S10: are captured for a snapshot without being gone through, once they are in order", () => {
-    const layer = filled();
-    layer.slots.find(Buffer.from("k1"));
-    const captured: CapturedLayer[] = [];
-    expect(lookedAt(layer, () => captured.push(new CapturedLayer(layer)))).to.be.below(30);
-    layer.put("k1", CHANGES + 1);
-    layer.put("later", CHANGES + 2);
-    const versions = [...(captured[0] as CapturedLayer).versions()];
+  it("C5, S10: get an immutable view for a snapshot without being gone through, once they are in order", () => {
+    const memtable = filled();
+    memtable.slots.find(Buffer.from("k1"));
+    const views: ImmutableMemtableView[] = [];
+    expect(lookedAt(memtable, () => views.push(new ImmutableMemtableView(memtable)))).to.be.below(30);
+    memtable.put("k1", CHANGES + 1);
+    memtable.put("later", CHANGES + 2);
+    const versions = [...(views[0] as ImmutableMemtableView).versions()];
     expect(versions).to.have.length(5_000);
     expect(Math.max(...versions.map(({ modRevision }) => modRevision))).to.equal(CHANGES);
   });
@@ -92,20 +92,21 @@ describe("Changes in memory", () => {
   for (const [who, begin] of [
     [
       "scan",
-      (layer: Layer) => new UnsettledScan([layer], { start: Buffer.alloc(0), end: null }, "ascending"),
+      (memtable: TestMemtable) =>
+        new MemtableScan([memtable], { start: Buffer.alloc(0), end: null }, "ascending"),
     ],
-    ["snapshot", (layer: Layer) => new CapturedLayer(layer)],
+    ["snapshot", (memtable: TestMemtable) => new ImmutableMemtableView(memtable)],
   ] as const) {
-    it(`S10: are not written over while a ${who} goes through them, also when they are settled meanwhile`, () => {
+    it(`S10: are not written over while a ${who} goes through them, also when they are flushed meanwhile`, () => {
       const values = new ValueSlabs(1_000_000);
-      const layer = new Layer(values);
-      for (let i = 1; i <= 2_000; i++) layer.put(`k${10_000 + i}`, i, Buffer.alloc(300, i));
-      const reader = begin(layer);
-      layer.changes.drop();
-      const later = new Layer(values);
+      const memtable = new TestMemtable(values);
+      for (let i = 1; i <= 2_000; i++) memtable.put(`k${10_000 + i}`, i, Buffer.alloc(300, i));
+      const reader = begin(memtable);
+      memtable.changes.drop();
+      const later = new TestMemtable(values);
       for (let i = 1; i <= 8_000; i++) later.put("later", 2_000 + i, Buffer.alloc(300, 255));
       for (let i = 1; i <= 2_000; i++) {
-        const place = reader instanceof CapturedLayer ? reader.place : reader.head();
+        const place = reader instanceof ImmutableMemtableView ? reader.place : reader.head();
         expect(place?.bytes.toString("latin1", place.keyFrom, place.headerFrom)).to.equal(`k${10_000 + i}`);
         expect(place?.bytes.subarray(place.valueFrom, place.to).equals(Buffer.alloc(300, i))).to.equal(true);
         reader.pass();

@@ -1,14 +1,14 @@
 import { expect } from "chai";
 import type { ChangePlace } from "../../dist/record/change-place.js";
 import type { Order } from "../../dist/memory/latest-scan.js";
-import { UnsettledScan } from "../../dist/memory/unsettled-scan.js";
-import { Layer } from "../support/layer.js";
+import { MemtableScan } from "../../dist/memory/memtable-scan.js";
+import { TestMemtable } from "../support/memtable.js";
 import { withSeeds } from "../support/random.js";
 
 const FIRST_KEY = Buffer.alloc(0);
 
-/** A layer that tells how often it was asked where a version lies. */
-class CountingLayer extends Layer {
+/** A memtable that tells how often it was asked where a version lies. */
+class CountingMemtable extends TestMemtable {
   taken = 0;
 
   constructor() {
@@ -26,46 +26,46 @@ function nameAt({ bytes, keyFrom, headerFrom }: ChangePlace): string {
   return bytes.toString("latin1", keyFrom, headerFrom);
 }
 
-describe("A scan of what is not settled", () => {
+describe("A scan of the memtables", () => {
   it("S8: has each key that was there, once and in order, at its version of then or a later one, whatever is put meanwhile", async () => {
     await withSeeds(40, (random) => {
       const nameOf = (): string => `k${random.below(400)}`;
       const order: Order = random.pick(["ascending", "descending"]);
-      const [upper, frozen] = [new Layer(), new Layer()];
+      const [active, immutable] = [new TestMemtable(), new TestMemtable()];
       let revision = 0;
-      for (let i = random.below(random.pick([3, 300])); i > 0; i--) frozen.put(nameOf(), (revision += 1));
-      for (let i = random.below(random.pick([3, 300])); i > 0; i--) upper.put(nameOf(), (revision += 1));
-      const settled = Array.from({ length: 50 }, nameOf);
+      for (let i = random.below(random.pick([3, 300])); i > 0; i--) immutable.put(nameOf(), (revision += 1));
+      for (let i = random.below(random.pick([3, 300])); i > 0; i--) active.put(nameOf(), (revision += 1));
+      const flushed = Array.from({ length: 50 }, nameOf);
       const [start = "", end = null] = random.chance(0.5) ? [] : [nameOf(), nameOf()].sort();
       const isIn = (name: string): boolean => name >= start && (end === null || name < end);
-      const expected = new Map<string, number>(settled.filter(isIn).map((name) => [name, 0]));
-      for (const { byName } of [frozen, upper])
+      const expected = new Map<string, number>(flushed.filter(isIn).map((name) => [name, 0]));
+      for (const { byName } of [immutable, active])
         for (const [name, { modRevision }] of byName) if (isIn(name)) expected.set(name, modRevision);
       const begun = revision;
       // Another source that the scan is merged with, of its beginning: the records in LevelDB.
-      const records = [...new Set(settled.filter(isIn))].sort();
+      const records = [...new Set(flushed.filter(isIn))].sort();
       if (order === "descending") records.reverse();
 
       const keys = {
         start: Buffer.from(start, "latin1"),
         end: end === null ? null : Buffer.from(end, "latin1"),
       };
-      const scan = new UnsettledScan([upper, frozen], keys, order);
+      const scan = new MemtableScan([active, immutable], keys, order);
       const came: string[] = [];
       for (;;) {
         const place = scan.head();
         const [record] = records;
-        const unsettled = place === null ? undefined : nameAt(place);
-        const name = [unsettled, record].filter((each) => each !== undefined).sort();
+        const inMemory = place === null ? undefined : nameAt(place);
+        const name = [inMemory, record].filter((each) => each !== undefined).sort();
         const next = order === "ascending" ? name[0] : name.at(-1);
         if (next === undefined) break;
         if (record === next) records.shift();
-        const found = unsettled === next && place !== null ? place.modRevision : 0;
+        const found = inMemory === next && place !== null ? place.modRevision : 0;
         if (found > 0) scan.pass();
         const before = expected.get(next);
         expect(found, next).to.satisfy((at: number) => at === before || at > begun);
         came.push(next);
-        for (let i = random.below(4); i > 0; i--) upper.put(nameOf(), (revision += 1));
+        for (let i = random.below(4); i > 0; i--) active.put(nameOf(), (revision += 1));
       }
       const sorted = [...new Set(came)].sort();
       if (order === "descending") sorted.reverse();
@@ -76,11 +76,11 @@ describe("A scan of what is not settled", () => {
 
   it("C5: looks up a few more than are taken, however many there are", () => {
     for (const order of ["ascending", "descending"] as const) {
-      const layers = [new CountingLayer(), new CountingLayer()];
-      for (const layer of layers) for (let i = 0; i < 20_000; i++) layer.put(`k${i}`, i + 1);
-      const scan = new UnsettledScan(layers, { start: FIRST_KEY, end: null }, order);
+      const memtables = [new CountingMemtable(), new CountingMemtable()];
+      for (const memtable of memtables) for (let i = 0; i < 20_000; i++) memtable.put(`k${i}`, i + 1);
+      const scan = new MemtableScan(memtables, { start: FIRST_KEY, end: null }, order);
       for (let i = 0; i < 10; i++) scan.pass();
-      for (const { taken } of layers) expect(taken).to.be.within(10, 30);
+      for (const { taken } of memtables) expect(taken).to.be.within(10, 30);
     }
   });
 });

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { Layer } from "../support/layer.js";
+import { TestMemtable } from "../support/memtable.js";
 import { withSeeds } from "../support/random.js";
 import type { Random } from "../support/random.js";
 
@@ -20,8 +20,8 @@ function namesOf(random: Random): () => string {
 describe("Slots in the order of their keys", () => {
   it("S7: come in byte order whatever the order in which they came, in any range, in both directions, each at its latest change", async () => {
     await withSeeds(20, (random) => {
-      const layer = new Layer();
-      const { byName, changes, slots } = layer;
+      const memtable = new TestMemtable();
+      const { byName, changes, slots } = memtable;
       const nameOf = namesOf(random);
       const read = (addresses: Iterable<number>): [string, number][] =>
         [...addresses].map((address) => {
@@ -29,7 +29,7 @@ describe("Slots in the order of their keys", () => {
           return [key, modRevision];
         });
       for (let i = 1; i <= 1_500; i++) {
-        layer.put(nameOf(), i);
+        memtable.put(nameOf(), i);
         if (!random.chance(0.01)) continue;
         const asked = random.chance(0.5) ? nameOf() : random.pick([...byName.keys()]);
         expect(slots.find(bytesOf(asked)), asked).to.equal(byName.get(asked)?.slot ?? null);

@@ -20,15 +20,15 @@ export const MUTANTS: readonly Mutant[] = [
     "return pending === null || this.modRevision <= pending ? 1 : 2;",
     "return pending === null || pending >= 0 ? 1 : 2;",
   ]),
-  mutant("S1", "a latest version is written although its change is not durable", "checkpoint/settle.ts", [
+  mutant("S1", "a latest version is written although its change is not durable", "checkpoint/flush.ts", [
     "  await makeDurable(source);\n",
     "  await source.queue.drained();\n",
   ]),
-  mutant("S1", "what is put while latest versions are written counts as written", "memory/unsettled.ts", [
-    "return modRevision > this.#upperFrom;",
+  mutant("S1", "what is put while latest versions are written counts as written", "memory/memtable.ts", [
+    "return modRevision > this.#activeFrom;",
     "return modRevision > 0;",
   ]),
-  mutant("S3", "changes behind a checkpoint share a record with those before it", "checkpoint/settler.ts", [
+  mutant("S3", "changes behind a checkpoint share a record with those before it", "checkpoint/flusher.ts", [
     "    queue.cut();\n",
     "",
   ]),
@@ -42,8 +42,8 @@ export const MUTANTS: readonly Mutant[] = [
     "checkpoint/return-to-checkpoint.ts",
     ["latestRevision <= checkpoint.revision", "latestRevision >= 0"],
   ),
-  mutant("S3", "tables are said to be older than they are", "checkpoint/settle.ts", [
-    "frozenRevision);",
+  mutant("S3", "tables are said to be older than they are", "checkpoint/flush.ts", [
+    "immutableRevision);",
     "0);",
   ]),
   ...noticedBy(
@@ -58,15 +58,15 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("S3", "a latest version that is in memory only is forgotten", "memory/latest-versions.ts", [
-    "    return index.lostRevision > unsettled.settledRevision ? unsettled.find(key) : null;\n",
+    "    return index.lostRevision > memtables.flushedRevision ? memtables.find(key) : null;\n",
     "    return null;\n",
   ]),
   mutant("S3", "a change does not know of a version that is in memory only", "memory/latest-versions.ts", [
-    "const isLost = index.lostRevision > unsettled.settledRevision;",
+    "const isLost = index.lostRevision > memtables.flushedRevision;",
     "const isLost = index.lostRevision > Infinity;",
   ]),
-  mutant("S3", "an unsettled version gets a second slot", "memory/latest-versions.ts", [
-    "      if (unsettled.keepsSlot(before.modRevision)) this.#slotBefore = index.slot;\n",
+  mutant("S3", "a version in a memtable gets a second slot", "memory/latest-versions.ts", [
+    "      if (memtables.keepsSlot(before.modRevision)) this.#slotBefore = index.slot;\n",
     "",
   ]),
   mutant("S3", "nobody is told of a header that was written over", "memory/header-cache.ts", [
@@ -85,7 +85,7 @@ export const MUTANTS: readonly Mutant[] = [
     "      this.#lost(entry.modRevision);\n",
     "",
   ]),
-  mutant("S3", "runs of unsettled versions are put together out of order", "memory/sorted-slots.ts", [
+  mutant("S3", "runs of a memtable's keys are put together out of order", "memory/sorted-slots.ts", [
     "      if (compareKeyPlaces(A, B) < 0) {",
     "      if ((a[fromA] ?? 0) < (b[fromB] ?? 0)) {",
   ]),
@@ -249,14 +249,14 @@ export const MUTANTS: readonly Mutant[] = [
     "    slab.isLent = true;\n",
     "",
   ]),
-  mutant("S10", "what a scan goes through is written over once it is settled", "memory/unsettled-scan.ts", [
-    "    for (const { changes } of layers) changes.lend();\n",
+  mutant("S10", "what a scan goes through is written over once it is flushed", "memory/memtable-scan.ts", [
+    "    for (const { changes } of memtables) changes.lend();\n",
     "",
   ]),
   mutant(
     "S10",
-    "what a snapshot goes through is written over once it is settled",
-    "memory/captured-layer.ts",
+    "what a snapshot goes through is written over once it is flushed",
+    "memory/immutable-memtable-view.ts",
     ["    changes.lend();\n", ""],
   ),
   mutant("S4", "a deletion is collected although its key was put meanwhile", "mutation-batch.ts", [
@@ -310,7 +310,7 @@ export const MUTANTS: readonly Mutant[] = [
     "read/loaded-range.ts",
     ["peekKey(source, key, position.revision)", "source.latest.get(key)"],
   ),
-  mutant("S5", "half an entry is settled, and the other half taken for settled", "checkpoint/settler.ts", [
+  mutant("S5", "half an entry is flushed, and the other half taken for flushed", "checkpoint/flusher.ts", [
     "    while (queue.isOpen) await queue.handedOver();\n",
     "",
   ]),
@@ -370,7 +370,7 @@ export const MUTANTS: readonly Mutant[] = [
     "    this.#collector.wake();\n",
     "",
   ]),
-  mutant("S8", "a scan goes on behind its end with keys that were put in since", "memory/unsettled-scan.ts", [
+  mutant("S8", "a scan goes on behind its end with keys that were put in since", "memory/memtable-scan.ts", [
     "      this.#hasEnded = true;",
     "      this.#hasEnded = false;",
   ]),
@@ -398,7 +398,7 @@ export const MUTANTS: readonly Mutant[] = [
     "      this.#source.onFailure(failure);\n",
     "",
   ]),
-  mutant("S9", "latest versions that cannot be written leave the store in service", "checkpoint/settler.ts", [
+  mutant("S9", "latest versions that cannot be written leave the store in service", "checkpoint/flusher.ts", [
     "      this.#source.onFailure(failure);\n",
     "",
   ]),

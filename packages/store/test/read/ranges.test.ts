@@ -34,7 +34,7 @@ describe("Reads of more than a key", function () {
       const operations = randomLog(random, 600);
       const store = await openWithGroup(await makeDirectory(), {
         unwrittenBytesMax: 4_000,
-        unsettledBytesMax: random.pick([20_000, 1_000_000]),
+        memtableBytesMax: random.pick([20_000, 1_000_000]),
         cacheBytes: 10_000,
         headerBytesMax: 3_000,
       });
@@ -63,7 +63,7 @@ describe("Reads of more than a key", function () {
     await withSeeds(8, async (random) => {
       const operations = randomLog(random, 600);
       const store = await openWithGroup(await makeDirectory(), {
-        unsettledBytesMax: random.pick([20_000, 1_000_000]),
+        memtableBytesMax: random.pick([20_000, 1_000_000]),
         cacheBytes: 10_000,
         headerBytesMax: 3_000,
       });
@@ -92,7 +92,7 @@ describe("Reads of more than a key", function () {
     const valued = (text: string): Buffer => Buffer.alloc(TEST_INLINE_BYTES_MAX + 1, text);
     for (const cacheBytes of [0, 1_000_000]) {
       for (let turns = 0; turns < 12; turns += 1) {
-        const store = await openWithGroup(await makeDirectory(), { cacheBytes, unsettledBytesMax: 0 });
+        const store = await openWithGroup(await makeDirectory(), { cacheBytes, memtableBytesMax: 0 });
         const puts = keys.map((key) => ({ kind: "put", key, value: valued("old"), lease: 0 }) as const);
         await applyTo(store, puts, keys.length);
         await whenWritten(store);
@@ -113,7 +113,7 @@ describe("Reads of more than a key", function () {
   });
 
   it("C7: what a range found keeps little more alive than it is, however few of the keys that were read matched", async () => {
-    const store = await openWithGroup(await makeDirectory(), { unsettledBytesMax: 0 });
+    const store = await openWithGroup(await makeDirectory(), { memtableBytesMax: 0 });
     // Their revisions are in another order than they are, so that few of each block match.
     const puts = Array.from({ length: 50_000 }, (_, i) => {
       const key = bytes(`key-${100_000 + ((i * 7_919) % 50_000)}`);
@@ -143,7 +143,7 @@ describe("Reads of more than a key", function () {
     const disk = { ...REAL_DISK, openDatabase };
     const store = await openWithGroup(
       await makeDirectory(),
-      { cacheBytes: 0, headerBytesMax: 0, unsettledBytesMax: 0 },
+      { cacheBytes: 0, headerBytesMax: 0, memtableBytesMax: 0 },
       disk,
     );
     const keys = Array.from({ length: 600 }, (_, i) => bytes(`k${i}`));

@@ -1,12 +1,12 @@
 import { Predecessor } from "../../dist/record/predecessor.js";
-import { UnsettledLayer } from "../../dist/memory/unsettled.js";
+import { Memtable } from "../../dist/memory/memtable.js";
 import { ValueSlabs } from "../../dist/memory/value-slabs.js";
 
 const NO_MARKS = { recorded: Number.MAX_SAFE_INTEGER, pending: null };
 const NOTHING = Buffer.alloc(0);
 
-/** A layer of changes without a store around it. Keys are strings of latin1. */
-export class Layer extends UnsettledLayer {
+/** A memtable without a store around it. Keys are strings of latin1. */
+export class TestMemtable extends Memtable {
   /** Of each key: its slot, and the revision of its latest change. */
   readonly byName = new Map<string, { readonly slot: number; readonly modRevision: number }>();
   readonly #before = new Predecessor();

@@ -1,56 +1,58 @@
 import { ChangePlace } from "../record/change-place.js";
 import type { Order } from "./latest-scan.js";
 import { compareKeys } from "../tables/key-order.js";
-import type { UnsettledLayer } from "./unsettled.js";
+import type { Memtable } from "./memtable.js";
 
-/** Versions that are taken from a layer at once: few at first, for those who want no more, then twice as many each time. */
+/**
+ * A scan fetches few versions at first, since many callers want no more, and then twice as many each time.
+ */
 const CHUNK_MIN = 8;
 const CHUNK_MAX = 256;
 const BEHIND_KEY = Buffer.alloc(1);
 
-/** Of the keys in [start, end); null for no end. */
+/** The keys in [start, end); a null `end` is open. */
 export interface Keys {
   readonly start: Buffer;
   readonly end: Buffer | null;
 }
 
 /**
- * The versions of the keys in layers, in order; of a key that is in more than one, that of the layer which is named first. They are
- * looked up as the scan comes to them, so that it costs no more than what is taken of it. What is put into a layer meanwhile may
- * come or not, so a key's version is the one of the scan's beginning or a later one, and a key may come that is newer than that.
+ * Scans memtables in key order. If several have a key, the one listed first counts. Versions are looked up as
+ * the scan reaches them, so a short scan is cheap. Puts that come meanwhile may or may not show: a key can
+ * come with a later version, and a new key can appear.
  */
-export class UnsettledScan {
-  readonly #layers: readonly LayerScan[];
+export class MemtableScan {
+  readonly #memtables: readonly SingleScan[];
   readonly #sign: 1 | -1;
 
-  constructor(layers: readonly UnsettledLayer[], keys: Keys, order: Order) {
-    for (const { changes } of layers) changes.lend();
-    this.#layers = layers.map((layer) => new LayerScan(layer, keys, order));
+  constructor(memtables: readonly Memtable[], keys: Keys, order: Order) {
+    for (const { changes } of memtables) changes.lend();
+    this.#memtables = memtables.map((memtable) => new SingleScan(memtable, keys, order));
     this.#sign = order === "ascending" ? 1 : -1;
   }
 
   /**
-   * Where the version lies that comes next, until `pass`; null at the end. To be looked at before a key of another source is taken as the
-   * next one.
+   * Locates the next version, until `pass`; null at the end. A caller that merges in another source must call
+   * this before each key that it takes from there.
    */
   head(): ChangePlace | null {
     let first: ChangePlace | null = null;
-    for (const layer of this.#layers) {
-      const place = layer.head();
+    for (const memtable of this.#memtables) {
+      const place = memtable.head();
       if (place !== null && (first === null || this.#sign * compare(place, first) < 0)) first = place;
     }
     return first;
   }
 
-  /** Goes on behind the key that `head` told of. */
+  /** Moves past the key that `head` returned. */
   pass(): void {
     const first = this.head();
     if (first === null) return;
-    for (const layer of this.#layers) {
-      const place = layer.head();
-      if (place !== first && place !== null && compare(place, first) === 0) layer.pass();
+    for (const memtable of this.#memtables) {
+      const place = memtable.head();
+      if (place !== first && place !== null && compare(place, first) === 0) memtable.pass();
     }
-    for (const layer of this.#layers) if (layer.head() === first) layer.pass();
+    for (const memtable of this.#memtables) if (memtable.head() === first) memtable.pass();
   }
 }
 
@@ -58,12 +60,12 @@ function compare(a: ChangePlace, b: ChangePlace): number {
   return compareKeys(a.bytes, a.keyFrom, a.headerFrom, b.bytes, b.keyFrom, b.headerFrom);
 }
 
-class LayerScan {
-  readonly #layer: UnsettledLayer;
+class SingleScan {
+  readonly #memtable: Memtable;
   readonly #order: Order;
-  /** What was not taken yet. */
+  /** The range that has not been fetched yet. */
   #left: Keys;
-  /** Addresses of changes, which stay where they are. */
+  /** Changes never move, so their addresses stay valid. */
   #chunk: readonly number[] = [];
   #at = 0;
   #chunkMax = CHUNK_MIN;
@@ -71,8 +73,8 @@ class LayerScan {
   readonly #place = new ChangePlace();
   #isPlaced = false;
 
-  constructor(layer: UnsettledLayer, keys: Keys, order: Order) {
-    this.#layer = layer;
+  constructor(memtable: Memtable, keys: Keys, order: Order) {
+    this.#memtable = memtable;
     this.#left = keys;
     this.#order = order;
   }
@@ -82,7 +84,7 @@ class LayerScan {
     if (this.#at === this.#chunk.length && !this.#hasEnded) this.#take();
     const address = this.#chunk[this.#at];
     if (address === undefined) return null;
-    this.#layer.changes.locate(address, this.#place);
+    this.#memtable.changes.locate(address, this.#place);
     this.#isPlaced = true;
     return this.#place;
   }
@@ -95,7 +97,7 @@ class LayerScan {
   #take(): void {
     const { start, end } = this.#left;
     const isAscending = this.#order === "ascending";
-    const { changes, slots } = this.#layer;
+    const { changes, slots } = this.#memtable;
     const chunk: number[] = [];
     for (const address of isAscending ? slots.in(start, end) : slots.back(start, end)) {
       chunk.push(address);
@@ -105,7 +107,8 @@ class LayerScan {
     this.#at = 0;
     this.#chunkMax = Math.min(2 * this.#chunkMax, CHUNK_MAX);
     const last = chunk.at(-1);
-    // What is put in behind the end is newer than the scan, and other sources may have gone on by then.
+    // The end is final: a key that is added later is newer than the scan, and other sources may have passed
+    // it.
     if (last === undefined) {
       this.#hasEnded = true;
       return;

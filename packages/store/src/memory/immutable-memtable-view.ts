@@ -1,22 +1,25 @@
 import { ChangePlace } from "../record/change-place.js";
 import type { ChangeMemory } from "./change-memory.js";
 import { compareKeyPlaces } from "./sort-by-key.js";
-import type { UnsettledLayer } from "./unsettled.js";
+import type { Memtable } from "./memtable.js";
 import type { Version } from "../record/version.js";
 
 const FIRST_KEY = Buffer.alloc(0);
 
-/** The latest changes of a layer's keys as they were at one moment, in order. */
-export class CapturedLayer {
+/**
+ * An immutable view of a memtable, for a snapshot. It lists the latest versions as of its creation in key
+ * order, whatever is put or flushed afterwards.
+ */
+export class ImmutableMemtableView {
   readonly #changes: ChangeMemory;
   readonly #addresses: Iterator<number, void, void>;
   #address: number | undefined;
   readonly place = new ChangePlace();
 
-  constructor({ changes, slots }: UnsettledLayer) {
+  constructor({ changes, slots }: Memtable) {
     changes.lend();
     this.#changes = changes;
-    this.#addresses = slots.captured().in(FIRST_KEY, null);
+    this.#addresses = slots.immutableCopy().in(FIRST_KEY, null);
     this.pass();
   }
 
@@ -40,13 +43,16 @@ export class CapturedLayer {
   }
 }
 
-/** Both in one order; of a key that is in both the version in `upper`. */
-export function* merged(upper: CapturedLayer, lower: CapturedLayer): Generator<Version, void, void> {
-  while (upper.hasMore && lower.hasMore) {
-    const order = compareKeyPlaces(upper.place, lower.place);
-    if (order === 0) lower.pass();
-    yield order > 0 ? lower.take() : upper.take();
+/** Merges two views in key order. If both have a key, the version in `newer` counts. */
+export function* merged(
+  newer: ImmutableMemtableView,
+  older: ImmutableMemtableView,
+): Generator<Version, void, void> {
+  while (newer.hasMore && older.hasMore) {
+    const order = compareKeyPlaces(newer.place, older.place);
+    if (order === 0) older.pass();
+    yield order > 0 ? older.take() : newer.take();
   }
-  yield* upper.versions();
-  yield* lower.versions();
+  yield* newer.versions();
+  yield* older.versions();
 }

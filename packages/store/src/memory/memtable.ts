@@ -1,0 +1,205 @@
+import { asBuffer } from "../bytes/bytes.js";
+import { ImmutableMemtableView, merged } from "./immutable-memtable-view.js";
+import { CHANGE_OVERHEAD_BYTES, ChangeMemory } from "./change-memory.js";
+import type { PlacedPut } from "./change-memory.js";
+import { invariant } from "../bytes/errors.js";
+import type { KeyRange } from "../bytes/key-range.js";
+import type { Order } from "./latest-scan.js";
+import type { NextVersion, Predecessor } from "../record/predecessor.js";
+import { SortedSlots } from "./sorted-slots.js";
+import { MemtableScan } from "./memtable-scan.js";
+import type { ValueSlabs } from "./value-slabs.js";
+import type { CheckpointMarks, Version } from "../record/version.js";
+
+/** The approximate size of a slot, without its key. */
+const SLOT_BYTES = 32;
+
+/** Holds the changes between two flushes, and a slot for each key that points to its latest change. */
+export class Memtable {
+  readonly changes: ChangeMemory;
+  readonly slots: SortedSlots;
+  bytes = 0;
+
+  constructor(values: ValueSlabs, location: string) {
+    this.changes = new ChangeMemory(values, location);
+    this.slots = new SortedSlots();
+  }
+
+  /** Empties the memtable for reuse. Returns false if a reader may still be using it. */
+  reuse(): boolean {
+    if (!this.changes.reuse()) return false;
+    this.slots.clear();
+    this.bytes = 0;
+    return true;
+  }
+}
+
+/**
+ * The store's memtables hold the latest versions whose `L` records are not in the tables yet. Their changes
+ * are in LevelDB or on their way there, so nothing depends on this memory after a crash (S3). LevelDB's own
+ * memtable is called its write buffer in this package.
+ *
+ * Changes go into the active memtable. A flush makes that one immutable, writes it as a table, and drops it.
+ * So a key that is put many times gets one record, and records are written in key order.
+ */
+export class Memtables {
+  readonly #values: ValueSlabs;
+  readonly #location: string;
+  #active: Memtable;
+  #newest: number;
+  #flushedRevision: number;
+  /** The active memtable holds the revisions above this one. */
+  #activeFrom: number;
+  #immutable: Memtable | null = null;
+  /**
+   * A flushed memtable is kept for reuse. Its arrays live long enough to reach V8's old generation, where
+   * they would stay until a full collection.
+   */
+  #spare: Memtable | null = null;
+
+  /** `revision` is the newest revision that the tables cover. */
+  constructor(revision: number, values: ValueSlabs, location: string) {
+    this.#values = values;
+    this.#location = location;
+    this.#active = new Memtable(values, location);
+    this.#flushedRevision = revision;
+    this.#activeFrom = revision;
+    this.#newest = revision;
+  }
+
+  /** The tables have the record of each key whose latest version is of this revision or an older one. */
+  get flushedRevision(): number {
+    return this.#flushedRevision;
+  }
+
+  /** The revision of the last change. */
+  get newest(): number {
+    return this.#newest;
+  }
+
+  /** The size of both memtables. A superseded version counts until its memtable is flushed. */
+  get bytes(): number {
+    return this.#active.bytes + (this.#immutable?.bytes ?? 0);
+  }
+
+  /** The size of the active memtable. */
+  get activeBytes(): number {
+    return this.#active.bytes;
+  }
+
+  /** Returns a key's latest version by its revision and slot; null if it was flushed. */
+  at(modRevision: number, slot: number): Version | null {
+    if (modRevision <= this.#flushedRevision) return null;
+    const memtable = modRevision > this.#activeFrom ? this.#active : this.#immutable;
+    const version = memtable?.changes.version(memtable.slots.address(slot));
+    invariant(version?.modRevision === modRevision, "a version in a memtable is in its key's slot (S3)");
+    return version;
+  }
+
+  /** Searches the memtables for a key's latest version; null if they have none. */
+  find(key: Buffer): Version | null {
+    for (const memtable of [this.#active, this.#immutable]) {
+      const slot = memtable?.slots.find(key) ?? null;
+      if (memtable !== null && slot !== null) return memtable.changes.version(memtable.slots.address(slot));
+    }
+    return null;
+  }
+
+  /**
+   * Whether a latest version of this revision is in the active memtable, so that the next one takes over its
+   * slot.
+   */
+  keepsSlot(modRevision: number): boolean {
+    return modRevision > this.#activeFrom;
+  }
+
+  /** Searches the active memtable for a key's slot; null if it has none. */
+  slotOf(key: Buffer): number | null {
+    return this.#active.slots.find(key);
+  }
+
+  /**
+   * Adds `next` as its key's latest version, in `slot` or, if that is null, in a new one. Returns the slot;
+   * `appended` has the location of the bytes.
+   */
+  add(
+    put: PlacedPut,
+    before: Predecessor,
+    next: NextVersion,
+    marks: CheckpointMarks,
+    slot: number | null,
+  ): number {
+    const memtable = this.#active;
+    const address = memtable.changes.append(put, before, next, marks);
+    const { bytes, recordKeyFrom, keyFrom, headerFrom, to } = memtable.changes.last;
+    memtable.bytes += to - recordKeyFrom + CHANGE_OVERHEAD_BYTES;
+    this.#newest = next.modRevision;
+    if (slot !== null) {
+      memtable.slots.move(slot, address);
+      return slot;
+    }
+    memtable.bytes += SLOT_BYTES + headerFrom - keyFrom;
+    return memtable.slots.add(address, bytes, keyFrom, headerFrom);
+  }
+
+  /** The location of the last change that was added, and the number of its slab. */
+  get appended(): Pick<ChangeMemory, "last" | "lastSlab"> {
+    return this.#active.changes;
+  }
+
+  /** Makes the active memtable immutable, and begins a new one. */
+  rotate(): void {
+    invariant(this.#immutable === null, "one memtable is flushed at a time");
+    this.#immutable = this.#active;
+    this.#active = this.#spare ?? new Memtable(this.#values, this.#location);
+    this.#spare = null;
+    this.#activeFrom = this.#newest;
+  }
+
+  /** The memtable that is being flushed. It stays until `dropImmutable`. */
+  get immutable(): Memtable {
+    invariant(this.#immutable !== null, "a memtable is made immutable before it is flushed");
+    return this.#immutable;
+  }
+
+  /** The newest revision in the immutable memtable. */
+  get immutableRevision(): number {
+    return this.#activeFrom;
+  }
+
+  /** Drops the immutable memtable, once the tables have its records. */
+  dropImmutable(): void {
+    this.#flushedRevision = this.#activeFrom;
+    const flushed = this.#immutable;
+    this.#immutable = null;
+    flushed?.changes.drop();
+    if (flushed?.reuse() === true) this.#spare = flushed;
+  }
+
+  /** Yields the versions in memory from `revision` on, oldest first. Nothing may be changed meanwhile. */
+  *since(revision: number): Generator<Version, void, void> {
+    if (this.#immutable !== null) yield* this.#immutable.changes.since(revision);
+    yield* this.#active.changes.since(revision);
+  }
+
+  /** Returns the version that a key got at `revision`; null if it is not in memory. */
+  change(key: Buffer, revision: number): Version | null {
+    const memtable = revision > this.#activeFrom ? this.#active : this.#immutable;
+    return memtable?.changes.find(key, revision) ?? null;
+  }
+
+  /** Begins a scan of the present memtables. It goes on reading them after their flush. */
+  scan(range: KeyRange, order: Order): MemtableScan {
+    const memtables = this.#immutable === null ? [this.#active] : [this.#active, this.#immutable];
+    const end = range.end === null ? null : asBuffer(range.end);
+    return new MemtableScan(memtables, { start: asBuffer(range.start), end }, order);
+  }
+
+  /** Lists the latest versions as of now in key order. Later changes do not show. */
+  immutableView(): Iterator<Version, void, void> {
+    const active = new ImmutableMemtableView(this.#active);
+    return this.#immutable === null
+      ? active.versions()
+      : merged(active, new ImmutableMemtableView(this.#immutable));
+  }
+}

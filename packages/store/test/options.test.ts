@@ -1,0 +1,38 @@
+import { expect } from "chai";
+import type { StoreOptions } from "@raftkv/store";
+import { storeOptions } from "../dist/options.js";
+import { makeDirectory, removeDirectories } from "./support/directory.js";
+import { applyTo, openWithGroup } from "./support/log.js";
+import { RecordingDisk } from "./support/recording-disk.js";
+
+/** Counts the memtables that a store flushes for one put, without a checkpoint. */
+async function flushesWith(options: Partial<StoreOptions>): Promise<number> {
+  const disk = new RecordingDisk();
+  const store = await openWithGroup(await makeDirectory(), options, disk);
+  await applyTo(store, [{ kind: "put", key: Buffer.from("a"), value: Buffer.alloc(1_000) }], 1);
+  await store.close();
+  return disk.events.filter((event) => event.kind === "written" && event.batch.revision !== undefined).length;
+}
+
+describe("The size of the memtable", () => {
+  afterEach(removeDirectories);
+
+  for (const name of ["memtableBytesMax", "unsettledBytesMax"]) {
+    it(`is set by ${name}`, async () => {
+      expect(await flushesWith({ [name]: 100 })).to.equal(1);
+      expect(await flushesWith({ [name]: 100_000 })).to.equal(0);
+    });
+
+    it(`is refused as ${name} when it is no whole number`, () => {
+      for (const size of [-1, 0.5, Number.NaN]) {
+        expect(() => storeOptions({ [name]: size }))
+          .to.throw(`${name} is ${size}`)
+          .with.property("code", "INVALID_ARGUMENT");
+      }
+    });
+  }
+
+  it("goes by memtableBytesMax when its deprecated alias is given too", () => {
+    expect(storeOptions({ memtableBytesMax: 0, unsettledBytesMax: 7 }).memtableBytesMax).to.equal(0);
+  });
+});
