@@ -34,6 +34,8 @@ const SETTABLE = [
   "cacheBytes",
   "headerBytesMax",
   "unwrittenBytesMax",
+  "memtableBytesMax",
+  // The store takes this as a deprecated alias of the one above.
   "unsettledBytesMax",
   "inlineValueBytesMax",
   "writeBufferBytes",

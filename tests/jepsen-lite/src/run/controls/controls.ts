@@ -145,8 +145,8 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
         // Latest versions are written before the checkpoint as well, as with many keys: else they would not be there to be found.
         {
           url: at("@raftkv/store", "options.js"),
-          original: "unsettledBytesMax: 64 * MIB",
-          replacement: "unsettledBytesMax: 4096",
+          original: "memtableBytesMax: 64 * MIB",
+          replacement: "memtableBytesMax: 4096",
         },
       ],
       workload: "counter,set,bank",
