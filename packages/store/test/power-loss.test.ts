@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { join } from "node:path";
 import type { Store } from "@raftkv/store";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
+import { expectEqual } from "./support/equal.js";
 import { expectContents } from "./support/expect-contents.js";
 import { collectAndClose, expectRecords, whenCollected } from "./support/expect-records.js";
 import {
@@ -24,6 +25,80 @@ const LIVES = 4;
 describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", function () {
   this.timeout(300_000);
   afterEach(removeDirectories);
+
+  it("S1: of three versions after D only the last is there: it alone tells what the key was", async () => {
+    const operations = ["1", "2", "3", "4"].map((value) => put("a", value));
+    const root = await makeDirectory();
+    const disk = new RecordingDisk();
+    const store = await openWithGroup(join(root, "1"), {}, disk);
+    await applyTo(store, operations, 1);
+    const { index } = await store.checkpoint(durableNow);
+    await writeOneByOne(store, operations);
+    await store.close();
+    const last = join(root, "last");
+    await layOut(withLastOfThree(disk), last);
+    const opened = await openWithGroup(last);
+    expect([opened.applied.index, opened.undoneChanges]).to.deep.equal([index, 1]);
+    expect(opened.get(Buffer.from("a"))).to.deep.include({ modRevision: 1, value: Buffer.from("1") });
+    await opened.close();
+  });
+
+  for (const [was, before] of [
+    ["changed since the checkpoint before", [put("a", "1"), put("a", "2")]],
+    ["unchanged since the checkpoint before", [put("a", "1"), put("b", "2")]],
+    ["deleted", [put("a", "1"), { kind: "delete", key: Buffer.from("a") }]],
+    ["never put", [put("b", "1"), put("b", "2")]],
+  ] as const) {
+    it(`S1: of three versions written while D is made only the last is there: it tells that the key was ${was}`, async () => {
+      const operations = [...before, put("a", "3"), put("a", "4"), put("a", "5")];
+      const root = await makeDirectory();
+      const disk = new RecordingDisk();
+      const store = await openWithGroup(join(root, "1"), {}, disk);
+      await applyTo(store, operations, 1);
+      await store.checkpoint(durableNow);
+      await applyTo(store, operations, 2);
+      // The checkpoint is sampled at entry 2, and not recorded until this callback returns.
+      await store.checkpoint(() => writeOneByOne(store, operations));
+      await store.close();
+      const last = join(root, "last");
+      await layOut(withLastOfThree(disk), last);
+      const opened = await openWithGroup(last);
+      expect([opened.applied.index, opened.undoneChanges]).to.deep.equal([2, 1]);
+      await collectAndClose(opened);
+      expectRecords(await dumpRecords(last), modelOf(before));
+    });
+  }
+
+  for (const discarded of [[10], [40, 25], [3, 60, 30]]) {
+    it(`S3: brings back nothing of stores that were killed before their first checkpoint, at ${discarded.join(" and ")} entries`, async () => {
+      // Each entry is a revision, so whatever is left of a discarded store lies behind the checkpoint at 1.
+      const operations = Array.from({ length: 60 }, (_, i): Operation => ({
+        kind: "put",
+        key: Buffer.from(`key-${i % 7}`),
+        value: Buffer.from(`${i}`),
+      }));
+      const root = await makeDirectory();
+      const directory = join(root, "before", "1");
+      const disk = new RecordingDisk();
+      for (const entries of discarded) {
+        const killed = await openWithGroup(directory, { memtableBytesMax: 0 }, disk);
+        await applyTo(killed, operations, entries);
+        await killed.close();
+      }
+      const store = await openWithGroup(directory, {}, disk);
+      await applyTo(store, operations, 1);
+      await store.close({ checkpoint: durableNow });
+      const random = new Random(1);
+      const after = join(root, "after", "1");
+      await layOut(disk.powerLoss(disk.events.length, directory, random), after);
+      expectEqual(await dumpRecords(after), await dumpRecords(directory));
+      const opened = await openWithGroup(after);
+      expect([opened.applied.index, opened.undoneChanges]).to.deep.equal([1, 0]);
+      await applyTo(opened, operations, operations.length);
+      await expectContents(opened, modelOf(operations), random);
+      await opened.close();
+    });
+  }
 
   it("S3: every opening is at D exactly, and the log behind D leads to what a store that never stopped has", async () => {
     let undone = 0;
@@ -62,64 +137,6 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", fun
     });
   });
 
-  it("S1: of three versions after D only the last is there: it alone tells what the key was", async () => {
-    const put = (value: string): Operation => ({
-      kind: "put",
-      key: Buffer.from("a"),
-      value: Buffer.from(value),
-    });
-    const operations = [put("1"), put("2"), put("3"), put("4")];
-    const root = await makeDirectory();
-    const disk = new RecordingDisk();
-    const store = await openWithGroup(join(root, "1"), {}, disk);
-    await applyTo(store, operations, 1);
-    const { index } = await store.checkpoint(durableNow);
-    for (const to of [2, 3, 4]) {
-      await applyTo(store, operations, to);
-      await whenWritten(store);
-    }
-    await store.close();
-    const batches = disk.events.flatMap((event) => (event.kind === "write" ? [event.batch] : []));
-    const checkpoint = disk.events.find((event) => event.kind === "renamed")?.bytes ?? null;
-    const last = join(root, "last");
-    await layOut({ batches: [...batches.slice(0, -3), ...batches.slice(-1)], checkpoint }, last);
-    const opened = await openWithGroup(last);
-    expect([opened.applied.index, opened.undoneChanges]).to.deep.equal([index, 1]);
-    expect(opened.get(Buffer.from("a"))).to.deep.include({ modRevision: 1, value: Buffer.from("1") });
-    await opened.close();
-  });
-
-  for (const discarded of [[10], [40, 25], [3, 60, 30]]) {
-    it(`S3: brings back nothing of stores that were killed before their first checkpoint, at ${discarded.join(" and ")} entries`, async () => {
-      // Each entry is a revision, so whatever is left of a discarded store lies behind the checkpoint at 1.
-      const operations = Array.from({ length: 60 }, (_, i): Operation => ({
-        kind: "put",
-        key: Buffer.from(`key-${i % 7}`),
-        value: Buffer.from(`${i}`),
-      }));
-      const root = await makeDirectory();
-      const directory = join(root, "before", "1");
-      const disk = new RecordingDisk();
-      for (const entries of discarded) {
-        const killed = await openWithGroup(directory, { memtableBytesMax: 0 }, disk);
-        await applyTo(killed, operations, entries);
-        await killed.close();
-      }
-      const store = await openWithGroup(directory, {}, disk);
-      await applyTo(store, operations, 1);
-      await store.close({ checkpoint: durableNow });
-      const random = new Random(1);
-      const after = join(root, "after", "1");
-      await layOut(disk.powerLoss(disk.events.length, directory, random), after);
-      expect(await dumpRecords(after)).to.deep.equal(await dumpRecords(directory));
-      const opened = await openWithGroup(after);
-      expect([opened.applied.index, opened.undoneChanges]).to.deep.equal([1, 0]);
-      await applyTo(opened, operations, operations.length);
-      await expectContents(opened, modelOf(operations), random);
-      await opened.close();
-    });
-  }
-
   it("S3: after a return nothing is left of what was undone", async () => {
     await withSeeds(5, async (random) => {
       const directory = join(await makeDirectory(), "1");
@@ -138,7 +155,7 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", fun
         modelOf(operations).changes.filter((change) => change.revision > revision).length,
       );
       await store.close();
-      expect(await dumpRecords(directory)).to.deep.equal(atCheckpoint);
+      expectEqual(await dumpRecords(directory), atCheckpoint);
     });
   });
 
@@ -170,6 +187,25 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", fun
     });
   });
 });
+
+function put(key: string, value: string): Operation {
+  return { kind: "put", key: Buffer.from(key), value: Buffer.from(value) };
+}
+
+/** Applies the remaining entries so that each reaches LevelDB in a batch of its own. */
+async function writeOneByOne(store: Store, operations: readonly Operation[]): Promise<void> {
+  while (store.applied.index < operations.length) {
+    await applyTo(store, operations, store.applied.index + 1);
+    await whenWritten(store);
+  }
+}
+
+/** Plays a power loss that keeps the last checkpoint, and of the last three batches only the third. */
+function withLastOfThree({ events }: RecordingDisk): Remains {
+  const batches = events.flatMap((event) => (event.kind === "write" ? [event.batch] : []));
+  const checkpoint = events.findLast((event) => event.kind === "renamed")?.bytes ?? null;
+  return { batches: [...batches.slice(0, -3), ...batches.slice(-1)], checkpoint };
+}
 
 /** Applies entries in random batches, with checkpoints that begin and end among them. */
 async function live(store: Store, operations: readonly Operation[], random: Random): Promise<void> {
