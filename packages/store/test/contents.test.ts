@@ -6,6 +6,7 @@ import { isPack } from "../dist/disk/change-packs.js";
 import { PACK_REVISIONS } from "../dist/record/change-place.js";
 import { isNote } from "../dist/disk/pack-notes.js";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
+import { expectEqual } from "./support/equal.js";
 import { expectContents } from "./support/expect-contents.js";
 import { applyInSplits, applyTo, durableNow, modelOf, openWithGroup, randomLog } from "./support/log.js";
 import { Random, withSeeds } from "./support/random.js";
@@ -57,8 +58,8 @@ describe("The contents", function () {
       dumps.push(await dumpRecords(directory));
     }
     expect(dumps[0]?.size).to.be.above(300);
-    expect(dumps[1]).to.deep.equal(dumps[0]);
-    expect(dumps[2]).to.deep.equal(dumps[0]);
+    expectEqual(dumps[1], dumps[0]);
+    expectEqual(dumps[2], dumps[0]);
   });
 
   it("hash the same at any revision, while writes go on, whatever LevelDB's layout", async () => {
@@ -111,14 +112,17 @@ describe("The contents", function () {
     const options = { cacheBytes: 2_000_000, unwrittenBytesMax: 500_000, memtableBytesMax: 300_000 };
     const store = await openWithGroup(await makeDirectory(), options);
     const value = Buffer.alloc(1_000);
+    let [unwrittenMost, cachedMost] = [0, 0];
     for (let i = 0; i < 20_000; i++) {
       const batch = store.beginBatch();
       batch.beginEntry(i + 1, 1);
       batch.put(Buffer.from(`key-${i}`), value);
       await store.applyMutationsRaft(batch);
-      expect(store.unwrittenBytes).to.be.below(options.unwrittenBytesMax + 2_000);
-      expect(store.cachedBytes).to.be.below(options.cacheBytes + 3 * options.memtableBytesMax);
+      unwrittenMost = Math.max(unwrittenMost, store.unwrittenBytes);
+      cachedMost = Math.max(cachedMost, store.cachedBytes);
     }
+    expect(unwrittenMost).to.be.below(options.unwrittenBytesMax + 2_000);
+    expect(cachedMost).to.be.below(options.cacheBytes + 3 * options.memtableBytesMax);
     for (let i = 0; i < 20_000; i += 37) {
       const found = store.get(Buffer.from(`key-${i}`));
       expect([found?.modRevision, found?.value.length]).to.deep.equal([i + 1, 1_000]);
@@ -134,8 +138,9 @@ describe("The contents", function () {
     const model = modelOf(operations);
     const random = new Random(99);
     let undone = 0;
-    for (let round = 0; round < 6; round++) {
-      const child = fork(new URL("support/victim.js", import.meta.url), [directory, `${seed}`], {
+    // A kill may come when there is nothing to undo, so the rounds go on until one has undone something.
+    for (let round = 0; round < 6 || (undone === 0 && round < 60); round++) {
+      const child = fork(new URL("support/victim.js", import.meta.url), [directory, `${seed}`, `${round}`], {
         stdio: "inherit",
       });
       let reports = 1 + random.below(40);

@@ -22,7 +22,7 @@ import type { KeyOperation, Model, Operation } from "./support/model.js";
 import { Random } from "./support/random.js";
 import { RecordingDisk, dumpRecords, layOut } from "./support/recording-disk.js";
 
-/** More of them: RAFTKV_TEST_HISTORIES=3000 TMPDIR=/dev/shm npm test -- packages/store/test/histories.test.ts */
+/** More of them: RAFTKV_TEST_HISTORIES=3000 npm test -- packages/store/test/histories.test.ts */
 const HISTORIES = Number(process.env["RAFTKV_TEST_HISTORIES"] ?? 15);
 const SECONDS_EACH = 5;
 

@@ -1,4 +1,4 @@
-import { access, readFile, readdir, rm, writeFile } from "node:fs/promises";
+import { access, cp, readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { decodeCheckpoint, encodeCheckpoint } from "../../dist/checkpoint/checkpoint-file.js";
@@ -142,8 +142,10 @@ describe("A store of an earlier format", function () {
   });
 
   it("S3: that fails at any step of becoming one of format 3 becomes it at the next opening", async () => {
+    const [ofFormat1, ofFormat2] = [await storeOf(1, "all"), await storeOf(2, "all")];
     for (let failAt = 0; failAt < 14; failAt++) {
-      const directory = await storeOf(failAt % 3 === 0 ? 1 : 2, "all");
+      const directory = join(await makeDirectory(), "1");
+      await cp(failAt % 3 === 0 ? ofFormat1 : ofFormat2, directory, { recursive: true });
       const disk = new FailingDisk();
       disk.reset(failAt, failAt % 2 === 0);
       const error: unknown = await openWithGroup(directory, {}, disk).catch((reason: unknown) => reason);

@@ -493,8 +493,9 @@ describe("The collection of compacted history", function () {
     const disk = new RecordingDisk();
     const store = await openWithGroup(await makeDirectory(), {}, disk);
     const operations: Operation[] = [];
-    const busy = 33_000;
-    const value = Buffer.alloc(300);
+    // A store is busy from 8 MiB between two checkpoints on, and eight of these values still fit a pack.
+    const busy = 11_000;
+    const value = Buffer.alloc(900);
     /** Many puts of few keys, and a floor so many revisions behind them. */
     const apply = async (count: number, behind: number): Promise<void> => {
       for (let i = 0; i < count; i++) operations.push({ kind: "put", key: bytes(`key-${i % 31}`), value });
@@ -502,7 +503,7 @@ describe("The collection of compacted history", function () {
       await applyTo(store, operations, operations.length);
       await store.checkpoint(durableNow);
     };
-    await apply(busy, busy - 10_000);
+    await apply(busy, busy - 3_300);
     // What came since the checkpoint before, what there is to be gone through, and what lies before and behind that.
     const sizesPerLook = 4;
     await until("it has looked at the sizes", () => disk.sizesAsked >= sizesPerLook);
@@ -512,9 +513,9 @@ describe("The collection of compacted history", function () {
     }
     expect(disk.sizesAsked, "a read that ends brings no other look").to.equal(sizesPerLook);
     expect([store.collected, disk.changesRead]).to.deep.equal([0, 0]);
-    await apply(busy, busy - 3_000);
+    await apply(busy, busy - 1_000);
     await whenCollected(store);
-    expect(store.collected).to.equal(busy + 3_000);
+    expect(store.collected).to.equal(busy + 1_000);
     // Little is written: it goes at once.
     await apply(10, 10);
     await whenCollected(store);

@@ -6,6 +6,7 @@ import { ValueSlabs } from "../../dist/memory/value-slabs.js";
 import type { Version } from "../../dist/record/version.js";
 import type { Random } from "../support/random.js";
 import { withSeeds } from "../support/random.js";
+import { expectEqual } from "../support/equal.js";
 
 /** All of a version but its value and where that is. */
 type Header = Omit<Version, "source" | "valueStart" | "valueEnd">;
@@ -30,7 +31,24 @@ function randomHeader(random: Random, key: string): Header {
 }
 
 function versionOf(header: Header): Version {
-  return { ...header, source: NO_BYTES, valueStart: header.version === 0 ? 0 : -1, valueEnd: 0 };
+  // A spread with further fields takes many times as long, and this is called 600,000 times.
+  const { key, modRevision, sub, createRevision, version, lease, previous, rank, roots, bases } = header;
+  const valueStart = version === 0 ? 0 : -1;
+  return {
+    key,
+    modRevision,
+    sub,
+    createRevision,
+    version,
+    lease,
+    previous,
+    rank,
+    roots,
+    bases,
+    source: NO_BYTES,
+    valueStart,
+    valueEnd: 0,
+  };
 }
 
 const KEY_BYTES_MAX = 64 * 1024;
@@ -106,7 +124,7 @@ describe("Headers that are kept without their values", () => {
         }
         const asked = random.chance(0.5) ? key : random.pick(keys);
         const found = told(index, asked);
-        if (found !== null) expect(headerOf(found)).to.deep.equal(newestOf.get(asked));
+        if (found !== null) expectEqual(headerOf(found), newestOf.get(asked));
       }
     });
   });
@@ -239,7 +257,8 @@ describe("Headers that are kept without their values", () => {
 
   it("take no more memory for keys that are put again and again, however their headers grow and shrink", () => {
     const index = new HeaderIndex(2 ** 30, "a test");
-    const roots = (count: number): number[] => Array.from({ length: 2 * count }, () => 2 ** 30);
+    const numbers = Array.from({ length: 20 }, () => 2 ** 30);
+    const roots = (count: number): number[] => numbers.slice(0, 2 * count);
     const begun = index.bytes;
     for (let round = 0; round < 20; round++)
       for (let i = 0; i < 20_000; i++) tell(index, { ...usualHeader(i), roots: roots((round * 7 + i) % 10) });

@@ -4,6 +4,7 @@ import type { Change, KeyRange, Store } from "@raftkv/store";
 import { REAL_DISK } from "../../dist/options.js";
 import type { StoreDisk } from "../../dist/options.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
+import { expectEqual } from "../support/equal.js";
 import {
   KEYS,
   TEST_INLINE_BYTES_MAX,
@@ -90,23 +91,28 @@ describe("Reads of more than a key", function () {
   it("S8: what is put while a range is read is not in it, and is the latest behind it", async () => {
     const keys = Array.from({ length: 1_000 }, (_, i) => bytes(`k${1_000 + i}`));
     const valued = (text: string): Buffer => Buffer.alloc(TEST_INLINE_BYTES_MAX + 1, text);
+    const [oldValue, newValue] = [valued("old"), valued("new")];
     for (const cacheBytes of [0, 1_000_000]) {
       for (let turns = 0; turns < 12; turns += 1) {
         const store = await openWithGroup(await makeDirectory(), { cacheBytes, memtableBytesMax: 0 });
-        const puts = keys.map((key) => ({ kind: "put", key, value: valued("old"), lease: 0 }) as const);
+        const puts = keys.map((key) => ({ kind: "put", key, value: oldValue, lease: 0 }) as const);
         await applyTo(store, puts, keys.length);
         await whenWritten(store);
         const reading = store.range({ range: ALL });
         for (let turn = 0; turn < turns; turn += 1) await new Promise((resolve) => setImmediate(resolve));
         const batch = store.beginBatch();
         batch.beginEntry(store.applied.index + 1, 1);
-        for (const key of keys) batch.put(key, valued("new"));
+        for (const key of keys) batch.put(key, newValue);
         await store.applyMutationsRaft(batch);
         const { entries } = await reading;
-        expect(entries.map(({ value }) => value.toString())).to.deep.equal(
-          keys.map(() => valued("old").toString()),
+        expectEqual(
+          entries.map(({ value }) => value),
+          keys.map(() => oldValue),
         );
-        for (const key of keys) expect(store.get(key)?.value).to.deep.equal(valued("new"));
+        expectEqual(
+          keys.map((key) => store.get(key)?.value),
+          keys.map(() => newValue),
+        );
         await store.close();
       }
     }

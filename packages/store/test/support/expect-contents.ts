@@ -4,16 +4,17 @@ import type { ChangeList, KeyRange, KeyValue, RangeQuery, Store } from "@raftkv/
 import { KEYS, LEASES } from "./log.js";
 import type { Model } from "./model.js";
 import type { Random } from "./random.js";
+import { expectEqual } from "./equal.js";
 
 /** Everything that can be read of a store, as the model has it at the applied index; at older revisions by chance. */
 export async function expectContents(store: Store, model: Model, random: Random): Promise<void> {
   const revision = model.revisionAt[store.applied.index] ?? -1;
   const floor = model.floorAt[store.applied.index] ?? -1;
-  expect([store.revision, store.compactionFloor]).to.deep.equal([revision, floor]);
+  expectEqual([store.revision, store.compactionFloor], [revision, floor]);
   for (const key of model.keys) {
     const older = floor + random.below(revision - floor + 1);
-    expect(store.get(key), key.toString("hex")).to.deep.equal(model.get(key, revision));
-    expect(store.get(key, { revision: older }), key.toString("hex")).to.deep.equal(model.get(key, older));
+    expectEqual(store.get(key), model.get(key, revision), key.toString("hex"));
+    expectEqual(store.get(key, { revision: older }), model.get(key, older), key.toString("hex"));
   }
   if (floor > 0) expect(() => store.get(Buffer.from("a"), { revision: floor - 1 })).to.throw(CompactedError);
   for (let i = 0; i < 4; i++) await expectRange(store, model, random);
@@ -51,7 +52,7 @@ async function expectRange(store: Store, model: Model, random: Random): Promise<
   const entries = query.countOnly === true ? [] : cut(matching, query);
   const more = query.countOnly !== true && entries.length < matching.length;
   const expected = { revision: asked, entries, more, count: more ? null : matching.length };
-  expect(result, JSON.stringify(query)).to.deep.equal(expected);
+  expectEqual(result, expected, JSON.stringify(query));
 }
 
 /** As many as the limits allow, at least one. */
@@ -72,7 +73,11 @@ async function expectLeases(store: Store, model: Model): Promise<void> {
   for (const lease of LEASES) {
     const loaded = await store.loadLease(lease);
     const found = loaded.map(({ value, ...facts }) => ({ ...facts, value: value() }));
-    expect(found, `lease ${lease}`).to.deep.equal(entries.filter((entry) => entry.lease === lease));
+    expectEqual(
+      found,
+      entries.filter((entry) => entry.lease === lease),
+      `lease ${lease}`,
+    );
   }
 }
 
@@ -85,7 +90,10 @@ async function expectChanges(store: Store, model: Model, random: Random): Promis
   for (let next = from; next <= revision;) {
     const list = await store.changes(next, limit);
     expect(list.nextRevision).to.be.above(next);
-    for (const change of list.changes) expect(change.revision).to.be.within(next, list.nextRevision - 1);
+    const outside = list.changes.filter(
+      (change) => change.revision < next || change.revision >= list.nextRevision,
+    );
+    expectEqual(outside, [], `outside [${next}, ${list.nextRevision})`);
     expect(
       new Set(list.changes.slice(0, -1).map((change) => change.revision)).size,
       "beyond the limit",
@@ -94,7 +102,7 @@ async function expectChanges(store: Store, model: Model, random: Random): Promis
     next = list.nextRevision;
   }
   const expected = model.changes.filter((change) => change.revision >= from && change.revision <= revision);
-  expect(found, `from ${from}`).to.deep.equal(expected);
+  expectEqual(found, expected, `from ${from}`);
   if (compactionFloor > 0) {
     const refused = await store.changes(compactionFloor, limit).catch((error: unknown) => error);
     expect(refused).to.be.instanceOf(CompactedError).with.property("floor", compactionFloor);

@@ -1,10 +1,10 @@
-import { expect } from "chai";
 import { decodeRecord } from "../../dist/record/record.js";
 import { attachedKey, changeKey, isMark, latestKey } from "../../dist/record/record-keys.js";
-import type { Store } from "@raftkv/store";
+import type { Change, Store } from "@raftkv/store";
 import { durableNow } from "./log.js";
 import type { Model } from "./model.js";
 import { until } from "./until.js";
+import { expectEqual } from "./equal.js";
 
 /**
  * Every record that LevelDB must hold once all history below `model.floor` is collected, and none besides: of each key the
@@ -13,8 +13,10 @@ import { until } from "./until.js";
  */
 export function expectRecords(records: ReadonlyMap<string, Buffer>, model: Model): void {
   const expected = new Map<string, unknown>();
+  const changesOf = new Map(model.keys.map((key) => [key.toString("hex"), new Array<Change>()]));
+  for (const change of model.changes) changesOf.get(Buffer.from(change.key).toString("hex"))?.push(change);
   for (const key of model.keys) {
-    const changes = model.changes.filter((change) => key.equals(change.key));
+    const changes = changesOf.get(key.toString("hex")) ?? [];
     const kept = changes.filter(({ revision, kind }, i) => {
       const next = changes[i + 1]?.revision ?? Number.POSITIVE_INFINITY;
       return revision > model.floor || (next > model.floor && kind === "put");
@@ -29,8 +31,8 @@ export function expectRecords(records: ReadonlyMap<string, Buffer>, model: Model
       if (lease !== 0) expected.set(attachedKey(lease, key).toString("hex"), null);
     }
   }
-  expect([...records.keys()].sort()).to.deep.equal([...expected.keys()].sort());
-  for (const [key, record] of records) expect(factsOf(key, record), key).to.deep.equal(expected.get(key));
+  expectEqual([...records.keys()].sort(), [...expected.keys()].sort());
+  for (const [key, record] of records) expectEqual(factsOf(key, record), expected.get(key), key);
 }
 
 function factsOf(key: string, record: Buffer): unknown {

@@ -83,7 +83,8 @@ export class Model {
   }
 
   get keys(): Buffer[] {
-    return [...this.#versions.keys()].map((name) => Buffer.from(name, "latin1")).sort((a, b) => a.compare(b));
+    // Strings of latin1 sort as their bytes do.
+    return [...this.#versions.keys()].sort().map((name) => Buffer.from(name, "latin1"));
   }
 
   get(key: Buffer, revision: number = this.revision): KeyValue | null {

@@ -1,6 +1,6 @@
-import { expect } from "chai";
 import type { Records } from "../../dist/disk/database.js";
 import type { Random } from "./random.js";
+import { expectEqual } from "./equal.js";
 
 /** Behind every key that these tests use. */
 export const END = Buffer.from([0xff, 0xff, 0xff]);
@@ -43,9 +43,9 @@ export async function writeRandom(
   await batch.write({ sync });
 }
 
-/** In the order of keys. */
+/** Lists the records in the order of keys, which is also that of their hex digits. */
 export function sorted(model: TablesModel): [string, Buffer][] {
-  return [...model].sort(([a], [b]) => Buffer.from(a, "hex").compare(Buffer.from(b, "hex")));
+  return [...model].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
 export async function readAll(
@@ -73,21 +73,35 @@ export interface RangeOptions {
   readonly highWaterMarkBytes: number;
 }
 
+export function isSame(a: [string, Buffer][], b: [string, Buffer][]): boolean {
+  return (
+    a.length === b.length &&
+    a.every(([key, value], i) => b[i]?.[0] === key && value.equals(b[i]?.[1] ?? Buffer.alloc(0)))
+  );
+}
+
+/** Lists have up to 65,000 records, so the general comparison runs only to show a difference. */
+function expectListed(found: [string, Buffer][], expected: [string, Buffer][]): void {
+  if (!isSame(found, expected)) expectEqual(found, expected);
+}
+
 /** Everything that can be read is as the model has it. */
 export async function expectSame(records: Records, model: TablesModel, random: Random): Promise<void> {
-  expect(await readAll(records, random)).to.deep.equal(sorted(model));
+  const all = sorted(model);
+  expectListed(await readAll(records, random), all);
   for (let i = 0; i < 4; i++) {
     const [gte, lt] = [randomKey(random), random.chance(0.2) ? END : randomKey(random)];
     const reverse = random.chance(0.5);
     const range = { gte, lt, reverse, highWaterMarkBytes: random.pick([1, 500, 1 << 20]) };
-    const expected = sorted(model).filter(([hex]) => {
-      const key = Buffer.from(hex, "hex");
-      return key.compare(gte) >= 0 && key.compare(lt) < 0;
-    });
-    expect(await readAll(records, random, range)).to.deep.equal(reverse ? expected.reverse() : expected);
+    const [from, to] = [gte.toString("hex"), lt.toString("hex")];
+    const expected = all.filter(([hex]) => hex >= from && hex < to);
+    expectListed(await readAll(records, random, range), reverse ? expected.reverse() : expected);
   }
   const keys = Array.from({ length: 40 }, () => randomKey(random));
   const expected = keys.map((key) => model.get(key.toString("hex")));
-  expect(keys.map((key) => records.getSync(key))).to.deep.equal(expected);
-  expect(await records.getMany(keys)).to.deep.equal(expected);
+  expectEqual(
+    keys.map((key) => records.getSync(key)),
+    expected,
+  );
+  expectEqual(await records.getMany(keys), expected);
 }

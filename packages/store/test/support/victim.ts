@@ -1,10 +1,10 @@
-// A process that applies a log until it is killed: node victim.js DIRECTORY SEED. Reports after each batch.
+// A process that applies a log until it is killed: node victim.js DIRECTORY LOG_SEED PACE_SEED. Reports after each batch.
 import { applyTo, durableNow, openWithGroup, randomLog } from "./log.js";
 import { Random } from "./random.js";
 
-const [directory = "", seed = ""] = process.argv.slice(2);
+const [directory = "", seed = "", paceSeed = ""] = process.argv.slice(2);
 const operations = randomLog(new Random(Number(seed)), 4_000);
-const random = new Random(process.pid);
+const random = new Random(Number(paceSeed));
 const store = await openWithGroup(directory, { cacheBytes: 20_000, headerBytesMax: 5_000 });
 let checkpoint: Promise<unknown> = Promise.resolve();
 while (store.applied.index < operations.length) {

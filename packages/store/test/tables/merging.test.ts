@@ -1,6 +1,6 @@
 import { readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { setTimeout } from "node:timers/promises";
+import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
 import { StoreClosedError, StoreCorruptError } from "../../dist/bytes/errors.js";
 import { nodeFileSystem } from "../../dist/disk/file-system.js";
@@ -177,7 +177,8 @@ describe("Merging tables", function () {
     const tables = await open(location, true, fileSystem);
     for (let i = 0; i < 8; i++) await flushTable(tables, model, { keys: 5, valueBytes: 9, fill: i });
     await until("the merge fails", () => merge.failures > 0);
-    await setTimeout(1);
+    // The rejection reaches the tables through promises alone, so within this turn.
+    await setImmediate();
     const late = tables.batch();
     late.put(Buffer.from("Lx"), Buffer.alloc(1));
     const error = await failureOf(late.write({ sync: false }));

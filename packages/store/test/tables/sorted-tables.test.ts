@@ -6,9 +6,10 @@ import { nodeFileSystem } from "../../dist/disk/file-system.js";
 import { EntryList, ListedEntries } from "../../dist/tables/entries.js";
 import { SortedTables } from "../../dist/tables/sorted-tables.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
+import { expectEqual } from "../support/equal.js";
 import { FileLog, layOutFiles } from "../support/file-log.js";
 import { Random, withSeeds } from "../support/random.js";
-import { ALL, expectSame, readAll, sorted, writeRandom } from "../support/tables.js";
+import { ALL, expectSame, isSame, readAll, sorted, writeRandom } from "../support/tables.js";
 import type { TablesModel } from "../support/tables.js";
 import { until } from "../support/until.js";
 
@@ -98,8 +99,11 @@ describe("Sorted tables", function () {
         if (some.length === 0) break;
         for (const [key, value] of some) found.push([key.toString("hex"), value]);
       }
-      expect(found).to.deep.equal(then);
-      expect(await lookup).to.deep.equal(then.map(([, value]) => value));
+      expectEqual(found, then);
+      expectEqual(
+        await lookup,
+        then.map(([, value]) => value),
+      );
       await scan.close();
       await tables.close();
     });
@@ -153,9 +157,8 @@ describe("Sorted tables", function () {
         const opened = await open(location, false);
         const found = await readAll(opened, random);
         const least = flushes.findLastIndex(({ at }) => at <= length);
-        const possible = flushes.slice(least).map(({ content }) => sorted(content));
         expect(
-          possible.some((content) => isSame(content, found)),
+          flushes.slice(least).some(({ content }) => isSame(sorted(content), found)),
           `after ${length} events`,
         ).to.equal(true);
         await writeRandom(opened, new Map(), random, true);
@@ -254,10 +257,3 @@ describe("Sorted tables", function () {
     );
   });
 });
-
-function isSame(a: [string, Buffer][], b: [string, Buffer][]): boolean {
-  return (
-    a.length === b.length &&
-    a.every(([key, value], i) => b[i]?.[0] === key && value.equals(b[i]?.[1] ?? Buffer.alloc(0)))
-  );
-}
