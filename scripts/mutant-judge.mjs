@@ -28,7 +28,7 @@ export class MutantError extends Error {
 }
 
 /**
- * How each package's tests are run for a mutant that names none. Mocha stops at the first failure, so the files in `first`
+ * How each package's tests are run for a mutant that names none and survives its known killer. Mocha stops at the first failure, so the files in `first`
  * come before the others, and before those the tests in the folder that is named like the broken file's. `histories` is a
  * program that is run beside the tests, and exits with another code than 0 when it notices.
  */
@@ -59,6 +59,30 @@ export async function mutantsOf(name) {
   return (await import(table.href)).MUTANTS;
 }
 
+const killersPath = (name) => join(ROOT, "packages", name, "test/mutants/killers.json");
+
+/**
+ * For each mutant, by what it says, the name of the test file that killed it last, without its folder. That file is tried
+ * first. A missing or outdated entry costs time only, since the other files follow.
+ */
+export function killersOf(name) {
+  return existsSync(killersPath(name)) ? JSON.parse(readFileSync(killersPath(name), "utf8")) : {};
+}
+
+/** Updates the killers by these verdicts. Mutants that were not killed keep theirs; those that name their tests need none. */
+export function withKillers(known, mutants, verdicts) {
+  const found = new Map(verdicts.map(({ mutant, killer }) => [mutant.says, killer]));
+  const pairs = mutants
+    .filter(({ tests }) => tests === undefined)
+    .map(({ says }) => [says, found.get(says) ?? known[says]]);
+  return Object.fromEntries(pairs.filter(([, killer]) => killer !== undefined));
+}
+
+export async function recordKillers(name, verdicts) {
+  const killers = withKillers(killersOf(name), await mutantsOf(name), verdicts);
+  writeFileSync(killersPath(name), `${JSON.stringify(killers, null, 2)}\n`);
+}
+
 /** What is out of step with the source: mutants whose original does not stand in its file exactly once. */
 export function misfits(name, mutants) {
   const source = join(ROOT, "packages", name, "src");
@@ -72,8 +96,8 @@ function misfitOf({ file, original, says }, text) {
 }
 
 /**
- * Tries mutants, `jobs` at a time. Resolves with the verdicts in their order: `{ mutant, test, histories }`. `test` is the first
- * that fails, or null. `histories` says whether those notice; they are asked where no test did, or with `allHistories`, else it is null.
+ * Tries mutants, `jobs` at a time. Resolves with the verdicts in their order: `{ mutant, test, killer, histories }`. `test` is the first
+ * that fails, or null, and `killer` the name of its file, if known. `histories` says whether those notice; they are asked where no test did, or with `allHistories`, else it is null.
  * @throws {MutantError} also when tests that a mutant names fail without it: they would seem to kill everything.
  */
 export async function judge(name, mutants, { jobs, allHistories = false, onVerdict = () => undefined }) {
@@ -95,15 +119,18 @@ async function demandSoundTests(name, tests) {
   const missing = tests.filter((test) => !testsIn(join(ROOT, "packages", name)).includes(test));
   if (missing.length > 0) throw new MutantError(`packages/${name} has no test file ${missing.join(", ")}`);
   const failing = await inCopy(name, null, (folder) => failingTest(folder, tests));
-  if (failing !== null) throw new MutantError(`this fails without any mutant: ${failing}`);
+  if (failing !== null) throw new MutantError(`this fails without any mutant: ${failing.test}`);
 }
 
 function tryMutant(name, mutant, allHistories) {
   const suite = SUITES[name];
   return inCopy(name, mutant, async (folder) => {
-    const test = await failingTest(folder, mutant.tests ?? orderedTests(suite, folder, dirname(mutant.file)));
+    let failing = null;
+    for (const tests of roundsOf(mutant, suite, testsIn(folder), killersOf(name)))
+      failing ??= await failingTest(folder, tests);
+    const { test, killer } = failing ?? { test: null, killer: null };
     const asks = suite.histories !== null && (test === null || allHistories);
-    return { mutant, test, histories: asks ? (await run(suite.histories, folder)).code !== 0 : null };
+    return { mutant, test, killer, histories: asks ? (await run(suite.histories, folder)).code !== 0 : null };
   });
 }
 
@@ -178,8 +205,15 @@ function testsIn(folder) {
     .map((name) => name.slice(0, -".test.js".length));
 }
 
-function orderedTests({ first, last, leftOut }, folder, part) {
-  const there = testsIn(folder);
+/** The lists of test files that a mutant meets until one fails: its known killer alone, then all others in `there`. */
+export function roundsOf(mutant, suite, there, killers) {
+  if (mutant.tests !== undefined) return [mutant.tests];
+  const all = orderedTests(suite, there, dirname(mutant.file));
+  const likely = all.filter((name) => basename(name) === killers[mutant.says]);
+  return [likely, all.filter((name) => !likely.includes(name))].filter((tests) => tests.length > 0);
+}
+
+function orderedTests({ first, last, leftOut }, there, part) {
   const near = there.filter((name) => part !== "." && name.startsWith(`${part}/`));
   const others = there.filter((name) => ![...near, ...first, ...last, ...leftOut].includes(name));
   return [...new Set([...near, ...first, ...others, ...last])];
@@ -192,9 +226,10 @@ async function failingTest(folder, tests) {
   const { code, output } = await run([mocha, ...options, ...files], folder);
   if (code === 0) return null;
   const [, title, file] = FIRST_FAILURE.exec(output) ?? [];
-  if (title === undefined) return `the process ended with ${code}`;
-  const where = file === undefined ? "" : `${basename(JSON.parse(file), ".test.js")}: `;
-  return `${where}${JSON.parse(title)}`;
+  if (title === undefined) return { test: `the process ended with ${code}`, killer: null };
+  if (file === undefined) return { test: JSON.parse(title), killer: null };
+  const killer = basename(JSON.parse(file), ".test.js");
+  return { test: `${killer}: ${JSON.parse(title)}`, killer };
 }
 
 function run(args, cwd) {

@@ -1,7 +1,7 @@
 // `npm run store:mutants`, and the same for `fsm`, `node` and `client`: each rule broken on purpose, and a test must notice.
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
-import { MutantError, judge, misfits, mutantsOf } from "./mutant-judge.mjs";
+import { MutantError, judge, misfits, mutantsOf, recordKillers } from "./mutant-judge.mjs";
 
 const usage = (name) => `usage: npm run ${name}:mutants -- [options]
 
@@ -10,6 +10,7 @@ Breaks the rules of packages/${name} one by one in a copy of its source, and dem
   --only A,B   the mutants of these rules, or with this text in what they say
   --jobs N     mutants at a time (default: one for each processor)
   --table      print a table of what noticed each
+  --record     note in test/mutants/killers.json which test file killed each; it is tried first from then on
 `;
 
 /** Resolves with the exit code: 0 all are killed, 1 one lives, 2 a wrong option, 3 the table is out of step with the source. */
@@ -20,6 +21,7 @@ export async function mutants(name, args) {
       only: { type: "string" },
       jobs: { type: "string", default: `${availableParallelism()}` },
       table: { type: "boolean" },
+      record: { type: "boolean" },
       help: { type: "boolean" },
     },
   });
@@ -42,7 +44,9 @@ export async function mutants(name, args) {
   }
   try {
     const withTable = values.table === true;
-    return report(await judge(name, chosen, { jobs, allHistories: withTable, onVerdict: tell }), withTable);
+    const verdicts = await judge(name, chosen, { jobs, allHistories: withTable, onVerdict: tell });
+    if (values.record === true) await recordKillers(name, verdicts);
+    return report(verdicts, withTable);
   } catch (error) {
     if (!(error instanceof MutantError)) throw error;
     process.stderr.write(`error: ${error.message}\n`);

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { SUITES, judge, misfits, mutantsOf } from "./mutant-judge.mjs";
+import { SUITES, judge, misfits, mutantsOf, roundsOf, withKillers } from "./mutant-judge.mjs";
 
 /** All of them: npm run fsm:mutants */
 const SHORT_LIST = ["a batch is carried out behind one that failed"];
@@ -10,6 +10,45 @@ describe("The mutants", () => {
       expect(misfits(name, await mutantsOf(name))).to.deep.equal([]);
     });
   }
+});
+
+describe("The known killer of a mutant", () => {
+  const suite = { first: ["store"], last: ["histories"], leftOut: [] };
+  const there = ["histories", "read/ranges", "store", "tables/parts"];
+  const mutant = { says: "it is wrong", file: "tables/table.ts" };
+
+  it("is tried alone, and then every other test file", () => {
+    expect(roundsOf(mutant, suite, there, { "it is wrong": "ranges" })).to.deep.equal([
+      ["read/ranges"],
+      ["tables/parts", "store", "histories"],
+    ]);
+  });
+
+  it("may be unknown or gone: the mutant meets every test file", () => {
+    for (const killers of [{}, { "it is wrong": "gone" }]) {
+      expect(roundsOf(mutant, suite, there, killers)).to.deep.equal([
+        ["tables/parts", "store", "read/ranges", "histories"],
+      ]);
+    }
+  });
+
+  it("does not count for a mutant that names its tests", () => {
+    const named = { ...mutant, tests: ["store"] };
+    expect(roundsOf(named, suite, there, { "it is wrong": "ranges" })).to.deep.equal([["store"]]);
+  });
+
+  it("is recorded for those that were killed, kept for the others, and dropped with its mutant", () => {
+    const [killed, alive, untried] = [{ says: "killed" }, { says: "alive" }, { says: "untried" }];
+    const known = { killed: "store", untried: "parts", removed: "store" };
+    const verdicts = [
+      { mutant: killed, killer: "ranges" },
+      { mutant: alive, killer: null },
+    ];
+    expect(withKillers(known, [killed, alive, untried], verdicts)).to.deep.equal({
+      killed: "ranges",
+      untried: "parts",
+    });
+  });
 });
 
 describe("The tests of the state machine", function () {
