@@ -108,6 +108,7 @@ describe("Installing a snapshot (S10)", function () {
         expect(live.applied.index, what).to.equal(OLD + 10);
         await applyTo(live, operations, OLD + 12);
         await live.close();
+        await disk.closeDatabases();
         await expectAfterStart(OLD, { index: 0, term: 0 }, what);
       }
     }

@@ -14,11 +14,18 @@ export class FailingDisk implements StoreDisk {
   late = false;
   /** The steps that were asked for since `reset`, in order. */
   steps: string[] = [];
+  readonly #open = new Set<Database>();
 
   reset(failAt: number, late: boolean): void {
     this.steps = [];
     this.failAt = failAt;
     this.late = late;
+  }
+
+  /** Closes the databases that are still open and leaves their files, as the end of the process would. */
+  async closeDatabases(): Promise<void> {
+    for (const database of this.#open) await database.close();
+    this.#open.clear();
   }
 
   async #step(name: string, effect: () => Promise<void>): Promise<void> {
@@ -40,6 +47,7 @@ export class FailingDisk implements StoreDisk {
   readonly openDatabase: StoreDisk["openDatabase"] = async (location, options) => {
     this.steps.push(`open ${basename(location)}`);
     const database = await openDatabase(location, options);
+    this.#open.add(database);
     const failing: Database = {
       location,
       batch: () => {
@@ -67,7 +75,10 @@ export class FailingDisk implements StoreDisk {
       addLatest: (entries, revision) => this.#step("add latest", () => database.addLatest(entries, revision)),
       repackedChanges: (start, end, newBatch) => database.repackedChanges(start, end, newBatch),
       mergeChanges: (start, end) => database.mergeChanges(start, end),
-      close: () => database.close(),
+      close: () => {
+        this.#open.delete(database);
+        return database.close();
+      },
     };
     return failing;
   };
