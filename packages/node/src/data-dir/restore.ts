@@ -49,7 +49,9 @@ export interface Restored {
   readonly keys: number;
   /** Names what the members of the new cluster begin with: they talk only to those with the same one. */
   readonly source: string;
-  /** Of the state that every member begins with, when it was controlled. */
+  /** Of the keys and values, which `inspectSnapshot` names too; null unless they were controlled. */
+  readonly hash: string | null;
+  /** Of the state that every member begins with, when it was controlled. It is not the file's: see `changedHead`. */
   readonly stateHash: string | null;
 }
 
@@ -175,7 +177,7 @@ async function restore(options: RestoreOptions, making: readonly Making[]): Prom
   for (const { name, dataDir } of making) {
     saveRecord(dataDir, newRecord(name, options.members, { restored: { index, term, source } }));
   }
-  return { about, index, term, revision, floor, keys, source, stateHash };
+  return { about, index, term, revision, floor, keys, source, hash: contents, stateHash };
 }
 
 /** Every chunk, once it was judged, goes into every store. */

@@ -7,8 +7,8 @@ import type { HostPort } from "./host-port.js";
 import { knobAllowed, parseKnob } from "./knob.js";
 import { KNOBS } from "./knobs.js";
 import type { KnobName, KnobValues } from "./knobs.js";
-import { LOG_LEVELS } from "./log-levels.js";
-import type { LogLevel } from "./log-levels.js";
+import { LOG_LEVELS, LOG_STYLES } from "./log-levels.js";
+import type { LogLevel, LogStyle } from "./log-levels.js";
 import { ConfigurationError, Settings, flagOf } from "./settings.js";
 import type { Environment, RawNodeOptions } from "./settings.js";
 import { readTlsOptions } from "../tls/options.js";
@@ -39,6 +39,8 @@ export interface NodeOptions extends KnobValues, TlsOptions {
   /** Whether other addresses than loopback are allowed without certificates (C9). */
   readonly insecure: boolean;
   readonly logLevel: LogLevel;
+  /** Optional for programs that write their options out; `auto` where it is missing. */
+  readonly logStyle?: LogStyle;
 }
 
 const NAME_ALLOWED =
@@ -76,6 +78,10 @@ export function parseMembers(text: string): readonly InitialMember[] | null {
 
 function parseLogLevel(text: string): LogLevel | null {
   return LOG_LEVELS.find((level) => level === text.trim().toLowerCase()) ?? null;
+}
+
+function parseLogStyle(text: string): LogStyle | null {
+  return LOG_STYLES.find((style) => style === text.trim().toLowerCase()) ?? null;
 }
 
 function readDataDir(settings: Settings): string {
@@ -249,6 +255,7 @@ export function readNodeOptions(settings: Settings): NodeOptions {
     fsmSyncMode,
     insecure,
     logLevel,
+    logStyle: settings.parsed("logStyle", LOG_STYLES.join(", "), parseLogStyle) ?? "auto",
     ...knobs,
   };
 }

@@ -55,6 +55,9 @@ export const SETTINGS = {
     fallback: "nosync",
   }),
   logLevel: text(`one of ${LOG_LEVELS.join(", ")}`, { fallback: "info" }),
+  logStyle: text("log lines as text or json; auto is text on a terminal, and json elsewhere", {
+    fallback: "auto",
+  }),
 } as const satisfies Readonly<Record<string, Setting>>;
 
 export type SettingName = keyof typeof SETTINGS;
