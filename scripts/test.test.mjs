@@ -20,8 +20,8 @@ describe("npm test", () => {
   });
 
   it("runs the compiled file of a source, and nothing else", () => {
-    expect(mochaArguments(["packages/cli/test/usage.test.ts", "--bail"])).to.deep.equal([
-      "packages/cli/dist-test/usage.test.js",
+    expect(mochaArguments(["packages/cli/test/input/usage.test.ts", "--bail"])).to.deep.equal([
+      "packages/cli/dist-test/input/usage.test.js",
       "--bail",
     ]);
     expect(mochaArguments(["scripts/test.test.mjs"])).to.deep.equal(["scripts/test.test.mjs"]);

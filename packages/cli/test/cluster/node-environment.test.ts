@@ -1,0 +1,26 @@
+import { readFileSync } from "node:fs";
+import { expect } from "chai";
+import { nodeEnvironment } from "../../dist/cluster/node-environment.js";
+
+const ALLOCATOR =
+  "glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=1048576:glibc.malloc.trim_threshold=262144";
+
+describe("The environment of a node's process", () => {
+  it("has what the C library reads as it begins, beside what was there", () => {
+    expect(nodeEnvironment({ PATH: "/bin" })).to.deep.equal({ PATH: "/bin", GLIBC_TUNABLES: ALLOCATOR });
+  });
+
+  it("leaves the last word to the user", () => {
+    const own = { GLIBC_TUNABLES: "glibc.malloc.hugetlb=0" };
+    expect(nodeEnvironment(own)).to.deep.equal({
+      GLIBC_TUNABLES: `${ALLOCATOR}:glibc.malloc.hugetlb=0`,
+    });
+  });
+
+  it("is the same in the systemd unit and in the image", () => {
+    for (const file of ["systemd/raftkv@.service", "docker/Dockerfile"]) {
+      const text = readFileSync(new URL(`../../../../contrib/${file}`, import.meta.url), "utf8");
+      expect(text, file).to.include(`GLIBC_TUNABLES=${ALLOCATOR}\n`);
+    }
+  });
+});

@@ -1,0 +1,162 @@
+import { appendFileSync, mkdirSync } from "node:fs";
+import { dirname } from "node:path";
+import { expect } from "chai";
+import { nodeLogPath, readCluster, writeCluster } from "../../dist/cluster/directory.js";
+import type { StartedNode } from "../../dist/cluster/spawn.js";
+import { waitUntilServing } from "../../dist/cluster/start.js";
+import type { StartedCluster } from "../../dist/cluster/start.js";
+import { answerJson, deadEndpoint, fakeNode, statusOf } from "../support/fake-node.js";
+import type { FakeNode } from "../support/fake-node.js";
+import { temporaryDirectory } from "../support/temporary.js";
+
+/** Steps that a node takes before it serves. */
+const STEPS = 20;
+/** Much less than they take: only one that stands still reaches it. */
+const LIMIT_MS = 1;
+
+describe("nodes that recover as their cluster starts", () => {
+  const directory = temporaryDirectory();
+  const { signal } = new AbortController();
+  const nodes: FakeNode[] = [];
+  afterEach(async () => {
+    for (const node of nodes.splice(0)) await node.close();
+  });
+
+  /** A node that answers as it is told to, in place of one that was started; `isReady` is asked whenever that is asked of it. */
+  const answering = async (status: () => object | null, isReady: () => boolean): Promise<string> => {
+    const node = await fakeNode((request, response) => {
+      const answer = status();
+      if (answer === null) response.destroy();
+      else if (request.url === "/ready") answerJson(response, isReady() ? 200 : 503, {});
+      else answerJson(response, 200, answer);
+    });
+    nodes.push(node);
+    return node.endpoint;
+  };
+
+  /** @param ended of each node, and asked at every look. */
+  const clusterOf = (
+    clients: readonly string[],
+    ended: (name: string) => ReturnType<StartedNode["ended"]> = () => null,
+  ): StartedCluster => {
+    const state = {
+      nodes: clients.map((client, at) => ({
+        name: `n${at + 1}`,
+        client,
+        peer: client,
+        pid: 4711,
+        created: false,
+      })),
+      stopRequested: false,
+    };
+    writeCluster(directory(), state);
+    const started = state.nodes.map(({ name, pid }): StartedNode => ({
+      name,
+      pid,
+      ended: () => ended(name),
+      logFromByte: 0,
+    }));
+    return { directory: directory(), state, resumed: true, started, tls: null };
+  };
+
+  const says = (name: string, segments: number): void => {
+    const path = nodeLogPath(directory(), name);
+    mkdirSync(dirname(path), { recursive: true });
+    const msg = `read ${segments} of ${STEPS} segments of the log`;
+    appendFileSync(path, `${JSON.stringify({ level: 30, opening: "log", segments, msg })}\n`);
+  };
+
+  it("are waited for as long as they read more of their logs", async () => {
+    let segments = 0;
+    const client = await answering(
+      () => (segments < STEPS ? null : statusOf()),
+      () => true,
+    );
+    const cluster = clusterOf([client], (name) => {
+      if (segments < STEPS) says(name, (segments += 1));
+      return null;
+    });
+    const told: string[] = [];
+    const onRecovering = (line: string): void => void told.push(line);
+    expect(await waitUntilServing(cluster, { limitMs: LIMIT_MS, signal, onRecovering })).to.equal(null);
+    expect(told[0]).to.match(/^recovering: n1 read \d+ of 20 segments of the log$/);
+  });
+
+  it("are waited for as long as they apply more of them", async () => {
+    let appliedIndex = 0;
+    const client = await answering(
+      () => statusOf({ appliedIndex: (appliedIndex += 1), lastIndex: 2 * STEPS }),
+      () => appliedIndex >= 2 * STEPS,
+    );
+    const told: string[] = [];
+    const onRecovering = (line: string): void => void told.push(line);
+    await waitUntilServing(clusterOf([client]), { limitMs: LIMIT_MS, signal, onRecovering });
+    expect(told[0]).to.match(/^recovering: n1 applied the log up to \d+ of 40$/);
+    expect(told.length).to.be.greaterThan(STEPS / 2);
+  });
+
+  for (const [how, others] of [
+    ["were removed", []],
+    [
+      "were replaced by others of their names",
+      ["n2", "n3"].map((name) => ({ name, serverId: `new ${name}` })),
+    ],
+  ] as const) {
+    it(`are waited for until they have ended, when they ${how} and do not know it yet`, async () => {
+      const members = [{ name: "n1", serverId: "s1" }, ...others];
+      const looksLeft = new Map([
+        ["n2", 3],
+        ["n3", 6],
+      ]);
+      const leaving = (name: string): Promise<string> =>
+        answering(
+          () => {
+            looksLeft.set(name, (looksLeft.get(name) ?? 0) - 1);
+            return statusOf({ name, serverId: `old ${name}`, role: "follower" });
+          },
+          () => false,
+        );
+      const staying = await answering(
+        () => statusOf({ members }),
+        () => true,
+      );
+      const cluster = clusterOf([staying, await leaving("n2"), await leaving("n3")], (name) =>
+        (looksLeft.get(name) ?? 1) > 0 ? null : { code: 77, signal: null },
+      );
+      expect(await waitUntilServing(cluster, { limitMs: 15_000, signal })).to.equal(null);
+      expect(cluster.started.map((node) => node.ended()?.code ?? null)).to.deep.equal([null, 77, 77]);
+    });
+  }
+
+  it("are given up when none of them comes further", async () => {
+    const client = await answering(statusOf, () => false);
+    const waiting = waitUntilServing(clusterOf([client]), { limitMs: LIMIT_MS, signal });
+    const failure: unknown = await waiting.catch((error: unknown) => error);
+    expect(failure).to.include({ code: "START_FAILED", exitCode: 3 });
+    const { message } = failure as Error;
+    expect(message).to.contain("no leader serves, and no node came further within 1ms; their logs are ");
+  });
+
+  it("do not hold up a cluster that serves without them, which says so", async () => {
+    const serving = await answering(statusOf, () => true);
+    const cluster = clusterOf([serving, serving, await deadEndpoint()]);
+    says("n3", 5);
+    expect(await waitUntilServing(cluster, { limitMs: 20_000, signal })).to.equal(
+      "still starting: n3 read 5 of 20 segments of the log",
+    );
+    expect(readCluster(directory())?.nodes.map(({ created }) => created)).to.deep.equal([true, true, true]);
+  });
+
+  it("do not hold up a cluster that serves either when they hang, however much it applies", async () => {
+    let appliedIndex = 0;
+    const serving = await answering(
+      () => statusOf({ appliedIndex: (appliedIndex += 1), lastIndex: appliedIndex }),
+      () => true,
+    );
+    const cluster = clusterOf([serving, serving, await deadEndpoint()]);
+    expect(await waitUntilServing(cluster, { limitMs: LIMIT_MS, signal })).to.equal(
+      "still starting: n3 does not answer",
+    );
+    expect(readCluster(directory())?.nodes.map(({ created }) => created)).to.deep.equal([true, true, false]);
+  });
+});

@@ -1,0 +1,40 @@
+import { expect } from "chai";
+import { writeCluster } from "../../dist/cluster/directory.js";
+import type { StartedNode } from "../../dist/cluster/spawn.js";
+import { watchNodes } from "../../dist/cluster/supervise.js";
+import { temporaryDirectory } from "../support/temporary.js";
+
+describe("the nodes of a cluster in the foreground", () => {
+  const directory = temporaryDirectory();
+
+  it("are told as gone only with how they ended, which their parent learns last", async () => {
+    // These processes are there, and are no nodes: so does a node look that is on its way out.
+    const endings = [
+      { name: "n1", pid: process.pid, unknownFor: 3, ending: { code: null, signal: "SIGKILL" } },
+      { name: "n2", pid: process.ppid, unknownFor: 1, ending: { code: null, signal: "SIGTERM" } },
+    ] as const;
+    const address = "127.0.0.1:1";
+    const nodes = endings.map(({ name, pid }) => ({
+      name,
+      pid,
+      client: address,
+      peer: address,
+      created: true,
+    }));
+    const state = { nodes, stopRequested: false };
+    writeCluster(directory(), state);
+    const started = endings.map(({ ending, name, pid, unknownFor }): StartedNode => {
+      let asked = 0;
+      return { name, pid, logFromByte: 0, ended: () => ((asked += 1) > unknownFor ? ending : null) };
+    });
+    const told: string[] = [];
+    const enough = new AbortController();
+    const cluster = { directory: directory(), state, resumed: false, started, tls: null };
+    const limit = setTimeout(() => enough.abort(), 15_000);
+    await watchNodes(cluster, new Set(), enough.signal, (line) => {
+      if (told.push(line.split(",")[0] ?? "") === endings.length) enough.abort();
+    });
+    clearTimeout(limit);
+    expect(told).to.deep.equal(["n2 is gone (killed by SIGTERM)", "n1 is gone (killed by SIGKILL)"]);
+  });
+});

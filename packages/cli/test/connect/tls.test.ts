@@ -1,0 +1,170 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { startTestCluster } from "@raftkv/node";
+import type { TestCluster } from "@raftkv/node";
+import { expect } from "chai";
+import { startLine } from "../../dist/output/member-start.js";
+import type { Tls } from "../../dist/connect/tls.js";
+import { raftkv } from "../support/captured.js";
+import type { Captured } from "../support/captured.js";
+
+function pemFile(name: string): string {
+  return fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
+}
+
+const CACERT = ["--cacert", pemFile("ca")];
+const OWN = ["--cert", pemFile("client"), "--key", pemFile("client-key")];
+const VARIABLES = {
+  RAFTKV_CACERT: pemFile("ca"),
+  RAFTKV_CERT: pemFile("client"),
+  RAFTKV_KEY: pemFile("client-key"),
+};
+/** Of a node that takes clients with a certificate only, and shows the others its own. */
+const NODE = {
+  certFile: pemFile("server"),
+  keyFile: pemFile("server-key"),
+  clientCertAuth: true,
+  trustedCaFile: pemFile("ca"),
+  peerCertFile: pemFile("server"),
+  peerKeyFile: pemFile("server-key"),
+  peerTrustedCaFile: pemFile("ca"),
+} as const;
+
+describe("the commands on a cluster that speaks TLS", function () {
+  this.timeout(60_000);
+  let cluster: TestCluster;
+  let cwd = "";
+  before(async () => {
+    cwd = mkdtempSync(join(tmpdir(), "raftkv-cli-tls-"));
+    cluster = await startTestCluster({ nodes: 1, settings: NODE });
+  });
+  after(async () => {
+    await cluster?.close();
+    rmSync(cwd, { recursive: true, force: true });
+  });
+
+  const run = (args: readonly string[], env: Record<string, string> = {}): Promise<Captured> =>
+    raftkv(args, { cwd, env: { RAFTKV_ENDPOINTS: cluster.endpoints.join(), ...env } });
+
+  it("take --cacert, --cert and --key, also where KEY is a key of the store", async () => {
+    expect(await run(["kv", "put", "greeting", "hello", ...CACERT, ...OWN])).to.include({ code: 0, err: "" });
+    const key = `--key=${pemFile("client-key")}`;
+    const found = await run(["kv", "get", ...CACERT, "--cert", pemFile("client"), key, "greeting"]);
+    expect(found.out.toString()).to.equal("hello");
+    expect((await run(["kv", "get", ...CACERT, ...OWN, "--", "--key"])).code).to.equal(1);
+  });
+
+  for (const line of [
+    "kv get greeting",
+    "member list",
+    "status",
+    "health",
+    "top --once --interval 100ms",
+    "admin checkpoint",
+    "admin hash",
+    "snapshot save a.snap",
+  ]) {
+    it(`raftkv ${line} takes them from its variables`, async () => {
+      expect(await run(line.split(" "), VARIABLES)).to.include({ code: 0, err: "" });
+    });
+  }
+
+  it("say what is missing, in terms of their options", async () => {
+    const plain = await run(["kv", "get", "greeting", "--timeout", "2s"]);
+    expect(plain).to.include({ code: 3 });
+    expect(plain.err).to.match(/if it speaks TLS only, give --cacert, or https:\/\/ .*\(UNAVAILABLE\)\n$/);
+    expect((await run(["status"])).err).to.contain("if it speaks TLS only, give --cacert");
+    const untrusted = await run(["kv", "get", "greeting", "--endpoints", `https://${cluster.endpoints[0]}`]);
+    expect(untrusted.err).to.match(/not trusted: .*; --cacert is the CA to trust/);
+    const bare = await run(["kv", "get", "greeting", ...CACERT]);
+    expect(bare.err).to.match(/none was shown; --cert and --key are what the client shows/);
+    for (const command of [["status"], ["health"], ["snapshot", "save", "b.snap"]]) {
+      const { code, err, out } = await run([...command, ...CACERT]);
+      expect(code).to.equal(3);
+      expect(`${out.toString()}${err}`, command[0]).to.contain("none was shown; --cert and --key are what");
+    }
+  });
+
+  it("refuse options that do not go together, or name no certificates", async () => {
+    writeFileSync(join(cwd, "none.pem"), "");
+    writeFileSync(join(cwd, "key.pem"), "-----BEGIN EC PRIVATE KEY-----\n");
+    for (const [args, message] of [
+      [["--cert", pemFile("client")], /--cert and --key go together/],
+      [["--cacert", "nowhere.pem"], /--cacert is "nowhere\.pem", but must be .* ENOENT/],
+      [["--cacert", "none.pem"], /--cacert is "none\.pem", but must be a file in PEM/],
+      [["--cacert", "key.pem"], /--cacert is "key\.pem", but must be .* -----BEGIN CERTIFICATE-----/],
+      [["--cert", "key.pem"], /--cert is "key\.pem", but must be .* -----BEGIN CERTIFICATE-----/],
+      [["--key", pemFile("client")], /--key is ".*", but must be .* -----BEGIN PRIVATE KEY-----/],
+      [["--key"], /--key needs a value/],
+      [["--endpoints", "http://127.0.0.1:1", ...CACERT], /go with https:\/\//],
+      [["--endpoints", "http://127.0.0.1:1,https://127.0.0.1:2"], /must all be https:\/\/, or none/],
+    ] as const) {
+      const { code, err } = await run(["kv", "get", "greeting", ...args]);
+      expect(err).to.match(message);
+      expect(code).to.equal(2);
+    }
+  });
+
+  it("do not repeat a private key that was given instead of its file", async () => {
+    const env = { RAFTKV_KEY: "-----BEGIN PRIVATE KEY-----\nMIGH" };
+    const { code, err } = await run(["kv", "get", "greeting"], env);
+    expect(code).to.equal(2);
+    expect(err)
+      .to.match(/RAFTKV_KEY must be the name of a file/)
+      .and.not.to.contain("MIGH");
+  });
+
+  it("explain --key under the name that it is typed by", async () => {
+    const { out } = await run(["kv", "get", "--help"]);
+    expect(out.toString()).to.match(/^ +--key {2,}its private key/m);
+    expect(out.toString()).not.to.contain("tls-key");
+  });
+
+  it("tell how a new member is started: with certificates, not --insecure", () => {
+    const line = (tls: Tls): string => startLine("n4", "10.0.0.4:7501", { witness: false, tls });
+    expect(line({}))
+      .to.contain("--peer-cert-file")
+      .and.not.to.match(/--insecure|--client-cert-auth/);
+    const own = { cert: Buffer.from("its own"), key: Buffer.from("its key") };
+    expect(line(own)).to.contain("--client-cert-auth --trusted-ca-file FILE");
+  });
+});
+
+describe("raftkv cluster start with certificates in its variables", function () {
+  this.timeout(120_000);
+  let cwd = "";
+  before(() => {
+    cwd = mkdtempSync(join(tmpdir(), "raftkv-cli-tls-"));
+  });
+  after(async () => {
+    await raftkv(["cluster", "stop"], { cwd });
+    rmSync(cwd, { recursive: true, force: true });
+  });
+
+  const node = {
+    RAFTKV_CERT_FILE: NODE.certFile,
+    RAFTKV_KEY_FILE: NODE.keyFile,
+    RAFTKV_CLIENT_CERT_AUTH: "true",
+    RAFTKV_TRUSTED_CA_FILE: NODE.trustedCaFile,
+    RAFTKV_PEER_CERT_FILE: NODE.peerCertFile,
+    RAFTKV_PEER_KEY_FILE: NODE.peerKeyFile,
+    RAFTKV_PEER_TRUSTED_CA_FILE: NODE.peerTrustedCaFile,
+  };
+  const start = ["cluster", "start", "--client-port", "0", "--peer-port", "0", "--detach"];
+
+  it("wants one of its own where the nodes take nobody without", async () => {
+    const { code, err } = await raftkv(start, { cwd, env: node });
+    expect(err).to.match(/RAFTKV_CERT and RAFTKV_KEY/);
+    expect(code).to.equal(2);
+  });
+
+  it("hands them on to its nodes, waits until they serve, and the other commands find them", async () => {
+    const env = { ...node, ...VARIABLES };
+    const started = await raftkv(start, { cwd, env });
+    expect(started.code, started.err).to.equal(0);
+    expect(await raftkv(["kv", "put", "greeting", "hello"], { cwd, env: VARIABLES })).to.include({ code: 0 });
+    expect((await raftkv(["health"], { cwd, env: VARIABLES })).code).to.equal(0);
+  });
+});

@@ -1,0 +1,134 @@
+import { once } from "node:events";
+import { readdirSync } from "node:fs";
+import { connect, createServer } from "node:net";
+import type { AddressInfo } from "node:net";
+import { startTestCluster } from "@raftkv/node";
+import type { TestCluster } from "@raftkv/node";
+import { expect } from "chai";
+import { waitUntil } from "../../dist/cluster/wait.js";
+import { raftkv } from "../support/captured.js";
+import type { Captured } from "../support/captured.js";
+import { temporaryDirectory } from "../support/temporary.js";
+
+interface Lone {
+  readonly cluster: TestCluster;
+  readonly endpoint: string;
+  readonly id: string;
+}
+
+describe("commands and two clusters (R25)", function () {
+  this.timeout(60_000);
+  const cwd = temporaryDirectory();
+  let one: Lone;
+  let two: Lone;
+
+  const run = (
+    line: string,
+    endpoints: string,
+    env: Readonly<Record<string, string>> = {},
+  ): Promise<Captured> =>
+    raftkv(line.split(" "), { cwd: cwd(), env: { RAFTKV_ENDPOINTS: endpoints, ...env } });
+  const both = (): string => `${one.endpoint},${two.endpoint}`;
+
+  async function lone(name: string): Promise<Lone> {
+    const cluster = await startTestCluster({ nodes: 1 });
+    const endpoint = cluster.endpoint("n1");
+    await run(`kv put who ${name}`, endpoint);
+    const [row] = JSON.parse((await run("status --json", endpoint)).out.toString()) as {
+      clusterId: string;
+    }[];
+    return { cluster, endpoint, id: row!.clusterId };
+  }
+
+  before(async () => {
+    [one, two] = await Promise.all([lone("one"), lone("two")]);
+  });
+  after(() => Promise.all([one.cluster.close(), two.cluster.close()]));
+
+  async function expectMixed(line: string): Promise<void> {
+    const { code, err } = await run(line, both());
+    expect(err, line).to.include(one.id).and.to.include(two.id).and.to.include("(MIXED_CLUSTERS)");
+    expect(code, line).to.equal(2);
+  }
+
+  async function expectWrong(line: string, endpoints: string): Promise<void> {
+    const { code, err } = await run(`${line} --cluster-id ${one.id}`, endpoints);
+    expect(err, line).to.include(one.id).and.to.include(two.id).and.to.include("(WRONG_CLUSTER)");
+    expect(code, line).to.equal(5);
+  }
+
+  it("refuse endpoints of both, name the clusters, and write to neither", async () => {
+    for (const line of ["kv put k v", "kv del who", "kv get who", "member list", "status", "health"])
+      await expectMixed(line);
+    for (const { endpoint } of [one, two]) {
+      expect((await run("kv get k", endpoint)).code).to.equal(1);
+      expect((await run("kv get who", endpoint)).code).to.equal(0);
+    }
+  });
+
+  it("take the one that --cluster-id names, else RAFTKV_CLUSTER_ID, as it was pasted or saved", async () => {
+    const who = async (options: string, variable: string): Promise<string> => {
+      const { out, err } = await run(`kv get who${options}`, both(), { RAFTKV_CLUSTER_ID: variable });
+      return `${out.toString()}${err}`;
+    };
+    expect(await who(` --cluster-id ${one.id}`, two.id)).to.equal("one");
+    for (const saved of [two.id, `"${two.id}"`, ` ${two.id}\r`, two.id.toUpperCase()])
+      expect(await who("", saved), saved).to.equal("two");
+    expect(await who("", ""))
+      .to.include("--cluster-id")
+      .and.to.include("MIXED_CLUSTERS");
+    const empty = await raftkv(["kv", "get", "who", "--endpoints", one.endpoint, "--cluster-id", ""]);
+    expect(empty.err).to.include("--cluster-id is empty");
+    expect(empty.code).to.equal(2);
+  });
+
+  it("do nothing in another cluster than the named one, and call no node of it healthy", async () => {
+    for (const line of ["kv del who", "status", "health"]) await expectWrong(line, two.endpoint);
+    for (const line of ["status", "health"]) {
+      await expectWrong(line, both());
+      expect((await run(`${line} --cluster-id ${one.id}`, one.endpoint)).code, line).to.equal(0);
+    }
+    expect((await run("kv get who", two.endpoint)).out.toString()).to.equal("two");
+  });
+
+  it("save no snapshot of a cluster that may not be meant, nor look after it", async () => {
+    await expectMixed("snapshot save a.snap");
+    for (const line of ["snapshot save a.snap", "admin hash", "top --once"])
+      await expectWrong(line, two.endpoint);
+    expect(readdirSync(cwd())).to.deep.equal([]);
+    expect((await run(`snapshot save a.snap --cluster-id ${two.id}`, both())).code).to.equal(0);
+    expect((await run("snapshot inspect a.snap --json", both())).out.toString()).to.include(two.id);
+  });
+
+  it("that wait end with WRONG_CLUSTER when the other cluster takes the address", async () => {
+    let target = one.endpoint;
+    const address = createServer((near) => {
+      const far = connect(Number(target.split(":")[1]), "127.0.0.1");
+      for (const socket of [near, far]) {
+        socket.on("error", () => {}).on("close", () => [near, far].forEach((end) => end.destroy()));
+      }
+      near.pipe(far).pipe(near);
+    });
+    await once(address.listen(0, "127.0.0.1"), "listening");
+    try {
+      const endpoint = `127.0.0.1:${(address.address() as AddressInfo).port}`;
+      // A place in the queue that nobody gives up.
+      await run("kv put boss/00000000000000 first", endpoint);
+      const lines = ["kv watch k", "elect boss --listen", "elect boss second", "lock boss -- true"];
+      const ended = Promise.all(lines.map((line) => run(line, endpoint)));
+      const allWait = async (): Promise<boolean> => {
+        const metrics = await (await fetch(`http://${one.endpoint}/metrics`)).text();
+        return Number(/^raftkv_watches\{.*\} (\d+)$/m.exec(metrics)?.[1]) === lines.length;
+      };
+      expect(await waitUntil(allWait, { limitMs: 30_000 })).to.equal(true);
+      target = two.endpoint;
+      await one.cluster.kill("n1");
+      for (const { code, err } of await ended) {
+        expect(err).to.include(one.id).and.to.include(two.id).and.to.include("(WRONG_CLUSTER)");
+        expect(code).to.equal(5);
+      }
+    } finally {
+      address.close();
+    }
+  });
+});

@@ -1,0 +1,46 @@
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "chai";
+import { writeCluster } from "../../dist/cluster/directory.js";
+import { raftkv } from "../support/captured.js";
+import type { Captured } from "../support/captured.js";
+import { OneNode } from "../support/one-node.js";
+import { temporaryDirectory } from "../support/temporary.js";
+
+describe("a cluster of this folder that is stopped, while another one has its ports", function () {
+  this.timeout(60_000);
+  const other = new OneNode();
+  const cwd = temporaryDirectory();
+  before(() => other.start());
+  after(() => other.stop());
+
+  /** As `cluster start` left it, with the ports of the one that runs. */
+  const makeCluster = (clusterId: string): void => {
+    const directory = join(cwd(), ".raftkv");
+    mkdirSync(join(directory, "n1"), { recursive: true });
+    writeFileSync(join(directory, "n1", "node.json"), JSON.stringify({ clusterId }));
+    const n1 = { name: "n1", client: other.endpoint, peer: "127.0.0.1:1", pid: null, created: true };
+    writeCluster(directory, { nodes: [n1], stopRequested: true });
+  };
+  const here = (line: string): Promise<Captured> => raftkv(line.split(" "), { cwd: cwd() });
+  const there = (line: string): Promise<Captured> => here(`${line} --endpoints ${other.endpoint}`);
+
+  it("is not mistaken for it: nothing is put, deleted or saved there", async () => {
+    makeCluster("mine");
+    expect((await there("kv put k theirs")).code).to.equal(0);
+    for (const line of ["kv put k mine", "kv del k", "snapshot save backup.snap"]) {
+      const { code, err } = await here(line);
+      expect(err, line).to.match(/ mine.*`raftkv cluster start` resumes it \(WRONG_CLUSTER\)\n$/);
+      expect(code, line).to.equal(5);
+    }
+    expect((await there("kv get k")).out.toString()).to.equal("theirs");
+    expect(readdirSync(cwd())).to.deep.equal([".raftkv"]);
+  });
+
+  it("is talked to when it is that one", async () => {
+    const [row] = JSON.parse((await there("status --json")).out.toString()) as { clusterId: string }[];
+    makeCluster(row?.clusterId ?? "");
+    expect((await here("kv put own 1")).code).to.equal(0);
+    expect((await here("snapshot save backup.snap")).code).to.equal(0);
+  });
+});

@@ -1,0 +1,230 @@
+import { Readable } from "node:stream";
+import { expect } from "chai";
+import { repeatedField } from "../../dist/input/repeated-field.js";
+import { SeenKeys } from "../../dist/input/seen-keys.js";
+import { linesOf } from "../../dist/input/json-lines.js";
+import { raftkv } from "../support/captured.js";
+import { TestNodes } from "../support/test-nodes.js";
+
+const head = (keys: number): string => `{"format":"raftkv-export","version":1,"revision":3,"keys":${keys}}`;
+const end = (keys: number): string => `{"end":true,"keys":${keys}}`;
+const entry = (key: string, value: string): string => JSON.stringify({ key, value });
+const exportOf = (...lines: string[]): string =>
+  [head(lines.length), ...lines, end(lines.length), ""].join("\n");
+
+const utf16 = (text: string): Buffer => Buffer.from(text, "utf16le");
+/** How programs save one and the same text. */
+const SAVED: Readonly<Record<string, (text: string) => Buffer>> = {
+  "with a byte-order mark": (text) => Buffer.from(`\uFEFF${text}`),
+  "with CRLF": (text) => Buffer.from(text.replaceAll("\n", "\r\n")),
+  "as Windows PowerShell does": (text) => utf16(`\uFEFF${text.replaceAll("\n", "\r\n")}`),
+  "in UTF-16 with the high byte first": (text) => utf16(`\uFEFF${text}`).swap16(),
+  "in UTF-16 without a mark": utf16,
+};
+const EDITED: Readonly<Record<string, (text: string) => Buffer>> = {
+  ...SAVED,
+  "with blank lines everywhere": (text) => Buffer.from(`\n\n${text.replaceAll("\n", "\n \t\n")}\r\n`),
+  "with CR alone": (text) => Buffer.from(text.replaceAll("\n", "\r")),
+  "from pieces that each have a mark": (text) => Buffer.from(text.replaceAll("\n", "\n\uFEFF")),
+};
+
+/** In UTF-16 of either order, the bytes of a newline stand across these characters. */
+const HIDDEN_NEWLINE = "\u0A05\u0100\u0A05";
+const ENTRIES = [
+  entry("a", "Grüße 😀"),
+  entry("b", HIDDEN_NEWLINE),
+  entry("c", "\uFEFF a mark, and\r\na line "),
+  '{"keyBase64":"/g==","valueBase64":"gAA="}',
+];
+
+describe("input that somebody edited or saved on Windows", function () {
+  this.timeout(60_000);
+  let nodes: TestNodes;
+  before(async () => {
+    nodes = await TestNodes.create(1);
+    await nodes.startAll();
+    await nodes.leader();
+  });
+  after(() => nodes.close());
+
+  const run = async (args: readonly string[], input: string | Buffer = "") => {
+    const env = { RAFTKV_ENDPOINTS: nodes.endpoint("n1") };
+    const { code, err, out } = await raftkv([...args, "--timeout", "30s"], {
+      env,
+      input: Buffer.from(input),
+    });
+    return { code, err, out: out.toString() };
+  };
+  const stored = async (): Promise<string[]> => (await run(["export"])).out.split("\n").slice(1, -2);
+  beforeEach(async () => {
+    await run(["kv", "del", "\u0001", "--from-key"]);
+    expect(await stored()).to.deep.equal([]);
+  });
+
+  describe("import", () => {
+    for (const [how, save] of Object.entries(EDITED)) {
+      it(`takes an export ${how} for the clean one`, async () => {
+        const said = await run(["import"], save(exportOf(...ENTRIES)));
+        expect(said).to.deep.equal({ code: 0, err: "", out: "imported 4 keys\n" });
+        expect(await stored()).to.deep.equal(ENTRIES);
+      });
+    }
+
+    const good = entry("a", "1");
+    const wrong: readonly (readonly [string, string | Buffer, string])[] = [
+      [
+        "a line that was added",
+        `${head(0)}\n${good}\n${end(0)}`,
+        'line 3 of the export counts 0 keys, but the export has 1: if lines were added on purpose, write "keys":1',
+      ],
+      [
+        "lines that were removed",
+        `${head(3)}\n${good}\n\n${end(3)}\n`,
+        "line 4 of the export counts 3 keys, but the export has 1: if lines were removed",
+      ],
+      [
+        "keys behind an end that counts them",
+        [head(2), good, end(2), entry("b", "2"), end(2)].join("\n"),
+        "line 3 of the export counts 2 keys",
+      ],
+      [
+        "a second export",
+        exportOf(good) + exportOf(entry("b", "2")),
+        "line 4 of the export stands behind the export's end",
+      ],
+      ["a second head", exportOf(good, head(1)), "line 3 of the export is the head of another export"],
+      [
+        "an end without its count",
+        exportOf(good, '{"end":true}'),
+        "line 3 of the export is not the end of one",
+      ],
+      [
+        "the first half of a pair in a key",
+        exportOf(good, entry("k\uD83D", "1")),
+        "line 3 of the export has half of a surrogate pair, \\ud83d, in its key",
+      ],
+      [
+        "the second half in a value",
+        exportOf(good, entry("k", "😀\uDE00")),
+        "half of a surrogate pair, \\ude00, in its value",
+      ],
+      [
+        "half of a pair in UTF-16",
+        utf16(exportOf(good, '{"key":"\uD83D","value":""}')),
+        "line 3 is no UTF-16LE text",
+      ],
+      [
+        "Latin-1",
+        Buffer.from(exportOf(good, entry("ü", "1")), "latin1"),
+        "line 3 is no UTF-8 text: save it as UTF-8",
+      ],
+      [
+        "two keys in one object",
+        exportOf(good, '{"key":"b","value":"2","key":"c"}'),
+        'line 3 of the export has the field "key" twice',
+      ],
+      ["a number for a value", exportOf(good, '{"key":"b","value":2}'), "has a value that is no text"],
+    ];
+    for (const [what, input, says] of wrong) {
+      it(`names the line of ${what}, and has put what stands before it`, async () => {
+        const { code, err } = await run(["import"], input);
+        expect(err).to.include(says).and.to.include("; 1 key before it was put (BAD_INPUT)");
+        expect(code).to.equal(2);
+        expect(await stored()).to.deep.equal([good]);
+      });
+    }
+
+    it("names UTF-32 as such", async () => {
+      const { code, err } = await run(["import"], Buffer.from("fffe00007b0000000a000000", "hex"));
+      expect([code, err]).to.deep.equal([2, "error: line 1 is UTF-32: save it as UTF-8 (BAD_INPUT)\n"]);
+    });
+
+    it("tells of a key that stands twice, however it is written, and puts the later value", async () => {
+      const again = '{"key":null,"keyBase64":"YQ==","value":"3","lease":null}';
+      expect(await run(["import", "--batch", "1"], exportOf(good, entry("b", "2"), again))).to.deep.equal({
+        code: 0,
+        err: "warning: line 4 has the same key as line 2: the later value counts\n",
+        out: "imported 2 keys\n",
+      });
+      expect(await stored()).to.deep.equal([entry("a", "3"), entry("b", "2")]);
+    });
+
+    it("names ten repeated keys, and counts the rest", async () => {
+      const { err } = await run(["import"], exportOf(...Array.from({ length: 13 }, () => good)));
+      expect(err.split("\n").slice(10)).to.deep.equal(["warning: 12 lines in all repeat a key", ""]);
+    });
+
+    it("tells of a wrong count in the head alone", async () => {
+      const { code, err } = await run(["import"], [head(5), good, end(1)].join("\n"));
+      expect([code, err]).to.deep.equal([0, "warning: line 1 counts 5 keys, but the export has 1\n"]);
+    });
+  });
+
+  describe("kv txn and kv put", () => {
+    for (const [how, save] of Object.entries(SAVED)) {
+      it(`take both forms of a transaction, and hex, ${how}`, async () => {
+        const json = '{"then":[\n{"op":"put","key":"json","value":"é😀"}]}\n';
+        const said = [
+          await run(["kv", "put", "hex", "-", "--value-encoding", "hex"], save("68\n69\n")),
+          await run(["kv", "txn"], save(json)),
+          await run(["kv", "txn"], save('version("text") = "0"\n\nput text é😀\n')),
+        ];
+        expect(said.map(({ err }) => err)).to.deep.equal(["", "", ""]);
+        expect(await stored()).to.deep.equal([
+          entry("hex", "hi"),
+          entry("json", "é😀"),
+          entry("text", "é😀"),
+        ]);
+      });
+    }
+
+    it("leave a raw value as it is, with its mark", async () => {
+      await run(["kv", "put", "raw", "-"], "\uFEFFa\r\n");
+      expect(await stored()).to.deep.equal([entry("raw", "\uFEFFa\r\n")]);
+    });
+
+    const put = '{"op":"put","key":"a","value":"1"}';
+    for (const [input, says] of [
+      [
+        `{"then":[${put},{"op":"del","prefix":"\\ud800"}]}`,
+        "then[1]: prefix has half of a surrogate pair, \\ud800",
+      ],
+      [`{"then":[{"op":"put","key":"a","value":"\\udfff"}]}`, "then[0]: value has half of a surrogate pair"],
+      [
+        `{"if":[{"key":"a","target":"version","relation":">","operand":0}],"if":[],"then":[${put}]}`,
+        'the field "if" twice',
+      ],
+    ] as const) {
+      it(`refuse a transaction of which ${says}`, async () => {
+        const { code, err } = await run(["kv", "txn"], input);
+        expect(err).to.include(says);
+        expect([code, await stored()]).to.deep.equal([2, []]);
+      });
+    }
+  });
+});
+
+describe("the parts that read an export", () => {
+  it("lines are the same when a pipe gives one byte at a time", async () => {
+    for (const [how, save] of Object.entries(EDITED)) {
+      const bytes = [...save(`${ENTRIES.join("\n")}\n`)].map((byte) => Buffer.from([byte]));
+      const texts: string[] = [];
+      for await (const { text } of linesOf(Readable.from(bytes))) texts.push(text);
+      expect(texts, how).to.deep.equal(ENTRIES);
+    }
+  });
+
+  it("a field counts as repeated within one object only, and by what its name means", () => {
+    expect(repeatedField('{"a":{"a":1,"b":2},"b":[{"c":1},{"c":"\\",\\"c\\":"}],"d\\\\":"a"}')).to.equal(
+      null,
+    );
+    expect(repeatedField('{"a":{"b":"\\\\"},"\\u0061" :2}')).to.equal("a");
+  });
+
+  it("every key is found again after the table has grown", () => {
+    const seen = new SeenKeys();
+    const keys = Array.from({ length: 5_000 }, (_, at) => Buffer.from(`k${at}`));
+    expect(new Set(keys.map((key, at) => seen.add(key, at + 1)))).to.deep.equal(new Set([null]));
+    expect(keys.map((key) => seen.add(key, 9_999))).to.deep.equal(keys.map((_, at) => at + 1));
+  });
+});

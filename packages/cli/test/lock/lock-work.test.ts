@@ -1,0 +1,266 @@
+import { spawnSync } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { constants, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { connect } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import { expect } from "chai";
+import { tableFromPs } from "../../dist/lock/process-table.js";
+import { findByMark } from "../../dist/lock/work.js";
+import { BIN, LockRun, isRunning } from "../support/lock-runs.js";
+import { TestNodes } from "../support/test-nodes.js";
+
+/** Stands for pg_dump or rsync. */
+const WORK = "sh -c 'echo work=$$; exec sleep 300'";
+const STUBBORN = `sh -c 'trap "" TERM INT HUP; echo work=$$; exec sleep 300'`;
+const UNTIL_GO = "until [ -e go ]; do sleep 0.05; done";
+
+function works(program: string, ...args: string[]): boolean {
+  return spawnSync(program, args, { timeout: 30_000, stdio: "ignore" }).status === 0;
+}
+
+function skipUnless(test: Mocha.Context, isThere: boolean, what: string): void {
+  if (isThere) return;
+  console.log(`      skipped: ${what}`);
+  test.skip();
+}
+
+describe("raftkv lock and what its command starts", function () {
+  this.timeout(120_000);
+  let nodes: TestNodes;
+  let client: Client;
+  let name = "";
+  let count = 0;
+  const runs: LockRun[] = [];
+
+  before(async () => {
+    nodes = await TestNodes.create(1);
+    await nodes.startAll();
+    client = await connect({ endpoints: nodes.endpoints, timeoutMs: 30_000 });
+  });
+  beforeEach(() => {
+    name = `job${(count += 1)}`;
+  });
+  afterEach(() => Promise.all(runs.splice(0).map((run) => run.close())));
+  after(async () => {
+    await client.close();
+    await nodes.close();
+  });
+
+  function start(command: readonly string[], files: Readonly<Record<string, string>>): LockRun {
+    const run = new LockRun(command, { below: nodes.dir, endpoint: nodes.endpoint("n1") }, files);
+    runs.push(run);
+    return run;
+  }
+  const line = (options: readonly string[]): string[] => [
+    process.execPath,
+    BIN,
+    "lock",
+    name,
+    "--timeout",
+    "30s",
+    ...options,
+    "--",
+    "sh",
+    "job.sh",
+  ];
+  const lock = (script: string, ...options: string[]): LockRun =>
+    start(line(options), { "job.sh": `ulimit -c 0\n${script}\n` });
+  const isHeld = async (): Promise<boolean> => (await client.count({ prefix: `${name}/` })) > 0;
+  const go = (run: LockRun): void => writeFileSync(join(run.dir, "go"), "");
+  async function revoke(): Promise<void> {
+    const { entries } = await client.getRange({ prefix: `${name}/` });
+    await client.revokeLease(entries[0]?.lease ?? 0);
+  }
+
+  for (const [signal, code] of [
+    ["SIGTERM", 143],
+    ["SIGINT", 130],
+    ["SIGHUP", 129],
+    ["SIGQUIT", 131],
+  ] as const) {
+    it(`${signal} reaches all of it, and the lock is free when that has ended`, async () => {
+      // Bash ignores SIGQUIT unless it is told what to do.
+      const run = lock(`trap 'exit 131' QUIT; ${WORK}; echo went on`, "--grace", "1h");
+      const work = await run.pid("work");
+      run.child.kill(signal);
+      expect(await run.ended()).to.equal(code);
+      expect([isRunning(work), await isHeld()]).to.deep.equal([false, false]);
+      expect(run.output).not.to.include("went on");
+    });
+  }
+
+  it("holds the lock while a child tidies up behind the script", async () => {
+    const run = lock(
+      `sh -c 'trap "echo tidying; ${UNTIL_GO}; exit" TERM; echo work=$$; while :; do sleep 0.05; done'; true`,
+      "--grace",
+      "1h",
+    );
+    await run.pid("work");
+    run.child.kill("SIGTERM");
+    await run.printed(/tidying[^]*waiting for the processes/);
+    expect(await isHeld()).to.equal(true);
+    go(run);
+    expect([await run.ended(), await isHeld()]).to.deep.equal([143, false]);
+  });
+
+  it("waits for what the script left in the background, and ends with the script's code", async () => {
+    const run = lock(`(${UNTIL_GO}; echo finished) & echo work=$!; exit 7`, "--grace", "1ms");
+    const work = await run.pid("work");
+    await run.printed(new RegExp(`sh has ended; waiting for the processes that it started:.* ${work}`));
+    expect(await isHeld()).to.equal(true);
+    go(run);
+    await run.printed(/finished/);
+    expect([await run.ended(), await isHeld()]).to.deep.equal([7, false]);
+  });
+
+  for (const [signal, script, code] of [
+    ["SIGTERM", `trap "" TERM; ${STUBBORN}; true`, 137],
+    ["SIGHUP", `${STUBBORN}; true`, 129],
+  ] as const) {
+    it(`kills what ignores ${signal} when the grace is over`, async () => {
+      const run = lock(script, "--grace", "100ms");
+      const work = await run.pid("work");
+      run.child.kill(signal);
+      expect([await run.ended(), isRunning(work)]).to.deep.equal([code, false]);
+    });
+  }
+
+  it("does not kill a command that takes SIGHUP for something else", async () => {
+    const run = lock(`trap "sleep 0.3; echo reloaded" HUP; echo work=$$; ${UNTIL_GO}`, "--grace", "1ms");
+    await run.pid("work");
+    run.child.kill("SIGHUP");
+    await run.printed(/reloaded/);
+    go(run);
+    expect(await run.ended()).to.equal(0);
+  });
+
+  it("ends all of it when the lock is lost", async () => {
+    const run = lock(`${STUBBORN}; true`, "--ttl", "5s", "--grace", "100ms");
+    const work = await run.pid("work");
+    await revoke();
+    expect([await run.ended(), isRunning(work)]).to.deep.equal([5, false]);
+    await run.printed(/LOCK_LOST/);
+  });
+
+  it("reaches a group that the script made, as timeout does, and leaves a daemon alone", async function () {
+    skipUnless(this, works("timeout", "30", "setsid", "true"), "there is no timeout or no setsid");
+    const run = lock(`setsid ${WORK.replace("work", "daemon")} & timeout 300 ${WORK}; true`, "--grace", "1h");
+    const [daemon, work] = [await run.pid("daemon"), await run.pid("work")];
+    run.child.kill("SIGTERM");
+    expect([await run.ended(), isRunning(work), isRunning(daemon)]).to.deep.equal([143, false, true]);
+  });
+
+  it("kill -9 of its whole group: the work is told at once", async () => {
+    const run = lock(`${WORK}; true`, "--ttl", "1h", "--grace", "1h");
+    const work = await run.pid("work");
+    process.kill(-(run.child.pid ?? Number.NaN), "SIGKILL");
+    await run.until("the work ends", () => !isRunning(work));
+    expect(await isHeld()).to.equal(true);
+  });
+
+  it("kill -9: work that does not hear is killed with the lock's time, however long the grace", async () => {
+    const run = lock(`${STUBBORN}; true`, "--ttl", "4s", "--margin", "50", "--grace", "1h");
+    const work = await run.pid("work");
+    run.child.kill("SIGKILL");
+    await run.until("the work ends", () => !isRunning(work));
+    await run.printed(/raftkv lock is gone/);
+  });
+
+  it("kill -STOP: the work does not go on without the lock", async () => {
+    const run = lock(`${WORK}; true`, "--ttl", "3s");
+    const work = await run.pid("work");
+    run.child.kill("SIGSTOP");
+    await run.until("the work ends", () => !isRunning(work));
+    run.child.kill("SIGCONT");
+    expect(await run.ended()).to.equal(5);
+  });
+
+  it("the guard leaves standard error blocking, which the command shares with it", async function () {
+    skipUnless(this, process.platform === "linux", "there is no /proc");
+    // When the guard has spoken it has done with that file all that it ever does.
+    const run = lock(STUBBORN, "--ttl", "1h", "--grace", "1h");
+    const work = await run.pid("work");
+    run.child.kill("SIGKILL");
+    await run.printed(/raftkv lock is gone/);
+    const [, flags = ""] = /flags:\s*(\d+)/.exec(readFileSync(`/proc/${work}/fdinfo/2`, "utf8")) ?? [];
+    expect(Number.parseInt(flags, 8) & (constants.O_NONBLOCK | constants.O_RDWR)).to.equal(constants.O_RDWR);
+  });
+
+  it("a command is found by its mark when raftkv was killed before it could tell the number", async function () {
+    skipUnless(this, process.platform === "linux", "there is no /proc");
+    const mark = `RAFTKV_LOCK_RUN=${randomUUID()}`;
+    const run = start(["env", mark, "sh", "-c", `${WORK}; true`], {});
+    await run.pid("work");
+    expect(findByMark({ mark, sharedSession: null })?.pid).to.equal(run.child.pid);
+    expect(findByMark({ mark: `${mark}0`, sharedSession: null })).to.equal(null);
+  });
+
+  it("ps, which stands in where there is no /proc, tells parent and group", function () {
+    skipUnless(this, works("ps", "-A"), "there is no ps");
+    const { child } = start(["sleep", "300"], {});
+    const row = tableFromPs().find(({ pid }) => pid === child.pid);
+    expect(row).to.include({ parent: process.pid, group: child.pid, state: "running" });
+    expect(row?.started).to.match(/\d\d:\d\d:\d\d/);
+  });
+
+  describe("at a terminal", () => {
+    before(function () {
+      skipUnless(this, works("script", "-qec", "true", "/dev/null"), "there is no script(1) of util-linux");
+    });
+
+    /** The shell that starts raftkv is in its group, and so is a bystander, as in a pipeline. */
+    function atTerminal(script: string, files: Readonly<Record<string, string>> = {}): LockRun {
+      const raftkv = line(["--grace", "1h"]).map((word) => `'${word}'`);
+      const outer = `trap : INT; sleep 300 & echo bystander=$!; ${raftkv.join(" ")}; echo "ended with $?."; ${UNTIL_GO}`;
+      const all = { ...files, "outer.sh": outer, "job.sh": `echo raftkv=$PPID\n${script}\n` };
+      return start(["script", "-qec", "exec sh outer.sh", "/dev/null"], all);
+    }
+
+    it("the command can ask at /dev/tty, and what it leaves behind is waited for", async () => {
+      const run = atTerminal(`echo asking; read word </dev/tty; echo "got $word"; ${WORK} &`);
+      await run.pid("bystander");
+      await run.printed(/asking/);
+      run.child.stdin?.write("secret\n");
+      const work = await run.pid("work");
+      await run.printed(/got secret[^]*waiting for the processes/);
+      expect(await isHeld()).to.equal(true);
+      process.kill(work, "SIGKILL");
+      await run.printed(/ended with 0\./);
+    });
+
+    it("kill reaches children and orphans, and nobody else in the group", async () => {
+      const run = atTerminal(`(${WORK.replace("work", "orphan")} &); env -i PATH="$PATH" ${WORK}; true`);
+      const pids = [await run.pid("orphan"), await run.pid("work"), await run.pid("bystander")];
+      process.kill(await run.pid("raftkv"), "SIGTERM");
+      await run.printed(/ended with 143\./);
+      expect(pids.map(isRunning)).to.deep.equal([false, false, true]);
+    });
+
+    it("kill -9 ends the work, and nobody else in the group", async () => {
+      const run = atTerminal(`${WORK}; true`);
+      const [work, bystander] = [await run.pid("work"), await run.pid("bystander")];
+      process.kill(await run.pid("raftkv"), "SIGKILL");
+      await run.until("the work ends", () => !isRunning(work));
+      expect(isRunning(bystander)).to.equal(true);
+    });
+
+    it("Ctrl-C is heard once, and so is kill -INT", async () => {
+      const counter = `let heard = 0;
+        process.on("SIGINT", () => console.log("heard " + ++heard));
+        process.on("SIGTERM", () => setImmediate(() => process.exit(heard)));
+        setInterval(() => {}, 1000);
+        console.log("work=" + process.pid);`;
+      const run = atTerminal(`exec '${process.execPath}' counter.cjs`, { "counter.cjs": counter });
+      const [raftkv] = [await run.pid("raftkv"), await run.pid("work"), await run.pid("bystander")];
+      process.kill(raftkv, "SIGINT");
+      await run.printed(/heard 1/);
+      run.child.stdin?.write("\u0003");
+      await run.printed(/heard 2/);
+      // Signals are handed on in their order, so a second SIGINT would come before this.
+      process.kill(raftkv, "SIGTERM");
+      await run.printed(/ended with \d+\./);
+      expect(run.output).to.include("ended with 2.");
+    });
+  });
+});

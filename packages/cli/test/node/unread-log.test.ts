@@ -1,0 +1,140 @@
+import { get } from "node:http";
+import { fileURLToPath } from "node:url";
+import { expect } from "chai";
+import { probeHealth, probeReady } from "../../dist/cluster/probe.js";
+import { waitUntil } from "../../dist/cluster/wait.js";
+import { behindPipe, behindSocket, hasTerminals, onTerminal } from "../support/log-readers.js";
+import type { ReadProcess } from "../support/log-readers.js";
+import { oneNodeArguments } from "../support/one-node.js";
+import { temporaryDirectory } from "../support/temporary.js";
+
+const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
+const STREAMS = new URL("../../../node/dist/log-lines/standard-streams.js", import.meta.url).href;
+const LIMIT_MS = 40_000;
+
+async function comes(what: string, look: () => Promise<boolean> | boolean): Promise<void> {
+  expect(await waitUntil(async () => look(), { limitMs: LIMIT_MS }), what).to.equal(true);
+}
+
+/** A web page is refused with a line in the log that names it: here one of 8 KB. */
+function causeLine(endpoint: string): Promise<void> {
+  const headers = { connection: "upgrade", upgrade: "websocket", origin: "o".repeat(8_000) };
+  return new Promise((resolve, reject) => {
+    const options = { agent: false, headers, signal: AbortSignal.timeout(LIMIT_MS) };
+    get(`http://${endpoint}/`, options, (response) => response.resume().once("end", resolve)).on(
+      "error",
+      reject,
+    );
+  });
+}
+
+async function dropped(endpoint: string): Promise<number> {
+  const response = await fetch(`http://${endpoint}/metrics`, { signal: AbortSignal.timeout(LIMIT_MS) });
+  return Number(/^raftkv_log_lines_dropped_total\S* (\d+)$/m.exec(await response.text())?.[1]);
+}
+
+function toldAsDropped(text: string): number {
+  return [...text.matchAll(/(\d+) log lines were dropped here/g)].reduce(
+    (sum, [, count]) => sum + Number(count),
+    0,
+  );
+}
+
+describe("a node whose log is not read", function () {
+  this.timeout(180_000);
+  let running: ReadProcess | null = null;
+  // Before its directory is removed.
+  afterEach(async () => {
+    await running?.close();
+    running = null;
+  });
+  const cwd = temporaryDirectory();
+
+  async function started(behind: typeof behindPipe, exitWaitMs: number) {
+    const { endpoint, start } = await oneNodeArguments();
+    const knobs = [
+      "--log-repeat-ms",
+      "1",
+      "--log-unread-bytes",
+      "32KiB",
+      "--log-exit-wait-ms",
+      String(exitWaitMs),
+    ];
+    const node = behind([process.execPath, BIN, ...start, ...knobs], cwd());
+    running = node;
+    const serves = async (): Promise<boolean> => (await probeReady(endpoint, 5_000)).ok;
+    await comes("it serves", serves);
+    const overflow = async (): Promise<void> => {
+      const before = await dropped(endpoint);
+      node.stopReading();
+      await comes("lines are dropped", async () => {
+        for (let i = 0; i < 16; i += 1) await causeLine(endpoint);
+        return (await dropped(endpoint)) > before;
+      });
+      await comes("it serves on", serves);
+    };
+    return { endpoint, node, overflow };
+  }
+
+  for (const [reader, behind] of [
+    ["a pipe", behindPipe],
+    ["a socket", behindSocket],
+    ["a terminal", onTerminal],
+  ] as const) {
+    const skipWithoutReader = (test: Mocha.Context): void => {
+      if (behind !== onTerminal || hasTerminals()) return;
+      console.log("      skipped: there is no script(1) of util-linux to make a terminal");
+      test.skip();
+    };
+
+    it(`serves on behind ${reader}, tells how many lines it dropped, and ends when it is told to`, async function () {
+      skipWithoutReader(this);
+      const { endpoint, node, overflow } = await started(behind, 100);
+      await overflow();
+      node.readOn();
+      await comes(
+        "all dropped lines are told of",
+        async () => toldAsDropped(node.text()) === (await dropped(endpoint)),
+      );
+      if (behind !== onTerminal) {
+        const lines = node.text().split("\n").slice(0, -1);
+        for (const line of lines) expect(JSON.parse(line)).to.include({ node: "n1", group: 1 });
+      }
+      await overflow();
+      node.signal("SIGTERM");
+      await comes("it ends", () => node.exitCode() !== null);
+      expect(node.exitCode()).to.equal(0);
+    });
+
+    it(`does not wait to write to standard error behind ${reader}, nor to end`, async function () {
+      skipWithoutReader(this);
+      const program = `
+        const streams = await import(${JSON.stringify(STREAMS)});
+        streams.standardOutput({ logUnreadBytes: 4096, logExitWaitMs: 100 });
+        streams.neverWaitForStandardError();
+        const timer = setInterval(() => {
+          process.stderr.write("e".repeat(50_000) + "\\n");
+          if (streams.droppedLines() < 100) return;
+          clearInterval(timer);
+          process.exitCode = 74;
+        }, 1);`;
+      const writer = behind([process.execPath, "--input-type=module", "--eval", program], cwd());
+      running = writer;
+      await comes("it writes", () => writer.text().includes("eee"));
+      writer.stopReading();
+      await comes("it ends", () => writer.exitCode() !== null);
+      expect(writer.exitCode()).to.equal(74);
+    });
+  }
+
+  it("gives its last line to a reader that comes back while it ends", async () => {
+    const { endpoint, node, overflow } = await started(behindPipe, 60_000);
+    await overflow();
+    node.signal("SIGTERM");
+    await comes("it has stopped listening", async () => !(await probeHealth(endpoint, 5_000)).ok);
+    node.readOn();
+    await comes("the last line comes", () => node.text().endsWith('"msg":"stopped"}\n'));
+    await comes("it ends", () => node.exitCode() !== null);
+    expect(node.exitCode()).to.equal(0);
+  });
+});
