@@ -1,16 +1,14 @@
 import { expect } from "chai";
 import { raftkv } from "../support/captured.js";
 import type { World } from "../support/captured.js";
-import { OneNode } from "../support/one-node.js";
+import { oneNode } from "../support/one-node.js";
 
 /** Several pages, and many times what is printed at one time. */
 const KEYS = 3_500;
 
 describe("an export that takes long", function () {
   this.timeout(60_000);
-  const node = new OneNode();
-  before(() => node.start());
-  after(() => node.stop());
+  const node = oneNode();
 
   const run = async (args: readonly string[], world: World = {}): Promise<string> => {
     const { code, err, out } = await raftkv(args, { env: { RAFTKV_ENDPOINTS: node.endpoint }, ...world });

@@ -2,15 +2,15 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import type { MemberInfo } from "@raftkv/client";
+import { freePorts } from "@raftkv/node";
 import { kindOf } from "../../dist/input/member-kind.js";
 import { startLine } from "../../dist/output/member-start.js";
 import { raftkv } from "../support/captured.js";
-import { OneNode } from "../support/one-node.js";
+import { eventually } from "../support/eventually.js";
+import { oneNode } from "../support/one-node.js";
 import { startCommand } from "../support/process.js";
 import type { CommandProcess } from "../support/process.js";
 import { temporaryDirectory } from "../support/temporary.js";
-import { freePorts } from "@raftkv/node";
-import { until } from "../support/test-nodes.js";
 
 describe("raftkv member list", () => {
   const info = (name: string, role: MemberInfo["role"], more: Partial<MemberInfo> = {}): MemberInfo => ({
@@ -63,11 +63,9 @@ describe("raftkv member add", () => {
 
 describe("raftkv member add --witness, with processes (R21, R24)", function () {
   this.timeout(120_000);
-  const n1 = new OneNode();
+  const n1 = oneNode();
   const started = new Map<string, CommandProcess>();
 
-  before(() => n1.start());
-  after(() => n1.stop());
   // Before their directories go.
   afterEach(async () => {
     for (const { child, ended } of started.values()) {
@@ -98,7 +96,7 @@ describe("raftkv member add --witness, with processes (R21, R24)", function () {
   /** The row of a member, once it is of this kind. */
   async function row(name: string, kind: string): Promise<string> {
     let last = "";
-    return until(
+    return eventually(
       `${name} is ${kind}`,
       async () => {
         const { out } = await command("member", "list");

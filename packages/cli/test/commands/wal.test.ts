@@ -2,31 +2,39 @@ import { spawnSync } from "node:child_process";
 import { readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
+import type { RunningNode } from "@raftkv/node";
 import { expect } from "chai";
 import { raftkv } from "../support/captured.js";
 import { oneNodeArguments } from "../support/one-node.js";
-import { startCommand } from "../support/process.js";
-import type { CommandProcess } from "../support/process.js";
+import { RAFTKV, startCommand } from "../support/process.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
 describe("raftkv wal", function () {
   this.timeout(60_000);
-  let node: CommandProcess | null = null;
   let endpoint = "";
+  /** Ends the node of the test. */
+  let stop = (): Promise<unknown> => Promise.resolve();
 
-  afterEach(async () => {
-    if (node === null) return;
-    node.child.kill("SIGKILL");
-    await node.ended();
-    node = null;
-  });
+  afterEach(() => stop());
   // Behind it: hooks run in their order, and a node that runs writes on.
   const cwd = temporaryDirectory();
 
-  async function start(): Promise<void> {
-    const args = await oneNodeArguments();
-    ({ endpoint } = args);
-    node = startCommand([...args.start, "--wal-segment-bytes", "16KiB"], cwd());
+  async function start(): Promise<RunningNode> {
+    const plan = await oneNodeArguments("16KiB");
+    ({ endpoint } = plan);
+    const node = await plan.startHere(cwd());
+    stop = () => node.close();
+    return node;
+  }
+
+  async function startProcess(...more: readonly string[]): Promise<void> {
+    const plan = await oneNodeArguments("16KiB");
+    ({ endpoint } = plan);
+    const node = startCommand([...plan.start, ...more], cwd());
+    stop = () => {
+      node.child.kill("SIGKILL");
+      return node.ended();
+    };
     await node.printed(/leader in term/);
   }
 
@@ -38,12 +46,6 @@ describe("raftkv wal", function () {
       if (i % 25 === 24) await between();
     }
     await client.close();
-  }
-
-  async function stop(): Promise<void> {
-    node?.child.kill("SIGTERM");
-    await node?.ended();
-    node = null;
   }
 
   const wal = (): string => join(cwd(), "d", "wal");
@@ -116,11 +118,9 @@ describe("raftkv wal", function () {
   });
 
   it("tells of a torn tail and exits 0; of damage with file and offset, and exits 1", async () => {
-    await start();
+    const node = await start();
     await put(30);
-    node?.child.kill("SIGKILL");
-    await node?.ended();
-    node = null;
+    await node.kill();
     const rows = (await raftkv(["wal", "dump", "d", "--json"], { cwd: cwd() })).out
       .toString()
       .trim()
@@ -154,15 +154,8 @@ describe("raftkv wal", function () {
     expect(JSON.parse(json.err)).to.have.nested.include({ "error.code": "WAL_CORRUPT", "error.exitCode": 1 });
   });
 
-  it("stays right while the node writes and cuts its log", async () => {
-    process.env["RAFTKV_CHECKPOINT_ENTRIES"] = "20";
-    process.env["RAFTKV_LOG_KEEP_ENTRIES"] = "5";
-    try {
-      await start();
-    } finally {
-      delete process.env["RAFTKV_CHECKPOINT_ENTRIES"];
-      delete process.env["RAFTKV_LOG_KEEP_ENTRIES"];
-    }
+  it("stays right while another process writes and cuts its log", async () => {
+    await startProcess("--checkpoint-entries", "20", "--log-keep-entries", "5");
     let looks = 0;
     const verify = async (): Promise<void> => {
       const { code, err } = await raftkv(["wal", "verify", "d"], { cwd: cwd() });
@@ -180,8 +173,7 @@ describe("raftkv wal", function () {
     await start();
     await put(3);
     await stop();
-    const bin = new URL("../../bin/raftkv.cjs", import.meta.url).pathname;
-    const piped = spawnSync("sh", ["-c", `"${process.execPath}" "${bin}" wal dump d | head -1`], {
+    const piped = spawnSync("sh", ["-c", '"$@" wal dump d | head -1', "sh", process.execPath, ...RAFTKV], {
       cwd: cwd(),
     });
     expect(piped.stdout.toString()).to.match(/^FILE/);

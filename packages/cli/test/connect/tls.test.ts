@@ -9,6 +9,7 @@ import { startLine } from "../../dist/output/member-start.js";
 import type { Tls } from "../../dist/connect/tls.js";
 import { raftkv } from "../support/captured.js";
 import type { Captured } from "../support/captured.js";
+import { SMALL_SEGMENTS } from "../support/process.js";
 
 function pemFile(name: string): string {
   return fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
@@ -152,7 +153,7 @@ describe("raftkv cluster start with certificates in its variables", function () 
     RAFTKV_PEER_KEY_FILE: NODE.peerKeyFile,
     RAFTKV_PEER_TRUSTED_CA_FILE: NODE.peerTrustedCaFile,
   };
-  const start = ["cluster", "start", "--client-port", "0", "--peer-port", "0", "--detach"];
+  const start = ["cluster", "start", "--nodes", "2", "--client-port", "0", "--peer-port", "0", "--detach"];
 
   it("wants one of its own where the nodes take nobody without", async () => {
     const { code, err } = await raftkv(start, { cwd, env: node });
@@ -161,7 +162,7 @@ describe("raftkv cluster start with certificates in its variables", function () 
   });
 
   it("hands them on to its nodes, waits until they serve, and the other commands find them", async () => {
-    const env = { ...node, ...VARIABLES };
+    const env = { ...node, ...VARIABLES, ...SMALL_SEGMENTS };
     const started = await raftkv(start, { cwd, env });
     expect(started.code, started.err).to.equal(0);
     expect(await raftkv(["kv", "put", "greeting", "hello"], { cwd, env: VARIABLES })).to.include({ code: 0 });

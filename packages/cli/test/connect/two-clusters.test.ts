@@ -8,6 +8,7 @@ import { expect } from "chai";
 import { waitUntil } from "../../dist/cluster/wait.js";
 import { raftkv } from "../support/captured.js";
 import type { Captured } from "../support/captured.js";
+import { metricsOf } from "../support/metrics.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
 interface Lone {
@@ -117,7 +118,7 @@ describe("commands and two clusters (R25)", function () {
       const lines = ["kv watch k", "elect boss --listen", "elect boss second", "lock boss -- true"];
       const ended = Promise.all(lines.map((line) => run(line, endpoint)));
       const allWait = async (): Promise<boolean> => {
-        const metrics = await (await fetch(`http://${one.endpoint}/metrics`)).text();
+        const metrics = await metricsOf(one.endpoint);
         return Number(/^raftkv_watches\{.*\} (\d+)$/m.exec(metrics)?.[1]) === lines.length;
       };
       expect(await waitUntil(allWait, { limitMs: 30_000 })).to.equal(true);

@@ -4,15 +4,13 @@ import { expect } from "chai";
 import { writeCluster } from "../../dist/cluster/directory.js";
 import { raftkv } from "../support/captured.js";
 import type { Captured } from "../support/captured.js";
-import { OneNode } from "../support/one-node.js";
+import { oneNode } from "../support/one-node.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
 describe("a cluster of this folder that is stopped, while another one has its ports", function () {
   this.timeout(60_000);
-  const other = new OneNode();
+  const other = oneNode();
   const cwd = temporaryDirectory();
-  before(() => other.start());
-  after(() => other.stop());
 
   /** As `cluster start` left it, with the ports of the one that runs. */
   const makeCluster = (clusterId: string): void => {

@@ -4,7 +4,7 @@ import type { World } from "../support/captured.js";
 import { wrongLines } from "../support/cli-table.js";
 import type { WrongLine } from "../support/cli-table.js";
 import { deadEndpoint } from "../support/fake-node.js";
-import { OneNode } from "../support/one-node.js";
+import { oneNode } from "../support/one-node.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
 /** Runs a row of the docs; the message is in the error, the code behind it, on one line. */
@@ -29,9 +29,7 @@ describe("what cli-errors.md and command-lines.md say of wrong command lines:", 
 
 describe("what cli-errors.md and command-lines.md say of refusals of a cluster:", function () {
   this.timeout(60_000);
-  const node = new OneNode();
-  before(() => node.start());
-  after(() => node.stop());
+  const node = oneNode();
   for (const line of wrongLines("Refusals of a running cluster")) {
     it(line.typed, () => check(line, { env: { RAFTKV_ENDPOINTS: node.endpoint } }));
   }

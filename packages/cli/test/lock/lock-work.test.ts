@@ -7,7 +7,8 @@ import type { Client } from "@raftkv/client";
 import { expect } from "chai";
 import { tableFromPs } from "../../dist/lock/process-table.js";
 import { findByMark } from "../../dist/lock/work.js";
-import { BIN, LockRun, isRunning } from "../support/lock-runs.js";
+import { LockRun, isRunning } from "../support/lock-runs.js";
+import { RAFTKV } from "../support/process.js";
 import { TestNodes } from "../support/test-nodes.js";
 
 /** Stands for pg_dump or rsync. */
@@ -54,7 +55,7 @@ describe("raftkv lock and what its command starts", function () {
   }
   const line = (options: readonly string[]): string[] => [
     process.execPath,
-    BIN,
+    ...RAFTKV,
     "lock",
     name,
     "--timeout",

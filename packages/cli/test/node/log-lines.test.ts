@@ -1,13 +1,14 @@
 import { once } from "node:events";
 import { spawn } from "node:child_process";
-import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { probeReady } from "../../dist/cluster/probe.js";
 import { waitUntil } from "../../dist/cluster/wait.js";
+import { hasTerminals, onTerminal } from "../support/log-readers.js";
 import { oneNodeArguments } from "../support/one-node.js";
+import { RAFTKV } from "../support/process.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
-const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
+const LOGGER = new URL("../../../node/dist/log-lines/logger.js", import.meta.url).href;
 
 describe("every log line of a node", function () {
   this.timeout(60_000);
@@ -17,7 +18,7 @@ describe("every log line of a node", function () {
     const { endpoint, start } = await oneNodeArguments();
     const terms: number[] = [];
     for (const run of [1, 2]) {
-      const child = spawn(process.execPath, [BIN, ...start, "--log-level", "trace"], { cwd: cwd() });
+      const child = spawn(process.execPath, [...RAFTKV, ...start, "--log-level", "trace"], { cwd: cwd() });
       let out = "";
       child.stdout.setEncoding("utf8").on("data", (chunk: string) => (out += chunk));
       const closed = once(child, "close");
@@ -40,6 +41,34 @@ describe("every log line of a node", function () {
       expect(terms.at(-1)).to.equal(run);
       expect([...terms]).to.deep.equal(terms.toSorted((a, b) => a - b));
       expect(out).to.contain(`leader in term ${run}`);
+    }
+  });
+});
+
+describe("log lines on a terminal", function () {
+  this.timeout(60_000);
+  const cwd = temporaryDirectory();
+
+  it("have colours until NO_COLOR is in the environment of the process", async function () {
+    if (!hasTerminals()) {
+      console.log("      skipped: there is no script(1) of util-linux to make a terminal");
+      this.skip();
+    }
+    const program = `
+      const { createLogger } = await import(${JSON.stringify(LOGGER)});
+      for (const value of ["", "1"]) {
+        process.env.NO_COLOR = value;
+        createLogger("info", "n1", () => ({ group: 1, term: 2 })).info("with '" + value + "'");
+      }`;
+    const writer = onTerminal([process.execPath, "--input-type=module", "--eval", program], cwd());
+    try {
+      const isThrough = (): boolean => writer.exitCode() !== null && /with '1'.*\r\n/.test(writer.text());
+      expect(await waitUntil(isThrough, { limitMs: 40_000 }), writer.text()).to.equal(true);
+      const [coloured, plain] = writer.text().split("\r\n");
+      expect(coloured).to.contain("\u001b[").and.to.contain("with ''");
+      expect(plain).to.match(/^\[[\d:.]+\] INFO: n1 group 1 term 2: with '1'$/);
+    } finally {
+      await writer.close();
     }
   });
 });

@@ -2,9 +2,11 @@ import { copyFileSync, readFileSync, readdirSync, rmSync, writeFileSync } from "
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { connect } from "@raftkv/client";
+import { exitCodeOf } from "@raftkv/node";
 import { expect } from "chai";
 import { raftkv } from "../support/captured.js";
 import { oneNodeArguments } from "../support/one-node.js";
+import type { OneNodePlan } from "../support/one-node.js";
 import { startCommand } from "../support/process.js";
 import type { CommandProcess } from "../support/process.js";
 import { temporaryDirectory } from "../support/temporary.js";
@@ -15,11 +17,10 @@ const DAMAGED = 76;
 describe("one writer at a time, with processes of their own (W6)", function () {
   this.timeout(60_000);
   const started: CommandProcess[] = [];
-  let args: string[] = [];
-  let endpoint = "";
+  let plan: OneNodePlan;
 
   beforeEach(async () => {
-    ({ start: args, endpoint } = await oneNodeArguments());
+    plan = await oneNodeArguments();
   });
 
   afterEach(async () => {
@@ -28,7 +29,7 @@ describe("one writer at a time, with processes of their own (W6)", function () {
   // Behind it: hooks run in their order, and a node that runs writes on.
   const cwd = temporaryDirectory();
 
-  function start(): CommandProcess {
+  function start(args = plan.start): CommandProcess {
     const node = startCommand(args, cwd());
     started.push(node);
     return node;
@@ -46,34 +47,35 @@ describe("one writer at a time, with processes of their own (W6)", function () {
   }
 
   /** A second process on the directory of `holder`. */
-  async function expectRefused(holder: CommandProcess): Promise<void> {
-    const second = start();
+  async function expectRefused(holder: CommandProcess, args: string[]): Promise<void> {
+    const second = start(args);
     expect(await second.ended()).to.equal(IN_USE);
     expect(second.output()).to.match(
       new RegExp(`error: the log in .* is in use by process ${holder.child.pid} \\(`),
     );
   }
 
-  it("the second exits naming the first, also while that is stopped; after kill -9 it starts at once", async () => {
+  it("the second exits naming the first, on other ports or the same, also while that is stopped; after kill -9 it starts at once", async () => {
     const first = await serving();
-    await expectRefused(first);
+    await expectRefused(first, (await oneNodeArguments()).start);
     first.child.kill("SIGSTOP");
-    await expectRefused(first);
+    await expectRefused(first, plan.start);
     first.child.kill("SIGCONT");
-    const client = await connect({ endpoints: [endpoint] });
+    const client = await connect({ endpoints: [plan.endpoint] });
     await client.put("k", "still the first's");
     await client.close();
     await end(first, "SIGKILL");
     const second = await serving();
-    const reader = await connect({ endpoints: [endpoint] });
+    const reader = await connect({ endpoints: [plan.endpoint] });
     expect((await reader.get("k"))?.text()).to.equal("still the first's");
     await reader.close();
     await end(second, "SIGTERM");
   });
 
   it("a segment of an older epoch behind a newer one is refused, by the node and by verify", async () => {
-    await end(await serving(), "SIGTERM");
-    await end(await serving(), "SIGTERM");
+    const runOnce = async (): Promise<void> => (await plan.startHere(cwd())).close();
+    await runOnce();
+    await runOnce();
     const wal = join(cwd(), "d", "wal");
     const names = readdirSync(wal)
       .filter((name) => name.endsWith(".wal"))
@@ -83,10 +85,10 @@ describe("one writer at a time, with processes of their own (W6)", function () {
 
     // As it is: it says itself that it is another segment.
     copyFileSync(oldest, behind);
-    const misplaced = start();
-    expect(await misplaced.ended()).to.equal(DAMAGED);
-    expect(misplaced.output()).to.match(
-      /0000000000000099\.wal is damaged at byte 16: expected segment 99.*, found segment 1 /,
+    const misplaced = await runOnce().catch((error: unknown) => error);
+    expect(exitCodeOf(misplaced)).to.equal(DAMAGED);
+    expect(String(misplaced)).to.match(
+      /0000000000000099\.wal is damaged at byte 16: expected segment 99.*, found segment 1$/,
     );
 
     // With its number made to fit, only the epoch tells.
@@ -104,6 +106,6 @@ describe("one writer at a time, with processes of their own (W6)", function () {
     expect(verified.code).to.equal(1);
 
     rmSync(behind);
-    await end(await serving(), "SIGTERM");
+    await runOnce();
   });
 });

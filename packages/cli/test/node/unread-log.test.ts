@@ -1,19 +1,19 @@
 import { get } from "node:http";
-import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { probeHealth, probeReady } from "../../dist/cluster/probe.js";
 import { waitUntil } from "../../dist/cluster/wait.js";
 import { behindPipe, behindSocket, hasTerminals, onTerminal } from "../support/log-readers.js";
 import type { ReadProcess } from "../support/log-readers.js";
+import { metricsOf } from "../support/metrics.js";
 import { oneNodeArguments } from "../support/one-node.js";
+import { RAFTKV } from "../support/process.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
-const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
 const STREAMS = new URL("../../../node/dist/log-lines/standard-streams.js", import.meta.url).href;
 const LIMIT_MS = 40_000;
 
 async function comes(what: string, look: () => Promise<boolean> | boolean): Promise<void> {
-  expect(await waitUntil(async () => look(), { limitMs: LIMIT_MS }), what).to.equal(true);
+  expect(await waitUntil(async () => look(), { limitMs: LIMIT_MS, everyMs: 50 }), what).to.equal(true);
 }
 
 /** A web page is refused with a line in the log that names it: here one of 8 KB. */
@@ -29,8 +29,7 @@ function causeLine(endpoint: string): Promise<void> {
 }
 
 async function dropped(endpoint: string): Promise<number> {
-  const response = await fetch(`http://${endpoint}/metrics`, { signal: AbortSignal.timeout(LIMIT_MS) });
-  return Number(/^raftkv_log_lines_dropped_total\S* (\d+)$/m.exec(await response.text())?.[1]);
+  return Number(/^raftkv_log_lines_dropped_total\S* (\d+)$/m.exec(await metricsOf(endpoint))?.[1]);
 }
 
 function toldAsDropped(text: string): number {
@@ -60,7 +59,7 @@ describe("a node whose log is not read", function () {
       "--log-exit-wait-ms",
       String(exitWaitMs),
     ];
-    const node = behind([process.execPath, BIN, ...start, ...knobs], cwd());
+    const node = behind([process.execPath, ...RAFTKV, ...start, ...knobs], cwd());
     running = node;
     const serves = async (): Promise<boolean> => (await probeReady(endpoint, 5_000)).ok;
     await comes("it serves", serves);

@@ -1,14 +1,13 @@
 import { spawn } from "node:child_process";
 import { closeSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { probeHealth, probeReady } from "../../dist/cluster/probe.js";
 import { waitUntil } from "../../dist/cluster/wait.js";
 import { oneNodeArguments } from "../support/one-node.js";
+import { RAFTKV } from "../support/process.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
-const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
 const LIMIT_MS = 40_000;
 const PROBE_MS = 1_000;
 
@@ -22,7 +21,7 @@ describe("a node whose log lines cannot be written", function () {
   /** Every line of it meets a full disk. */
   const start = (args: readonly string[]) => {
     const full = openSync("/dev/full", "w");
-    const child = spawn(process.execPath, [BIN, ...args], {
+    const child = spawn(process.execPath, [...RAFTKV, ...args], {
       cwd: cwd(),
       stdio: ["ignore", full, "ignore"],
     });
@@ -56,11 +55,8 @@ describe("a node whose log lines cannot be written", function () {
 
   it("tells whoever asks that it must not serve, and does not stand still over its fatal line", async function () {
     if (process.platform !== "linux") this.skip();
-    const { endpoint, start: args } = await oneNodeArguments();
-    const first = start(args);
-    await first.comes(async () => (await probeReady(endpoint, PROBE_MS)).ok);
-    first.child.kill("SIGTERM");
-    await first.ended;
+    const { endpoint, start: args, startHere } = await oneNodeArguments();
+    await (await startHere(cwd())).close();
     writeFileSync(join(cwd(), "d", "quarantine.json"), "{}");
     const node = start(args);
     const says = async (): Promise<boolean> => {

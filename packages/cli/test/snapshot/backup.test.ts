@@ -4,8 +4,11 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import type { NodeStatus, SnapshotInspection } from "@raftkv/node";
+import type { SnapshotInspection } from "@raftkv/node";
+import { probeStatus } from "../../dist/cluster/probe.js";
 import { raftkv } from "../support/captured.js";
+import { eventually } from "../support/eventually.js";
+import { metricsOf } from "../support/metrics.js";
 import { temporaryDirectory } from "../support/temporary.js";
 import { TestNodes, until } from "../support/test-nodes.js";
 
@@ -16,12 +19,12 @@ async function json<T>(args: readonly string[]): Promise<T> {
 }
 
 async function hashAt(address: string, revision: number): Promise<string | null> {
-  const response = await fetch(`http://${address}/v1/status?hash=true&revision=${revision}`);
-  return ((await response.json()) as NodeStatus).hash;
+  const status = await probeStatus(address, { timeoutMs: 30_000, hash: revision });
+  return status.ok ? status.value.hash : null;
 }
 
 async function metricOf(address: string, name: string): Promise<number> {
-  const text = await (await fetch(`http://${address}/metrics`)).text();
+  const text = await metricsOf(address);
   return Number(new RegExp(`^${name}\\{[^}]*\\} (\\S+)$`, "m").exec(text)?.[1]);
 }
 
@@ -103,7 +106,7 @@ describe("a backup of a cluster (R23, S10)", function () {
     const found = await json<SnapshotInspection>(["snapshot", "inspect", file]);
     expect(found).to.include({ node: follower, clusterId: leader.clusterId, attached: 1 });
     for (const { name } of nodes.options) {
-      const hash = await until("it has applied that revision", () =>
+      const hash = await eventually("it has applied that revision", () =>
         hashAt(nodes.endpoint(name), found.revision),
       );
       expect(hash, `${name} at revision ${found.revision}, under load`).to.equal(found.hash);
@@ -119,7 +122,7 @@ describe("a backup of a cluster (R23, S10)", function () {
     );
     expect(new Set(checkpoints).size, "the same bytes").to.equal(1);
     await made.startAll();
-    const statuses = await until("all have applied the same", async () => {
+    const statuses = await eventually("all have applied the same", async () => {
       const all = await made.statuses();
       return all.every(({ appliedIndex }) => appliedIndex > found.index) ? all : null;
     });
@@ -128,9 +131,11 @@ describe("a backup of a cluster (R23, S10)", function () {
       expect(status).to.include({ revision: found.revision, hash: found.hash });
     }
     const there = await connect({ endpoints: made.endpoints });
-    for (const [key, at] of expected) {
-      expect(Number.parseInt((await there.get(key))?.text() ?? "", 10), key).to.be.at.least(at);
-    }
+    await Promise.all(
+      [...expected].map(async ([key, at]) => {
+        expect(Number.parseInt((await there.get(key))?.text() ?? "", 10), key).to.be.at.least(at);
+      }),
+    );
     expect((await there.get("leased"))?.lease, "leases stay").to.equal(lease.id);
     expect((await there.put("more", "of it")).revision).to.equal(found.revision + 1);
     await there.close();
@@ -151,12 +156,12 @@ describe("a backup of a cluster (R23, S10)", function () {
     const options = await made.prepare("n2");
     await there.members.add("n2", { peer: `127.0.0.1:${options.listenPeer.port}` });
     await made.start("n2");
-    await until("n2 votes", async () => {
+    await eventually("n2 votes", async () => {
       const members = await there.members.list();
       return members.find(({ name }) => name === "n2")?.role === "voter" ? true : null;
     });
     await there.put("last", "of it");
-    const [n1, n2] = await until("both have applied the same", async () => {
+    const [n1, n2] = await eventually("both have applied the same", async () => {
       const all = await made.statuses();
       return new Set(all.map(({ stateHashIndex }) => stateHashIndex)).size === 1 ? all : null;
     });

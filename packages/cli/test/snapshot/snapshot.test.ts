@@ -14,18 +14,15 @@ import { restoreSnapshot } from "@raftkv/node";
 import type { RestoreOptions } from "@raftkv/node";
 import { raftkv } from "../support/captured.js";
 import { answerJson, fakeNode } from "../support/fake-node.js";
-import { OneNode } from "../support/one-node.js";
+import { oneNode } from "../support/one-node.js";
+import { SMALL_SEGMENTS } from "../support/process.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
 describe("raftkv snapshot", function () {
   this.timeout(60_000);
   const directory = temporaryDirectory();
-  const node = new OneNode();
-  before(async () => {
-    await node.start();
-    await raftkv(["kv", "put", "k", "v", "--endpoints", node.endpoint]);
-  });
-  after(() => node.stop());
+  const node = oneNode();
+  before(() => raftkv(["kv", "put", "k", "v", "--endpoints", node.endpoint]));
 
   const run = (...args: readonly string[]) =>
     raftkv(["snapshot", ...args], { cwd: directory(), env: { RAFTKV_ENDPOINTS: node.endpoint } });
@@ -150,7 +147,8 @@ describe("raftkv snapshot", function () {
       expect(again).to.include({ code: 2 });
       expect(again.err).to.contain("NOT_EMPTY");
     }
-    const cluster = (...args: readonly string[]) => raftkv(["cluster", ...args], { cwd: directory() });
+    const cluster = (...args: readonly string[]) =>
+      raftkv(["cluster", ...args], { cwd: directory(), env: SMALL_SEGMENTS });
     const started = await cluster("start", "--dir", "made", "--detach", "--timeout", "40s");
     expect(started, started.err).to.include({ code: 0 });
     expect(await cluster("stop", "--dir", "made")).to.include({ code: 0 });
@@ -158,6 +156,24 @@ describe("raftkv snapshot", function () {
     const inUse = await run("restore", "file", ...member);
     expect(inUse).to.include({ code: 2 });
     expect(inUse.err).to.contain("FOREIGN_DATA");
+  });
+
+  it("names the hash that inspect names of the file, however it is restored", async () => {
+    await run("save", "file");
+    const inspected = (await run("inspect", "file")).out.toString();
+    const [, hash] = /^hash +([0-9a-f]{32,})$/m.exec(inspected) ?? [];
+    const member = "--name n1 --initial-cluster n1=127.0.0.1:7501 --data-dir";
+    const cluster = "--nodes 1 --client-port 0 --peer-port 0 --dir";
+    const restore = async (line: string): Promise<string> =>
+      (await run("restore", "file", ...line.split(" "))).out.toString();
+    for (const line of [`${member} a`, `${cluster} b`, `${member} c --bump-revision 1000 --mark-compacted`]) {
+      const [first = ""] = (await restore(`${line} --control`)).split("\n");
+      expect(first.split("; ").at(-1), line).to.equal(`controlled, hash ${hash}`);
+    }
+    const json = JSON.parse(await restore(`${member} d --control --json`)) as Record<string, unknown>;
+    expect(json["hash"]).to.equal(hash);
+    expect(json["stateHash"]).to.match(/^[0-9a-f]{32,}$/);
+    expect(JSON.parse(await restore(`${member} e --json`))).to.include({ hash: null, stateHash: null });
   });
 
   it("restores onto fresh disks, which hold lost+found, and not beside anything else", async () => {

@@ -2,11 +2,9 @@ import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { processRow } from "../../dist/lock/process-table.js";
 import { until } from "./test-nodes.js";
 
-export const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
 const LIMIT_MS = 40_000;
 
 export function isRunning(pid: number): boolean {

@@ -3,7 +3,12 @@ import type { ChildProcess } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
 const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
+/** The arguments of Node.js that run the command. Optimizing costs a sixth of a start, and these processes do too little to gain by it. */
+export const RAFTKV = ["--no-opt", BIN] as const;
 const WAIT_LIMIT_MS = 40_000;
+
+/** A node fills its segments with zeros ahead of time: 16 MiB each, unless it finds this in its environment. */
+export const SMALL_SEGMENTS = { RAFTKV_WAL_SEGMENT_BYTES: "1MiB" } as const;
 
 /** The command as a process of its own. */
 export interface CommandProcess {
@@ -21,10 +26,10 @@ export function startCommand(
   env: Readonly<Record<string, string>> = {},
   input: string | null = null,
 ): CommandProcess {
-  const child = spawn(process.execPath, [BIN, ...args], {
+  const child = spawn(process.execPath, [...RAFTKV, ...args], {
     cwd,
     // Node.js 20 reads these certificates at each start, for 0.1 s.
-    env: { ...process.env, NODE_EXTRA_CA_CERTS: "", ...env },
+    env: { ...process.env, NODE_EXTRA_CA_CERTS: "", ...SMALL_SEGMENTS, ...env },
     stdio: [input === null ? "ignore" : "pipe", "pipe", "pipe"],
   });
   child.stdin?.end(input);

@@ -1,0 +1,208 @@
+import { expect } from "chai";
+import { waitUntil } from "../../dist/cluster/wait.js";
+import { deadEndpoint } from "../support/fake-node.js";
+import { commandsOnOneNode } from "../support/one-node-commands.js";
+import { startCommand } from "../support/process.js";
+
+const LIMIT_MS = 20_000;
+const BYTES = Buffer.from("00ff0a80", "hex");
+
+describe("raftkv kv", function () {
+  this.timeout(60_000);
+  const { cwd, env, json, must, node, run } = commandsOnOneNode();
+
+  const values = ["007", "1e3", "-5", "-0x1f", "", "true", "help", " a  b ", "ä\n", '"q"', "a=b", "null"];
+  for (const value of values) {
+    it(`gives ${JSON.stringify(value)} back as it was typed, as value and as key`, async () => {
+      expect((await run(["kv", "put", "k", value])).code).to.equal(0);
+      expect(await must("kv get k")).to.equal(value);
+      if (value === "") return;
+      expect((await run(["kv", "put", value, "found"])).code).to.equal(0);
+      expect((await run(["kv", "get", value])).out.toString()).to.equal("found");
+    });
+  }
+
+  it("gives every byte back that came in by standard input", async () => {
+    const bytes = Buffer.from(Array.from({ length: 1024 }, (_, index) => index % 256));
+    await must("kv put bytes -", { input: bytes });
+    expect((await run(["kv", "get", "bytes"])).out.equals(bytes)).to.equal(true);
+    const got = await json("kv get bytes");
+    expect(got).to.include({ key: "bytes", value: null, valueBase64: bytes.toString("base64"), version: 1 });
+  });
+
+  it("ends the value with a newline on a terminal only", async () => {
+    await must("kv put line x");
+    expect(await must("kv get line", { isTTY: true })).to.equal("x\n");
+    expect(await must("kv get line")).to.equal("x");
+  });
+
+  it("answers a missing key with 1 and `key not found`, to get and to del", async () => {
+    await must("kv put gone x");
+    await must("kv del gone");
+    for (const command of ["get", "del"]) {
+      const { code, out, err } = await run(["kv", command, "gone"]);
+      expect({ code, out: out.toString(), err }).to.deep.equal({ code: 1, out: "", err: "key not found\n" });
+    }
+    const { err } = await run(["kv", "get", "gone", "--json"]);
+    expect(JSON.parse(err)).to.deep.equal({
+      error: { code: "KEY_NOT_FOUND", message: "key not found", exitCode: 1 },
+    });
+  });
+
+  it("is reached with two dead endpoints and one live, and with three dead ones ends with 3", async () => {
+    await must("kv put greeting hello");
+    const dead = [await deadEndpoint(), await deadEndpoint(), await deadEndpoint()];
+    const alive = `${dead[0]},${dead[1]},${node.endpoint}`;
+    expect(await must(`kv get greeting --endpoints ${alive}`)).to.equal("hello");
+    const { code, err } = await run([
+      "kv",
+      "get",
+      "greeting",
+      "--timeout",
+      "700ms",
+      "--endpoints",
+      dead.join(),
+    ]);
+    expect(err).to.match(/^error: .* \([A-Z_]+\)\n$/);
+    expect(code).to.equal(3);
+  });
+
+  it("put --prev prints what was there, and del of a range how many there were", async () => {
+    await must("kv put r/1 a");
+    expect(await must("kv put r/1 b --prev")).to.match(/^OK, revision \d+\na$/);
+    await must("kv put r/2 c");
+    await must("kv put s/1 d");
+    expect(await must("kv del r/ --prefix --prev")).to.match(/^deleted 2, revision \d+\nr\/1\tb\nr\/2\tc\n$/);
+    expect((await run(["kv", "del", "r/", "--prefix"])).code).to.equal(1);
+    expect(await must("kv get s/1")).to.equal("d");
+  });
+
+  it("range has limit, order, keys only, a count, an end and the past", async () => {
+    for (const name of ["a", "b", "c"]) await must(`kv put t/${name} ${name}`);
+    const { revision } = await json("kv put t/d d");
+    expect(await must("kv range t/ --prefix --limit 2")).to.equal("t/a\ta\nt/b\tb\n");
+    expect(await must("kv range t/ --prefix --order descending --limit 1 --keys-only")).to.equal("t/d\n");
+    expect(await must("kv range t/b t/d --keys-only")).to.equal("t/b\nt/c\n");
+    expect(await must("kv range t/c --from-key --keys-only")).to.match(/^t\/c\nt\/d\n/);
+    expect(await must("kv range t/b")).to.equal("t/b\tb\n");
+    await must("kv del t/ --prefix");
+    expect(await must("kv range t/ --prefix --count-only")).to.equal("0\n");
+    expect(await must(`kv range t/ --prefix --count-only --revision ${String(revision)}`)).to.equal("4\n");
+    const past = await json(
+      `kv range t/ --prefix --limit 3 --consistency serializable --revision ${String(revision)}`,
+    );
+    expect(past).to.include({ revision, more: true });
+    expect(past["entries"]).to.have.length(3);
+  });
+
+  it("range --json is one object however many pages it takes, and tells whether the limit left keys out", async () => {
+    const keys = Array.from({ length: 2_001 }, (_, at) => `page/${10_000 + at}`);
+    const head = { format: "raftkv-export", version: 1, revision: 1, keys: keys.length };
+    const entries = keys.map((key) => ({ key, value: "v" }));
+    const lines = [head, ...entries, { end: true, keys: keys.length }].map((line) => JSON.stringify(line));
+    await must("import --batch 1000", { input: Buffer.from(lines.join("\n")) });
+    const found = async (line: string) => {
+      const range = await json(`kv range page/ --prefix ${line}`);
+      return {
+        keys: (range["entries"] as readonly { readonly key: string }[]).map(({ key }) => key),
+        more: range["more"],
+      };
+    };
+    expect(await found("--keys-only")).to.deep.equal({ keys, more: false });
+    expect(await found("--limit 2001")).to.deep.equal({ keys, more: false });
+    expect(await found("--limit 1000")).to.deep.equal({ keys: keys.slice(0, 1_000), more: true });
+    await must("kv del page/ --prefix");
+    expect(await found("--limit 1")).to.deep.equal({ keys: [], more: false });
+  });
+
+  it("range is a table on a terminal, in which no byte moves the cursor", async () => {
+    await run(["kv", "put", "u/1", "red\u001b[31m"]);
+    const { out } = await run(["kv", "range", "u/", "--prefix"], { isTTY: true });
+    expect(out.toString()).to.contain("u/1").and.to.contain("│").and.not.to.contain("\u001b[31m");
+  });
+
+  it("takes and gives bytes as they are, in hexadecimal, and in base64", async () => {
+    await must("kv put v/bytes -", { input: BYTES });
+    expect((await run(["kv", "get", "v/bytes"])).out.equals(BYTES)).to.equal(true);
+    expect(await must("kv get v/bytes --value-encoding hex")).to.equal("00ff0a80");
+    await must("kv put 762f32 AP8KgA== --key-encoding hex --value-encoding base64");
+    expect(await must("kv get v/2 --value-encoding hex")).to.equal("00ff0a80");
+    await must("kv put v/3 - --value-encoding hex", { input: Buffer.from("00ff\n0a80\n") });
+    expect((await run(["kv", "get", "v/3"])).out.equals(BYTES)).to.equal(true);
+  });
+
+  it("txn, as text and as JSON, does one thing or the other, and its exit code says which", async () => {
+    const text = Buffer.from('version("seat") = "0"\n\nput seat "alice \\x21"\n\nget seat\n');
+    expect(await must("kv txn", { input: text })).to.match(/^SUCCESS, revision \d+\nput: OK\n$/);
+    const second = await run(["kv", "txn"], { input: text });
+    expect(second.out.toString()).to.match(/^FAILURE, revision \d+\nget: 1\nseat\talice !\n$/);
+    expect(second.code).to.equal(1);
+    const nested = {
+      if: [{ key: "seat", target: "value", relation: "=", operand: "alice !" }],
+      then: [
+        { op: "put", keyBase64: "/w==", value: "1", previous: true },
+        {
+          op: "txn",
+          else: [{ op: "get", key: "x" }],
+          then: [{ op: "del", prefix: "sea", previous: true }],
+        },
+      ],
+    };
+    const { results, succeeded } = await json("kv txn", { input: Buffer.from(JSON.stringify(nested)) });
+    expect(succeeded).to.equal(true);
+    expect(results).to.have.nested.property("[0].previous", null);
+    expect(results).to.have.nested.property("[1].results[0].previous[0].value", "alice !");
+    expect(await must("kv range ff --key-encoding hex")).to.equal("ff\t1\n");
+  });
+
+  it("txn takes quotes and options as etcdctl does", async () => {
+    await must("kv put w2 1");
+    const input = Buffer.from(`version('w 1') = '0'\n\nput 'w 1' 'say "hi" \\n'\nput w2 it's --prev-kv\n\n`);
+    expect(await must("kv txn", { input })).to.match(/^SUCCESS.*\nput: OK\nput: OK\nw2\t1\n$/);
+    expect((await run(["kv", "get", "w 1"])).out.toString()).to.equal('say "hi" \\n');
+    expect(await must("kv get w2")).to.equal("it's");
+  });
+
+  it("a command in a pipe finds its packages: a lazy import behind an fstat of a pipe", async () => {
+    const piped = startCommand(["kv", "txn"], cwd(), env(), "\nput piped 1\n");
+    expect(await piped.ended(), piped.output()).to.equal(0);
+  });
+
+  describe("watch", () => {
+    it("from a revision prints every change behind it, in order, and ends with --count", async () => {
+      const { revision } = await json("kv put z/1 a");
+      await must("kv put z/2 b");
+      await must("kv del z/1");
+      const from = `--from-revision ${Number(revision)}`;
+      const lines = (await must(`kv watch z/ --prefix ${from} --count 3 --prev`)).trimEnd().split("\n");
+      const [first, second, third] = [0, 1, 2].map((more) => String(Number(revision) + more));
+      expect(lines).to.deep.equal([
+        `put\t${first}\tz/1\ta`,
+        `put\t${second}\tz/2\tb`,
+        `delete\t${third}\tz/1\ta`,
+      ]);
+      expect(await must(`kv watch z/ --prefix ${from} --delete --count 1`)).to.equal(
+        `delete\t${third}\tz/1\n`,
+      );
+      const event = await json(`kv watch z/2 ${from} --put --count 1 --prev`);
+      expect(event).to.include({ kind: "put", key: "z/2", value: "b", previous: null, version: 1 });
+    });
+
+    it("sees what comes while it runs, until it is stopped", async () => {
+      const watching = startCommand(["kv", "watch", "live", "--json"], cwd(), env());
+      let count = 0;
+      // Nothing says when a watch without a terminal has begun: put until it has seen one.
+      const seen = await waitUntil(
+        async () => {
+          await must(`kv put live ${(count += 1)}`);
+          return watching.output() !== "";
+        },
+        { limitMs: LIMIT_MS },
+      );
+      expect(seen, watching.output()).to.equal(true);
+      watching.child.kill("SIGINT");
+      expect(await watching.ended()).to.equal(null);
+      expect(watching.child.signalCode).to.equal("SIGINT");
+    });
+  });
+});

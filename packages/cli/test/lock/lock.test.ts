@@ -1,0 +1,77 @@
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { connect } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import { expect } from "chai";
+import { commandsOnOneNode } from "../support/one-node-commands.js";
+import { startCommand } from "../support/process.js";
+import { until } from "../support/test-nodes.js";
+
+describe("raftkv lock", function () {
+  this.timeout(60_000);
+  let client: Client;
+  // Before its node stops.
+  after(() => client.close());
+  const { cwd, env, node, run } = commandsOnOneNode();
+  before(async () => {
+    client = await connect({ endpoints: [node.endpoint], timeoutMs: 30_000 });
+  });
+
+  /** Runs in this process, so what its command prints is not captured: the scripts write files. */
+  const lock = (name: string, ...args: readonly string[]) =>
+    run(["lock", name, ...args], { env: { ...env(), PATH: process.env["PATH"] ?? "" } });
+  const lockProcess = (name: string, ...args: readonly string[]) =>
+    startCommand(["lock", name, ...args], cwd(), env());
+
+  it("ends as the command does, which has the fencing token", async () => {
+    const first = lockProcess("token", "--", "sh", "-c", 'echo "token $RAFTKV_LOCK_TOKEN"; exit 7');
+    expect(await first.ended(), first.output()).to.equal(7);
+    await lock("token", "--", "sh", "-c", 'echo "token $RAFTKV_LOCK_TOKEN" >second');
+    const token = (output: string): number => Number(/token (\d+)/.exec(output)?.[1]);
+    expect(token(readFileSync(join(cwd(), "second"), "utf8"))).to.be.greaterThan(token(first.output()));
+    expect(await lock("token", "--", "sh", "-c", "kill -KILL $$")).to.include({ code: 137 });
+    expect(await lock("token", "--", "no-such-program")).to.include({ code: 127 });
+  });
+
+  it("keeps others out as long as it is held, with 3 after --wait and 5 with --no-wait, and hands SIGTERM on", async () => {
+    const holder = lockProcess("held", "--", "sh", "-c", "echo held; exec sleep 100");
+    try {
+      await holder.printed(/held/);
+      const waited = await lock("held", "--wait", "300ms", "--", "true");
+      expect(waited.code).to.equal(3);
+      expect(waited.err).to.match(/TIMEOUT/);
+      const refused = await lock("held", "--no-wait", "--", "true");
+      expect(refused.code).to.equal(5);
+      expect(refused.err).to.match(/LOCK_HELD/);
+    } finally {
+      holder.child.kill("SIGTERM");
+    }
+    expect(await holder.ended()).to.equal(143);
+    expect(await lock("held", "--no-wait", "--", "true")).to.include({ code: 0 });
+    expect(await lock("held", "--", "true")).to.include({ code: 0 });
+  });
+
+  it("leaves no place in the queue behind when it is ended while it waits", async () => {
+    const places = (): Promise<number> => client.count({ prefix: "queue/" });
+    const held = await client.lock("queue", { ttlSeconds: 600 });
+    const waiting = lockProcess("queue", "--ttl", "1h", "--", "true");
+    await until("it waits", async () => ((await places()) === 2 ? true : null), 40_000);
+    waiting.child.kill("SIGINT");
+    await waiting.ended();
+    expect(waiting.child.signalCode).to.equal("SIGINT");
+    expect(await places()).to.equal(1);
+    await held.release();
+  });
+
+  it("tells the command when the lock is lost, and ends with 5", async () => {
+    const script = 'trap ": >told; exit 0" TERM; : >held; while :; do sleep 0.05; done';
+    const holder = lock("lost", "--ttl", "5s", "--", "sh", "-c", script);
+    await until("it is held", () => (existsSync(join(cwd(), "held")) ? true : null), 40_000);
+    const { entries } = await client.getRange({ prefix: "lost/" });
+    await client.revokeLease(entries[0]?.lease ?? 0);
+    const { code, err } = await holder;
+    expect(code).to.equal(5);
+    expect(err).to.match(/LOCK_LOST/);
+    expect(existsSync(join(cwd(), "told"))).to.equal(true);
+  });
+});

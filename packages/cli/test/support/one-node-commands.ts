@@ -1,0 +1,22 @@
+import { expect } from "chai";
+import { raftkv } from "./captured.js";
+import type { Captured, World } from "./captured.js";
+import { oneNode } from "./one-node.js";
+import { temporaryDirectory } from "./temporary.js";
+
+/** One node for the surrounding suite, a folder for each test, and ways to run commands on both in this process. */
+export function commandsOnOneNode() {
+  const node = oneNode();
+  const cwd = temporaryDirectory();
+  const env = (): Record<string, string> => ({ RAFTKV_ENDPOINTS: node.endpoint });
+  const run = (args: readonly string[], world: World = {}): Promise<Captured> =>
+    raftkv(args, { env: env(), cwd: cwd(), ...world });
+  const must = async (line: string, world: World = {}): Promise<string> => {
+    const { code, err, out } = await run(line.split(" "), world);
+    expect(code, `${line}: ${err}`).to.equal(0);
+    return out.toString();
+  };
+  const json = async (line: string, world: World = {}): Promise<Record<string, unknown>> =>
+    JSON.parse(await must(`${line} --json`, world)) as Record<string, unknown>;
+  return { node, cwd, env, run, must, json };
+}
