@@ -4,21 +4,39 @@ const TAIL_BYTES = 16_000;
 const LINE_CHARACTERS_MAX = 300;
 const PINO_ERROR_LEVEL = 50;
 
+/** A line in the style `text`, as `plainLine` of packages/node writes it: time, level, place, message, and fields behind a tab. */
+const TEXT_LINE = /^\d{4}-\S+ (?<level>[A-Z]+) +\S+ group \d+ term \d+: (?<text>[^\t]*)(?:\t(?<fields>.*))?$/;
+
 interface Word {
   readonly text: string;
   readonly isError: boolean;
+  /** The line tells how far the node is with opening its log or its store. */
+  readonly isProgress: boolean;
 }
 
-/** A line of a node's log: pino's JSON, or a plain `error: what happened (CODE)` of the command. */
+/** Reads a line of a node's log: a record in either style, or a plain `error: what happened (CODE)` of the command. */
 function wordIn(line: string): Word {
-  if (line.startsWith("error: ")) return { text: line.slice("error: ".length), isError: true };
+  if (line.startsWith("error: "))
+    return { text: line.slice("error: ".length), isError: true, isProgress: false };
+  const { level, text, fields = "" } = TEXT_LINE.exec(line)?.groups ?? {};
+  if (text !== undefined)
+    return {
+      text,
+      isError: level === "ERROR" || level === "FATAL",
+      isProgress: fields.startsWith("opening="),
+    };
+  // Whatever else wrote it, Node.js itself perhaps: it is shown as it is.
+  return wordInJson(line) ?? { text: line, isError: /^\w*Error\b/.test(line), isProgress: false };
+}
+
+function wordInJson(line: string): Word | null {
   try {
-    const { level, msg } = JSON.parse(line) as { level?: unknown; msg?: unknown };
-    if (typeof msg === "string") return { text: msg, isError: Number(level) >= PINO_ERROR_LEVEL };
+    const { level, msg, opening } = JSON.parse(line) as Readonly<Record<string, unknown>>;
+    if (typeof msg !== "string") return null;
+    return { text: msg, isError: Number(level) >= PINO_ERROR_LEVEL, isProgress: opening !== undefined };
   } catch {
-    // Whatever else wrote it, Node.js itself perhaps: it is shown as it is.
+    return null;
   }
-  return { text: line, isError: /^\w*Error\b/.test(line) };
 }
 
 function readFrom(path: string, from: number): string {
@@ -60,12 +78,6 @@ export function lastWords(path: string, from: number): string | null {
  * says so while that takes more than a moment. Null when it has not, from byte `from` of its log on.
  */
 export function lastProgress(path: string, from: number): string | null {
-  const line = linesFrom(path, from).findLast((candidate) => candidate.includes('"opening":'));
-  if (line === undefined) return null;
-  try {
-    const { msg } = JSON.parse(line) as { msg?: unknown };
-    return typeof msg === "string" ? msg : null;
-  } catch {
-    return null;
-  }
+  const words = linesFrom(path, from).map(wordIn);
+  return words.findLast(({ isProgress }) => isProgress)?.text ?? null;
 }

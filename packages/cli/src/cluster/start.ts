@@ -16,6 +16,8 @@ import {
 import { withClusterLock } from "./lock.js";
 import type { ClusterNode, ClusterState } from "./directory.js";
 import { makeDirectory, removeEmpty } from "./make-directory.js";
+import { withLogStyle } from "./node-environment.js";
+import type { Environment, LogReader } from "./node-environment.js";
 import { tlsOfNodes } from "./own-tls.js";
 import { checkResumed, checkWish, planCluster, wantedPorts } from "./plan.js";
 import type { ClusterWish } from "./plan.js";
@@ -36,8 +38,6 @@ const ENDING_LIMIT_MS = 5_000;
 /** What helps where ports are taken. */
 const CHOOSE_PORTS = "--client-port and --peer-port choose others, 0 any that are free";
 const FREE_PORTS = "the cluster is known by these ports: end what holds them";
-
-type Environment = Readonly<Record<string, string | undefined>>;
 
 /** A cluster whose processes were started, but which may not serve yet. */
 export interface StartedCluster {
@@ -86,18 +86,24 @@ export async function startCluster(
   directory: string,
   wish: ClusterWish,
   env: Environment,
+  logReader: LogReader = "program",
 ): Promise<StartedCluster> {
   checkWish(wish);
   const made = makeDirectory(directory);
   try {
-    return await startUnderLock(directory, wish, env);
+    return await startUnderLock(directory, wish, env, logReader);
   } catch (error) {
     removeEmpty(made);
     throw error;
   }
 }
 
-function startUnderLock(directory: string, wish: ClusterWish, env: Environment): Promise<StartedCluster> {
+function startUnderLock(
+  directory: string,
+  wish: ClusterWish,
+  env: Environment,
+  logReader: LogReader,
+): Promise<StartedCluster> {
   return withClusterLock(directory, async () => {
     const recorded = readCluster(directory);
     if (recorded === null) refuseForeign(directory);
@@ -108,10 +114,12 @@ function startUnderLock(directory: string, wish: ClusterWish, env: Environment):
     }
     const planned = { ...(recorded ?? (await planCluster(wish))), stopRequested: false };
     let tls: Tls | null = null;
+    let nodeEnv = env;
     for (const node of planned.nodes) {
       const options = await readNodeOptions(directory, planned, node, env);
       // They differ in their names and addresses only.
       tls = tlsOfNodes(options, env);
+      nodeEnv = withLogStyle(env, options, logReader);
     }
     await requireFreePorts(wantedPorts(planned.nodes), recorded === null ? CHOOSE_PORTS : FREE_PORTS);
     // Written before anything runs: a start that is cut off here must find its nodes again.
@@ -119,7 +127,7 @@ function startUnderLock(directory: string, wish: ClusterWish, env: Environment):
     const started: StartedNode[] = [];
     let state: ClusterState = planned;
     for (const node of planned.nodes) {
-      const process = spawnNode(directory, planned, node, env);
+      const process = spawnNode(directory, planned, node, nodeEnv);
       started.push(process);
       state = withNode(state, node.name, { pid: process.pid });
       writeCluster(directory, state);
@@ -245,6 +253,7 @@ export async function startNode(
   limitMs: number,
   env: Environment,
   onRecovering: OnRecovering = () => undefined,
+  logReader: LogReader = "program",
 ): Promise<ClusterNode> {
   requireCluster(directory);
   const { node, process, tls } = await withClusterLock(directory, async () => {
@@ -254,9 +263,10 @@ export async function startNode(
       throw usageError(`${name} is running already (pid ${found.pid})`, "ALREADY_RUNNING");
     }
     await waitUntilGone(directory, [found], ENDING_LIMIT_MS);
-    const tls = tlsOfNodes(await readNodeOptions(directory, state, found, env), env);
+    const options = await readNodeOptions(directory, state, found, env);
+    const tls = tlsOfNodes(options, env);
     await requireFreePorts(wantedPorts([found]), FREE_PORTS);
-    const started = spawnNode(directory, state, found, env);
+    const started = spawnNode(directory, state, found, withLogStyle(env, options, logReader));
     writeCluster(directory, withNode(state, name, { pid: started.pid }));
     return { node: found, process: started, tls };
   });

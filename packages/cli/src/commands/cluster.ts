@@ -193,7 +193,8 @@ export function clusterCommands(parser: Argv, context: Context, chosen: Chosen):
           const name = unescapeText(argv.node);
           const tell = nowAndThen((line) => void context.err.write(`${line}\n`));
           const directory = existing(context, argv.dir);
-          const { pid, client } = await startNode(directory, name, limitMs, context.env, tell);
+          const reader = argv.json ? "program" : "person";
+          const { pid, client } = await startNode(directory, name, limitMs, context.env, tell, reader);
           if (argv.json) sayJson(context, { name, pid, client });
           else say(context, `${name} listens on ${client}, pid ${pid}`);
           return EXIT.done;

@@ -4,6 +4,9 @@ import { expect } from "chai";
 import { lastProgress, lastWords } from "../../dist/cluster/last-words.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
+/** The module that writes a node's lines, which its package does not export: reader and writer must agree. */
+const LINE_FORMAT = new URL("../../../node/dist/log-lines/line-format.js", import.meta.url).href;
+
 describe("the last words of a node", () => {
   const directory = temporaryDirectory();
   const path = (): string => join(directory(), "node.log");
@@ -47,5 +50,40 @@ describe("the progress of a node that opens its log", () => {
     writeFileSync(path, line(3));
     expect(lastProgress(path, cutFrom), "a log that was cut meanwhile").to.equal("read 3 of 9");
     expect(lastProgress(join(directory(), "none"), 0)).to.equal(null);
+  });
+});
+
+describe("the log of a node in the style text", () => {
+  const directory = temporaryDirectory();
+  const path = (): string => join(directory(), "node.log");
+  let log: (level: number, msg: string, fields?: object) => void;
+  before(async () => {
+    const { lineFormat } = (await import(LINE_FORMAT)) as {
+      readonly lineFormat: (style: string, reader: object) => (json: string) => string;
+    };
+    const format = lineFormat("text", { isTerminal: false, env: {} });
+    const head = { time: 0, node: "n-1.a", group: 1, term: 12 };
+    log = (level, msg, fields = {}) =>
+      appendFileSync(path(), format(JSON.stringify({ level, ...head, ...fields, msg })));
+  });
+
+  it("gives its last error, without time and fields, or else its last line", () => {
+    log(40, "the disk fills up", { freeBytes: 7 });
+    expect(lastWords(path(), 0)).to.equal("the disk fills up");
+    log(50, "a: b");
+    log(30, "listening");
+    expect(lastWords(path(), 0)).to.equal("a: b");
+    log(60, "this node stops: torn", { error: "Error: torn\n    at here" });
+    log(30, "stopped");
+    expect(lastWords(path(), 0)).to.equal("this node stops: torn");
+  });
+
+  it("gives how far the node is, whatever other lines say", () => {
+    log(30, "read 2 of 9", { opening: "log", segments: 2 });
+    log(40, 'refused\topening="log"');
+    log(40, "refused", { origin: 'opening="log"' });
+    expect(lastProgress(path(), 0)).to.equal("read 2 of 9");
+    log(30, "went through 5 records", { opening: "store", records: 5 });
+    expect(lastProgress(path(), 0)).to.equal("went through 5 records");
   });
 });

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect } from "chai";
-import { nodeEnvironment } from "../../dist/cluster/node-environment.js";
+import { nodeEnvironment, withLogStyle } from "../../dist/cluster/node-environment.js";
 
 const ALLOCATOR =
   "glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=1048576:glibc.malloc.trim_threshold=262144";
@@ -15,6 +15,16 @@ describe("The environment of a node's process", () => {
     expect(nodeEnvironment(own)).to.deep.equal({
       GLIBC_TUNABLES: `${ALLOCATOR}:glibc.malloc.hugetlb=0`,
     });
+  });
+
+  it("asks for readable log lines only where a person reads them and has chosen no style", () => {
+    const env = { RAFTKV_CONFIG: "n.yaml" };
+    expect(withLogStyle(env, { logStyle: "auto" }, "person")).to.deep.equal({
+      ...env,
+      RAFTKV_LOG_STYLE: "text",
+    });
+    expect(withLogStyle(env, { logStyle: "auto" }, "program")).to.deep.equal(env);
+    expect(withLogStyle(env, { logStyle: "json" }, "person")).to.deep.equal(env);
   });
 
   it("is the same in the systemd unit and in the image", () => {

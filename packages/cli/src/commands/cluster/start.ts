@@ -126,7 +126,12 @@ async function startAndStay(
   const { signal } = stop;
   const { directory, timeoutMs } = options;
   const tell = (line: string): void => void context.err.write(`${line}\n`);
-  const cluster = await startCluster(directory, options.wish, context.env);
+  const cluster = await startCluster(
+    directory,
+    options.wish,
+    context.env,
+    options.json ? "program" : "person",
+  );
   const count = cluster.state.nodes.length;
   tell(
     `${cluster.resumed ? "resuming" : "starting"} ${count} ${count === 1 ? "node" : "nodes"} in ${directory} …`,

@@ -1,0 +1,55 @@
+import { createRequire } from "node:module";
+import { levels } from "pino";
+import type * as PinoPretty from "pino-pretty";
+import type { LogStyle } from "../settings/log-levels.js";
+import type { Environment } from "../settings/settings.js";
+import { visible } from "../visible-text.js";
+
+const require = createRequire(import.meta.url);
+
+/** Turns a line of pino's JSON into what is written. */
+export type LineFormat = (json: string) => string;
+
+/** Where log lines go. */
+export interface LineReader {
+  readonly isTerminal: boolean;
+  readonly env: Environment;
+}
+
+interface LogRecord {
+  readonly level: number;
+  readonly time: number;
+  readonly node: string;
+  readonly group: number;
+  readonly term: number;
+  readonly msg?: unknown;
+}
+
+export function lineFormat(style: LogStyle, { isTerminal, env }: LineReader): LineFormat {
+  if (style === "json" || (style === "auto" && !isTerminal)) return (json) => json;
+  // NO_COLOR counts when it is set and not empty, whatever its value (no-color.org).
+  return isTerminal ? forTerminal({ colorize: (env["NO_COLOR"] ?? "") === "" }) : plainLine;
+}
+
+function forTerminal({ colorize }: { readonly colorize: boolean }): LineFormat {
+  // It is loaded only here, because that takes 35 ms.
+  const { prettyFactory } = require("pino-pretty") as typeof PinoPretty;
+  return prettyFactory({
+    colorize,
+    ignore: "pid,hostname,node,group,term",
+    messageFormat: "{node} group {group} term {term}: {msg}",
+  });
+}
+
+/**
+ * `2026-01-31T12:00:00.000Z INFO  n1 group 1 term 3: the message`, and behind a tab the other fields as `name=JSON`.
+ * Control characters are written out, so a record is one line for grep, and no text of a client can pass for a line of
+ * the node. `raftkv cluster start` reads these lines: see `last-words.ts` in packages/cli.
+ */
+function plainLine(json: string): string {
+  const { level, time, node, group, term, msg = "", ...facts } = JSON.parse(json) as LogRecord;
+  const label = (levels.labels[level] ?? String(level)).toUpperCase().padEnd(5);
+  const head = `${new Date(time).toISOString()} ${label} ${node} group ${group} term ${term}: ${String(msg)}`;
+  const fields = Object.entries(facts).map(([name, value]) => `${name}=${JSON.stringify(value)}`);
+  return fields.length === 0 ? `${visible(head)}\n` : `${visible(head)}\t${visible(fields.join(" "))}\n`;
+}
