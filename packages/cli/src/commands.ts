@@ -75,7 +75,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     const { importCommand } = await import("./commands/import.js");
     return importCommand;
   }),
-  status: single("status", "every node: role, term, commit, applied, revision, hash, mode", async () => {
+  status: single("status", "every node: role, term, commit, applied, revision, hash", async () => {
     const { statusCommand } = await import("./commands/status.js");
     return statusCommand;
   }),

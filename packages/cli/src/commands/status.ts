@@ -13,12 +13,12 @@ import type { Cell } from "../output/output.js";
 import { findTls } from "../connect/tls.js";
 import { endpointOptions, flagOption, jsonOption, timeoutOption } from "./options.js";
 
-const HEADS = ["name", "client", "role", "term", "commit", "applied", "revision", "hash", "fsm_sync_mode"];
+const HEADS = ["name", "client", "role", "term", "commit", "applied", "revision", "hash"];
 const HASH_DIGITS = 16;
 
 function cells({ name, endpoint, status }: NodeRow): readonly Cell[] {
-  if (status === null) return [name, endpoint, "unreachable", null, null, null, null, null, null];
-  const { role, term, commitIndex, appliedIndex, revision, hash, hashRevision, fsmSyncMode } = status;
+  if (status === null) return [name, endpoint, "unreachable", null, null, null, null, null];
+  const { role, term, commitIndex, appliedIndex, revision, hash, hashRevision } = status;
   return [
     name,
     endpoint,
@@ -29,8 +29,18 @@ function cells({ name, endpoint, status }: NodeRow): readonly Cell[] {
     // While writes come in the node is further on than its hash: equal revisions must mean equal hashes.
     hashRevision ?? revision,
     hash?.slice(0, HASH_DIGITS),
-    fsmSyncMode,
   ];
+}
+
+/**
+ * The mode of the store is shown only where somebody has chosen `sync` for a node. The default, `nosync`, reads as if
+ * writes were not synced, and in the log they always are.
+ */
+function sayRows(context: Context, rows: readonly NodeRow[]): Promise<void> {
+  if (!rows.some(({ status }) => status?.fsmSyncMode === "sync"))
+    return sayTable(context, HEADS, rows.map(cells));
+  const withMode = rows.map((row) => [...cells(row), row.status?.fsmSyncMode]);
+  return sayTable(context, [...HEADS, "fsm_sync_mode"], withMode);
 }
 
 /** One object of one shape for each node, reached or not. */
@@ -87,7 +97,7 @@ export function statusCommand(parser: Argv, context: Context, chosen: Chosen, he
         const rows = await readNodeRows(endpoints, { timeoutMs, hash: argv.hash || "quick", tls });
         if (argv.json) sayJson(context, rows.map(json));
         else {
-          await sayTable(context, HEADS, rows.map(cells));
+          await sayRows(context, rows);
           for (const { name, endpoint, reason, status } of rows) {
             if (reason !== null) context.err.write(`${name ?? endpoint} cannot be reached: ${reason}\n`);
             // A node of an older version says neither.

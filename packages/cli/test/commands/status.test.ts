@@ -38,7 +38,6 @@ describe("raftkv status", () => {
       "APPLIED",
       "REVISION",
       "HASH",
-      "FSM_SYNC_MODE",
     ]);
     expect(row.split(/ +/)).to.deep.equal([
       "n1",
@@ -49,15 +48,29 @@ describe("raftkv status", () => {
       "11",
       "9",
       "0123456789abcdef",
-      "nosync",
     ]);
     expect(rest).to.deep.equal([""]);
+  });
+
+  it("shows the mode of the store only where a node was told to sync it: nosync would alarm a newcomer", async () => {
+    const inMode = (name: string, fsmSyncMode: string): Promise<FakeNode> =>
+      start((_, response) => answerJson(response, 200, statusOf({ name, fsmSyncMode })));
+    const [usual, synced] = [await inMode("n1", "nosync"), await inMode("n2", "sync")];
+    const dead = await deadEndpoint();
+    const shown = async (endpoints: readonly string[], isTTY = false): Promise<string> =>
+      (await raftkv(["status", "--endpoints", endpoints.join()], { isTTY })).out.toString();
+    for (const isTTY of [false, true])
+      expect(await shown([usual.endpoint, dead], isTTY))
+        .to.contain("n1")
+        .and.not.to.match(/sync/i);
+    const lines = (await shown([usual.endpoint, synced.endpoint, dead])).trimEnd().split("\n");
+    expect(lines.map((line) => line.split(/ +/)[8])).to.deep.equal(["FSM_SYNC_MODE", "-", "nosync", "sync"]);
   });
 
   it("shows the revision that the hash is of: while writes come in the node is further on", async () => {
     const node = await start((_, response) => answerJson(response, 200, statusOf({ hashRevision: 8 })));
     const { out } = await raftkv(["status", "--endpoints", node.endpoint]);
-    expect(out.toString()).to.match(/ 8 +0123456789abcdef /);
+    expect(out.toString()).to.match(/ 8 +0123456789abcdef$/m);
   });
 
   it("has a node read a large store for its hash only when it is told to: that takes minutes", async () => {
