@@ -159,7 +159,7 @@ function tell(
   directory: string,
   [done = "", next = ""]: readonly string[],
 ): void {
-  const { about, floor, index, keys, revision, source, stateHash } = restored;
+  const { about, floor, hash, index, keys, revision, source, stateHash } = restored;
   if (json) {
     sayJson(context, {
       directory,
@@ -169,11 +169,13 @@ function tell(
       floor,
       keys,
       source,
+      hash,
       stateHash,
     });
     return;
   }
-  const controlled = stateHash === null ? "" : `; controlled, state hash ${stateHash}`;
+  // People compare it with what `inspect` says. The state hash would differ from that: a new cluster has no sessions.
+  const controlled = hash === null ? "" : `; controlled, hash ${hash}`;
   say(context, `${done}: ${counted(keys, "key")} at revision ${revision}, index ${index}${controlled}`);
   say(context, `It is a new cluster: members and clients of ${about.clusterId} are strangers to it.`);
   say(context, next);
