@@ -219,6 +219,11 @@ async function choose(given: readonly string[], context: Context): Promise<Chose
     context.out.write(`${version()}\n`);
     return null;
   }
+  if (args[0] === "node" && args[1] === "start") {
+    const { plainStart } = await import("./commands/node.js");
+    const action = plainStart(context, args.slice(2));
+    if (action !== null) return action;
+  }
   const typed = recoverBytes(args);
   const dashes = typed.includes("--") ? typed.indexOf("--") : typed.length;
   const chosen = new Understood(typed.slice(dashes + 1));

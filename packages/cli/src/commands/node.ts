@@ -12,7 +12,7 @@ import type { KnobName, RawNodeOptions, Setting } from "@raftkv/node/configurati
 import { visible } from "@raftkv/node/visible-text";
 import type { Argv, Options } from "yargs";
 import { unescapeText } from "../input/arguments.js";
-import type { Chosen, Context } from "../context.js";
+import type { Action, Chosen, Context } from "../context.js";
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
@@ -97,6 +97,35 @@ function run(context: Context, raw: RawNodeOptions): Promise<never> {
   });
 }
 
+function startAction(context: Context, argv: Readonly<Record<string, unknown>>): Action {
+  return async () => (argv["check"] ? check(context, rawOptions(argv)) : run(context, rawOptions(argv)));
+}
+
+/** A value that the option parser takes as it stands: it is no option, and Node.js has replaced none of its bytes. */
+const PLAIN_VALUE = /^(?!-)[^\ufffd]+$/;
+
+/**
+ * Understands the words behind `node start` where they are nothing but `--option VALUE` and `--switch`, as units and
+ * scripts write them: loading the option parser is an eighth of a node's start. Null leaves all else to the parser, and
+ * with it every complaint.
+ */
+export function plainStart(context: Context, words: readonly string[]): Action | null {
+  const options: Record<string, Options> = { ...nodeOptions(), check: { type: "boolean" } };
+  const names = new Map(Object.keys(options).map((name) => [flagOf(name), name]));
+  const argv: Record<string, string | boolean> = {};
+  for (let at = 0; at < words.length; at += 1) {
+    const name = names.get(words[at] ?? "");
+    if (name === undefined) return null;
+    if (options[name]?.type === "boolean") argv[name] = true;
+    else {
+      const value = words[(at += 1)] ?? "";
+      if (!PLAIN_VALUE.test(value)) return null;
+      argv[name] = value;
+    }
+  }
+  return startAction(context, argv);
+}
+
 export function nodeCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser
     .usage("$0 node <command>\n\nRuns one node in this process.")
@@ -130,8 +159,7 @@ export function nodeCommands(parser: Argv, context: Context, chosen: Chosen): Ar
           );
       },
       (argv) => {
-        chosen.action = async () =>
-          argv["check"] ? check(context, rawOptions(argv)) : run(context, rawOptions(argv));
+        chosen.action = startAction(context, argv);
       },
     )
     .demandCommand(1, "node: say start");

@@ -1,5 +1,8 @@
-import { Presets, SingleBar } from "cli-progress";
+import { createRequire } from "node:module";
+import type * as CliProgress from "cli-progress";
 import type { Output } from "./output.js";
+
+const require = createRequire(import.meta.url);
 
 export interface ProgressBarOptions {
   /** Less work than this needs no bar. */
@@ -12,7 +15,7 @@ export interface ProgressBarOptions {
 export class ProgressBar {
   readonly #err: Output["err"] | null;
   readonly #options: ProgressBarOptions;
-  #bar: SingleBar | null = null;
+  #bar: CliProgress.SingleBar | null = null;
 
   /** Null: nothing is shown. */
   constructor(err: Output["err"] | null, options: ProgressBarOptions) {
@@ -24,6 +27,8 @@ export class ProgressBar {
     const err = this.#err;
     if (this.#bar === null) {
       if (total < this.#options.shownFrom || err?.isTTY !== true) return;
+      // It is loaded only here: most commands that could show a bar never do.
+      const { Presets, SingleBar } = require("cli-progress") as typeof CliProgress;
       this.#bar = new SingleBar(
         { format: this.#options.format(total), stream: err, clearOnComplete: true },
         Presets.shades_classic,

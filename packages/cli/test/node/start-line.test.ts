@@ -1,0 +1,48 @@
+import { expect } from "chai";
+import { raftkv } from "../support/captured.js";
+import { oneNodeArguments } from "../support/one-node.js";
+import { startCommand } from "../support/process.js";
+import { temporaryDirectory } from "../support/temporary.js";
+
+describe("the command line of a node", function () {
+  this.timeout(60_000);
+  const cwd = temporaryDirectory();
+  let start: string[] = [];
+  before(async () => {
+    ({ start } = await oneNodeArguments());
+  });
+
+  for (const words of [
+    ["--log-style", " JSON"],
+    ["--log-style", "pretty"],
+    ["--tick-ms", "5", "--tick-ms", "007"],
+    ["--name", "help"],
+    ["--name", "true"],
+    ["--name", "'n1'"],
+    ["--name", ""],
+    ["--tick-ms", "-5"],
+    ["--tick-ms", "--witness"],
+    ["--witness"],
+    ["--insecure", "false"],
+    ["--config", "missing.yaml"],
+    ["--tickMs", "5"],
+    ["--nope"],
+    ["extra"],
+    ["--name"],
+  ]) {
+    it(`means the same by ${JSON.stringify(words)}, with the option parser or without`, async () => {
+      const checked = (check: string) =>
+        raftkv([...start, "--data-dir", cwd(), check, ...words], { cwd: cwd() });
+      // Only the parser understands an equals sign.
+      expect(await checked("--check")).to.deep.equal(await checked("--check=true"));
+    });
+  }
+
+  it("is understood without loading the option parser, where it is plain", async () => {
+    const node = startCommand([...start, "--log-style", "pretty"], cwd(), { NODE_DEBUG: "esm" });
+    expect(await node.ended()).to.equal(2);
+    expect(node.output()).to.contain('--log-style is "pretty", but must be auto, text, json');
+    expect(node.output(), "Node.js names the modules that it loads").to.contain("commands/node.js");
+    expect(node.output().includes("/yargs/")).to.equal(false);
+  });
+});
