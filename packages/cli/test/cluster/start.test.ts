@@ -32,7 +32,8 @@ describe("a new cluster of real processes", function () {
     expect(here.nodes().map(({ created }) => created)).to.deep.equal([true, true, true]);
   });
 
-  it("has its nodes log lines that a person can read", () => {
+  it("has its nodes log lines that a person can read", async () => {
+    await here.converged();
     for (const { name } of here.nodes()) expectReadableLog(name);
   });
 
