@@ -1,0 +1,182 @@
+// Timers and a clock that stay real when a test fakes the global ones. Clients and test clusters run inside other people's
+// tests, where a faked timer never fires, and one that was set while faked is lost when the real ones return.
+//
+// Jest, Vitest and sinon all use @sinonjs/fake-timers, which replaces the globals, the exports of node:timers and
+// node:timers/promises, and process.nextTick. node:test replaces the globals and those exports. None touches node:perf_hooks.
+//
+// raft-ts and @raftkv/store import none of our packages, so each has this file. A test keeps the two equal.
+import { performance } from "node:perf_hooks";
+import nodeTimers from "node:timers";
+import { scheduler } from "node:timers/promises";
+
+export { performance };
+
+export interface Timer {
+  ref(): this;
+  unref(): this;
+  /** Starts the wait anew, also after it has fired. */
+  refresh(): this;
+}
+
+/** Only `clearImmediate` has a use for it. */
+export type Immediate = object;
+
+type Wait = (ms: number, options: { signal?: AbortSignal | undefined; ref?: boolean }) => Promise<void>;
+type Tick = (run: (...values: unknown[]) => void, ...values: unknown[]) => void;
+
+/** @sinonjs/fake-timers hangs its clock on each fake. The clock holds the fake as `name` and the original as `_name`. */
+interface MaybeFake {
+  readonly name: string;
+  readonly clock?: Record<string, unknown>;
+}
+
+function original<F extends MaybeFake>(current: F, name: string): F {
+  return (current.clock?.[`_${name}`] as F | undefined) ?? current;
+}
+
+/** The scheduler calls Node's timers directly. node:test covers its `wait` with an own property, so we take the inherited one. */
+const wait: Wait = (
+  (Object.getPrototypeOf(scheduler) as { wait?: Wait }).wait ?? (scheduler as { wait: Wait }).wait
+).bind(scheduler);
+
+/** Stands in for Node's timers if they were faked before this module was loaded. A delay of `null` makes an immediate. */
+class ScheduledTimer implements Timer {
+  readonly #run: () => void;
+  readonly #delayMs: number | null;
+  readonly #repeats: boolean;
+  #dueAtMs = 0;
+  #isRef = true;
+  #isCleared = false;
+  #waiting: AbortController | null = null;
+
+  constructor(run: () => void, delayMs: number | null, repeats: boolean) {
+    this.#run = run;
+    this.#delayMs = delayMs;
+    this.#repeats = repeats;
+    this.refresh();
+  }
+
+  ref(): this {
+    return this.#setRef(true);
+  }
+
+  unref(): this {
+    return this.#setRef(false);
+  }
+
+  refresh(): this {
+    this.#dueAtMs = performance.now() + (this.#delayMs ?? 0);
+    if (!this.#isCleared) this.#arm();
+    return this;
+  }
+
+  clear(): void {
+    this.#isCleared = true;
+    this.#waiting?.abort(null);
+    this.#waiting = null;
+  }
+
+  #setRef(isRef: boolean): this {
+    if (isRef === this.#isRef) return this;
+    this.#isRef = isRef;
+    if (this.#waiting !== null) this.#arm();
+    return this;
+  }
+
+  #arm(): void {
+    this.#waiting?.abort(null);
+    const waiting = (this.#waiting = new AbortController());
+    const leftMs = Math.max(1, Math.ceil(this.#dueAtMs - performance.now()));
+    const options = { signal: waiting.signal, ref: this.#isRef };
+    const fire = (): void => {
+      if (this.#waiting !== waiting) return;
+      this.#waiting = null;
+      if (this.#repeats) this.refresh();
+      this.#run();
+    };
+    // The wait rejects only when it is called off.
+    (this.#delayMs === null ? scheduler.yield() : wait(leftMs, options)).then(fire, () => {});
+  }
+}
+
+const native = { ...nodeTimers };
+/** The fakes of node:test have other names than the originals, and all other fakes have a clock. */
+const isNative = (
+  ["setTimeout", "clearTimeout", "setInterval", "setImmediate", "clearImmediate"] as const
+).every((name) => native[name].name === name && !("clock" in native[name]));
+
+/** Matches the stack frames of Node itself and of `ws`. */
+const SOCKET_CODE = /[( ]node:|[\\/]ws[\\/]lib[\\/]/;
+const MENDED = Symbol.for("raftkv.nextTickMended");
+const ticking: { nextTick: Tick } = process;
+let knownNextTick: unknown = null;
+
+/**
+ * Lets sockets work while `process.nextTick` is faked. Node's streams and `ws` look that function up at each use, so under a
+ * fake no socket opens or closes. This sends their ticks to the real queue; the ticks of all other callers stay faked. It
+ * changes only the fake clock, so nothing remains once the test restores its timers. Setting a timer here calls it too.
+ */
+export function keepSocketsGoing(): void {
+  const current: Tick & MaybeFake = ticking.nextTick;
+  if (current === knownNextTick) return;
+  knownNextTick = current;
+  const fake = current.clock;
+  if (fake === undefined || MENDED in fake) return;
+  const { nextTick: faked, _nextTick: real } = fake as Record<string, Tick | undefined>;
+  if (faked === undefined || real === undefined) return;
+  const route: Tick = (...values) => {
+    const trace = { stack: "" };
+    Error.captureStackTrace(trace, current);
+    const caller = trace.stack.split("\n", 2)[1] ?? "";
+    (SOCKET_CODE.test(caller) ? real : faked)(...values);
+  };
+  Object.assign(fake, { [MENDED]: true, nextTick: Object.assign(route, faked) });
+}
+
+export function setTimeout(run: () => void, delayMs: number): Timer {
+  keepSocketsGoing();
+  return isNative ? native.setTimeout(run, delayMs) : new ScheduledTimer(run, delayMs, false);
+}
+
+export function setInterval(run: () => void, everyMs: number): Timer {
+  const look = (): void => {
+    keepSocketsGoing();
+    run();
+  };
+  return isNative ? native.setInterval(look, everyMs) : new ScheduledTimer(look, everyMs, true);
+}
+
+export function setImmediate(run: () => void): Immediate {
+  keepSocketsGoing();
+  return isNative ? native.setImmediate(run) : new ScheduledTimer(run, null, false);
+}
+
+export function clearTimeout(timer: Timer | null | undefined): void {
+  if (isNative) native.clearTimeout((timer ?? undefined) as NodeJS.Timeout | undefined);
+  else (timer as ScheduledTimer | null | undefined)?.clear();
+}
+
+export const clearInterval = clearTimeout;
+
+export function clearImmediate(immediate: Immediate | null | undefined): void {
+  if (isNative) native.clearImmediate((immediate ?? undefined) as NodeJS.Immediate | undefined);
+  else (immediate as ScheduledTimer | null | undefined)?.clear();
+}
+
+export const queueMicrotask: (run: () => void) => void = original(
+  globalThis.queueMicrotask,
+  "queueMicrotask",
+);
+
+export const nextTick: (run: () => void) => void = original(ticking.nextTick, "nextTick");
+
+/** Resolves after `ms`. @throws {Error} An `AbortError`, if `signal` aborts first. */
+export function delay(ms: number, options: Parameters<Wait>[1] = {}): Promise<void> {
+  keepSocketsGoing();
+  return wait(ms, options);
+}
+
+/** Resolves once the event loop has done what waits. */
+export function nextTurn(): Promise<void> {
+  return new Promise((resolve) => setImmediate(resolve));
+}
