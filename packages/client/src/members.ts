@@ -1,5 +1,6 @@
 import type { LeaderHint, MemberInfo, MembersChange } from "@raftkv/protocol";
 import { RaftKvError } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
 import type { Call } from "./calls/call.js";
 import { LeaderTransferCall, MemberChangeCall, MemberListCall } from "./calls/member-calls.js";
 import { isLinearizable, toText } from "./options.js";
@@ -22,8 +23,8 @@ export interface ForcibleOptions extends RequestOptions {
 export type MemberListOptions = Pick<GetOptions, "consistency"> & RequestOptions;
 
 /**
- * The members of the cluster, and who leads it. Each method may be called again when its outcome is not known: what is as
- * it should be already is done. All resolve with the members as they are then.
+ * The members of the cluster, and who leads it. Each method may be called again after an unknown outcome, since a change
+ * that is already in force succeeds. All resolve with the members as they are then.
  */
 export class Members {
   readonly #submit: (call: Call, options: RequestOptions) => Promise<unknown>;
@@ -34,7 +35,7 @@ export class Members {
   }
 
   /**
-   * Of the leader, with who is alive and how far each is; with `serializable` of any node, without.
+   * The leader answers, and says who is alive and how far each member lags. With `serializable` any node answers, without that.
    * @throws {RaftKvError} as `get`.
    */
   list(options: MemberListOptions = {}): Promise<readonly MemberInfo[]> {
@@ -96,7 +97,7 @@ export class Members {
     }
     const { serverId } = member;
     const { timeoutMs } = options;
-    // Both together have the time that one of them was given.
+    // The list and the change share the one timeout.
     const left =
       timeoutMs === undefined
         ? {}

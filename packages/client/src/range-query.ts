@@ -1,6 +1,6 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { RaftKvError, singleKey } from "@raftkv/protocol";
 import type { KeyRange } from "@raftkv/protocol";
+import { delay, performance } from "@raftkv/protocol/timers";
 import { backoffMs } from "./requests/backoff.js";
 import type { Bytes } from "./bytes.js";
 import { RangeCall } from "./calls/range-call.js";
@@ -23,7 +23,7 @@ export interface RangeOptions extends GetOptions, Selection {
 
 /** What a range holds. */
 export interface RangeResult<K extends Bytes = Bytes> {
-  /** At which it was read. */
+  /** The revision at which the range was read. */
   readonly revision: number;
   readonly entries: readonly KeyValue<K>[];
   /** Whether the limit left keys out. */
@@ -74,7 +74,7 @@ export class RangeReader {
     return (await this.#requests.submit(call, timeoutMs, signal)) as FoundPage;
   }
 
-  /** Another node than the one before may be asked, which has not come to that revision yet. */
+  /** A later page may be asked of another node that has not reached the revision yet, so FUTURE_REVISION is retried. */
   async #nextPage(call: RangeCall, timeoutMs: number, signal: AbortSignal | null): Promise<FoundPage> {
     const endMs = performance.now() + timeoutMs;
     for (let tries = 0, leftMs = timeoutMs; ; tries += 1) {
@@ -85,7 +85,7 @@ export class RangeReader {
         const isBehind = error instanceof RaftKvError && error.code === "FUTURE_REVISION";
         leftMs = Math.floor(endMs - performance.now() - delayMs);
         if (!isBehind || leftMs < 1) throw error;
-        const pause = delay(delayMs, undefined, signal === null ? {} : { signal });
+        const pause = delay(delayMs, signal === null ? {} : { signal });
         await pause.catch(() => signal?.throwIfAborted());
       }
     }
@@ -105,7 +105,7 @@ export class RangeReader {
   }
 }
 
-/** What of a range comes after `key`, in the order in which it is read; null when nothing can. */
+/** Gives the part of a range that is read after `key`, or null when no such part is left. */
 function behind(key: Uint8Array, range: KeyRange, order: "ascending" | "descending"): KeyRange | null {
   const start = order === "ascending" ? (singleKey(key).end ?? key) : range.start;
   const end = order === "ascending" ? range.end : key;

@@ -1,7 +1,7 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { RaftKvError } from "@raftkv/protocol";
+import { clearTimeout, delay, setTimeout } from "@raftkv/protocol/timers";
 import type { Bytes } from "../bytes.js";
-import type { Client } from "../client.js";
+import type { RecipeClient } from "./recipe-client.js";
 import type { Lease } from "../lease.js";
 import { compare, get, put } from "../operations.js";
 import { toMilliseconds, toSignal } from "../options.js";
@@ -11,30 +11,30 @@ import type { Place, Queue } from "./queue.js";
 import { whenAborted } from "../requests/when-aborted.js";
 
 const TTL_SECONDS = 10;
-/** Whoever gives up waits no longer than this for the cluster to hear of it, which goes on behind. */
+/** A candidate that gives up waits this long for its lease to be revoked. The revoking then goes on in the background. */
 const LEAVE_MS = 500;
 
-/** What somebody brings who wants to be the first of a queue. */
+/** Describes one attempt to become the first of a queue. */
 export interface Candidacy {
   readonly queue: Queue;
-  /** Of the key that stands for the place. */
+  /** The value of the place's key. */
   readonly value: Bytes;
   readonly ttlSeconds: number | undefined;
   readonly marginPercent: number | undefined;
-  /** What is said when the time is up: "it was not free". */
+  /** The TIMEOUT message begins with this, as in "it was not free". */
   readonly late: string;
 }
 
-/** One who wants to be the first of a queue. It waits for the one before it only, so that a release wakes up one. */
+/** A candidate waits to be the first of a queue. It watches only its predecessor, so that a release wakes one waiter. */
 class Candidate {
-  readonly #client: Client;
+  readonly #client: RecipeClient;
   readonly #candidacy: Candidacy;
   readonly #patience: AbortSignal;
   #lease: Lease | null = null;
-  /** Why nothing is heard of the queue; null while it is heard of. */
+  /** The reason why the queue cannot be read; null while it can. */
   trouble: RaftKvError | null = null;
 
-  constructor(client: Client, candidacy: Candidacy, patience: AbortSignal) {
+  constructor(client: RecipeClient, candidacy: Candidacy, patience: AbortSignal) {
     this.#client = client;
     this.#candidacy = candidacy;
     this.#patience = patience;
@@ -42,7 +42,7 @@ class Candidate {
 
   /** Takes a place, and waits for all before it to leave. It keeps on while no node serves, and when it loses its place. */
   async wait(): Promise<Place> {
-    // Until somebody is seen who has it, nobody may be told that it is taken.
+    // A TIMEOUT must not claim that the lock is taken before a holder was seen.
     this.trouble = new RaftKvError("UNAVAILABLE", "the cluster has not told whose turn it is");
     for (let tries = 0; ; tries += 1) {
       try {
@@ -60,7 +60,7 @@ class Candidate {
 
   /** Null when somebody stands there. */
   async tryNow(): Promise<Place | null> {
-    // Looked at first: places of those who only try would keep each other out.
+    // It looks before it takes a place, or candidates that only try would keep each other out.
     const { places } = await this.#candidacy.queue.places({ keysOnly: true, signal: this.#patience });
     if (places.length > 0) return null;
     const place = await this.#takePlace();
@@ -73,16 +73,16 @@ class Candidate {
   /** Its place goes with its lease, as soon as a node hears of it, or when the lease expires. */
   async leave(): Promise<void> {
     if (this.#lease === null) return;
-    await Promise.race([revoke(this.#lease), delay(LEAVE_MS, undefined, { ref: false })]);
+    await Promise.race([revoke(this.#lease), delay(LEAVE_MS, { ref: false })]);
   }
 
-  /** A lost lease may live on in the cluster, as when there was no leader for a while, and the place with it: then it is taken up again. */
+  /** A lease that counts as lost may live on in the cluster, as after a time without a leader. It is then reused, with its place. */
   async #takeLease(): Promise<Lease> {
     const lease = this.#lease;
     if (lease !== null && lease.remainingMs > 0) return lease;
     const options = { signal: this.#patience, marginPercent: this.#candidacy.marginPercent };
     if (lease !== null) {
-      // An answer that is still on its way would keep it alive beside the one that takes over, for good.
+      // A late answer to a keep-alive would otherwise keep the old Lease running for ever beside the new one.
       lease.stop();
       try {
         this.#lease = await this.#client.attachLease(lease.id, options);
@@ -98,7 +98,7 @@ class Candidate {
     return this.#lease;
   }
 
-  /** Done again it finds the place that it has. */
+  /** A second call finds the place that the first one took. */
   async #takePlace(): Promise<Place> {
     const { queue, value } = this.#candidacy;
     const lease = await this.#takeLease();
@@ -126,7 +126,7 @@ class Candidate {
     }
   }
 
-  /** The key of whoever stands directly before a place. @throws {RaftKvError} LEASE_NOT_FOUND: the place is lost. */
+  /** Finds the key of the place directly before this one. @throws {RaftKvError} LEASE_NOT_FOUND: the place is lost. */
   async #look(
     { key, token, lease }: Place,
     signal: AbortSignal,
@@ -134,7 +134,7 @@ class Candidate {
     const query = { keysOnly: true, maxCreateRevision: token, signal };
     const { places, revision } = await this.#candidacy.queue.places(query);
     const at = places.findIndex((place) => place.key === key);
-    // In a process that stood still the answer may come before the timer that tells of the loss: others may have had their turn since.
+    // After a stall of the process the answer may come before the lease's timer fires, and others may have had their turn since.
     if (at < 0 || lease.remainingMs === 0) {
       throw new RaftKvError("LEASE_NOT_FOUND", `the place ${key} is lost`, { lease: lease.id });
     }
@@ -142,7 +142,7 @@ class Candidate {
   }
 }
 
-/** Until a node has heard of it, or the client closes. The lease is kept alive no more, so that it ends in any case. */
+/** Tries until a node has revoked the lease or the client closes. The lease is no longer renewed, so it ends in any case. */
 async function revoke(lease: Lease): Promise<void> {
   for (let tries = 0; ; tries += 1) {
     try {
@@ -156,16 +156,20 @@ async function revoke(lease: Lease): Promise<void> {
 }
 
 /**
- * Resolves with a place that nobody stands before. Whoever gives up leaves none behind.
+ * Resolves with a place that nobody stands before. A candidate that gives up leaves no place behind.
  * @throws {RaftKvError} TIMEOUT, with what kept the cluster from answering, if that is why. Or the signal's reason.
  */
-export function takeTurn(client: Client, candidacy: Candidacy, options: RequestOptions): Promise<Place> {
+export function takeTurn(
+  client: RecipeClient,
+  candidacy: Candidacy,
+  options: RequestOptions,
+): Promise<Place> {
   return within(client, candidacy, options, (candidate) => candidate.wait());
 }
 
 /** The same without waiting for anybody: null when somebody stands there. @throws {RaftKvError} as `put`. */
 export function tryTurn(
-  client: Client,
+  client: RecipeClient,
   candidacy: Candidacy,
   options: RequestOptions,
 ): Promise<Place | null> {
@@ -173,32 +177,33 @@ export function tryTurn(
 }
 
 async function within<T>(
-  client: Client,
+  client: RecipeClient,
   candidacy: Candidacy,
   options: RequestOptions,
   stand: (candidate: Candidate) => Promise<T>,
 ): Promise<T> {
   const signal = toSignal(options.signal);
   const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, 0);
-  const deadline = timeoutMs === 0 ? null : AbortSignal.timeout(timeoutMs);
-  // What the caller gave may live as long as the process, and Node.js 20 notes at a signal each one that follows it, for good.
-  const given = new AbortController();
-  const onAbort = (): void => given.abort(signal?.reason);
+  // The caller's signal may live as long as the process, and in Node.js 20 `AbortSignal.any` would leak into it.
+  const patience = new AbortController();
+  const onAbort = (): void => patience.abort(signal?.reason);
+  const late = new RaftKvError("TIMEOUT", `${timeoutMs} ms have passed`);
+  const deadline = timeoutMs === 0 ? null : setTimeout(() => patience.abort(late), timeoutMs);
   const forgetSignal = signal === null ? null : whenAborted(signal, onAbort);
   if (signal?.aborted === true) onAbort();
-  const ends = [given.signal, deadline].filter((end) => end !== null);
-  const candidate = new Candidate(client, candidacy, AbortSignal.any(ends));
+  const candidate = new Candidate(client, candidacy, patience.signal);
   try {
     return await stand(candidate);
   } catch (error) {
     await candidate.leave();
     if (signal?.aborted === true) throw signal.reason;
-    if (deadline?.aborted !== true) throw error;
+    if (patience.signal.reason !== late) throw error;
     const { trouble } = candidate;
     const why = trouble === null ? "" : `: ${trouble.message}`;
     const message = `${candidacy.late} within ${timeoutMs} ms${why}`;
     throw new RaftKvError("TIMEOUT", message, { cause: trouble ?? error });
   } finally {
+    clearTimeout(deadline);
     forgetSignal?.();
   }
 }

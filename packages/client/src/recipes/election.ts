@@ -2,7 +2,7 @@ import { RaftKvError } from "@raftkv/protocol";
 import { toBytes } from "../bytes.js";
 import type { Bytes } from "../bytes.js";
 import { takeTurn } from "./candidate.js";
-import type { Client } from "../client.js";
+import type { RecipeClient } from "./recipe-client.js";
 import type { KeyValue } from "../key-value.js";
 import type { MarginOption } from "../lease.js";
 import { compare, put } from "../operations.js";
@@ -16,7 +16,7 @@ export interface ElectionOptions extends MarginOption {
   readonly ttlSeconds?: number;
 }
 
-/** What a leader has in hand. */
+/** The proof that a candidate leads. */
 export interface Leadership {
   /** The fencing token: each later leader has a larger one. See `Lock`. */
   readonly token: number;
@@ -27,12 +27,12 @@ export interface Leadership {
 }
 
 /**
- * One leader at a time, whom everybody can look up. Candidates lead in the order in which they stood, as locks are given: an election and a lock of one name are
- * one queue. Who leads is a key with the leader's value, created at the revision that is the leader's token.
+ * An election has one leader at a time, whom everybody can look up. Candidates lead in the order in which they stood, and
+ * share their queue with a lock of the same name. The leader's key holds its value, and was created at its token.
  */
 export class Election {
   readonly name: string;
-  readonly #client: Client;
+  readonly #client: RecipeClient;
   readonly #queue: Queue;
   readonly #ttlSeconds: number | undefined;
   readonly #marginPercent: number | undefined;
@@ -41,7 +41,7 @@ export class Election {
   #place: Place | null = null;
 
   /** Use `client.election`. */
-  constructor(client: Client, name: string, options: ElectionOptions) {
+  constructor(client: RecipeClient, name: string, options: ElectionOptions) {
     this.name = name;
     this.#client = client;
     this.#queue = new Queue(client, "election", name);
@@ -89,12 +89,15 @@ export class Election {
     throw new RaftKvError("LEASE_NOT_FOUND", `${this.#label} is not led by this candidate`);
   }
 
-  /** Lets the next one lead. Whoever does not lead has resigned already. @throws {RaftKvError} as `put`: the next one leads when its time has passed. */
+  /**
+   * Lets the next candidate lead. It does nothing while this one does not lead.
+   * @throws {RaftKvError} as `put`; the next one then leads when the lease expires.
+   */
   async resign(options: RequestOptions = {}): Promise<void> {
     if (this.#place !== null) await giveUp(this.#place.lease, options);
   }
 
-  /** Who leads now, with its value; null when nobody does. @throws {RaftKvError} as `get`. */
+  /** Gives the leader's key and value, or null when nobody leads. @throws {RaftKvError} as `get`. */
   async leader(options: GetOptions = {}): Promise<KeyValue<string> | null> {
     const { places } = await this.#queue.places(options);
     return places[0] ?? null;
@@ -124,10 +127,10 @@ export class Election {
     }
   }
 
-  /** Who leads now, and behind each change of the queue. */
+  /** Gives the current leader, and the leader after each change of the queue. */
   async *#leaders(signal: AbortSignal): AsyncGenerator<KeyValue<string>, void, undefined> {
     const { places, revision } = await this.#queue.places({ signal });
-    // In the order of the queue: a Map keeps that in which keys came into it, whatever becomes of their values.
+    // A Map keeps the order of insertion when a value changes, and that is the order of the queue.
     const queue = new Map(places.map((place) => [place.key, place] as const));
     const [first] = places;
     if (first !== undefined) yield first;

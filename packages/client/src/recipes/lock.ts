@@ -1,6 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { takeTurn, tryTurn } from "./candidate.js";
-import type { Client } from "../client.js";
+import type { Candidacy } from "./candidate.js";
+import type { RecipeClient } from "./recipe-client.js";
 import type { MarginOption } from "../lease.js";
 import type { RequestOptions } from "../options.js";
 import { Queue, giveUp } from "./queue.js";
@@ -13,12 +14,12 @@ export interface LockOptions extends MarginOption {
   readonly timeoutMs?: number;
   /** Stops waiting. */
   readonly signal?: AbortSignal;
-  /** Whether to wait for whoever has it: with false see `TryLockOptions`. */
+  /** Whether to wait for the holder. For false, see `TryLockOptions`. */
   readonly wait?: true;
 }
 
 export interface TryLockOptions extends Omit<LockOptions, "wait"> {
-  /** Gives null when somebody has it. What the cluster is asked for that has the `timeoutMs` of `connect` each, and this one together. */
+  /** Gives null when somebody has the lock. Each request has the `timeoutMs` of `connect`; the one given here covers them all. */
   readonly wait: false;
 }
 
@@ -27,8 +28,8 @@ export class Lock {
   readonly name: string;
   /**
    * The fencing token: the revision at which its place in the queue was taken, so each later holder has a larger one.
-   * Whatever the lock protects refuses a smaller token than the largest it has seen: a holder that was asleep while its
-   * lock expired then does no harm.
+   * A protected resource should refuse a token below the largest that it has seen. A holder that slept while its lock
+   * expired can then do no harm.
    */
   readonly token: number;
   /** The key that stands for it; a transaction that compares its create revision with the token is safe by itself. */
@@ -53,35 +54,42 @@ export class Lock {
     return this.#place.lease.remainingMs;
   }
 
-  /** Gives it to the next one. One that was lost is released already. @throws {RaftKvError} as `put`: it is released when its time has passed. */
+  /**
+   * Hands the lock to the next waiter. It does nothing for a lost lock.
+   * @throws {RaftKvError} as `put`; the lock is then free when its lease expires.
+   */
   async release(options: RequestOptions = {}): Promise<void> {
     await giveUp(this.#place.lease, options);
   }
 }
 
-/** Null: somebody has it, and it is not to be waited for. */
+/** Resolves with null when somebody has the lock and `wait` is false. */
 export async function acquire(
-  client: Client,
+  client: RecipeClient,
   name: string,
   options: LockOptions | TryLockOptions,
 ): Promise<Lock | null> {
-  const queue = new Queue(client, "lock", name);
-  const label = `lock ${JSON.stringify(name)}`;
-  const candidacy = {
-    queue,
-    value: "",
-    ttlSeconds: options.ttlSeconds,
-    marginPercent: options.marginPercent,
-  };
-  const place =
-    options.wait === false
-      ? await tryTurn(client, { ...candidacy, late: `nobody told whether ${label} is free` }, options)
-      : await takeTurn(client, { ...candidacy, late: `${label} was not free` }, options);
+  if (options.wait !== false) return waitForLock(client, name, options);
+  const late = `nobody told whether lock ${JSON.stringify(name)} is free`;
+  const place = await tryTurn(client, { ...candidacyFor(client, name, options), late }, options);
   return place === null ? null : new Lock(name, place);
 }
 
+async function waitForLock(client: RecipeClient, name: string, options: LockOptions): Promise<Lock> {
+  const late = `lock ${JSON.stringify(name)} was not free`;
+  return new Lock(name, await takeTurn(client, { ...candidacyFor(client, name, options), late }, options));
+}
+
+function candidacyFor(
+  client: RecipeClient,
+  name: string,
+  { marginPercent, ttlSeconds }: LockOptions | TryLockOptions,
+): Omit<Candidacy, "late"> {
+  return { queue: new Queue(client, "lock", name), value: "", ttlSeconds, marginPercent };
+}
+
 export async function withLock<T>(
-  client: Client,
+  client: RecipeClient,
   name: string,
   work: (lock: Lock) => Promise<T> | T,
   options: LockOptions | TryLockOptions,
@@ -89,15 +97,15 @@ export async function withLock<T>(
   if (typeof work !== "function") {
     throw new RaftKvError("INVALID_ARGUMENT", `work is ${typeof work}: a function is wanted`);
   }
-  // Nothing types a call from JavaScript, and the work would be done while somebody else has the lock.
+  // JavaScript can pass this although the types forbid it, and the work must not run without the lock.
   if (options.wait === false) {
     throw new RaftKvError("INVALID_ARGUMENT", "withLock() waits for the lock: lock() takes `wait: false`");
   }
-  const lock = await client.lock(name, options);
+  const lock = await waitForLock(client, name, options);
   try {
     return await work(lock);
   } finally {
-    // If that cannot be said now the lock is free when its time has passed. What became of the work is what counts.
+    // A failed release must not hide the outcome of the work. The lock is free when its lease expires.
     await lock.release().catch(() => {});
   }
 }

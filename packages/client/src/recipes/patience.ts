@@ -1,9 +1,11 @@
 import { RaftKvError } from "@raftkv/protocol";
+import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
 import { toMilliseconds, toSignal } from "../options.js";
 import type { RequestOptions } from "../options.js";
 
 /**
- * Waits for what goes on by itself, no longer than the options say. What is waited for is not ended by that.
+ * Waits for a promise no longer than the options allow. The work behind the promise goes on in any case.
  * @throws {RaftKvError} TIMEOUT, with `message`; INVALID_ARGUMENT. Or the signal's reason.
  */
 export async function patiently<T>(
@@ -14,7 +16,7 @@ export async function patiently<T>(
   const waitMs = toMilliseconds("timeoutMs", options.timeoutMs, 0);
   const signal = toSignal(options.signal);
   signal?.throwIfAborted();
-  let timer: NodeJS.Timeout | null = null;
+  let timer: Timer | null = null;
   let onAbort: (() => void) | null = null;
   const ended = new Promise<never>((_, reject) => {
     if (waitMs > 0) timer = setTimeout(() => reject(new RaftKvError("TIMEOUT", message(waitMs))), waitMs);

@@ -1,8 +1,8 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { RaftKvError } from "@raftkv/protocol";
 import type { ErrorCode } from "@raftkv/protocol";
+import { delay } from "@raftkv/protocol/timers";
 import { backoffMs } from "../requests/backoff.js";
-import type { Client } from "../client.js";
+import type { RecipeClient } from "./recipe-client.js";
 import type { KeyValue } from "../key-value.js";
 import type { Lease } from "../lease.js";
 import { toText } from "../options.js";
@@ -15,7 +15,7 @@ const PLACE = new RegExp(`^[0-9a-f]{${PLACE_DIGITS}}$`);
 
 const AGAIN_MS = { first: 10, last: 500 };
 
-/** The lease is gone, or what was to be read is, or is still to come: where all is begun anew that is no reason to give up. */
+/** These errors concern one lease or one revision. A new try takes a new one of each, so they are no reason to give up. */
 const BEGUN_ANEW: ReadonlySet<ErrorCode> = new Set(["LEASE_NOT_FOUND", "COMPACTED", "FUTURE_REVISION"]);
 
 /** A place in a queue. */
@@ -28,16 +28,16 @@ export interface Place {
 }
 
 /**
- * Those who want what only one may have at a time: a lock, or to lead. A place is a key below `name/` with a lease, and the queue's order is that of the
- * revisions that created them. The first one has it.
+ * The queue for a lock or a leadership. A place is a key below `name/` with a lease. Places are ordered by the
+ * revisions that created them, and the first one holds the lock or leads.
  */
 export class Queue {
-  /** With which the keys of all places begin. */
+  /** The keys of all places begin with this. */
   readonly prefix: string;
-  readonly #client: Client;
+  readonly #client: RecipeClient;
 
-  /** @param what it is that one may have, for the error. @throws {RaftKvError} INVALID_ARGUMENT. */
-  constructor(client: Client, what: "lock" | "election", name: string) {
+  /** @param what names the recipe in an error. @throws {RaftKvError} INVALID_ARGUMENT. */
+  constructor(client: RecipeClient, what: "lock" | "election", name: string) {
     this.prefix = `${toText(`the ${what}'s name`, name)}/`;
     this.#client = client;
   }
@@ -46,7 +46,7 @@ export class Queue {
     return `${this.prefix}${id.toString(16).padStart(PLACE_DIGITS, "0")}`;
   }
 
-  /** Below the same prefix may stand the places of another queue, whose name has this one's before a slash. */
+  /** The places of a queue `name/other` have the same prefix, and must be told apart. */
   isPlace(key: string): boolean {
     return PLACE.test(key.slice(this.prefix.length));
   }
@@ -62,7 +62,7 @@ export class Queue {
   }
 }
 
-/** Gives a place up, by its lease. One that is gone already is given up. */
+/** Gives a place up by revoking its lease. A lease that is gone already is no error. */
 export async function giveUp(lease: Lease, options: RequestOptions): Promise<void> {
   try {
     await lease.revoke(options);
@@ -76,7 +76,7 @@ export function isGone(error: unknown): boolean {
   return error instanceof RaftKvError && error.code === "LEASE_NOT_FOUND";
 }
 
-/** Whether it is worth another try from the beginning. All that a queue is asked may be done twice, so an unknown outcome is as well. */
+/** Whether another try is worthwhile. Every request of a queue is safe to repeat, even after an unknown outcome. */
 export function mayPass(error: unknown): error is RaftKvError {
   if (!(error instanceof RaftKvError)) return false;
   return error.retryable || !error.outcomeKnown || BEGUN_ANEW.has(error.code);
@@ -85,5 +85,5 @@ export function mayPass(error: unknown): error is RaftKvError {
 /** Waits for the next try, `tries` after the first one that failed. Throws the signal's reason; without one it does not keep the process alive. */
 export async function pause(tries: number, signal: AbortSignal | null): Promise<void> {
   const options = signal === null ? { ref: false } : { signal };
-  await delay(backoffMs(tries, AGAIN_MS), undefined, options).catch(() => signal?.throwIfAborted());
+  await delay(backoffMs(tries, AGAIN_MS), options).catch(() => signal?.throwIfAborted());
 }

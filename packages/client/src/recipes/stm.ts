@@ -1,9 +1,9 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { RaftKvError } from "@raftkv/protocol";
+import { delay, performance } from "@raftkv/protocol/timers";
 import { backoffMs } from "../requests/backoff.js";
 import { toBytes } from "../bytes.js";
 import type { Bytes, KindOf } from "../bytes.js";
-import type { Client } from "../client.js";
+import type { RecipeClient } from "./recipe-client.js";
 import { KeyValue } from "../key-value.js";
 import type { Lease } from "../lease.js";
 import { compare, del, get, put, toLeaseId } from "../operations.js";
@@ -33,7 +33,7 @@ export type StmBody<Result> = (tx: Stm) => Promise<Result> | Result;
 
 /** Runs `body`, and writes what it wrote if all that it has read still stands; else once more, until its time is over. Nothing is locked. */
 export async function transact<Result>(
-  client: Client,
+  client: RecipeClient,
   body: StmBody<Result>,
   { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal | null },
 ): Promise<Result> {
@@ -60,7 +60,7 @@ export async function transact<Result>(
 
 /** One run of a body. */
 class Attempt implements Stm {
-  readonly #client: Client;
+  readonly #client: RecipeClient;
   readonly #options: () => RequestOptions;
   /** The first read, at whose revision all others are. */
   #first: Promise<TxnResult> | null = null;
@@ -72,7 +72,7 @@ class Attempt implements Stm {
   #failure: Error | null = null;
   #isOver = false;
 
-  constructor(client: Client, options: () => RequestOptions) {
+  constructor(client: RecipeClient, options: () => RequestOptions) {
     this.#client = client;
     this.#options = options;
   }
