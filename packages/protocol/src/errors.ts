@@ -1,3 +1,4 @@
+import { types } from "node:util";
 import { kindOfErrorCode } from "./error-codes.js";
 import type { ErrorCode } from "./error-codes.js";
 
@@ -34,6 +35,10 @@ export interface ErrorFacts {
   readonly retryable?: boolean;
   readonly cause?: unknown;
 }
+
+/** A program may load two copies of this package, and registered symbols are the same in all copies and vm contexts. */
+const IS_RAFTKV_ERROR = Symbol.for("raftkv.RaftKvError");
+const IS_PROTOCOL_ERROR = Symbol.for("raftkv.ProtocolError");
 
 /** Expected in operation. Callers match on `code`, never on the message. */
 export class RaftKvError extends Error {
@@ -76,6 +81,15 @@ export class RaftKvError extends Error {
     this.version = facts.version ?? null;
     this.endpoints = facts.endpoints ?? [];
   }
+
+  /** Makes `instanceof` hold for the errors of other copies too. Subclasses inherit this, and keep the usual meaning. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    if (Function.prototype[Symbol.hasInstance].call(this, value)) return true;
+    if (typeof value !== "object" || value === null) return false;
+    if (this === RaftKvError)
+      return IS_RAFTKV_ERROR in value || isUnmarked(value, ["RaftKvError", "ProtocolError"]);
+    return this === ProtocolError && (IS_PROTOCOL_ERROR in value || isUnmarked(value, ["ProtocolError"]));
+  }
 }
 
 /** The peer sent what the protocol does not allow. The connection must be cut: nothing after it can be trusted. */
@@ -85,4 +99,14 @@ export class ProtocolError extends RaftKvError {
   constructor(message: string, cause?: unknown) {
     super("PROTOCOL", message, { cause });
   }
+}
+
+Object.defineProperty(RaftKvError.prototype, IS_RAFTKV_ERROR, { value: true });
+Object.defineProperty(ProtocolError.prototype, IS_PROTOCOL_ERROR, { value: true });
+
+/** The errors of release 0.1.0 have no symbol, and are known by their name and fields. */
+function isUnmarked(value: object, names: readonly string[]): boolean {
+  return (
+    types.isNativeError(value) && names.includes(value.name) && "code" in value && "outcomeKnown" in value
+  );
 }
