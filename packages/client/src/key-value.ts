@@ -1,5 +1,8 @@
+import { inspect } from "node:util";
+import type { InspectOptions } from "node:util";
 import type { KeyValue as WireKeyValue } from "@raftkv/protocol";
 import type { Bytes } from "./bytes.js";
+import { asBuffer, readable, textOrBase64 } from "./key-value-forms.js";
 
 /** What is known of a key beside its value. */
 export interface KeyFacts {
@@ -9,13 +12,21 @@ export interface KeyFacts {
   readonly lease: number;
 }
 
+/** A KeyValue as the command prints it with `--json`. Bytes that are not UTF-8 are in the base64 field, and the text is null. */
+export interface KeyValueJson extends KeyFacts {
+  readonly key: string | null;
+  readonly keyBase64: string | null;
+  readonly value: string | null;
+  readonly valueBase64: string | null;
+}
+
 /** A key with its value as they stood at one revision. */
 export class KeyValue<K extends Bytes = Bytes> {
-  /** In the kind, string or bytes, in which it was asked for. In what a range gives it keeps a few others in memory, as `value` does. */
+  /** A string or bytes, as it was asked for. A key of a range keeps a few others in memory, as `value` does. */
   readonly key: K;
   /**
-   * In what a range gives, a view of a buffer that a few others share, as a small `Buffer` of Node.js is. In an event, the same
-   * bytes for all watches of a client that were told at one time: not to be written into.
+   * A value of a range shares its buffer with a few others, as a small `Buffer` of Node.js does. The value of an event is
+   * shared by the watches of a client, and must not be changed.
    */
   readonly value: Uint8Array;
   /** The revision that brought the key into being. */
@@ -40,9 +51,28 @@ export class KeyValue<K extends Bytes = Bytes> {
   text(): string {
     return toText(this.value);
   }
+
+  /** `JSON.stringify` calls this. */
+  toJSON(): KeyValueJson {
+    const [key, keyBase64] = textOrBase64(this.key);
+    const [value, valueBase64] = textOrBase64(this.value);
+    const { createRevision, lease, modRevision, version } = this;
+    return { key, keyBase64, value, valueBase64, createRevision, modRevision, version, lease };
+  }
 }
 
-/** As it came over the wire. The bytes are copied: what the caller keeps must not keep the whole frame alive (J). */
+// This is what `console.log` shows. It is on the prototype, so entries cost no more, and compare and spread as plain fields.
+Object.defineProperty(KeyValue.prototype, inspect.custom, {
+  configurable: true,
+  writable: true,
+  value(this: KeyValue, depth: number | null, options: InspectOptions): string {
+    const fields = { ...(this as object), key: readable(this.key), value: readable(this.value) };
+    // The KeyValues of a transaction's result lie below the default depth, and are what the reader wants to see.
+    return `KeyValue ${inspect(fields, { ...options, depth: depth === null ? null : Math.max(depth, 1) })}`;
+  },
+});
+
+/** Copies the bytes, so that what the caller keeps does not keep the whole frame alive (J). */
 export function keyValueFromReply(kv: WireKeyValue, asText: boolean): KeyValue {
   return new KeyValue(keyFromReply(kv.key, asText), new Uint8Array(kv.value), kv);
 }
@@ -53,5 +83,5 @@ export function keyFromReply(key: Uint8Array, asText: boolean): Bytes {
 }
 
 function toText(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("utf8");
+  return asBuffer(bytes).toString("utf8");
 }

@@ -1,0 +1,82 @@
+import { deepStrictEqual } from "node:assert";
+import { inspect } from "node:util";
+import { KeyValue, get } from "@raftkv/client";
+import { expect } from "chai";
+import { fakeCluster } from "./support/fake-cluster.js";
+import { cleanUp } from "./support/help.js";
+
+const FACTS = { createRevision: 2, modRevision: 3, version: 2, lease: 0 };
+
+/** Gives a view into the middle of a larger buffer, as the values of a range are. */
+function viewOf(bytes: string | readonly number[]): Uint8Array {
+  return new Uint8Array([0xff, ...Buffer.from(bytes as string), 0xff]).subarray(1, -1);
+}
+
+const jsonOf = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
+
+describe("a KeyValue", () => {
+  afterEach(cleanUp);
+
+  it("has text in JSON where it is UTF-8", () => {
+    for (const text of ["hello", "", "grüße 🌍", "\uFEFFmarked", "a\0b"]) {
+      const expected = { key: text, keyBase64: null, value: text, valueBase64: null, ...FACTS };
+      expect(jsonOf(new KeyValue(text, viewOf(text), FACTS))).to.deep.equal(expected);
+      expect(jsonOf(new KeyValue(viewOf(text), viewOf(text), FACTS))).to.deep.equal(expected);
+    }
+  });
+
+  it("has base64 in JSON for other bytes, and shows them as bytes", () => {
+    for (const bytes of [
+      [0xff, 0x00],
+      [0x61, 0xc3],
+      [0xed, 0xa0, 0x80],
+    ]) {
+      const kv = new KeyValue(viewOf(bytes), viewOf(bytes), FACTS);
+      const base64 = Buffer.from(bytes).toString("base64");
+      expect(jsonOf(kv)).to.deep.equal({
+        key: null,
+        keyBase64: base64,
+        value: null,
+        valueBase64: base64,
+        ...FACTS,
+      });
+      expect(inspect(kv)).to.include(`value: ${inspect(new Uint8Array(bytes))}`);
+    }
+  });
+
+  it("shows text as text, and a binary number as bytes", () => {
+    expect(inspect(new KeyValue(viewOf("k"), viewOf("grüße\n"), FACTS), { breakLength: Infinity })).to.equal(
+      "KeyValue { key: 'k', value: 'grüße\\n', createRevision: 2, modRevision: 3, version: 2, lease: 0 }",
+    );
+    expect(inspect(new KeyValue("k", viewOf([0, 0, 0, 7]), FACTS))).to.include(
+      "Uint8Array(4) [ 0, 0, 0, 7 ]",
+    );
+  });
+
+  it("shows its text inside of results and events too", async () => {
+    const client = await (await fakeCluster()).connect();
+    const watch = client.watch("k");
+    await watch.started;
+    await client.put("k", "hello");
+    const holders = [
+      (await watch[Symbol.asyncIterator]().next()).value,
+      await client.getRange({ prefix: "k" }),
+      await client.txn().then(get("k")).commit(),
+      await client.put("k", "hello", { previous: true }),
+      await client.delete("k", { previous: true }),
+    ];
+    for (const holder of holders) {
+      expect(inspect(holder)).to.include("value: 'hello'");
+      expect(JSON.stringify(holder)).to.include('"value":"hello"');
+    }
+  });
+
+  it("spreads, clones and compares as its six fields", () => {
+    const kv = new KeyValue("k", viewOf("v"), FACTS);
+    const fields = { key: "k", value: new Uint8Array([0x76]), ...FACTS };
+    expect(Reflect.ownKeys(kv)).to.deep.equal(Object.keys(fields));
+    deepStrictEqual({ ...(kv as object) }, fields);
+    deepStrictEqual(structuredClone(kv), fields);
+    expect(kv).to.deep.equal(fields);
+  });
+});
