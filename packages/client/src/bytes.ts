@@ -1,3 +1,4 @@
+import { types } from "node:util";
 import { RaftKvError } from "@raftkv/protocol";
 
 /** A key or a value as an application has it. Strings are stored as UTF-8. */
@@ -16,11 +17,18 @@ export function toBytes(what: "key" | "value", bytes: unknown): Uint8Array {
     throw new RaftKvError("INVALID_ARGUMENT", `the ${what} is a string with half of a surrogate pair in it`);
   }
   if (bytes instanceof Uint8Array) return bytes;
+  // Under Jest an array may come from another vm context, whose Uint8Array is another class.
+  if (types.isUint8Array(bytes)) return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   throw new RaftKvError(
     "INVALID_ARGUMENT",
     `the ${what} is ${bytes === null ? "null" : typeof bytes}: a string or a Uint8Array is wanted`,
   );
 }
 
-/** In Node.js since 20, in TypeScript's library from es2024 on. */
+/** Whether it is a string or a Uint8Array, of whichever vm context. */
+export function isBytes(given: unknown): given is Bytes {
+  return typeof given === "string" || given instanceof Uint8Array || types.isUint8Array(given);
+}
+
+/** Node.js has this method since 20, but TypeScript's library only from es2024 on. */
 type WellFormedness = string & { isWellFormed(): boolean };

@@ -16,10 +16,20 @@ import {
   leaseTimeToLiveCall,
 } from "./calls/rare-calls.js";
 import { txnCall } from "./calls/txn-call.js";
+import {
+  APPENDER_OPTIONS,
+  ATTACH_OPTIONS,
+  DELETE_OPTIONS,
+  GET_OPTIONS,
+  LEASE_OPTIONS,
+  PUT_OPTIONS,
+  WATCH_OPTIONS,
+} from "./client-options.js";
+import type { PutOptions } from "./client-options.js";
 import type { Channel } from "./transport/channel.js";
 import { Election } from "./recipes/election.js";
 import type { ElectionOptions } from "./recipes/election.js";
-import { ownRange, toKeyRange } from "./key-range.js";
+import { checkKeysAndOptions, ownRange, toKeyRange } from "./key-range.js";
 import type { Range } from "./key-range.js";
 import { keyFromReply } from "./key-value.js";
 import type { KeyValue } from "./key-value.js";
@@ -28,8 +38,10 @@ import type { AttachOptions, Lease, LeaseOptions } from "./lease.js";
 import { acquire, withLock } from "./recipes/lock.js";
 import type { Lock, LockOptions, TryLockOptions } from "./recipes/lock.js";
 import { toLeaseId } from "./operations.js";
-import type { PutFields } from "./operations.js";
+import { NO_OPTIONS } from "./option-names.js";
 import {
+  HOLDER_OPTIONS,
+  REQUEST_OPTIONS,
   isLinearizable,
   toCallback,
   toCount,
@@ -45,21 +57,25 @@ import { RangeReader } from "./range-query.js";
 import type { RangeOptions, RangeResult } from "./range-query.js";
 import type { Requests } from "./requests/requests.js";
 import type { Catalog, DeleteResult, LeaseStatus, PutResult } from "./results.js";
+import { KeyTurns } from "./recipes/key-turns.js";
 import { transact } from "./recipes/stm.js";
-import type { StmBody } from "./recipes/stm.js";
+import type { StmBody } from "./recipes/stm-attempt.js";
 import { Txn } from "./txn.js";
 import { Watch } from "./watch/watch.js";
 import type { WatchOptions } from "./watch/watch.js";
 
-export interface PutOptions extends RequestOptions, PutFields {}
-
-const NO_OPTIONS = {};
 const DEFAULT_QUEUED_BYTES = 16 * 1024 * 1024;
+
+/** A client and its namespaces have these in common, beside the channel. */
+interface Family {
+  readonly turns: KeyTurns;
+  readonly closing: AbortController;
+}
 
 /**
  * A cluster, as an application sees it. Safe to share: requests of all callers go over one connection, and those of
  * one turn of the event loop in one message. Requests that are under way at the same time may be carried out in any
- * order; who needs one, awaits the first before the second, or uses an appender.
+ * order; to order them, await the first before the second, or use an appender.
  *
  * Every method rejects with a RaftKvError, told apart by its `code`. All codes but OUTCOME_UNKNOWN promise that
  * nothing was done. Uint8Arrays that were passed in must not change before the promise settles.
@@ -67,8 +83,9 @@ const DEFAULT_QUEUED_BYTES = 16 * 1024 * 1024;
 export class Client {
   readonly #channel: Channel;
   readonly #settings: Settings;
-  /** The part of the keys that it has; null: all. */
+  /** Null for a client that sees all keys. */
   readonly #namespace: Namespace | null;
+  readonly #family: Family;
   readonly #requests: Requests;
   readonly #ranges: RangeReader;
   /** The members of the cluster, and who leads it. */
@@ -77,11 +94,12 @@ export class Client {
   readonly leaderLeases: LeaderLeases;
 
   /** Use `connect`, or `namespace`. */
-  constructor(channel: Channel, namespace: Namespace | null = null) {
+  constructor(channel: Channel, namespace: Namespace | null = null, family?: Family) {
     const { dispatcher, settings } = channel;
     this.#channel = channel;
     this.#settings = settings;
     this.#namespace = namespace;
+    this.#family = family ?? { turns: new KeyTurns(), closing: new AbortController() };
     this.#requests = namespace === null ? dispatcher : new NamespacedRequests(dispatcher, namespace);
     this.#ranges = new RangeReader(this.#requests, settings);
     const submit = (call: Call, given: RequestOptions): Promise<unknown> => this.#submit(call, given);
@@ -101,6 +119,7 @@ export class Client {
   ): Promise<PutResult<KindOf<K>>> {
     let call: Call;
     try {
+      if (options !== NO_OPTIONS) PUT_OPTIONS.check("put", options, key);
       const keyAsText = options.previous === true ? typeof key === "string" : null;
       call = new PutCall(toBytes("key", key), toBytes("value", value), toLeaseId(options.lease), keyAsText);
     } catch (error) {
@@ -117,6 +136,7 @@ export class Client {
   get<K extends Bytes>(key: K, options: GetOptions = NO_OPTIONS): Promise<KeyValue<KindOf<K>> | null> {
     let call: Call;
     try {
+      if (options !== NO_OPTIONS) GET_OPTIONS.check("get", options, key);
       const revision = toCount("revision", options.revision, 0);
       call = new GetCall(toBytes("key", key), key, isLinearizable(options.consistency), revision);
     } catch (error) {
@@ -132,6 +152,7 @@ export class Client {
   ): Promise<DeleteResult<KindOf<K>>> {
     let call: Call;
     try {
+      checkKeysAndOptions("delete", keys, DELETE_OPTIONS, options);
       const { range, asText } = toKeyRange(keys);
       call = new DeleteCall(range, options.previous === true ? asText : null);
     } catch (error) {
@@ -149,22 +170,22 @@ export class Client {
     keys: Range<K>,
     options: RangeOptions = NO_OPTIONS,
   ): AsyncGenerator<KeyValue<KindOf<K>>, void, undefined> {
-    for await (const { entries } of this.#ranges.pages(keys, options)) {
+    for await (const { entries } of this.#ranges.pages("range", keys, options)) {
       yield* entries as KeyValue<KindOf<K>>[];
     }
   }
 
-  /** The same a page at a time, each with the revision and with whether there is more behind it. */
+  /** Reads a range a page at a time. Each page has the revision, and says whether more follows. */
   async *rangePages<K extends Bytes>(
     keys: Range<K>,
     options: RangeOptions = NO_OPTIONS,
   ): AsyncGenerator<RangeResult<KindOf<K>>, void, undefined> {
-    for await (const { entries, more, revision } of this.#ranges.pages(keys, options)) {
+    for await (const { entries, more, revision } of this.#ranges.pages("rangePages", keys, options)) {
       yield { revision, entries: entries as KeyValue<KindOf<K>>[], more };
     }
   }
 
-  /** All of it at once. Ranges that may be large are better read with `range`. */
+  /** Reads a whole range at once. Ranges that may be large are better read with `range`. */
   async getRange<K extends Bytes>(
     keys: Range<K>,
     options: RangeOptions = NO_OPTIONS,
@@ -172,7 +193,7 @@ export class Client {
     const all: KeyValue[] = [];
     let revision = 0;
     let more = false;
-    for await (const page of this.#ranges.pages(keys, options)) {
+    for await (const page of this.#ranges.pages("getRange", keys, options)) {
       for (const kv of page.entries) all.push(kv);
       ({ revision, more } = page);
     }
@@ -192,23 +213,30 @@ export class Client {
   }
 
   /**
-   * Reads, decides and writes in one: what `body` has written is there at one revision if nothing that it has read was changed since, and is not at
-   * all otherwise; then the body runs anew. It is as if it had run alone, so it is to do nothing else that must not be done twice.
-   * @returns what the body has.
+   * Runs `body`, and commits its writes at one revision if nothing that it has read was changed since. Otherwise the body
+   * runs again, so it must be safe to repeat.
+   * @returns what the body returns.
    * @throws {RaftKvError} TIMEOUT: others were faster each time; as `put`. Or what the body has thrown: nothing was written.
    */
   async stm<Result>(body: StmBody<Result>, options: RequestOptions = NO_OPTIONS): Promise<Result> {
-    const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#settings.timeoutMs);
-    return transact(this, body, { timeoutMs, signal: toSignal(options.signal) });
+    REQUEST_OPTIONS.check("stm", options);
+    const requestTimeoutMs = this.#settings.timeoutMs;
+    const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, requestTimeoutMs);
+    const { closing, turns } = this.#family;
+    const prefix = this.#namespace?.prefix.toString("latin1") ?? "";
+    const context = { client: this, turns, prefix, closed: closing.signal, requestTimeoutMs };
+    return transact(context, body, { timeoutMs, signal: toSignal(options.signal) });
   }
 
   /** An ordered, pipelined stream of batches. */
   appender(options: AppenderOptions = NO_OPTIONS): Appender {
+    APPENDER_OPTIONS.check("appender", options);
     return new Appender(this.#requests, options);
   }
 
   /** Changes of a key, or of a range of keys. @throws {RaftKvError} INVALID_ARGUMENT; the rest where it is iterated. */
   watch<K extends Bytes>(keys: K | Range<K>, options: WatchOptions = NO_OPTIONS): Watch<KindOf<K>> {
+    checkKeysAndOptions("watch", keys, WATCH_OPTIONS, options);
     const { range, asText } = toKeyRange(keys);
     const namespace = this.#namespace;
     const query = {
@@ -230,35 +258,40 @@ export class Client {
   }
 
   /** Grants a lease that keeps itself alive. @throws {RaftKvError} as `put`. */
-  lease(options: LeaseOptions): Promise<Lease> {
+  async lease(options: LeaseOptions): Promise<Lease> {
+    LEASE_OPTIONS.check("lease", options);
     return this.#channel.leases.grant(options);
   }
 
   /** Keeps a lease alive that somebody else was granted. @throws {RaftKvError} LEASE_NOT_FOUND; as `get`. */
   async attachLease(lease: number, options: AttachOptions = NO_OPTIONS): Promise<Lease> {
+    ATTACH_OPTIONS.check("attachLease", options, lease);
     return this.#channel.leases.attach(toCount("lease", lease, 0), options);
   }
 
   /** Ends a lease that somebody holds, and its keys with it. @throws {RaftKvError} LEASE_NOT_FOUND; as `put`. */
   async revokeLease(lease: number, options: RequestOptions = NO_OPTIONS): Promise<DeleteResult> {
+    HOLDER_OPTIONS.check("revokeLease", options);
     const call = leaseRevokeCall(toCount("lease", lease, 0));
     return (await this.#submit(call, options)) as DeleteResult;
   }
 
   /** @throws {RaftKvError} LEASE_NOT_FOUND; as `get`. */
   async leaseStatus(lease: number, options: RequestOptions = NO_OPTIONS): Promise<LeaseStatus> {
+    HOLDER_OPTIONS.check("leaseStatus", options);
     const call = leaseTimeToLiveCall(toCount("lease", lease, 0), (key) => keyFromReply(key, false));
     return (await this.#submit(call, options)) as LeaseStatus;
   }
 
   /** All leases of the cluster. @throws {RaftKvError} as `get`. */
-  leases(options: RequestOptions = NO_OPTIONS): Promise<readonly LeaseInfo[]> {
+  async leases(options: RequestOptions = NO_OPTIONS): Promise<readonly LeaseInfo[]> {
+    HOLDER_OPTIONS.check("leases", options);
     return this.#submit(leaseListCall(), options) as Promise<readonly LeaseInfo[]>;
   }
 
   /**
-   * Waits for a lock, and takes it. Without `timeoutMs` it waits as long as it takes, also while no node serves. With `wait: false` it does not: null when
-   * somebody has it.
+   * Waits for a lock, and takes it. Without `timeoutMs` it waits as long as it takes, also while no node serves. With `wait: false` it gives null when
+   * somebody has the lock.
    * @throws {RaftKvError} TIMEOUT; with `wait: false` as `put`.
    */
   lock(name: string, options: TryLockOptions): Promise<Lock | null>;
@@ -278,7 +311,7 @@ export class Client {
 
   /** An election, to stand in or to look at. @throws {RaftKvError} INVALID_ARGUMENT. */
   election(name: string, options: ElectionOptions = NO_OPTIONS): Election {
-    return new Election(this, name, options);
+    return new Election(this, name, options, this.#family.closing.signal);
   }
 
   /**
@@ -288,7 +321,7 @@ export class Client {
    */
   namespace(prefix: Bytes): Client {
     const own = toBytes("key", prefix);
-    return new Client(this.#channel, new Namespace(this.#namespace?.key(own) ?? own));
+    return new Client(this.#channel, new Namespace(this.#namespace?.key(own) ?? own), this.#family);
   }
 
   /**
@@ -296,13 +329,15 @@ export class Client {
    * @throws {RaftKvError} COMPACTED: that was done before; FUTURE_REVISION; as `put`.
    */
   async compact(revision: number, options: RequestOptions = NO_OPTIONS): Promise<{ readonly floor: number }> {
+    REQUEST_OPTIONS.check("compact", options);
     const call = compactCall(toCount("revision", revision, 0));
     const { floor } = (await this.#submit(call, options)) as CompactReply;
     return { floor };
   }
 
   /** @throws {RaftKvError} as `get`. */
-  catalog(options: RequestOptions = NO_OPTIONS): Promise<Catalog> {
+  async catalog(options: RequestOptions = NO_OPTIONS): Promise<Catalog> {
+    REQUEST_OPTIONS.check("catalog", options);
     return this.#submit(catalogCall(), options) as Promise<CatalogReply>;
   }
 
@@ -315,6 +350,7 @@ export class Client {
     routes: readonly RouteChange[],
     options: RequestOptions = NO_OPTIONS,
   ): Promise<{ readonly version: number }> {
+    REQUEST_OPTIONS.check("changeCatalog", options);
     const call = catalogChangeCall(toCount("expectedVersion", expectedVersion, 0), toRoutes(routes));
     const { version } = (await this.#submit(call, options)) as CatalogChangeReply;
     return { version };
@@ -325,10 +361,11 @@ export class Client {
    * later call (C4). Resolves when the connections are gone. Calling it again gives the same promise.
    */
   close(): Promise<void> {
+    this.#family.closing.abort();
     return this.#channel.close();
   }
 
-  /** Not `async`, and without a closure: one promise a request, and few objects. */
+  /** This is not `async` and makes no closure, so that a request costs one promise and few objects. */
   #submit(call: Call, options: RequestOptions): Promise<unknown> {
     let timeoutMs: number;
     let signal: AbortSignal | null;

@@ -1,7 +1,8 @@
 export { connect } from "./connect.js";
-export { Client, type PutOptions } from "./client.js";
+export { Client } from "./client.js";
+export type { PutOptions } from "./client-options.js";
 export { Appender, type AppendCallback, type AppenderOptions } from "./appender.js";
-export { KeyValue } from "./key-value.js";
+export { KeyValue, type KeyValueJson } from "./key-value.js";
 export { Lease, type AttachOptions, type LeaseOptions } from "./lease.js";
 export {
   LEASE_MARGIN_PERCENT,
@@ -23,7 +24,7 @@ export type {
   PutFields,
   Selection,
 } from "./operations.js";
-export type { Stm, StmBody } from "./recipes/stm.js";
+export type { Stm, StmBody } from "./recipes/stm-attempt.js";
 export { Txn, txn, type TxnResult } from "./txn.js";
 export { Watch, type WatchOptions } from "./watch/watch.js";
 export type { WatchEvent } from "./watch/arrived-events.js";

@@ -3,7 +3,8 @@ import { RaftKvError } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import type { Call } from "./calls/call.js";
 import { LeaderTransferCall, MemberChangeCall, MemberListCall } from "./calls/member-calls.js";
-import { isLinearizable, toText } from "./options.js";
+import { NO_OPTIONS, OptionNames } from "./option-names.js";
+import { REQUEST_NAMES, isLinearizable, toText } from "./options.js";
 import type { GetOptions, RequestOptions } from "./options.js";
 
 export interface AddMemberOptions extends RequestOptions {
@@ -21,6 +22,29 @@ export interface ForcibleOptions extends RequestOptions {
 }
 
 export type MemberListOptions = Pick<GetOptions, "consistency"> & RequestOptions;
+type UpdateOptions = RequestOptions & { readonly peer: string };
+type TransferOptions = RequestOptions & { readonly to?: string };
+
+const LIST_OPTIONS = new OptionNames<MemberListOptions>(
+  { ...REQUEST_NAMES, consistency: true },
+  { ignores: ["force"] },
+);
+const ADD_OPTIONS = new OptionNames<AddMemberOptions>(
+  { ...REQUEST_NAMES, peer: true, witness: true, learner: true },
+  { ignores: ["force"] },
+);
+const FORCIBLE_OPTIONS = new OptionNames<ForcibleOptions>(
+  { ...REQUEST_NAMES, force: true },
+  { ignores: ["peer", "witness", "learner"], mayBeCallback: true },
+);
+const UPDATE_OPTIONS = new OptionNames<UpdateOptions>(
+  { ...REQUEST_NAMES, peer: true },
+  { ignores: ["force"] },
+);
+const TRANSFER_OPTIONS = new OptionNames<TransferOptions>(
+  { ...REQUEST_NAMES, to: true },
+  { ignores: ["force"] },
+);
 
 /**
  * The members of the cluster, and who leads it. Each method may be called again after an unknown outcome, since a change
@@ -38,9 +62,10 @@ export class Members {
    * The leader answers, and says who is alive and how far each member lags. With `serializable` any node answers, without that.
    * @throws {RaftKvError} as `get`.
    */
-  list(options: MemberListOptions = {}): Promise<readonly MemberInfo[]> {
+  list(options: MemberListOptions = NO_OPTIONS): Promise<readonly MemberInfo[]> {
     let call: Call;
     try {
+      LIST_OPTIONS.check("members.list", options);
       call = new MemberListCall(isLinearizable(options.consistency));
     } catch (error) {
       return Promise.reject(error);
@@ -53,7 +78,8 @@ export class Members {
    * @throws {RaftKvError} MEMBER_EXISTS, INVALID_ARGUMENT; as `put`.
    */
   async add(name: string, options: AddMemberOptions): Promise<readonly MemberInfo[]> {
-    // Nothing types a call from JavaScript: `add("n4")` arrives here as well.
+    ADD_OPTIONS.check("members.add", options, name);
+    // JavaScript can call `add("n4")` without options.
     const { learner, peer, witness } = (options as AddMemberOptions | undefined) ?? { peer: undefined };
     const member = { name: toText("name", name), peer: toText("peer", peer) };
     const change = {
@@ -66,7 +92,8 @@ export class Members {
   }
 
   /** Gives a learner a vote. @throws {RaftKvError} MEMBER_NOT_FOUND, MEMBER_LAGS, QUORUM_AT_RISK; as `put`. */
-  async promote(name: string, options: ForcibleOptions = {}): Promise<readonly MemberInfo[]> {
+  async promote(name: string, options: ForcibleOptions = NO_OPTIONS): Promise<readonly MemberInfo[]> {
+    FORCIBLE_OPTIONS.check("members.promote", options, name);
     return this.#change(
       { kind: "promote", name: toText("name", name), force: options.force === true },
       options,
@@ -74,10 +101,8 @@ export class Members {
   }
 
   /** Where the others reach it from now on. @throws {RaftKvError} MEMBER_NOT_FOUND, MEMBER_EXISTS; as `put`. */
-  async update(
-    name: string,
-    options: RequestOptions & { readonly peer: string },
-  ): Promise<readonly MemberInfo[]> {
+  async update(name: string, options: UpdateOptions): Promise<readonly MemberInfo[]> {
+    UPDATE_OPTIONS.check("members.update", options, name);
     const peer = toText("peer", (options as typeof options | undefined)?.peer);
     return this.#change({ kind: "update", name: toText("name", name), peer }, options);
   }
@@ -87,9 +112,11 @@ export class Members {
    * take away another one that got it later. Called again after it was done, it finds nobody.
    * @throws {RaftKvError} MEMBER_NOT_FOUND, QUORUM_AT_RISK; as `put`.
    */
-  async remove(name: string, options: ForcibleOptions = {}): Promise<readonly MemberInfo[]> {
+  async remove(name: string, options: ForcibleOptions = NO_OPTIONS): Promise<readonly MemberInfo[]> {
+    FORCIBLE_OPTIONS.check("members.remove", options, name);
     const startedMs = performance.now();
-    const members = await this.list(options);
+    const list = new MemberListCall(isLinearizable((options as MemberListOptions).consistency));
+    const members = (await this.#submit(list, options)) as readonly MemberInfo[];
     const member = members.find((one) => one.name === name);
     if (member === undefined) {
       const names = members.map((one) => one.name).join(", ");
@@ -110,7 +137,8 @@ export class Members {
    * Hands leadership over, to `to` or to whoever is best placed. Resolves with who leads then.
    * @throws {RaftKvError} MEMBER_NOT_FOUND; TRANSFER_FAILED: the leader leads on; as `put`.
    */
-  async transferLeadership(options: RequestOptions & { readonly to?: string } = {}): Promise<LeaderHint> {
+  async transferLeadership(options: TransferOptions = NO_OPTIONS): Promise<LeaderHint> {
+    TRANSFER_OPTIONS.check("members.transferLeadership", options);
     const to = options.to === undefined ? null : toText("to", options.to);
     return (await this.#submit(new LeaderTransferCall(to), options)) as LeaderHint;
   }

@@ -2,20 +2,22 @@ import { EVERYTHING, RaftKvError } from "@raftkv/protocol";
 import type { Compare, CompareRelation, RangeSelection, Txn, TxnOp } from "@raftkv/protocol";
 import { toBytes } from "./bytes.js";
 import type { Bytes, KindOf } from "./bytes.js";
-import { toKeyRange } from "./key-range.js";
+import { checkKeysAndOptions, checkRangeFields, toKeyRange } from "./key-range.js";
 import type { CheckedRange, Range } from "./key-range.js";
 import type { KeyValue } from "./key-value.js";
 import type { Lease } from "./lease.js";
-import { toCount } from "./options.js";
+import { NO_OPTIONS, OptionNames } from "./option-names.js";
+import type { NamesOf } from "./option-names.js";
+import { OF_LISTINGS, OF_WRITES, toCount } from "./options.js";
 
 /** One operation of a transaction or of an appender's batch. Made by `put`, `get` and `del`. */
 export interface Operation<K extends Bytes = Bytes> {
   readonly op: TxnOp;
   /** Whether keys in its result come back as text. */
   readonly asText: boolean;
-  /** The same for the compiler. It is never there. */
+  /** Tells the compiler the kind of the keys. It is never set. */
   readonly keys?: K;
-  /** Of a transaction in a transaction. */
+  /** Set when the operation is a nested transaction. */
   readonly nested: Transaction | null;
 }
 
@@ -62,8 +64,37 @@ export interface Selection {
   readonly maxCreateRevision?: number;
 }
 
+type GetFields = Selection & { countOnly?: boolean };
+type DeleteFields = { readonly previous?: boolean };
+
+export const PUT_NAMES: NamesOf<PutFields> = { lease: true, previous: true };
+export const SELECTION_NAMES: NamesOf<Selection> = {
+  limit: true,
+  order: true,
+  keysOnly: true,
+  minModRevision: true,
+  maxModRevision: true,
+  minCreateRevision: true,
+  maxCreateRevision: true,
+};
+
+const PUT_FIELDS = new OptionNames<PutFields>(PUT_NAMES);
+const GET_FIELDS = new OptionNames<GetFields>(
+  { ...SELECTION_NAMES, countOnly: true },
+  { ignores: [...OF_LISTINGS, ...OF_WRITES], mayBeCallback: true },
+);
+const DELETE_FIELDS = new OptionNames<DeleteFields>(
+  { previous: true },
+  { ignores: [...OF_LISTINGS, ...OF_WRITES], mayBeCallback: true },
+);
+
 /** @throws {RaftKvError} INVALID_ARGUMENT. */
-export function put<K extends Bytes>(key: K, value: Bytes, fields: PutFields = {}): Operation<KindOf<K>> {
+export function put<K extends Bytes>(
+  key: K,
+  value: Bytes,
+  fields: PutFields = NO_OPTIONS,
+): Operation<KindOf<K>> {
+  PUT_FIELDS.check("put", fields, key);
   const op: TxnOp = {
     kind: "put",
     key: toBytes("key", key),
@@ -77,8 +108,9 @@ export function put<K extends Bytes>(key: K, value: Bytes, fields: PutFields = {
 /** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function get<K extends Bytes>(
   keys: K | Range<K>,
-  selection: Selection & { countOnly?: boolean } = {},
+  selection: GetFields = NO_OPTIONS,
 ): Operation<KindOf<K>> {
+  checkKeysAndOptions("get", keys, GET_FIELDS, selection);
   const { range, asText } = toKeyRange(keys);
   const countOnly = selection.countOnly === true;
   return { op: { kind: "get", ...toSelection(range, selection, countOnly) }, asText, nested: null };
@@ -87,13 +119,14 @@ export function get<K extends Bytes>(
 /** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function del<K extends Bytes>(
   keys: K | Range<K>,
-  fields: { readonly previous?: boolean } = {},
+  fields: DeleteFields = NO_OPTIONS,
 ): Operation<KindOf<K>> {
+  checkKeysAndOptions("del", keys, DELETE_FIELDS, fields);
   const { range, asText } = toKeyRange(keys);
   return { op: { kind: "delete", range, wantPrevious: fields.previous === true }, asText, nested: null };
 }
 
-/** Nothing types a call from JavaScript. @throws {RaftKvError} INVALID_ARGUMENT. */
+/** JavaScript can pass anything as an operation. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function checkOperation(given: Operation): Operation {
   if ((given as Operation | null | undefined)?.op !== undefined) return given;
   throw new RaftKvError("INVALID_ARGUMENT", "an operation is what put(), get(), del() or txn() makes");
@@ -102,7 +135,7 @@ export function checkOperation(given: Operation): Operation {
 /** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toLeaseId(lease: Lease | number | undefined): number {
   if (lease === undefined) return 0;
-  // Nothing types a call from JavaScript, and a key without its lease would stay for good.
+  // JavaScript can pass anything here, and a key that silently missed its lease would stay for ever.
   const id: unknown = typeof lease === "number" ? lease : (lease as Lease | null)?.id;
   if (typeof id === "number") return toCount("lease", id, 0);
   throw new RaftKvError(
@@ -166,8 +199,9 @@ export interface Comparable {
   readonly lease: Comparison<number>;
 }
 
-/** Of a range: it must hold for every key in it. @throws {RaftKvError} INVALID_ARGUMENT. */
+/** A compare of a range must hold for every key in it. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function compare(keys: Bytes | Range): Comparable {
+  checkRangeFields(keys);
   const { range } = toKeyRange(keys);
   const number = (target: "version" | "create" | "mod" | "lease"): Comparison<number> =>
     new Comparison((relation, operand) => {

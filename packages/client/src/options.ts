@@ -1,6 +1,8 @@
 import { DEADLINE_MS_MAX, RaftKvError, TTL_MS_MAX } from "@raftkv/protocol";
 import type { RouteChange } from "@raftkv/protocol";
 import { toBytes } from "./bytes.js";
+import { OptionNames } from "./option-names.js";
+import type { NamesOf } from "./option-names.js";
 import { toSecureDial } from "./transport/tls-options.js";
 import type { SecureDial, TlsOptions } from "./transport/tls-options.js";
 
@@ -69,6 +71,39 @@ export interface DeleteOptions extends RequestOptions {
   readonly previous?: boolean;
 }
 
+const CONNECT_OPTIONS = new OptionNames<ConnectOptions>({
+  endpoints: true,
+  tls: true,
+  timeoutMs: true,
+  clusterId: true,
+  onMixedClusters: true,
+  signal: true,
+  clientName: true,
+  connectTimeoutMs: true,
+  headStartMs: true,
+  silenceTimeoutMs: true,
+  maxFrameBytes: true,
+  maxBufferedBytes: true,
+  sessions: true,
+  sessionTtlMs: true,
+});
+
+export const REQUEST_NAMES: NamesOf<RequestOptions> = { timeoutMs: true, signal: true };
+export const GET_NAMES: NamesOf<GetOptions> = { ...REQUEST_NAMES, consistency: true, revision: true };
+
+/** These options shape the answer of a range, and do not change which keys it has. */
+export const OF_LISTINGS = ["order", "keysOnly", "pageSize"];
+export const OF_WRITES = ["lease", "previous"];
+/** These options take a lease, a lock or a leadership. The same object may be given to the call that ends it. */
+export const OF_HOLDING = ["ttlSeconds", "marginPercent", "onLost", "wait"];
+
+export const REQUEST_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES);
+/** For the calls that end or look at something that is held. */
+export const HOLDER_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, {
+  ignores: OF_HOLDING,
+  mayBeCallback: true,
+});
+
 /** Options as they were checked, with every default filled in. */
 export interface Settings {
   /** Without `https://`, as nodes name each other too. */
@@ -90,7 +125,9 @@ export interface Settings {
 
 /** @throws {RaftKvError} INVALID_ARGUMENT, saying what is wrong and what is allowed. */
 export function toSettings(options: ConnectOptions): Settings {
-  // Nothing types a call from JavaScript: `connect()` and `connect(null)` arrive here as well.
+  // JavaScript can call `connect()`, `connect("host:port")` or `connect([…])`. They get the message about endpoints.
+  if (typeof options === "object" && options !== null && !Array.isArray(options))
+    CONNECT_OPTIONS.check("connect", options);
   const endpoints = (options as ConnectOptions | null | undefined)?.endpoints;
   if (!Array.isArray(endpoints) || endpoints.length === 0) {
     throw new RaftKvError(
@@ -164,7 +201,7 @@ export function toText(name: string, value: string | undefined): string {
   throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${JSON.stringify(value)}: a text is wanted`);
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT: a part of a route is of the wrong kind. What it may be the cluster knows. */
+/** @throws {RaftKvError} INVALID_ARGUMENT: a part of a route is of the wrong kind. The cluster checks its values. */
 export function toRoutes(routes: readonly RouteChange[]): readonly RouteChange[] {
   if (!Array.isArray(routes)) throw new RaftKvError("INVALID_ARGUMENT", "routes is no array");
   return (routes as readonly (RouteChange | undefined)[]).map((route) => ({

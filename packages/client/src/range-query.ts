@@ -5,12 +5,21 @@ import { backoffMs } from "./requests/backoff.js";
 import type { Bytes } from "./bytes.js";
 import { RangeCall } from "./calls/range-call.js";
 import type { FoundPage } from "./calls/range-call.js";
-import { ownRange, toKeyRange } from "./key-range.js";
+import { checkKeysAndOptions, ownRange, refuseSingleKey, toKeyRange } from "./key-range.js";
 import type { Range } from "./key-range.js";
 import type { KeyValue } from "./key-value.js";
-import { toSelection } from "./operations.js";
+import { SELECTION_NAMES, toSelection } from "./operations.js";
 import type { Selection } from "./operations.js";
-import { isLinearizable, toCount, toMilliseconds, toSignal } from "./options.js";
+import { OptionNames } from "./option-names.js";
+import {
+  GET_NAMES,
+  OF_LISTINGS,
+  OF_WRITES,
+  isLinearizable,
+  toCount,
+  toMilliseconds,
+  toSignal,
+} from "./options.js";
 import type { GetOptions, Settings } from "./options.js";
 import type { Requests } from "./requests/requests.js";
 
@@ -20,6 +29,16 @@ export interface RangeOptions extends GetOptions, Selection {
   /** Most keys that are asked for at once; none but the node's own limits when it is absent. */
   readonly pageSize?: number;
 }
+
+const RANGE_OPTIONS = new OptionNames<RangeOptions>(
+  { ...GET_NAMES, ...SELECTION_NAMES, pageSize: true },
+  { ignores: OF_WRITES, mayBeCallback: true },
+);
+/** A program that shows one page and the total gives both calls its `limit`. A filter by revisions would make the count wrong. */
+const COUNT_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, {
+  ignores: [...OF_LISTINGS, ...OF_WRITES, "limit"],
+  mayBeCallback: true,
+});
 
 /** What a range holds. */
 export interface RangeResult<K extends Bytes = Bytes> {
@@ -40,8 +59,14 @@ export class RangeReader {
     this.#settings = settings;
   }
 
-  /** One page after the other, as they are asked for. */
-  async *pages(keys: Bytes | Range, options: RangeOptions): AsyncGenerator<FoundPage, void, undefined> {
+  /** Reads each page when it is asked for. @param method names the caller in errors. */
+  async *pages(
+    method: string,
+    keys: Range,
+    options: RangeOptions,
+  ): AsyncGenerator<FoundPage, void, undefined> {
+    refuseSingleKey(method, keys);
+    checkKeysAndOptions(method, keys, RANGE_OPTIONS, options);
     const { range: given, asText } = toKeyRange(keys);
     const range = ownRange(given);
     const selection = toSelection(range, options);
@@ -91,7 +116,9 @@ export class RangeReader {
     }
   }
 
-  async count(keys: Bytes | Range, options: GetOptions): Promise<number> {
+  async count(keys: Range, options: GetOptions): Promise<number> {
+    refuseSingleKey("count", keys);
+    checkKeysAndOptions("count", keys, COUNT_OPTIONS, options);
     const { range, asText } = toKeyRange(keys);
     const page = {
       ...toSelection(range, {}, true),

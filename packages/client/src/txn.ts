@@ -3,6 +3,8 @@ import type { Compare, NestedTxn } from "@raftkv/protocol";
 import type { Bytes } from "./bytes.js";
 import { checkOperation } from "./operations.js";
 import type { Operation, OperationResult, Transaction } from "./operations.js";
+import { NO_OPTIONS } from "./option-names.js";
+import { REQUEST_OPTIONS } from "./options.js";
 import type { RequestOptions } from "./options.js";
 
 /** What became of a transaction. */
@@ -67,7 +69,12 @@ export class Txn<K extends Bytes = Bytes> {
    * Carries it out, all or nothing, at one revision.
    * @throws {RaftKvError} as `put`; INVALID_ARGUMENT: a key is put twice, or put and deleted; LEASE_NOT_FOUND.
    */
-  commit(options: RequestOptions = {}): Promise<TxnResult<K>> {
+  commit(options: RequestOptions = NO_OPTIONS): Promise<TxnResult<K>> {
+    try {
+      REQUEST_OPTIONS.check("commit", options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
     if (this.#commit !== null) return this.#commit(this.build(), options) as Promise<TxnResult<K>>;
     const message = "a transaction made by txn() stands in another: client.txn() makes one to commit";
     return Promise.reject(new RaftKvError("INVALID_ARGUMENT", message));
@@ -85,7 +92,7 @@ export function txn<K extends Bytes = Bytes>(): Txn<K> {
   return new Txn<K>(null);
 }
 
-/** Whoever awaits what has a `then` calls that with two functions, and would wait for ever. */
+/** `await` calls a `then` method with two functions, and would wait for ever unless one of them is called. */
 function refuseAwait(given: readonly unknown[]): void {
   const [, reject] = given;
   if (typeof reject !== "function") return;
@@ -93,8 +100,13 @@ function refuseAwait(given: readonly unknown[]): void {
   (reject as (error: unknown) => void)(new RaftKvError("INVALID_ARGUMENT", message));
 }
 
+/** A transaction may come from another copy of this library, so it is known by its method and not by its class. */
+function isTxn(given: Operation | Txn): given is Txn {
+  return typeof (given as Partial<Txn> | null | undefined)?.build === "function";
+}
+
 function toOperation(given: Operation | Txn): Operation {
-  if (!(given instanceof Txn)) return checkOperation(given);
+  if (!isTxn(given)) return checkOperation(given);
   const nested = given.build();
   const op: NestedTxn = { kind: "txn", ...nested.txn };
   return { op, asText: false, nested };

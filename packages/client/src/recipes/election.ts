@@ -6,15 +6,27 @@ import type { RecipeClient } from "./recipe-client.js";
 import type { KeyValue } from "../key-value.js";
 import type { MarginOption } from "../lease.js";
 import { compare, put } from "../operations.js";
-import { toSignal } from "../options.js";
+import { NO_OPTIONS, OptionNames } from "../option-names.js";
+import { GET_NAMES, HOLDER_OPTIONS, OF_HOLDING, REQUEST_NAMES, toSignal } from "../options.js";
 import type { GetOptions, RequestOptions } from "../options.js";
-import { Queue, giveUp, mayPass, pause } from "./queue.js";
+import { closedError } from "../requests/outcome.js";
+import { Queue, giveUp, mayPass, pause, requestOptionsOf } from "./queue.js";
 import type { Place } from "./queue.js";
 
 export interface ElectionOptions extends MarginOption {
   /** How long a leader stays that has fallen silent. 10 s. */
   readonly ttlSeconds?: number;
 }
+
+type ObserveOptions = Pick<RequestOptions, "signal">;
+
+const ELECTION_OPTIONS = new OptionNames<ElectionOptions>(
+  { ttlSeconds: true, marginPercent: true },
+  { mayBeCallback: true },
+);
+const CAMPAIGN_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, { ignores: ELECTION_OPTIONS.names });
+const LEADER_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, { ignores: OF_HOLDING });
+const OBSERVE_OPTIONS = new OptionNames<ObserveOptions>({ signal: true }, { ignores: OF_HOLDING });
 
 /** The proof that a candidate leads. */
 export interface Leadership {
@@ -33,6 +45,7 @@ export interface Leadership {
 export class Election {
   readonly name: string;
   readonly #client: RecipeClient;
+  readonly #closed: AbortSignal | null;
   readonly #queue: Queue;
   readonly #ttlSeconds: number | undefined;
   readonly #marginPercent: number | undefined;
@@ -40,8 +53,15 @@ export class Election {
   /** Where this candidate led last. */
   #place: Place | null = null;
 
-  /** Use `client.election`. */
-  constructor(client: RecipeClient, name: string, options: ElectionOptions) {
+  /** Use `client.election`. @param closed is aborted when the client is closed. */
+  constructor(
+    client: RecipeClient,
+    name: string,
+    options: ElectionOptions,
+    closed: AbortSignal | null = null,
+  ) {
+    ELECTION_OPTIONS.check("election", options, name);
+    this.#closed = closed;
     this.name = name;
     this.#client = client;
     this.#queue = new Queue(client, "election", name);
@@ -53,7 +73,9 @@ export class Election {
    * Stands, and resolves as soon as it leads. Without `timeoutMs` it waits as long as it takes.
    * @throws {RaftKvError} TIMEOUT; INVALID_ARGUMENT: it stands or leads already.
    */
-  async campaign(value: Bytes = "", options: RequestOptions = {}): Promise<Leadership> {
+  async campaign(value: Bytes = "", options: RequestOptions = NO_OPTIONS): Promise<Leadership> {
+    CAMPAIGN_OPTIONS.check("campaign", options, value);
+    this.#refuseOtherTerms(options as ElectionOptions);
     if (this.#isWaiting || (this.#place !== null && this.#place.lease.remainingMs > 0)) {
       const message = `this candidate of ${this.#label} stands or leads already: client.election() makes another`;
       throw new RaftKvError("INVALID_ARGUMENT", message);
@@ -76,14 +98,15 @@ export class Election {
   }
 
   /** Changes the leader's value. @throws {RaftKvError} LEASE_NOT_FOUND: this candidate does not lead; as `put`. */
-  async proclaim(value: Bytes, options: RequestOptions = {}): Promise<void> {
+  async proclaim(value: Bytes, options: RequestOptions = NO_OPTIONS): Promise<void> {
+    HOLDER_OPTIONS.check("proclaim", options, value);
     if (this.#place !== null) {
       const { key, lease, token } = this.#place;
       const { succeeded } = await this.#client
         .txn()
         .if(compare(key).createRevision.equals(token))
         .then(put(key, value, { lease }))
-        .commit(options);
+        .commit(requestOptionsOf(options));
       if (succeeded) return;
     }
     throw new RaftKvError("LEASE_NOT_FOUND", `${this.#label} is not led by this candidate`);
@@ -93,23 +116,27 @@ export class Election {
    * Lets the next candidate lead. It does nothing while this one does not lead.
    * @throws {RaftKvError} as `put`; the next one then leads when the lease expires.
    */
-  async resign(options: RequestOptions = {}): Promise<void> {
+  async resign(options: RequestOptions = NO_OPTIONS): Promise<void> {
+    HOLDER_OPTIONS.check("resign", options);
     if (this.#place !== null) await giveUp(this.#place.lease, options);
   }
 
   /** Gives the leader's key and value, or null when nobody leads. @throws {RaftKvError} as `get`. */
-  async leader(options: GetOptions = {}): Promise<KeyValue<string> | null> {
-    const { places } = await this.#queue.places(options);
+  async leader(options: GetOptions = NO_OPTIONS): Promise<KeyValue<string> | null> {
+    LEADER_OPTIONS.check("leader", options);
+    const { consistency = "linearizable", revision = 0 } = options;
+    const { places } = await this.#queue.places({ ...requestOptionsOf(options), consistency, revision });
     return places[0] ?? null;
   }
 
   /**
-   * Who leads now, and then every change of the leader or of its value, in their order. It goes on until the loop is left or the signal ends it, also while no
-   * node serves. A loop that is so slow that what it has still to see is compacted goes on with who leads then.
+   * Gives the current leader, and then every change of the leader or its value, in order and through outages. It ends
+   * without an error when the client is closed. A loop that falls behind a compaction goes on with whoever leads then.
+   * @throws {RaftKvError} CLOSED: the client was closed before the loop began. Or the signal's reason.
    */
-  async *observe(
-    options: Pick<RequestOptions, "signal"> = {},
-  ): AsyncGenerator<KeyValue<string>, void, undefined> {
+  async *observe(options: ObserveOptions = NO_OPTIONS): AsyncGenerator<KeyValue<string>, void, undefined> {
+    OBSERVE_OPTIONS.check("observe", options);
+    if (this.#isClosed()) throw closedError();
     const signal = toSignal(options.signal) ?? new AbortController().signal;
     let told = 0;
     for (let tries = 0; ; tries += 1) {
@@ -121,8 +148,9 @@ export class Election {
           yield leader;
         }
       } catch (error) {
-        if (signal.aborted || !mayPass(error)) throw error;
+        if (signal.aborted || !(mayPass(error) || this.#isClosed())) throw error;
       }
+      if (this.#isClosed()) return;
       await pause(tries, signal);
     }
   }
@@ -143,6 +171,19 @@ export class Election {
       const [leader] = queue.values();
       if (leader !== undefined) yield leader;
     }
+  }
+
+  #isClosed(): boolean {
+    return this.#closed?.aborted === true;
+  }
+
+  /** One object may serve the election and its campaign. A value that only the campaign is given would do nothing. */
+  #refuseOtherTerms({ marginPercent, ttlSeconds }: ElectionOptions): void {
+    const refuse = (name: string): never => {
+      throw new RaftKvError("INVALID_ARGUMENT", `campaign() has no option "${name}": election() takes it`);
+    };
+    if ((ttlSeconds ?? this.#ttlSeconds) !== this.#ttlSeconds) refuse("ttlSeconds");
+    if ((marginPercent ?? this.#marginPercent) !== this.#marginPercent) refuse("marginPercent");
   }
 
   get #label(): string {

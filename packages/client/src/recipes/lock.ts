@@ -3,6 +3,8 @@ import { takeTurn, tryTurn } from "./candidate.js";
 import type { Candidacy } from "./candidate.js";
 import type { RecipeClient } from "./recipe-client.js";
 import type { MarginOption } from "../lease.js";
+import { NO_OPTIONS, OptionNames } from "../option-names.js";
+import { HOLDER_OPTIONS, REQUEST_NAMES } from "../options.js";
 import type { RequestOptions } from "../options.js";
 import { Queue, giveUp } from "./queue.js";
 import type { Place } from "./queue.js";
@@ -22,6 +24,13 @@ export interface TryLockOptions extends Omit<LockOptions, "wait"> {
   /** Gives null when somebody has the lock. Each request has the `timeoutMs` of `connect`; the one given here covers them all. */
   readonly wait: false;
 }
+
+const LOCK_OPTIONS = new OptionNames<LockOptions | TryLockOptions>({
+  ...REQUEST_NAMES,
+  ttlSeconds: true,
+  marginPercent: true,
+  wait: true,
+});
 
 /** A lock that is held. */
 export class Lock {
@@ -58,7 +67,8 @@ export class Lock {
    * Hands the lock to the next waiter. It does nothing for a lost lock.
    * @throws {RaftKvError} as `put`; the lock is then free when its lease expires.
    */
-  async release(options: RequestOptions = {}): Promise<void> {
+  async release(options: RequestOptions = NO_OPTIONS): Promise<void> {
+    HOLDER_OPTIONS.check("release", options);
     await giveUp(this.#place.lease, options);
   }
 }
@@ -69,6 +79,7 @@ export async function acquire(
   name: string,
   options: LockOptions | TryLockOptions,
 ): Promise<Lock | null> {
+  LOCK_OPTIONS.check("lock", options, name);
   if (options.wait !== false) return waitForLock(client, name, options);
   const late = `nobody told whether lock ${JSON.stringify(name)} is free`;
   const place = await tryTurn(client, { ...candidacyFor(client, name, options), late }, options);
@@ -97,6 +108,7 @@ export async function withLock<T>(
   if (typeof work !== "function") {
     throw new RaftKvError("INVALID_ARGUMENT", `work is ${typeof work}: a function is wanted`);
   }
+  LOCK_OPTIONS.check("withLock", options, name);
   // JavaScript can pass this although the types forbid it, and the work must not run without the lock.
   if (options.wait === false) {
     throw new RaftKvError("INVALID_ARGUMENT", "withLock() waits for the lock: lock() takes `wait: false`");

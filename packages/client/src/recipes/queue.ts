@@ -62,6 +62,11 @@ export class Queue {
   }
 }
 
+/** Takes the options of a request from an object that may hold others, which the next call would refuse. */
+export function requestOptionsOf({ signal, timeoutMs }: RequestOptions): RequestOptions {
+  return { ...(signal === undefined ? {} : { signal }), ...(timeoutMs === undefined ? {} : { timeoutMs }) };
+}
+
 /** Gives a place up by revoking its lease. A lease that is gone already is no error. */
 export async function giveUp(lease: Lease, options: RequestOptions): Promise<void> {
   try {

@@ -1,161 +1,198 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { delay, performance } from "@raftkv/protocol/timers";
-import { backoffMs } from "../requests/backoff.js";
-import { toBytes } from "../bytes.js";
-import type { Bytes, KindOf } from "../bytes.js";
-import type { RecipeClient } from "./recipe-client.js";
-import { KeyValue } from "../key-value.js";
-import type { Lease } from "../lease.js";
-import { compare, del, get, put, toLeaseId } from "../operations.js";
-import type { Operation } from "../operations.js";
+import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { RequestOptions } from "../options.js";
-import type { TxnResult } from "../txn.js";
+import { closedError } from "../requests/outcome.js";
+import { whenAborted } from "../requests/when-aborted.js";
+import type { KeyTurns, Turn } from "./key-turns.js";
+import type { RecipeClient } from "./recipe-client.js";
+import { Attempt } from "./stm-attempt.js";
+import type { StmBody } from "./stm-attempt.js";
 
-/** Pauses between tries, so that those who changed the same keys do not meet again. */
-const CONFLICT_MS = { first: 2, last: 200 };
-/** What a run asks has so long, also when the deadline is nearer: a commit that is cut off has an unknown outcome. */
-const REQUEST_MS_MIN = 100;
+/** A read has this long even when the deadline is nearer, since the deadline interrupts no run. */
+const READ_MS_MIN = 100;
+/** A commit has this long even when the deadline is nearer: one that is cut off has an unknown outcome (C1). */
+const COMMIT_MS_MIN = 1_000;
+/** A body keeps its turn for at least this long. */
+const TURN_MS_MIN = 100;
+/** A body or a commit is overdue when it takes this many times as long as the run before. */
+const OVERDUE_FACTOR = 4;
+/** The longest pause, in runs, grows by this factor with each loss. A few losses then spread a hundred clients apart. */
+const PAUSE_GROWTH = 4;
+const PAUSE_RUNS_MAX = 64;
+/** No pause and no turn takes more than this share of the time. */
+const TIME_SHARE_MAX = 1 / 4;
+/** After so many losses a transaction is urgent: others of its client do not overtake it any more. */
+const URGENT_LOSSES = 2;
+/** After so many losses in one turn, to other clients, a transaction lets those behind it try. */
+const LOSSES_IN_TURN_MAX = 4;
 
-/** What the body of `client.stm` reads and writes by. */
-export interface Stm {
-  /**
-   * A key as it stood when the first one was read, or as this transaction has put it: its revisions and its version are 0 then.
-   * @throws {RaftKvError} as `client.get`.
-   */
-  get<K extends Bytes>(key: K): Promise<KeyValue<KindOf<K>> | null>;
-  /** Written at the end, if at all. @throws {RaftKvError} INVALID_ARGUMENT. */
-  put(key: Bytes, value: Bytes, fields?: { readonly lease?: Lease | number }): void;
-  /** The same. */
-  delete(key: Bytes): void;
+/** What the transactions of a client have in common. */
+export interface StmContext {
+  readonly client: RecipeClient;
+  /** All namespaces of a client share the turns. */
+  readonly turns: KeyTurns;
+  /** The namespace's prefix as Latin-1, which tells its keys from those of other namespaces. */
+  readonly prefix: string;
+  /** Aborted when the client is closed. */
+  readonly closed: AbortSignal;
+  /** The `timeoutMs` of `connect`. */
+  readonly requestTimeoutMs: number;
 }
 
-export type StmBody<Result> = (tx: Stm) => Promise<Result> | Result;
+interface Patience {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | null;
+}
 
-/** Runs `body`, and writes what it wrote if all that it has read still stands; else once more, until its time is over. Nothing is locked. */
+/**
+ * Runs `body`, and commits its writes if all that it has read is unchanged. Otherwise it runs it again, until the time is up.
+ *
+ * The first run never waits. A transaction that lost takes turns with the others of its client that want the same keys.
+ * Clients cannot see each other's turns, so between them a random pause that grows with each loss does that job.
+ */
 export async function transact<Result>(
-  client: RecipeClient,
+  context: StmContext,
   body: StmBody<Result>,
-  { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal | null },
+  patience: Patience,
 ): Promise<Result> {
   if (typeof body !== "function") {
     throw new RaftKvError("INVALID_ARGUMENT", `the body is ${typeof body}: a function is wanted`);
   }
-  const endMs = performance.now() + timeoutMs;
-  const options = (): RequestOptions => {
-    const leftMs = Math.max(endMs - performance.now(), Math.min(timeoutMs, REQUEST_MS_MIN));
-    return signal === null ? { timeoutMs: leftMs } : { timeoutMs: leftMs, signal };
-  };
-  for (let tries = 1; ; tries += 1) {
-    signal?.throwIfAborted();
-    const done = await new Attempt(client, options).run(body);
-    if (done !== null) return done.result;
-    const delayMs = backoffMs(tries - 1, CONFLICT_MS);
-    if (performance.now() + delayMs >= endMs) {
-      const message = `others changed what the transaction had read, ${tries} times within ${timeoutMs} ms: nothing was written`;
-      throw new RaftKvError("TIMEOUT", message);
-    }
-    await delay(delayMs);
-  }
+  return new Contender(context, patience).run(body);
 }
 
-/** One run of a body. */
-class Attempt implements Stm {
-  readonly #client: RecipeClient;
-  readonly #options: () => RequestOptions;
-  /** The first read, at whose revision all others are. */
-  #first: Promise<TxnResult> | null = null;
-  /** What was read, by the keys' names. The arrays that were passed in may have become something else by the commit. */
-  readonly #reads = new Map<string, KeyValue | null>();
-  /** The last write of each key; without a value it is deleted. */
-  readonly #writes = new Map<string, { readonly operation: Operation; readonly kv: KeyValue | null }>();
-  /** Why something could not be read. Whatever the body makes of that, taken for missing it must not decide what is written. */
-  #failure: Error | null = null;
-  #isOver = false;
+/** One call of `stm`, over all its runs. */
+class Contender {
+  readonly #context: StmContext;
+  readonly #timeoutMs: number;
+  readonly #signal: AbortSignal | null;
+  readonly #endMs: number;
+  #turn: Turn | null = null;
+  #losses = 0;
+  #lossesInTurn = 0;
+  /** How long the last run took, with its commit. */
+  #runMs = 0;
 
-  constructor(client: RecipeClient, options: () => RequestOptions) {
-    this.#client = client;
-    this.#options = options;
+  constructor(context: StmContext, { signal, timeoutMs }: Patience) {
+    this.#context = context;
+    this.#timeoutMs = timeoutMs;
+    this.#signal = signal;
+    this.#endMs = performance.now() + timeoutMs;
   }
 
-  /** Null: nothing was written, and another run may come further. */
-  async run<Result>(body: StmBody<Result>): Promise<{ readonly result: Awaited<Result> } | null> {
-    let result: Awaited<Result>;
+  async run<Result>(body: StmBody<Result>): Promise<Result> {
+    const { client, prefix } = this.#context;
+    const readMsMin = Math.min(this.#timeoutMs, READ_MS_MIN);
     try {
-      result = await body(this);
-      if (this.#failure !== null) throw this.#failure;
-    } catch (error) {
-      // The revision that it reads is gone: the next run reads a later one.
-      if (this.#failure instanceof RaftKvError && this.#failure.code === "COMPACTED") return null;
-      throw error;
-    } finally {
-      this.#isOver = true;
-    }
-    return (await this.#commit()) ? { result } : null;
-  }
-
-  async get<K extends Bytes>(key: K): Promise<KeyValue<KindOf<K>> | null> {
-    const name = this.#nameOf(key);
-    const written = this.#writes.get(name);
-    let kv = written?.kv ?? null;
-    if (written === undefined) {
-      const known = this.#reads.get(name);
-      kv = known === undefined ? await this.#read(key) : known;
-      this.#reads.set(name, kv);
-    }
-    return kv === null ? null : new KeyValue(key as unknown as KindOf<K>, new Uint8Array(kv.value), kv);
-  }
-
-  put(key: Bytes, value: Bytes, fields: { readonly lease?: Lease | number } = {}): void {
-    const name = this.#nameOf(key);
-    const bytes = new Uint8Array(toBytes("value", value));
-    const operation = put(keyOf(name), bytes, fields);
-    const facts = { createRevision: 0, modRevision: 0, version: 0, lease: toLeaseId(fields.lease) };
-    this.#writes.set(name, { operation, kv: new KeyValue(key, bytes, facts) });
-  }
-
-  delete(key: Bytes): void {
-    const name = this.#nameOf(key);
-    this.#writes.set(name, { operation: del(keyOf(name)), kv: null });
-  }
-
-  /** False: something that was read has changed, and nothing was written. */
-  async #commit(): Promise<boolean> {
-    // All that was read was so at one revision.
-    if (this.#writes.size === 0) return true;
-    const unchanged = [...this.#reads].map(([name, found]) =>
-      compare(keyOf(name)).modRevision.equals(found?.modRevision ?? 0),
-    );
-    const operations = [...this.#writes.values()].map(({ operation }) => operation);
-    const txn = this.#client.txn().if(...unchanged);
-    const { succeeded } = await txn.then(...operations).commit(this.#options());
-    return succeeded;
-  }
-
-  async #read(key: Bytes): Promise<KeyValue | null> {
-    try {
-      if (this.#first !== null) {
-        const { revision } = await this.#first;
-        return await this.#client.get(key, { ...this.#options(), revision });
+      for (;;) {
+        this.#signal?.throwIfAborted();
+        const startedMs = performance.now();
+        const attempt = new Attempt(client, () => this.#requestOptions(readMsMin));
+        const done = await this.#limitTurn(attempt.run(body));
+        if (done !== null && (await this.#commit(attempt))) return done.result;
+        this.#runMs = Math.max(1, performance.now() - startedMs);
+        this.#losses += 1;
+        await this.#awaitNextRun(attempt.keys(prefix));
       }
-      this.#first = this.#client.txn().then(get(key)).commit(this.#options());
-      const [result] = (await this.#first).results;
-      return result?.kind === "get" ? result.kv : null;
-    } catch (error) {
-      this.#failure ??= error as Error;
-      throw error;
+    } finally {
+      this.#leave();
     }
   }
 
-  /** The same for a key as text and as bytes. */
-  #nameOf(key: Bytes): string {
-    if (this.#isOver) {
-      const message = "the transaction is over: its body has to wait for everything that it begins";
-      throw new RaftKvError("INVALID_ARGUMENT", message);
-    }
-    return Buffer.from(toBytes("key", key)).toString("latin1");
+  get #leftMs(): number {
+    return this.#endMs - performance.now();
   }
-}
 
-function keyOf(name: string): Uint8Array {
-  return Buffer.from(name, "latin1");
+  /** The time for waiting. It ends one run before the deadline, so that the last run can end by then. */
+  get #spareMs(): number {
+    return this.#leftMs - this.#runMs;
+  }
+
+  #requestOptions(msMin: number): RequestOptions {
+    const timeoutMs = Math.max(this.#leftMs, msMin);
+    return this.#signal === null ? { timeoutMs } : { timeoutMs, signal: this.#signal };
+  }
+
+  /** An overdue body loses its turn and goes on without. It may be waiting for a transaction that stands behind it. */
+  async #limitTurn<T>(running: Promise<T>): Promise<T> {
+    if (this.#turn === null) return running;
+    const overdueMs = Math.max(TURN_MS_MIN, OVERDUE_FACTOR * this.#runMs);
+    const timer = setTimeout(() => this.#leave(), Math.min(overdueMs, this.#timeoutMs * TIME_SHARE_MAX));
+    try {
+      return await running;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  /** Resolves with false when nothing was written. An error of the commit passes unchanged, OUTCOME_UNKNOWN above all. */
+  async #commit(attempt: Attempt): Promise<boolean> {
+    const { prefix, requestTimeoutMs, turns } = this.#context;
+    // Only a first run gives way, and only if it has the time to wait.
+    const mayGiveWay = this.#losses === 0 && attempt.hasRead && this.#leftMs > this.#timeoutMs / 2;
+    if (mayGiveWay && turns.isClaimed(attempt.keys(prefix))) return false;
+    const overdueMs = Math.max(COMMIT_MS_MIN, OVERDUE_FACTOR * this.#runMs);
+    return attempt.commit(this.#requestOptions(Math.min(overdueMs, requestTimeoutMs)));
+  }
+
+  /** @throws {RaftKvError} TIMEOUT: no time is left for another run. Every run so far is known to have written nothing. */
+  async #awaitNextRun(keys: ReadonlyMap<string, boolean>): Promise<void> {
+    if (this.#turn !== null) {
+      this.#lossesInTurn += 1;
+      // Others may write its keys while it pauses.
+      this.#turn.isUrgent = false;
+    }
+    if (this.#lossesInTurn >= LOSSES_IN_TURN_MAX) this.#leave();
+    const runs = Math.min(PAUSE_GROWTH ** (this.#losses - 1), PAUSE_RUNS_MAX);
+    await this.#wait(Math.random() * Math.min(runs * this.#runMs, this.#spareMs * TIME_SHARE_MAX), null);
+    this.#turn ??= this.#context.turns.join(keys);
+    this.#turn.isUrgent = this.#losses >= URGENT_LOSSES;
+    const mayRun = await this.#awaitTurn(this.#turn);
+    if (mayRun && this.#leftMs > 0) return;
+    const lost = this.#losses === 1 ? "once" : `${this.#losses} times`;
+    const message = `the transaction lost its keys to others ${lost}, and its ${this.#timeoutMs} ms allow no further run: nothing was written`;
+    throw new RaftKvError("TIMEOUT", message);
+  }
+
+  /** Resolves with false when the time is up first. */
+  async #awaitTurn(turn: Turn): Promise<boolean> {
+    if (turn.blockedIn === 0) return true;
+    const { turns } = this.#context;
+    const before = new Set(turns.inFrontOf(turn));
+    await this.#wait(this.#spareMs / 2, turn);
+    if (turn.blockedIn === 0) return true;
+    // The lines stood still for half of the time. Their holders may have far more time than this transaction has.
+    if (turns.inFrontOf(turn).every((other) => before.has(other))) {
+      this.#leave();
+      return true;
+    }
+    await this.#wait(this.#spareMs, turn);
+    return turn.blockedIn === 0;
+  }
+
+  /** Waits for `ms`, or until `turn` is granted. @throws {RaftKvError} CLOSED. Or the signal's reason. */
+  async #wait(ms: number, turn: Turn | null): Promise<void> {
+    const { closed } = this.#context;
+    const signals = this.#signal === null ? [closed] : [closed, this.#signal];
+    if (ms >= 1 && !signals.some(({ aborted }) => aborted)) {
+      await new Promise<void>((resolve) => {
+        const wake = (): void => {
+          clearTimeout(timer);
+          for (const forget of listening) forget();
+          resolve();
+        };
+        const timer = setTimeout(wake, ms);
+        const listening = signals.map((signal) => whenAborted(signal, wake));
+        if (turn !== null) turn.onGranted = wake;
+      });
+    }
+    this.#signal?.throwIfAborted();
+    if (closed.aborted) throw closedError();
+  }
+
+  #leave(): void {
+    if (this.#turn !== null) this.#context.turns.leave(this.#turn);
+    this.#turn = null;
+    this.#lossesInTurn = 0;
+  }
 }

@@ -1,0 +1,55 @@
+import type { AppenderOptions } from "./appender.js";
+import type { AttachOptions, LeaseOptions } from "./lease.js";
+import { PUT_NAMES } from "./operations.js";
+import type { PutFields } from "./operations.js";
+import { OptionNames } from "./option-names.js";
+import type { NamesOf } from "./option-names.js";
+import { GET_NAMES, OF_LISTINGS, OF_WRITES, REQUEST_NAMES } from "./options.js";
+import type { DeleteOptions, GetOptions, RequestOptions } from "./options.js";
+import type { WatchOptions } from "./watch/watch.js";
+
+// These are the options of the calls that `Client` checks itself. The recipes, ranges and members have their own lists.
+
+export interface PutOptions extends RequestOptions, PutFields {}
+
+export const PUT_OPTIONS = new OptionNames<PutOptions>({ ...REQUEST_NAMES, ...PUT_NAMES });
+
+export const GET_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, {
+  ignores: [...OF_LISTINGS, ...OF_WRITES, "limit"],
+  mayBeCallback: true,
+});
+
+/** It ignores neither `limit` nor `revision`: whoever gives one of them expects fewer keys to be deleted. */
+export const DELETE_OPTIONS = new OptionNames<DeleteOptions>(
+  { ...REQUEST_NAMES, previous: true },
+  { ignores: [...OF_LISTINGS, ...OF_WRITES], mayBeCallback: true },
+);
+
+export const WATCH_OPTIONS = new OptionNames<WatchOptions>(
+  {
+    fromRevision: true,
+    previous: true,
+    noPut: true,
+    noDelete: true,
+    signal: true,
+    maxQueuedBytes: true,
+    onDisconnected: true,
+    onConnected: true,
+  },
+  { ignores: [...OF_LISTINGS, ...OF_WRITES], mayBeCallback: true },
+);
+
+export const APPENDER_OPTIONS = new OptionNames<AppenderOptions>({
+  pipelineSize: true,
+  defaultCallback: true,
+  batchTimeoutMs: true,
+});
+
+const ATTACH_NAMES: NamesOf<AttachOptions> = { ...REQUEST_NAMES, marginPercent: true, onLost: true };
+
+export const LEASE_OPTIONS = new OptionNames<LeaseOptions>({ ...ATTACH_NAMES, ttlSeconds: true });
+
+export const ATTACH_OPTIONS = new OptionNames<AttachOptions>(ATTACH_NAMES, {
+  ignores: ["ttlSeconds"],
+  mayBeCallback: true,
+});

@@ -1,0 +1,144 @@
+import { RaftKvError } from "@raftkv/protocol";
+import { toBytes } from "../bytes.js";
+import type { Bytes, KindOf } from "../bytes.js";
+import type { RecipeClient } from "./recipe-client.js";
+import { KeyValue } from "../key-value.js";
+import type { Lease } from "../lease.js";
+import { compare, del, get, put, toLeaseId } from "../operations.js";
+import type { Operation } from "../operations.js";
+import { NO_OPTIONS, OptionNames } from "../option-names.js";
+import type { RequestOptions } from "../options.js";
+import type { TxnResult } from "../txn.js";
+
+type StmPutFields = NonNullable<Parameters<Stm["put"]>[2]>;
+
+const PUT_FIELDS = new OptionNames<StmPutFields>({ lease: true }, { ignores: ["previous"] });
+
+/** The body of `client.stm` reads and writes through this. */
+export interface Stm {
+  /**
+   * Gives a key as it stood at the first read. A key that this transaction has put has 0 for its revisions and version.
+   * @throws {RaftKvError} as `client.get`.
+   */
+  get<K extends Bytes>(key: K): Promise<KeyValue<KindOf<K>> | null>;
+  /** Takes effect at the commit. @throws {RaftKvError} INVALID_ARGUMENT. */
+  put(key: Bytes, value: Bytes, fields?: { readonly lease?: Lease | number }): void;
+  /** Takes effect at the commit. */
+  delete(key: Bytes): void;
+}
+
+export type StmBody<Result> = (tx: Stm) => Promise<Result> | Result;
+
+/** One run of a body. */
+export class Attempt implements Stm {
+  readonly #client: RecipeClient;
+  readonly #options: () => RequestOptions;
+  /** The first read fixes the revision of all others. */
+  #first: Promise<TxnResult> | null = null;
+  /** What was read, by the keys' names. Names are copies, since the caller may reuse its arrays before the commit. */
+  readonly #reads = new Map<string, KeyValue | null>();
+  /** The last write of each key; without a value it is deleted. */
+  readonly #writes = new Map<string, { readonly operation: Operation; readonly kv: KeyValue | null }>();
+  /** The error of a failed read. It forbids the commit even if the body catches it, and takes the key for missing. */
+  #failure: Error | null = null;
+  #isOver = false;
+
+  constructor(client: RecipeClient, options: () => RequestOptions) {
+    this.#client = client;
+    this.#options = options;
+  }
+
+  /** Runs the body, and writes nothing yet. Resolves with null when the run must be repeated. */
+  async run<Result>(body: StmBody<Result>): Promise<{ readonly result: Awaited<Result> } | null> {
+    let result: Awaited<Result>;
+    try {
+      result = await body(this);
+      if (this.#failure !== null) throw this.#failure;
+    } catch (error) {
+      // The revision that it reads is gone: the next run reads a later one.
+      if (this.#failure instanceof RaftKvError && this.#failure.code === "COMPACTED") return null;
+      throw error;
+    } finally {
+      this.#isOver = true;
+    }
+    return { result };
+  }
+
+  get hasRead(): boolean {
+    return this.#reads.size > 0;
+  }
+
+  /** Gives the names of all keys that were touched, behind `prefix`, each with whether it is written. */
+  keys(prefix: string): Map<string, boolean> {
+    const names = [...this.#reads.keys(), ...this.#writes.keys()];
+    return new Map(names.map((name) => [prefix + name, this.#writes.has(name)]));
+  }
+
+  async get<K extends Bytes>(key: K): Promise<KeyValue<KindOf<K>> | null> {
+    const name = this.#nameOf(key);
+    const written = this.#writes.get(name);
+    let kv = written?.kv ?? null;
+    if (written === undefined) {
+      const known = this.#reads.get(name);
+      kv = known === undefined ? await this.#read(key) : known;
+      this.#reads.set(name, kv);
+    }
+    return kv === null ? null : new KeyValue(key as unknown as KindOf<K>, new Uint8Array(kv.value), kv);
+  }
+
+  put(key: Bytes, value: Bytes, fields: StmPutFields = NO_OPTIONS): void {
+    PUT_FIELDS.check("tx.put", fields, key);
+    const name = this.#nameOf(key);
+    const bytes = new Uint8Array(toBytes("value", value));
+    const lease = toLeaseId(fields.lease);
+    const operation = put(keyOf(name), bytes, { lease });
+    const facts = { createRevision: 0, modRevision: 0, version: 0, lease };
+    this.#writes.set(name, { operation, kv: new KeyValue(key, bytes, facts) });
+  }
+
+  delete(key: Bytes): void {
+    const name = this.#nameOf(key);
+    this.#writes.set(name, { operation: del(keyOf(name)), kv: null });
+  }
+
+  /** Resolves with false when something that was read has changed, and nothing was written. */
+  async commit(options: RequestOptions): Promise<boolean> {
+    // All reads were of one revision, so without writes there is nothing to check.
+    if (this.#writes.size === 0) return true;
+    const unchanged = [...this.#reads].map(([name, found]) =>
+      compare(keyOf(name)).modRevision.equals(found?.modRevision ?? 0),
+    );
+    const operations = [...this.#writes.values()].map(({ operation }) => operation);
+    const txn = this.#client.txn().if(...unchanged);
+    const { succeeded } = await txn.then(...operations).commit(options);
+    return succeeded;
+  }
+
+  async #read(key: Bytes): Promise<KeyValue | null> {
+    try {
+      if (this.#first !== null) {
+        const { revision } = await this.#first;
+        return await this.#client.get(key, { ...this.#options(), revision });
+      }
+      this.#first = this.#client.txn().then(get(key)).commit(this.#options());
+      const [result] = (await this.#first).results;
+      return result?.kind === "get" ? result.kv : null;
+    } catch (error) {
+      this.#failure ??= error as Error;
+      throw error;
+    }
+  }
+
+  /** A key has the same name whether it is given as text or as bytes. */
+  #nameOf(key: Bytes): string {
+    if (this.#isOver) {
+      const message = "the transaction is over: its body has to wait for everything that it begins";
+      throw new RaftKvError("INVALID_ARGUMENT", message);
+    }
+    return Buffer.from(toBytes("key", key)).toString("latin1");
+  }
+}
+
+function keyOf(name: string): Uint8Array {
+  return Buffer.from(name, "latin1");
+}

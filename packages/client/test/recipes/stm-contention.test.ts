@@ -1,0 +1,246 @@
+import { setTimeout as delay } from "node:timers/promises";
+import type { Client, RequestOptions, Stm } from "@raftkv/client";
+import { Op } from "@raftkv/protocol";
+import { expect } from "chai";
+import { fakeCluster } from "../support/fake-cluster.js";
+import type { FakeCluster } from "../support/fake-cluster.js";
+import { holdBack } from "../support/held-requests.js";
+import type { HeldRequests } from "../support/held-requests.js";
+import { cleanUp, failure, until } from "../support/help.js";
+
+/** No test waits for this to pass. */
+const PATIENT = { timeoutMs: 600_000 };
+
+describe("client.stm under contention", () => {
+  let cluster: FakeCluster;
+  let client: Client;
+  let runs: number;
+
+  beforeEach(async () => {
+    cluster = await fakeCluster();
+    client = await cluster.connect(PATIENT);
+    runs = 0;
+  });
+  afterEach(cleanUp);
+
+  const numberAt = async (key: string): Promise<number> => Number((await client.get(key))?.text() ?? 0);
+  const times = <T>(count: number, make: (at: number) => T): T[] =>
+    Array.from({ length: count }, (_, at) => make(at));
+
+  async function add(tx: Stm, key: string, amount = 1): Promise<void> {
+    tx.put(key, String(Number((await tx.get(key))?.text() ?? 0) + amount));
+  }
+
+  function raise(by: Client, key: string, options: RequestOptions = {}): Promise<void> {
+    return by.stm((tx) => {
+      runs += 1;
+      return add(tx, key);
+    }, options);
+  }
+
+  /** Loses its first run at `key`, and calls `inTurn` in its second, which has the turn. */
+  function withTurn(key: string, inTurn: () => Promise<unknown>): Promise<void> {
+    let run = 0;
+    return client.stm(async (tx) => {
+      run += 1;
+      await add(tx, key);
+      if (run === 1) cluster.state.put(key, "0");
+      if (run === 2) await inTurn();
+    });
+  }
+
+  /** Loses its first run at `key`, and so has to wait for whoever has the turn. */
+  function loser(key: string, options: RequestOptions = {}): Promise<void> {
+    let hasLost = false;
+    return client.stm(async (tx) => {
+      runs += 1;
+      await add(tx, key);
+      if (!hasLost) cluster.state.put(key, String(await numberAt(key)));
+      hasLost = true;
+    }, options);
+  }
+
+  for (const count of [30, 100]) {
+    it(`${count} increments in one client and its namespaces take about two runs each`, async () => {
+      await Promise.all(
+        times(count, (at) => (at % 2 === 0 ? raise(client, "n/k") : raise(client.namespace("n/"), "k"))),
+      );
+      expect(await numberAt("n/k")).to.equal(count);
+      expect(runs).to.be.at.most(3 * count);
+    });
+  }
+
+  it("100 increments in four clients take no more than one run a client each, beside their first", async () => {
+    const clients = await Promise.all(times(4, () => cluster.connect(PATIENT)));
+    await Promise.all(clients.flatMap((one) => times(25, () => raise(one, "k"))));
+    expect(await numberAt("k")).to.equal(100);
+    expect(runs).to.be.at.most(500);
+  });
+
+  it("transfers whose keys cross all get through", async () => {
+    const keys = ["a", "b", "c"];
+    const transfer = (at: number): Promise<void> =>
+      client.stm(async (tx) => {
+        runs += 1;
+        await add(tx, keys[at % 3] as string, -1);
+        await add(tx, keys[(at + 1 + (at % 2)) % 3] as string, 1);
+      });
+    await Promise.all(times(30, transfer));
+    expect(await Promise.all(keys.map(numberAt))).to.deep.equal([0, 0, 0]);
+    expect(runs).to.be.at.most(120);
+  });
+
+  it("a body may wait for a transaction that stands behind it", async () => {
+    await withTurn("a", () => loser("a"));
+    expect(await numberAt("a")).to.equal(2);
+  });
+
+  it("two bodies may each wait for a transaction that stands behind the other", async () => {
+    let inTurn = 0;
+    const cross = (own: string, other: string): Promise<void> =>
+      withTurn(own, async () => {
+        inTurn += 1;
+        await until("both have their turn", () => inTurn === 2);
+        await loser(other);
+      });
+    await Promise.all([cross("a", "b"), cross("b", "a")]);
+    expect([await numberAt("a"), await numberAt("b")]).to.deep.equal([2, 2]);
+  });
+
+  it("a slow transaction gets through a stream of quick ones", async () => {
+    let isDone = false;
+    const stream = async (): Promise<void> => {
+      for (;;) {
+        await raise(client, "k");
+        if (isDone) return;
+      }
+    };
+    const streaming = stream();
+    await client.stm(async (tx) => {
+      await add(tx, "k");
+      // The stream begins two more runs meanwhile, unless it gives way.
+      const before = runs;
+      for (let reads = 0; reads < 10 && runs < before + 2; reads += 1) await client.get("other");
+    });
+    isDone = true;
+    await streaming;
+  });
+
+  it("a body that throws in its turn hands the turn on", async () => {
+    const error = new Error("sold out");
+    expect(await withTurn("k", () => Promise.reject(error)).catch((caught: unknown) => caught)).to.equal(
+      error,
+    );
+    await loser("k");
+    expect(await numberAt("k")).to.equal(1);
+  });
+
+  describe("behind a turn whose commit gets no answer", () => {
+    let holder: Promise<void>;
+
+    beforeEach(async () => {
+      const serve = cluster.state.script();
+      let isCommitLost = false;
+      holder = withTurn("k", async () => {
+        cluster.leader.script = () => {
+          cluster.leader.script = serve;
+          isCommitLost = true;
+          return null;
+        };
+      });
+      holder.catch(() => {});
+      await until("the commit is lost", () => isCommitLost);
+    });
+
+    // Each lost run is a read and a commit, and the holder has read once more.
+    const hasLost = (): boolean => cluster.state.done.length >= 5;
+
+    it("a transaction with less time does not wait until that is over", async () => {
+      // A busy machine may need more time than the first try has.
+      for (let timeoutMs = 400; timeoutMs < 20_000 && (await numberAt("k")) === 0; timeoutMs *= 2) {
+        await loser("k", { timeoutMs }).catch((error: Error) => failure(Promise.reject(error), "TIMEOUT"));
+      }
+      expect(await numberAt("k")).to.equal(1);
+    });
+
+    it("the signal ends the wait", async () => {
+      const stop = new AbortController();
+      const waiting = loser("k", { signal: stop.signal }).catch((caught: unknown) => caught);
+      await until("it has lost", hasLost);
+      await client.get("k");
+      stop.abort(new Error("no more"));
+      expect(await waiting).to.equal(stop.signal.reason);
+    });
+
+    it("close() ends the wait with CLOSED, and the commit with OUTCOME_UNKNOWN (C4)", async () => {
+      const waiting = failure(loser("k"), "CLOSED");
+      await until("it has lost", hasLost);
+      await client.get("k");
+      await client.close();
+      await Promise.all([waiting, failure(holder, "OUTCOME_UNKNOWN")]);
+      expect(runs).to.equal(1);
+    });
+  });
+
+  describe("at its deadline (C1)", () => {
+    /** Answers the commit only when the deadline has passed. A machine too busy to read in time gets more of it. */
+    async function answeredLate(isBeaten: boolean, timeoutMs = 100): Promise<void> {
+      await client.put("session", "is open");
+      const seen = { commits: null as HeldRequests | null, isOver: false };
+      const done = client.stm(
+        async (tx) => {
+          await add(tx, "k");
+          if (isBeaten) cluster.state.put("k", "7");
+          seen.commits = holdBack(cluster, Op.txn);
+        },
+        { timeoutMs },
+      );
+      const endMs = performance.now() + timeoutMs;
+      done.catch(() => (seen.isOver = true));
+      await until("the body has ended", () => seen.commits !== null || seen.isOver);
+      if (seen.commits === null) return timeoutMs > 10_000 ? done : answeredLate(isBeaten, 2 * timeoutMs);
+      await seen.commits.arrived(1);
+      await until("the deadline has passed", () => performance.now() > endMs + 120, 30_000);
+      seen.commits.serve(1);
+      return done;
+    }
+
+    it("waits for the answer to a commit that is under way, and succeeds with it", async () => {
+      await answeredLate(false);
+      expect(await numberAt("k")).to.equal(1);
+    });
+
+    it("ends with TIMEOUT when that answer is a conflict, and begins no other run", async () => {
+      await failure(answeredLate(true), "TIMEOUT");
+      expect(await numberAt("k")).to.equal(7);
+    });
+
+    it("ends with OUTCOME_UNKNOWN when the commit gets no answer at all", async () => {
+      await client.put("session", "is open");
+      holdBack(cluster, Op.txn);
+      await failure(
+        client.stm((tx) => tx.put("k", "1"), { timeoutMs: 50 }),
+        "OUTCOME_UNKNOWN",
+      );
+    });
+
+    it("has written exactly for those that did not end with TIMEOUT", async () => {
+      const slow = (): Promise<boolean> =>
+        client
+          .stm(
+            async (tx) => {
+              await add(tx, "k");
+              await delay(10);
+            },
+            { timeoutMs: 200 },
+          )
+          .then(
+            () => true,
+            (error: unknown) => failure(Promise.reject(error as Error), "TIMEOUT").then(() => false),
+          );
+      const written = (await Promise.all(times(40, slow))).filter(Boolean).length;
+      expect(written).to.be.below(40);
+      expect(await numberAt("k")).to.equal(written);
+    });
+  });
+});

@@ -1,0 +1,193 @@
+import { compare, connect, del, get, put } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import { expect } from "chai";
+import { fakeCluster } from "./support/fake-cluster.js";
+import type { FakeCluster } from "./support/fake-cluster.js";
+import { cleanUp, failure } from "./support/help.js";
+
+/** Passes a value as JavaScript would, without types. */
+const js = (value: unknown): never => value as never;
+
+const USERS = { prefix: "user/" };
+
+describe("the names of options", () => {
+  let cluster: FakeCluster;
+  let client: Client;
+
+  beforeEach(async () => {
+    cluster = await fakeCluster();
+    client = await cluster.connect();
+    for (const key of ["user/1", "user/2", "z"]) cluster.state.put(key, "v");
+  });
+  afterEach(cleanUp);
+
+  const refusal = async (call: () => unknown): Promise<string> =>
+    (await failure((async () => call())(), "INVALID_ARGUMENT")).message;
+
+  it("an unknown one is refused by every call, which names itself and the option, and sends nothing", async () => {
+    const lock = await client.lock("held");
+    const election = client.election("e");
+    const odd = js({ colour: "red" });
+    const calls: Record<string, readonly (() => unknown)[]> = {
+      connect: [() => connect(js({ endpoints: [cluster.leader.address], colour: "red" }))],
+      put: [
+        () => client.put("k", "v", odd),
+        () => put("k", "v", odd),
+        () => client.namespace("n").put("k", "v", odd),
+      ],
+      get: [() => client.get("k", odd), () => get("k", odd)],
+      delete: [() => client.delete("z", odd)],
+      del: [() => del("z", odd)],
+      range: [() => client.range(USERS, odd).next()],
+      rangePages: [() => client.rangePages(USERS, odd).next()],
+      getRange: [() => client.getRange(USERS, odd)],
+      count: [() => client.count(USERS, odd)],
+      commit: [() => client.txn().then(del("z")).commit(odd)],
+      stm: [() => client.stm(() => {}, odd)],
+      "tx.put": [() => client.stm((tx) => tx.put("k", "v", odd))],
+      appender: [() => client.appender(odd)],
+      watch: [() => client.watch("k", odd)],
+      lease: [() => client.lease(js({ ttlSeconds: 5, colour: "red" }))],
+      attachLease: [() => client.attachLease(1, odd)],
+      revokeLease: [() => client.revokeLease(1, odd)],
+      leaseStatus: [() => client.leaseStatus(1, odd)],
+      leases: [() => client.leases(odd)],
+      lock: [() => client.lock("l", odd)],
+      withLock: [() => client.withLock("l", () => {}, odd)],
+      release: [() => lock.release(odd)],
+      election: [() => client.election("e", odd)],
+      campaign: [() => election.campaign("me", odd)],
+      proclaim: [() => election.proclaim("me", odd)],
+      resign: [() => election.resign(odd)],
+      leader: [() => election.leader(odd)],
+      observe: [() => election.observe(odd).next()],
+      compact: [() => client.compact(1, odd)],
+      catalog: [() => client.catalog(odd)],
+      changeCatalog: [() => client.changeCatalog(1, [], odd)],
+      "members.list": [() => client.members.list(odd)],
+      "members.add": [() => client.members.add("n4", js({ peer: "127.0.0.1:1", colour: "red" }))],
+      "members.promote": [() => client.members.promote("n4", odd)],
+      "members.update": [() => client.members.update("n4", js({ peer: "127.0.0.1:1", colour: "red" }))],
+      "members.remove": [() => client.members.remove("n4", odd)],
+      "members.transferLeadership": [() => client.members.transferLeadership(odd)],
+    };
+    const written = cluster.state.done.length;
+    for (const [name, ways] of Object.entries(calls)) {
+      for (const call of ways)
+        expect(await refusal(call)).to.include(`${name}() has no option "colour": it has `);
+    }
+    expect(cluster.state.done).to.have.length(written);
+    expect(lock.remainingMs, "the lock is still held").to.be.above(0);
+  });
+
+  it("the refusal has the nearest right name", async () => {
+    const lease = await client.lease({ ttlSeconds: 60 });
+    const endpoints = [cluster.leader.address];
+    const cases: readonly (readonly [() => unknown, string])[] = [
+      [() => client.put("k", "v", js({ ttl: 5 })), "lease"],
+      [() => client.put("k", "v", js({ ttlSeconds: 5 })), "lease"],
+      [() => client.put("k", "v", js(lease)), "lease"],
+      [() => client.put("k", "v", js({ key: "k", ttl: 5 })), "lease"],
+      [() => client.lease(js({ ttl: 5 })), "ttlSeconds"],
+      [() => client.lock("l", js({ ttlMs: 5 })), "ttlSeconds"],
+      [() => client.get("k", js({ timeout: 5 })), "timeoutMs"],
+      [() => client.get("k", js({ timeout_ms: 5 })), "timeoutMs"],
+      [() => client.get("k", js({ rev: 5 })), "revision"],
+      [() => client.getRange(USERS, js({ limti: 5 })), "limit"],
+      [() => client.watch("k", js({ revision: 5 })), "fromRevision"],
+      [() => client.delete("k", js({ prevKv: true })), "previous"],
+      [() => connect(js({ endpoint: endpoints })), "endpoints"],
+      [() => connect(js({ endpoints, clusterID: "x" })), "clusterId"],
+      [() => client.delete(js({ start: "user/", ned: "user0" })), "end"],
+      [() => compare(js({ start: "user/", to: "user0" })), "end"],
+      [() => client.count(js({ prefx: "user/" })), "prefix"],
+    ];
+    for (const [call, name] of cases) expect(await refusal(call)).to.include(`did you mean "${name}"?`);
+    expect(cluster.state.keys.size).to.equal(3);
+  });
+
+  it("an option in the wrong place is refused where it would have changed the outcome", async () => {
+    const cases: readonly (readonly [() => unknown, string])[] = [
+      [() => client.delete(USERS, js({ limit: 1 })), 'no option "limit"'],
+      [() => client.delete(js({ ...USERS, limit: 1 })), 'no field "limit"'],
+      [() => client.delete("z", js({ revision: 1 })), 'no option "revision"'],
+      [() => client.count(USERS, js({ minModRevision: 2 })), 'no option "minModRevision"'],
+      [() => client.getRange(js({ ...USERS, order: "descending" })), "belongs in the options of getRange()"],
+      [() => client.get("user/", js({ prefix: true })), "{ prefix } in the place of the key"],
+      [() => client.watch("user/", js({ prefix: "user/" })), "{ prefix } in the place of the key"],
+      [() => client.election("e").campaign("me", js({ ttlSeconds: 2 })), "election() takes it"],
+      [() => client.put("k", "v", js(60)), "are a number"],
+      [() => client.put("k", "v", js(null)), "are null"],
+      [() => client.get("k", js(new AbortController().signal)), "get() has no option"],
+    ];
+    for (const [call, words] of cases) expect(await refusal(call)).to.include(words);
+    expect(cluster.leader.requests).to.deep.equal([]);
+  });
+
+  it("a key in the place of a range is refused, with the range that was probably meant", async () => {
+    for (const call of [
+      () => client.range(js("user/")).next(),
+      () => client.rangePages(js("user/")).next(),
+      () => client.getRange(js("user/")),
+      () => client.count(js("user/")),
+    ]) {
+      expect(await refusal(call)).to.include('did you mean { prefix: "user/" }?');
+    }
+    expect(await refusal(() => client.count(js(Buffer.from("user/"))))).to.include(
+      "takes a range, not a key",
+    );
+  });
+
+  it("one object may serve several calls", async () => {
+    const patience = { timeoutMs: 30_000, signal: new AbortController().signal };
+    await client.watch("k", patience).started;
+    await client
+      .txn()
+      .then(put("k", "v", js(patience)))
+      .commit(patience);
+    await client.appender(js(patience)).close(patience);
+
+    const page = { ...patience, consistency: "serializable", limit: 1, keysOnly: true } as const;
+    expect((await client.getRange(USERS, page)).entries).to.have.length(1);
+    expect(await client.count(USERS, page)).to.equal(2);
+
+    const held = { ...patience, ttlSeconds: 60, marginPercent: 20 };
+    const writing = { lease: await client.lease(held), previous: true };
+    await client.put("k", "w", writing);
+    expect((await client.delete("k", writing)).previous?.[0]?.text()).to.equal("w");
+    await writing.lease.revoke(held);
+    await (await client.lock("l", held)).release(held);
+    const election = client.election("e", held);
+    await election.campaign("one", held);
+    await election.proclaim("two", held);
+    expect((await election.leader(held))?.text()).to.equal("two");
+    await election.resign(held);
+    expect(cluster.state.leases.size).to.equal(0);
+  });
+
+  it("options without a value pass, and so do the index of map() and the fields of a record", async () => {
+    await client.put("k", "v", js({ ttl: undefined, colour: null }));
+    await client.put("k", "v", js(false));
+    const row = { key: "row", value: "v", previous: true, author: "me" };
+    expect(await client.put(row.key, row.value, row)).to.have.property("previous", null);
+    const plan = { op: "get", keys: USERS, limit: 1 };
+    expect(get(plan.keys, plan).op).to.include({ limit: 1 });
+    const query = { ...USERS, limit: 1 };
+    expect((await client.getRange(query, query)).entries).to.have.length(1);
+    expect(await client.count(query)).to.equal(2);
+    const [route] = (await client.catalog()).routes;
+    expect(await client.count(js(route))).to.equal(5);
+    await client
+      .txn()
+      .then(...["k", "row"].map(js(del)).map(js))
+      .commit();
+    expect(cluster.state.keys.size).to.equal(3);
+
+    class Deployment {
+      readonly endpoints = [cluster.leader.address];
+      readonly names = ["n1"];
+    }
+    await (await connect(new Deployment())).close();
+    expect((await client.get("z", await client.lock("l")))?.text()).to.equal("v");
+  });
+});
