@@ -53,7 +53,8 @@ describe("two copies of the library in one program", () => {
       const { results } = await client
         .txn()
         .if(theirs.compare("b").version.equals(0))
-        .then(inner, theirs.txn().else(ours.txn()), ours.put("b", "2", { lease }))
+        .then(inner, theirs.txn().else(ours.txn()))
+        .then(ours.put("b", "2", { lease }))
         .commit();
       expect(results.map(({ kind }) => kind)).to.deep.equal(["txn", "txn", "put"]);
       await client.appender().append([theirs.del("b")]);

@@ -19,6 +19,8 @@ const OVERDUE_FACTOR = 4;
 /** The longest pause, in runs, grows by this factor with each loss. A few losses then spread a hundred clients apart. */
 const PAUSE_GROWTH = 4;
 const PAUSE_RUNS_MAX = 64;
+/** Runs in a crowd are slow, and a pause of many of them would outlast the crowd. So no pause is longer than both of these. */
+const LONG_PAUSE = { ms: 1_000, runs: 8 };
 /** No pause and no turn takes more than this share of the time. */
 const TIME_SHARE_MAX = 1 / 4;
 /** After so many losses a transaction is urgent: others of its client do not overtake it any more. */
@@ -143,8 +145,7 @@ class Contender {
       this.#turn.isUrgent = false;
     }
     if (this.#lossesInTurn >= LOSSES_IN_TURN_MAX) this.#leave();
-    const runs = Math.min(PAUSE_GROWTH ** (this.#losses - 1), PAUSE_RUNS_MAX);
-    await this.#wait(Math.random() * Math.min(runs * this.#runMs, this.#spareMs * TIME_SHARE_MAX), null);
+    await this.#wait(Math.random() * this.#pauseMsMax(), null);
     this.#turn ??= this.#context.turns.join(keys);
     this.#turn.isUrgent = this.#losses >= URGENT_LOSSES;
     const mayRun = await this.#awaitTurn(this.#turn);
@@ -152,6 +153,12 @@ class Contender {
     const lost = this.#losses === 1 ? "once" : `${this.#losses} times`;
     const message = `the transaction lost its keys to others ${lost}, and its ${this.#timeoutMs} ms allow no further run: nothing was written`;
     throw new RaftKvError("TIMEOUT", message);
+  }
+
+  #pauseMsMax(): number {
+    const runs = Math.min(PAUSE_GROWTH ** (this.#losses - 1), PAUSE_RUNS_MAX);
+    const longMs = Math.max(LONG_PAUSE.ms, LONG_PAUSE.runs * this.#runMs);
+    return Math.min(runs * this.#runMs, longMs, this.#spareMs * TIME_SHARE_MAX);
   }
 
   /** Resolves with false when the time is up first. */

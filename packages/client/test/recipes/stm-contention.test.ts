@@ -118,9 +118,8 @@ describe("client.stm under contention", () => {
     const streaming = stream();
     await client.stm(async (tx) => {
       await add(tx, "k");
-      // The stream begins two more runs meanwhile, unless it gives way.
-      const before = runs;
-      for (let reads = 0; reads < 10 && runs < before + 2; reads += 1) await client.get("other");
+      // The stream commits several times meanwhile, unless it gives way.
+      for (let reads = 0; reads < 8; reads += 1) await client.get("other");
     });
     isDone = true;
     await streaming;
