@@ -111,6 +111,25 @@ describe("arguments from another vm context, as under Jest", () => {
     expect((await client.get("copy"))?.text()).to.equal("v");
   });
 
+  it("work when the library itself has the Uint8Array and Error of another context than Buffer", async () => {
+    const { connect } = await fakeCluster();
+    const own = { Uint8Array, Error };
+    Object.assign(globalThis, foreign("({ Uint8Array, Error })"));
+    try {
+      const client = await connect();
+      const value = "v".repeat(100_000);
+      await client.put("text", value);
+      await client
+        .txn()
+        .then(ours.put(Buffer.from("bytes"), Buffer.from(value)), ours.put("more", value))
+        .commit();
+      const { entries } = await client.getRange({ prefix: "" });
+      expect(entries.map((kv) => kv.text())).to.deep.equal([value, value, value]);
+    } finally {
+      Object.assign(globalThis, own);
+    }
+  });
+
   it("are refused for the same faults as others", async () => {
     const client = await (await fakeCluster()).connect();
     await failure(client.put("k", foreign("new Uint16Array(1)")), "INVALID_ARGUMENT");

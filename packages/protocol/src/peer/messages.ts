@@ -3,7 +3,7 @@ import { ProtocolError } from "../errors.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
 import { unpackArray } from "../wire/frame-reader.js";
-import { count, describe, tuple } from "../wire/values.js";
+import { count, describe, isByteArray, tuple } from "../wire/values.js";
 import { baseFromWire, baseToWire } from "./base.js";
 
 /** As it travels: the entries of an append are the frames themselves, one behind the other (W2). */
@@ -142,7 +142,7 @@ export function encodePeerFrame(group: GroupId, messages: readonly WirePeerMessa
   for (const message of messages) {
     // Entries come last.
     const last = message.at(-1);
-    bytes += MESSAGE_BYTES_MAX + (last instanceof Uint8Array ? last.length : 0);
+    bytes += MESSAGE_BYTES_MAX + (isByteArray(last) ? last.length : 0);
   }
   return pack([group, messages], bytes);
 }

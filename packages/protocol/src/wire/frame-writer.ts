@@ -1,6 +1,7 @@
 import { COLUMNS, WireKeyValues } from "../reply/key-value-columns.js";
 import type { KeyValueColumns } from "../reply/key-value-columns.js";
 import { ENTRY_FIELDS } from "../op.js";
+import { isByteArray } from "./values.js";
 
 /**
  * Writes the small part of MessagePack that travels (docs/reference/protocol.md). A general encoder takes two to four times as long, and the
@@ -97,6 +98,7 @@ function write(value: unknown): void {
   else if (typeof value === "string") writeText(value);
   else if (value instanceof Packed) writeRaw(value.bytes);
   else if (value instanceof WireKeyValues) writeKeyValues(value.columns);
+  else if (isByteArray(value)) writeBytes(value);
   else throw new TypeError(`nothing of type ${typeof value} travels`);
 }
 

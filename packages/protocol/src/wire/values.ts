@@ -1,10 +1,16 @@
 // What is asked of the values in a frame: their size before they are encoded, their type after they are decoded.
+import { types } from "node:util";
 import { ProtocolError } from "../errors.js";
 import { WireKeyValues } from "../reply/key-value-columns.js";
 
+/** Under Jest the global Uint8Array may be that of another vm context, of which no Buffer is an instance. */
+export function isByteArray(value: unknown): value is Uint8Array {
+  return value instanceof Uint8Array || (ArrayBuffer.isView(value) && types.isUint8Array(value));
+}
+
 /** An upper bound of the bytes that `value` takes when it is encoded. */
 export function packedBytesMax(value: unknown): number {
-  if (value instanceof Uint8Array) return value.length + 5;
+  if (isByteArray(value)) return value.length + 5;
   if (typeof value === "string") return value.length * 3 + 5;
   if (value instanceof WireKeyValues) return value.bytesMax + 5;
   if (!Array.isArray(value)) return 9;
@@ -18,7 +24,7 @@ export function describe(value: unknown): string {
   if (value === null) return "nil";
   if (value === undefined) return "nothing";
   if (Array.isArray(value)) return `an array of ${value.length}`;
-  if (value instanceof Uint8Array) return `${value.length} bytes`;
+  if (isByteArray(value)) return `${value.length} bytes`;
   if (typeof value === "string") return JSON.stringify(value.length > 60 ? `${value.slice(0, 60)}…` : value);
   if (typeof value === "number" || typeof value === "boolean") return String(value);
   return `a value of type ${typeof value}`;
