@@ -1,4 +1,8 @@
 import { Dispatcher } from "../requests/dispatcher.js";
+import type { Requester } from "./connection-listeners.js";
+import type { Dial } from "./connection-pool.js";
+import { Connection } from "./connection.js";
+import type { LeaderFinderOwner } from "./leader-finder-owner.js";
 import { LeaderFinder } from "./leader-finder.js";
 import { LeaseKeeper } from "../lease-keeper.js";
 import type { Settings } from "../options.js";
@@ -21,12 +25,19 @@ export class Channel {
   /** @param onChange called whenever requests that found nobody may find somebody. */
   constructor(settings: Settings, onChange: () => void) {
     const { timeoutMs } = settings;
-    const finder: LeaderFinder = new LeaderFinder(settings, {
+    const requester: Requester = {
+      replied: (connection, replies) => dispatcher.replied(connection, replies),
+      watched: (connection, events) => watches.watched(connection, events),
+      watchEnded: (watchId, refusal) => watches.watchEnded(watchId, refusal),
+      roomAgain: () => dispatcher.schedule(),
+    };
+    const dial: Dial = (address, clusterId, topology) =>
+      new Connection(address, clusterId, settings, topology, requester);
+    const owner: LeaderFinderOwner = {
       tryAgain: () => {
         onChange();
         dispatcher.schedule();
       },
-      replied: (connection, replies) => dispatcher.replied(connection, replies),
       lost: (connection, error) => {
         dispatcher.lost(connection, error);
         watches.left(connection);
@@ -40,9 +51,8 @@ export class Channel {
         watches.left(connection);
       },
       left: (connection) => watches.left(connection),
-      watched: (connection, events) => watches.watched(connection, events),
-      watchEnded: (watchId, refusal) => watches.watchEnded(watchId, refusal),
-    });
+    };
+    const finder = new LeaderFinder(settings, owner, dial);
     const dispatcher = new Dispatcher(finder, settings);
     const watches = new WatchSet(dispatcher, timeoutMs, () => unavailable(finder, timeoutMs));
     this.settings = settings;

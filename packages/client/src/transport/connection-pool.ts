@@ -1,13 +1,16 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { LeaderHint } from "@raftkv/protocol";
-import { Connection } from "./connection.js";
-import type { ConnectionOwner } from "./connection.js";
+import type { TopologyListener } from "./connection-listeners.js";
+import type { Connection } from "./connection.js";
 import { Endpoints } from "./endpoints.js";
 import { isEndpoint } from "../options.js";
 import type { Settings } from "../options.js";
 
-/** Whom a pool tells what, beside what its connections tell. */
-export interface ConnectionPoolOwner extends ConnectionOwner {
+/** Begins a connection. Its replies go to the requester, whom the pool does not know. */
+export type Dial = (address: string, clusterId: string | null, topology: TopologyListener) => Connection;
+
+/** Hears from the pool as well as from its connections. */
+export interface ConnectionPoolOwner extends TopologyListener {
   /** The connection is being left, with nothing in flight. */
   left(connection: Connection): void;
   /** The time has come at which something can be dialled, or asked again. */
@@ -28,6 +31,7 @@ export class ConnectionPool {
   clusterId: string | null;
   readonly #settings: Settings;
   readonly #owner: ConnectionPoolOwner;
+  readonly #connect: Dial;
   /** Connections by address, those that are still being made included. */
   readonly #connections = new Map<string, Connection>();
   /** `performance.now()` before which no second endpoint is tried beside the one being dialled. */
@@ -38,9 +42,10 @@ export class ConnectionPool {
   #closed = false;
   readonly #isTaken = (address: string): boolean => this.#connections.has(address);
 
-  constructor(settings: Settings, owner: ConnectionPoolOwner) {
+  constructor(settings: Settings, owner: ConnectionPoolOwner, dial: Dial) {
     this.#settings = settings;
     this.#owner = owner;
+    this.#connect = dial;
     this.endpoints = new Endpoints(settings.endpoints);
     this.home = settings.endpoints.length === 1 ? (settings.endpoints[0] ?? null) : null;
     this.clusterId = settings.clusterId;
@@ -121,7 +126,7 @@ export class ConnectionPool {
   /** A connection is down. */
   lost(connection: Connection, error: RaftKvError): void {
     const { address, welcome } = connection;
-    this.#connections.delete(address);
+    this.#remove(connection);
     this.#unheard.delete(connection);
     this.endpoints.failed(address, error);
     if (welcome !== null && error.code !== "WRONG_CLUSTER") this.endpoints.forgetMisses();
@@ -154,7 +159,7 @@ export class ConnectionPool {
       this.endpoints.failed(address, new RaftKvError("UNAVAILABLE", `${address} is no address`));
       return;
     }
-    this.#connections.set(address, new Connection(address, this.clusterId, this.#settings, this.#owner));
+    this.#connections.set(address, this.#connect(address, this.clusterId, this.#owner));
   }
 
   /** The connection besides the leader's that is kept, also one that is still being made; null when there is none. */
@@ -185,10 +190,16 @@ export class ConnectionPool {
     for (const connection of this.#connections.values()) {
       if (connection === leader || connection === standby || connection.address === this.home) continue;
       if (connection.inFlight.size > 0 || this.#unheard.has(connection)) continue;
-      this.#connections.delete(connection.address);
+      this.#remove(connection);
       this.#owner.left(connection);
       void connection.close();
     }
+  }
+
+  /** An address whose node has replied starts its backoff anew. */
+  #remove({ address, answers }: Connection): void {
+    this.#connections.delete(address);
+    if (answers > 0) this.endpoints.succeeded(address);
   }
 
   /** Sets the timer to when something can be dialled or asked again. */

@@ -16,39 +16,15 @@ import {
   watchCancelRequest,
   withHead,
 } from "@raftkv/protocol";
-import type {
-  LeaderHint,
-  MemberAddress,
-  NodeFrame,
-  Refusal,
-  Reply,
-  WatchEvents,
-  Welcome,
-  WireRequest,
-} from "@raftkv/protocol";
+import type { NodeFrame, Reply, Welcome, WireRequest } from "@raftkv/protocol";
 import { WebSocket } from "ws";
 import type { RawData } from "ws";
+import type { Requester, TopologyListener } from "./connection-listeners.js";
 import { closeErrorOf, dialErrorOf, refusedUpgrade } from "./dial-errors.js";
 import type { Settings } from "../options.js";
 import type { PendingRequest } from "../requests/pending-request.js";
 import type { Session } from "../requests/session.js";
 import { SilenceDetector } from "./silence-detector.js";
-
-/** Whom a connection tells what. Nothing is called from within a call into the connection, but `down` by `fail`. */
-export interface ConnectionOwner {
-  /** The node took us. Comes first, and once. */
-  opened(connection: Connection, welcome: Welcome): void;
-  replied(connection: Connection, replies: readonly Reply[]): void;
-  leaderChanged(connection: Connection, leader: LeaderHint | null): void;
-  /** Where the members are, whenever that changes. */
-  membersChanged(connection: Connection, members: readonly MemberAddress[]): void;
-  watched(connection: Connection, events: WatchEvents): void;
-  watchEnded(connection: Connection, watchId: number, refusal: Refusal): void;
-  /** `congested` was true, and is not any more. */
-  roomAgain(connection: Connection): void;
-  /** Comes last, and once, also without `opened` before; never after `close`. */
-  down(connection: Connection, error: RaftKvError): void;
-}
 
 /** How long a node may take to answer a close before the socket is destroyed. */
 const CLOSE_GRACE_MS = 500;
@@ -74,7 +50,8 @@ export class Connection {
   isSlow = false;
 
   readonly #settings: Settings;
-  readonly #owner: ConnectionOwner;
+  readonly #topology: TopologyListener;
+  readonly #requester: Requester;
   readonly #socket: WebSocket;
   /** What is below it; null until it is open. */
   #stream: Socket | null = null;
@@ -91,10 +68,17 @@ export class Connection {
   /** Null until the node took us. */
   #silence: SilenceDetector | null = null;
 
-  constructor(address: string, clusterId: string | null, settings: Settings, owner: ConnectionOwner) {
+  constructor(
+    address: string,
+    clusterId: string | null,
+    settings: Settings,
+    topology: TopologyListener,
+    requester: Requester,
+  ) {
     this.address = address;
     this.#settings = settings;
-    this.#owner = owner;
+    this.#topology = topology;
+    this.#requester = requester;
     const { secureDial } = settings;
     this.#socket = new WebSocket(`${secureDial === null ? "ws" : "wss"}://${address}${CLIENT_PATH}`, {
       ...secureDial?.(),
@@ -217,15 +201,15 @@ export class Connection {
     return this.isOpen && this.#socket.readyState === WebSocket.OPEN;
   }
 
-  /** Cuts the connection for `error`, and tells the owner. */
+  /** Cuts the connection for `error`, and reports it as `down`. */
   fail(error: RaftKvError): void {
     if (this.#ended) return;
     this.#end();
     this.#socket.terminate();
-    this.#owner.down(this, error);
+    this.#topology.down(this, error);
   }
 
-  /** Leaves in good order, without a word to the owner. Resolves when the socket is gone. */
+  /** Closes in good order, and reports nothing. Resolves when the socket is gone. */
   close(): Promise<void> {
     this.#end();
     const socket = this.#socket;
@@ -258,7 +242,7 @@ export class Connection {
     this.#stream?.write(withHead(bytes, true), () => {
       if (!this.#congested || this.#ended || socket.bufferedAmount >= maxBufferedBytes) return;
       this.#congested = false;
-      this.#owner.roomAgain(this);
+      this.#requester.roomAgain();
     });
     if (socket.bufferedAmount >= maxBufferedBytes) this.#congested = true;
   }
@@ -285,21 +269,28 @@ export class Connection {
   #take(frame: NodeFrame): void {
     switch (frame.kind) {
       case "replies":
-        this.#owner.replied(this, frame.replies);
+        this.#replied(frame.replies);
         break;
       case "leader":
-        this.#owner.leaderChanged(this, frame.leader);
+        this.#topology.leaderChanged(this, frame.leader);
         break;
       case "members":
-        this.#owner.membersChanged(this, frame.members);
+        this.#topology.membersChanged(this, frame.members);
         break;
       case "events":
-        this.#owner.watched(this, frame);
+        this.#requester.watched(this, frame);
         break;
       case "watchEnd":
-        this.#owner.watchEnded(this, frame.watchId, frame.refusal);
+        this.#requester.watchEnded(frame.watchId, frame.refusal);
         break;
     }
+  }
+
+  #replied(replies: readonly Reply[]): void {
+    this.answers += replies.length;
+    this.isSlow = false;
+    this.#requester.replied(this, replies);
+    if (this.inFlight.size === 0) this.#topology.idle(this);
   }
 
   /** Null when the node broke the protocol; the connection is down then. */
@@ -333,7 +324,7 @@ export class Connection {
         this.fail(new RaftKvError("UNAVAILABLE", `the node was silent for ${Math.round(silentMs)} ms`));
       },
     });
-    this.#owner.opened(this, welcome);
+    this.#topology.opened(this, welcome);
   }
 }
 

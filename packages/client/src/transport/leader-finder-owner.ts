@@ -1,19 +1,16 @@
-import type { RaftKvError, Refusal, Reply, WatchEvents } from "@raftkv/protocol";
+import type { RaftKvError } from "@raftkv/protocol";
 import type { Connection } from "./connection.js";
 
-/** Whom the leader finder tells what. */
+/** Hears from the leader finder when requests and watches must go elsewhere, or can go at last. */
 export interface LeaderFinderOwner {
-  /** Requests that found nobody may find somebody now. */
+  /** Requests that found no node may find one now. */
   tryAgain(): void;
-  replied(connection: Connection, replies: readonly Reply[]): void;
-  /** What was in flight there stays in `connection.inFlight`, and gets no answer any more. */
+  /** The connection broke. Its requests stay in `connection.inFlight`, and will get no reply. */
   lost(connection: Connection, error: RaftKvError): void;
-  /** One more try has shown that no address leads to the cluster any more. */
+  /** No address leads to the cluster any more. */
   gone(error: RaftKvError): void;
-  /** Another node leads, and this one knows of it last or not at all: it may never answer what only the leader can. */
+  /** Another node leads. This one may learn that late or never, so its requests may never be answered. */
   superseded(connection: Connection): void;
-  /** It is being left, with nothing in flight. */
+  /** The pool drops the connection, which has nothing in flight. */
   left(connection: Connection): void;
-  watched(connection: Connection, events: WatchEvents): void;
-  watchEnded(watchId: number, refusal: Refusal): void;
 }

@@ -5,14 +5,11 @@ import type {
   LeaderHint,
   Limits,
   MemberAddress,
-  Refusal,
-  Reply,
-  WatchEvents,
   Welcome,
 } from "@raftkv/protocol";
 import { backoffMs } from "../requests/backoff.js";
 import { ConnectionPool } from "./connection-pool.js";
-import type { ConnectionPoolOwner } from "./connection-pool.js";
+import type { ConnectionPoolOwner, Dial } from "./connection-pool.js";
 import type { Connection } from "./connection.js";
 import type { LeaderFinderOwner } from "./leader-finder-owner.js";
 import type { Settings } from "../options.js";
@@ -44,9 +41,9 @@ export class LeaderFinder implements ConnectionPoolOwner {
   #limits: Limits | null = null;
   #helperTimer: NodeJS.Timeout | null = null;
 
-  constructor(settings: Settings, owner: LeaderFinderOwner) {
+  constructor(settings: Settings, owner: LeaderFinderOwner, dial: Dial) {
     this.#owner = owner;
-    this.#pool = new ConnectionPool(settings, this);
+    this.#pool = new ConnectionPool(settings, this, dial);
     this.otherClusters = new OtherClusters(this.#pool, settings);
   }
 
@@ -171,12 +168,8 @@ export class LeaderFinder implements ConnectionPoolOwner {
     this.seek();
   }
 
-  replied(connection: Connection, replies: readonly Reply[]): void {
-    this.#pool.endpoints.succeeded(connection.address);
-    connection.answers += replies.length;
-    connection.isSlow = false;
-    this.#owner.replied(connection, replies);
-    if (connection.inFlight.size === 0 && connection !== this.#leaderConnection()) this.seek();
+  idle(connection: Connection): void {
+    if (connection !== this.#leaderConnection()) this.seek();
   }
 
   leaderChanged(connection: Connection, leader: LeaderHint | null): void {
@@ -187,18 +180,6 @@ export class LeaderFinder implements ConnectionPoolOwner {
     this.#leaveLeaderless();
     if (leader !== null && connection.welcome?.clusterId === "") this.#greetAgain(connection);
     this.seek();
-    this.#owner.tryAgain();
-  }
-
-  watched(connection: Connection, events: WatchEvents): void {
-    this.#owner.watched(connection, events);
-  }
-
-  watchEnded(_connection: Connection, watchId: number, refusal: Refusal): void {
-    this.#owner.watchEnded(watchId, refusal);
-  }
-
-  roomAgain(): void {
     this.#owner.tryAgain();
   }
 
