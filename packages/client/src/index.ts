@@ -27,7 +27,7 @@ export type {
 export type { Stm, StmBody } from "./recipes/stm-attempt.js";
 export { Txn, txn, type TxnResult } from "./txn.js";
 export { Watch, type WatchOptions } from "./watch/watch.js";
-export type { WatchEvent } from "./watch/arrived-events.js";
+export type { WatchEvent } from "./watch/event-batch.js";
 export type { Bytes, KindOf } from "./bytes.js";
 export type { Range } from "./key-range.js";
 export type { ConnectOptions, DeleteOptions, GetOptions, RequestOptions } from "./options.js";

@@ -1,5 +1,5 @@
 import type { KeyRange } from "@raftkv/protocol";
-import type { ArrivedEvents, KeyNaming, Transaction, WatchEvent } from "./arrived-events.js";
+import type { EventBatch, KeyNaming, Transaction, WatchEvent } from "./event-batch.js";
 import type { ItemConsumer } from "./watch-iterator.js";
 
 /** What a watch is to see. */
@@ -76,8 +76,8 @@ export class WatchFeed {
     if (this.nextRevision === 0) this.nextRevision = revision + 1;
   }
 
-  add(arrived: ArrivedEvents): void {
-    for (const events of arrived.transactions(this.#naming)) {
+  add(batch: EventBatch): void {
+    for (const events of batch.transactions(this.#naming)) {
       const revision = revisionOf(events);
       if (revision < this.nextRevision) continue;
       if (this.#partial.length === 0) this.#partial = events;
@@ -87,9 +87,9 @@ export class WatchFeed {
         this.#partial = events;
       }
     }
-    if (arrived.moreOfRevision) return;
+    if (batch.moreOfRevision) return;
     this.#deliver();
-    this.nextRevision = Math.max(this.nextRevision, arrived.revision + 1);
+    this.nextRevision = Math.max(this.nextRevision, batch.revision + 1);
   }
 
   /** Gives the next transaction, or what the watch ended with, once all before was consumed. One consumer at a time. */

@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { Refusal, WatchEvents } from "@raftkv/protocol";
-import { ArrivedEvents } from "./arrived-events.js";
+import { EventBatch } from "./event-batch.js";
 import { backoffMs } from "../requests/backoff.js";
 import { WatchCall } from "../calls/watch-call.js";
 import type { WatchPlaces } from "../calls/watch-call.js";
@@ -134,11 +134,11 @@ export class WatchSet implements WatchPlaces {
   }
 
   watched(connection: Connection, events: WatchEvents): void {
-    const arrived = new ArrivedEvents(events);
-    for (const watchId of events.watchIds) this.#watched(connection, watchId, arrived);
+    const batch = new EventBatch(events);
+    for (const watchId of events.watchIds) this.#watched(connection, watchId, batch);
   }
 
-  #watched(connection: Connection, watchId: number, events: ArrivedEvents): void {
+  #watched(connection: Connection, watchId: number, events: EventBatch): void {
     const place = this.#byWatchId.get(watchId);
     if (place === undefined) {
       // Of a place that it has left: the node may not know.

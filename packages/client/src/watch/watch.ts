@@ -1,5 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
-import type { KeyNaming, WatchEvent } from "./arrived-events.js";
+import type { KeyNaming, WatchEvent } from "./event-batch.js";
 import type { Bytes } from "../bytes.js";
 import { WatchFeed } from "./watch-feed.js";
 import type { WatchQuery } from "./watch-feed.js";

@@ -32,7 +32,7 @@ export interface KeyNaming {
 }
 
 /** One frame of events, made into what the watches give once for all of them that show keys alike. */
-export class ArrivedEvents {
+export class EventBatch {
   /** Everything up to here has come, unless more of it follows. */
   readonly revision: number;
   readonly moreOfRevision: boolean;
