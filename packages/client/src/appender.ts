@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { RaftKvError } from "@raftkv/protocol";
+import { clearTimeout, queueMicrotask, setTimeout } from "@raftkv/protocol/timers";
 import { TxnCall } from "./calls/txn-call.js";
 import { Chain, brokenError } from "./requests/chain.js";
 import { checkOperation } from "./operations.js";

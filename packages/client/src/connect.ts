@@ -1,3 +1,5 @@
+import { clearImmediate, clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
+import type { Immediate, Timer } from "@raftkv/protocol/timers";
 import { Channel } from "./transport/channel.js";
 import { Client } from "./client.js";
 import { toSettings } from "./options.js";
@@ -23,8 +25,8 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   try {
     await new Promise<void>((resolve, reject) => {
       const startedAt = performance.now();
-      let lastCall: NodeJS.Timeout | undefined;
-      let lastLook: NodeJS.Immediate | undefined;
+      let lastCall: Timer | undefined;
+      let lastLook: Immediate | undefined;
       const end = (): void => {
         clearTimeout(timer);
         clearTimeout(lastCall);

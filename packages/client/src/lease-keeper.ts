@@ -1,5 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { LeaseGrantReply, LeaseKeepAliveReply, Limits } from "@raftkv/protocol";
+import { performance, setTimeout } from "@raftkv/protocol/timers";
 import { leaseGrantCall, leaseKeepAliveCall, leaseRevokeCall } from "./calls/rare-calls.js";
 import type { Dispatcher } from "./requests/dispatcher.js";
 import { Lease, toMarginPercent } from "./lease.js";

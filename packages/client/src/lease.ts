@@ -1,4 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
+import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
 import type { LeaseKeeper } from "./lease-keeper.js";
 import { callListener } from "./watch/listener.js";
 import type { RequestOptions } from "./options.js";
@@ -58,8 +60,8 @@ export class Lease {
   /** `performance.now()` until which the cluster keeps it for certain. */
   #untilMs: number;
   #isKept = true;
-  #keepTimer: NodeJS.Timeout | null = null;
-  #lossTimer: NodeJS.Timeout | null = null;
+  #keepTimer: Timer | null = null;
+  #lossTimer: Timer | null = null;
 
   /** Use `client.lease`. */
   constructor(keeper: LeaseKeeper, granted: Granted, onLost: ((reason: RaftKvError) => void) | null) {
@@ -151,6 +153,6 @@ export class Lease {
 /** Timers of 2^31 ms or more fire at once (J). */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-function timer(ms: number, onFire: () => void): NodeJS.Timeout {
+function timer(ms: number, onFire: () => void): Timer {
   return setTimeout(onFire, Math.min(Math.ceil(ms), TIMER_MS_MAX));
 }

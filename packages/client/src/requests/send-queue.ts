@@ -1,4 +1,5 @@
 import { Op, RaftKvError } from "@raftkv/protocol";
+import { performance, setImmediate } from "@raftkv/protocol/timers";
 import { brokenError } from "./chain.js";
 import type { Connection } from "../transport/connection.js";
 import type { LeaderFinder, Route } from "../transport/leader-finder.js";

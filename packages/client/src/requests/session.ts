@@ -1,5 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { SessionOpenReply, SessionPlace } from "@raftkv/protocol";
+import { clearInterval, performance, setInterval } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
 import { sessionKeepAliveCall, sessionOpenCall } from "../calls/rare-calls.js";
 import type { PendingRequest } from "./pending-request.js";
 
@@ -100,7 +102,7 @@ export class SessionKeeper {
   readonly #ttlMs: number;
   #current: Session | null = null;
   #opening: PendingRequest | null = null;
-  #timer: NodeJS.Timeout | null = null;
+  #timer: Timer | null = null;
 
   constructor(ttlMs: number, transport: SessionTransport) {
     this.#ttlMs = ttlMs;

@@ -1,3 +1,6 @@
+import { clearImmediate, clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
+import type { Immediate, Timer } from "@raftkv/protocol/timers";
+
 /** What can stand in a `Timeouts`: it carries its own links, so that keeping time costs no object for each. */
 export class Timed {
   /** `performance.now()` at which it is due. */
@@ -15,8 +18,8 @@ export class Timeouts<T extends Timed> {
   readonly #onDue: (item: T) => void;
   /** Duration in milliseconds -> the head of a ring. */
   readonly #rings = new Map<number, Timed>();
-  #timer: NodeJS.Timeout | null = null;
-  #immediate: NodeJS.Immediate | null = null;
+  #timer: Timer | null = null;
+  #immediate: Immediate | null = null;
   #armedFor = Number.POSITIVE_INFINITY;
 
   constructor(onDue: (item: T) => void) {

@@ -1,5 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { LeaderHint } from "@raftkv/protocol";
+import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
 import type { TopologyListener } from "./connection-listeners.js";
 import type { Connection } from "./connection.js";
 import { Endpoints } from "./endpoints.js";
@@ -38,7 +40,7 @@ export class ConnectionPool {
   #nextDialAt = 0;
   /** Those of `dialAll` that have neither answered nor failed. */
   readonly #unheard = new Set<Connection>();
-  #timer: NodeJS.Timeout | null = null;
+  #timer: Timer | null = null;
   #closed = false;
   readonly #isTaken = (address: string): boolean => this.#connections.has(address);
 

@@ -17,6 +17,8 @@ import {
   withHead,
 } from "@raftkv/protocol";
 import type { NodeFrame, Reply, Welcome, WireRequest } from "@raftkv/protocol";
+import { clearTimeout, keepSocketsGoing, performance, setTimeout } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
 import { WebSocket } from "ws";
 import type { RawData } from "ws";
 import type { Requester, TopologyListener } from "./connection-listeners.js";
@@ -64,7 +66,7 @@ export class Connection {
   #frameWeight = 0;
   #frameBytes = 0;
   #lastError: Error | null = null;
-  #handshakeTimer: NodeJS.Timeout | null;
+  #handshakeTimer: Timer | null;
   /** Null until the node took us. */
   #silence: SilenceDetector | null = null;
 
@@ -80,6 +82,7 @@ export class Connection {
     this.#topology = topology;
     this.#requester = requester;
     const { secureDial } = settings;
+    keepSocketsGoing();
     this.#socket = new WebSocket(`${secureDial === null ? "ws" : "wss"}://${address}${CLIENT_PATH}`, {
       ...secureDial?.(),
       perMessageDeflate: false,
@@ -215,7 +218,11 @@ export class Connection {
     const socket = this.#socket;
     if (socket.readyState === WebSocket.CLOSED) return Promise.resolve();
     return new Promise((resolve) => {
-      const grace = setTimeout(() => socket.terminate(), CLOSE_GRACE_MS);
+      let grace = setTimeout(() => {
+        socket.terminate();
+        // A socket that lost a tick to fake timers never emits "close".
+        grace = setTimeout(resolve, CLOSE_GRACE_MS);
+      }, CLOSE_GRACE_MS);
       socket.once("close", () => {
         clearTimeout(grace);
         resolve();
@@ -227,6 +234,7 @@ export class Connection {
 
   #end(): void {
     this.#ended = true;
+    keepSocketsGoing();
     if (this.#handshakeTimer !== null) clearTimeout(this.#handshakeTimer);
     this.#handshakeTimer = null;
     this.#silence?.stop();
@@ -238,6 +246,7 @@ export class Connection {
     const bytes = encodeRequests(frame, session === null ? null : session.place, expectedBytes);
     // What the node is closing takes nothing any more; who asked hears that it is down.
     if (socket.readyState !== WebSocket.OPEN) return;
+    keepSocketsGoing();
     // Head and frame in one piece; `ws` would write them as two.
     this.#stream?.write(withHead(bytes, true), () => {
       if (!this.#congested || this.#ended || socket.bufferedAmount >= maxBufferedBytes) return;

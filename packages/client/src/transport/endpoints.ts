@@ -1,4 +1,5 @@
 import type { EndpointReport, ErrorCode, MemberAddress, RaftKvError } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
 import { backoffMs } from "../requests/backoff.js";
 import { HangUpError, NoRoomError } from "./dial-errors.js";
 

@@ -7,6 +7,8 @@ import type {
   MemberAddress,
   Welcome,
 } from "@raftkv/protocol";
+import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
 import { backoffMs } from "../requests/backoff.js";
 import { ConnectionPool } from "./connection-pool.js";
 import type { ConnectionPoolOwner, Dial } from "./connection-pool.js";
@@ -39,7 +41,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
   /** The highest term of which a leader was heard: hints of older terms are stale. */
   #leaderTerm = 0;
   #limits: Limits | null = null;
-  #helperTimer: NodeJS.Timeout | null = null;
+  #helperTimer: Timer | null = null;
 
   constructor(settings: Settings, owner: LeaderFinderOwner, dial: Dial) {
     this.#owner = owner;

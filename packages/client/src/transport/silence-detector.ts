@@ -1,5 +1,7 @@
 import type { Socket } from "node:net";
 import { LinkProgress } from "@raftkv/protocol";
+import { clearInterval, performance, setInterval } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
 
 /** Whose silence is watched. */
 export interface SilentPeer {
@@ -18,7 +20,7 @@ export class SilenceDetector {
   readonly #timeoutMs: number;
   readonly #peer: SilentPeer;
   readonly #everyMs: number;
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: Timer;
   readonly #progress = new LinkProgress();
   #heardAt = performance.now();
   #lookedAt = this.#heardAt;

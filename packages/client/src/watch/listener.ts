@@ -1,3 +1,5 @@
+import { queueMicrotask } from "@raftkv/protocol/timers";
+
 /**
  * Calls a listener of the application. An error that it throws is the application's mistake: it surfaces as it would from a listener of its own, and whoever
  * called goes on (J).

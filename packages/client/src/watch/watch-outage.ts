@@ -1,4 +1,5 @@
 import type { RaftKvError } from "@raftkv/protocol";
+import { clearInterval, setInterval } from "@raftkv/protocol/timers";
 import { callListener } from "./listener.js";
 
 /** Whom a program has told when its watch is cut off, and when not any more. */

@@ -1,5 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { Refusal, WatchEvents } from "@raftkv/protocol";
+import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
 import { EventBatch } from "./event-batch.js";
 import { backoffMs } from "../requests/backoff.js";
 import { WatchCall } from "../calls/watch-call.js";
@@ -26,7 +28,7 @@ interface Place {
   isPaused: boolean;
   /** Times in a row that no node took it. */
   failures: number;
-  timer: NodeJS.Timeout | null;
+  timer: Timer | null;
   readonly owner: WatchOwner;
   readonly stopListening: () => void;
 }
