@@ -2,14 +2,12 @@
 // tests, where a faked timer never fires, and one that was set while faked is lost when the real ones return.
 //
 // Jest, Vitest and sinon all use @sinonjs/fake-timers, which replaces the globals, the exports of node:timers and
-// node:timers/promises, and process.nextTick. node:test replaces the globals and those exports. None touches node:perf_hooks.
+// node:timers/promises, process.nextTick and performance.now. node:test replaces the globals and those exports.
 //
 // raft-ts and @raftkv/store import none of our packages, so each has this file. A test keeps the two equal.
-import { performance } from "node:perf_hooks";
+import { performance as nodePerformance } from "node:perf_hooks";
 import nodeTimers from "node:timers";
 import { scheduler } from "node:timers/promises";
-
-export { performance };
 
 export interface Timer {
   ref(): this;
@@ -33,6 +31,20 @@ interface MaybeFake {
 function original<F extends MaybeFake>(current: F, name: string): F {
   return (current.clock?.[`_${name}`] as F | undefined) ?? current;
 }
+
+const timing: { now: () => number } = nodePerformance;
+const inheritedNow = (Object.getPrototypeOf(timing) as Partial<typeof timing>).now ?? timing.now;
+
+/**
+ * The monotonic clock. Fake timers replace the global `performance` and cover `now` of the real one, which we then pass by.
+ * A test that only assigns `performance.now` means to steer this clock, and does.
+ */
+export const performance = {
+  now(): number {
+    const isFaked = timing.now !== inheritedNow && globalThis.performance !== timing;
+    return isFaked ? inheritedNow.call(timing) : timing.now();
+  },
+};
 
 /** The scheduler calls Node's timers directly. node:test covers its `wait` with an own property, so we take the inherited one. */
 const wait: Wait = (
