@@ -1,0 +1,48 @@
+import { execFile } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { Op } from "@raftkv/protocol";
+import { expect } from "chai";
+import { fakeCluster } from "../support/fake-cluster.js";
+import { keyOf } from "../support/fake-node.js";
+import { cleanUp } from "../support/help.js";
+
+const PROGRAM = fileURLToPath(new URL("../support/program-with-fake-timers.js", import.meta.url));
+const LIMIT_MS = 90_000;
+
+/** Starts the node that the program expects, and returns its address. */
+async function awkwardNode(): Promise<string> {
+  const { leader, state } = await fakeCluster();
+  const serve = state.script();
+  const cutFor = new Set<string>();
+  leader.script = (request, node, origin) => {
+    if (request.op === Op.leaseKeepAlive) return null;
+    if (request.op === Op.get && keyOf(request).toString() === "silent") return null;
+    if (request.op === Op.put && keyOf(request).toString() === "cut") {
+      const value = Buffer.from(request.value).toString();
+      if (!cutFor.has(value)) {
+        cutFor.add(value);
+        node.cut();
+        return null;
+      }
+    }
+    return serve(request, node, origin);
+  };
+  return leader.address;
+}
+
+describe("a client in a program that fakes its timers", function () {
+  this.timeout(LIMIT_MS + 10_000);
+  afterEach(cleanUp);
+
+  // Jest, Vitest and sinon all fake by @sinonjs/fake-timers.
+  for (const faker of ["@sinonjs/fake-timers", "node:test"]) {
+    for (const moment of ["before", "after"]) {
+      it(`connects, serves, dials again, times out and closes: ${faker}, ${moment} the import`, async () => {
+        const words = [PROGRAM, faker, moment, await awkwardNode()];
+        const { stdout } = await promisify(execFile)(process.execPath, words, { timeout: LIMIT_MS });
+        expect(stdout.trim()).to.equal("faked before connect, restored, faked after connect, closed");
+      });
+    }
+  }
+});
