@@ -107,14 +107,16 @@ export class WatchFeed {
     this.#inHand = 0;
   }
 
-  /** @param error null: the consumer wants no more. */
+  /** Drops what waits, because the consumer wants no more. */
+  discard(): void {
+    this.nextRevision = this.#firstWaiting;
+    this.#queue = [];
+  }
+
+  /** The consumer still gets what waits, and then the end. @param error null for an end without an error. */
   end(error: unknown): void {
     if (this.#ending !== null) return;
     this.#ending = { error };
-    if (error === null) {
-      this.nextRevision = this.#firstWaiting;
-      this.#queue = [];
-    }
     const consumer = this.#consumer;
     this.#consumer = null;
     if (consumer !== null) tellEnd(consumer, error);

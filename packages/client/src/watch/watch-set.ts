@@ -38,7 +38,7 @@ export interface WatchOwner {
   readonly outages: OutageListener;
   /** Each time that a node has taken it. */
   placed(revision: number): void;
-  /** Once; null: its consumer wanted no more. */
+  /** Called once. The error is null if the program closed the watch or the client. */
   ended(error: unknown): void;
 }
 
@@ -62,6 +62,10 @@ export class WatchSet implements WatchPlaces {
     this.#unavailable = unavailable;
   }
 
+  get isClosed(): boolean {
+    return this.#closed;
+  }
+
   add(feed: WatchFeed, owner: WatchOwner): void {
     const place: Place = {
       feed,
@@ -79,6 +83,7 @@ export class WatchSet implements WatchPlaces {
       ),
     };
     this.#places.set(feed, place);
+    // A program that watches again whenever its loop ends would spin if this one ended quietly too.
     if (this.#closed) this.end(feed, closedError());
     else this.#place(place);
   }
@@ -91,7 +96,7 @@ export class WatchSet implements WatchPlaces {
     this.#place(place);
   }
 
-  /** Ends one, with `error` or, null, because its consumer wants no more. */
+  /** Ends a watch with `error`, or without one if that is null. */
   end(feed: WatchFeed, error: unknown): void {
     const place = this.#places.get(feed);
     if (place === undefined) return;
@@ -162,9 +167,10 @@ export class WatchSet implements WatchPlaces {
     this.#refused(place, refusalError(refusal, address));
   }
 
+  /** Ends all watches without an error, since the program has asked for it (C4). */
   close(): void {
     this.#closed = true;
-    for (const feed of this.#places.keys()) this.end(feed, closedError());
+    for (const feed of this.#places.keys()) this.end(feed, null);
   }
 
   #place(place: Place): void {

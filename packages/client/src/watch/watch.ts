@@ -7,6 +7,7 @@ import { EventIterator } from "./watch-iterator.js";
 import type { ItemConsumer } from "./watch-iterator.js";
 import type { OutageListener } from "./watch-outage.js";
 import type { WatchSet } from "./watch-set.js";
+import { closedError } from "../requests/outcome.js";
 import { whenAborted } from "../requests/when-aborted.js";
 
 export interface WatchOptions {
@@ -33,8 +34,8 @@ export interface WatchOptions {
  * The changes in a range of keys, in their order, none missing and none twice (F6), over reconnects and changes of the
  * leader. To be iterated once, over its events or over its transactions; leaving the loop ends it.
  *
- * It ends with COMPACTED, and the floor, when its consumer was so slow, or away so long, that what it has still to see
- * was compacted away.
+ * When the client is closed, the loop gets the events that have arrived and then ends without an error. It throws COMPACTED,
+ * with the floor, if its consumer was so slow or away so long that events it has not seen were compacted.
  */
 export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<K>> {
   /** Resolves with the store's revision as the watch began; rejects with what it ended with before. */
@@ -66,7 +67,7 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
         placed: resolve,
         ended: (error) => {
           this.#forgetSignal();
-          reject(error ?? new RaftKvError("CLOSED", "the watch was closed"));
+          reject(error ?? (set.isClosed ? closedError() : new RaftKvError("CLOSED", "the watch was closed")));
         },
       });
     });
@@ -109,6 +110,7 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
 
   /** Ends it; a loop over it ends as well. */
   close(): void {
+    this.#feed.discard();
     this.#set.end(this.#feed, null);
   }
 

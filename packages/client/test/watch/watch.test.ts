@@ -382,14 +382,14 @@ describe("watch (F6)", () => {
     expect(await watch.started).to.equal(6);
   });
 
-  it("ends with CLOSED when the client closes", async () => {
+  it("ends without an error when the client closes", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     const watch = client.watch("k");
     await watch.started;
     const { ended } = collect(watch);
     await client.close();
-    expect(await ended).to.include({ code: "CLOSED" });
+    expect(await ended).to.equal(null);
     await failure(client.watch("k").started, "CLOSED");
   });
 });
