@@ -1,5 +1,5 @@
 import { dirname, resolve } from "node:path";
-import { normalAddress } from "./address.js";
+import { parseEndpointList } from "@raftkv/client/endpoints";
 import { unescapeText } from "../input/arguments.js";
 import { clusterIdIn } from "../cluster/cluster-id.js";
 import { findCluster, readCluster, requireCluster } from "../cluster/directory.js";
@@ -17,23 +17,11 @@ export interface Endpoint {
 
 /** @throws {CliError} USAGE: empty, or an address that is none. */
 export function parseEndpoints(setting: string, text: string): readonly Endpoint[] {
-  const found = new Map<string, Endpoint>();
-  for (const part of text.split(",")) {
-    // The same port speaks HTTP. Whether it is https:// is for tls.ts to say.
-    const address = normalAddress(
-      part
-        .trim()
-        .replace(/^(?:https?|wss?):\/\//, "")
-        .replace(/\/$/, ""),
-    );
-    if (address === null) {
-      throw usageError(
-        `${setting} is "${text}", but must be HOST:PORT,… as in 127.0.0.1:7401,127.0.0.1:7402`,
-      );
-    }
-    found.set(address, { address, name: null, isWanted: true });
-  }
-  return [...found.values()];
+  // findTls judges the schemes.
+  const { addresses, wrong } = parseEndpointList(text);
+  if (wrong !== null || addresses.length === 0)
+    throw usageError(`${setting} is "${text}", but must be HOST:PORT,… as in 127.0.0.1:7401,127.0.0.1:7402`);
+  return addresses.map((address) => ({ address, name: null, isWanted: true }));
 }
 
 function endpointsOf(directory: string): readonly Endpoint[] {

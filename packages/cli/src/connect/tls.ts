@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { request as requestInClear } from "node:http";
 import type { ClientRequest, IncomingMessage, RequestOptions } from "node:http";
 import type { SecureContext } from "node:tls";
+import { parseEndpointList } from "@raftkv/client/endpoints";
 import { PemError, wholeCertificates } from "@raftkv/node/files";
 import { unescapeText } from "../input/arguments.js";
 import type { Context } from "../context.js";
@@ -33,10 +34,11 @@ type World = Pick<Context, "cwd" | "env">;
  * @throws {CliError} USAGE: what was said does not go together, or names a file that cannot be read.
  */
 export function findTls(argv: TlsArguments, world: World): Tls | null {
-  const endpoints = argv.endpoints ?? world.env["RAFTKV_ENDPOINTS"] ?? "";
-  const isHttps = /\b(?:https|wss):\/\//i.test(endpoints);
-  if (/\b(?:http|ws):\/\//i.test(endpoints)) {
-    if (isHttps) throw usageError(`the endpoints ${endpoints} must all be https://, or none`);
+  const endpoints =
+    argv.endpoints === undefined ? (world.env["RAFTKV_ENDPOINTS"] ?? "") : unescapeText(argv.endpoints);
+  const { saysTls, saysPlain } = parseEndpointList(endpoints);
+  if (saysPlain) {
+    if (saysTls) throw usageError(`the endpoints ${endpoints} must all be https://, or none`);
     if ([argv.cacert, argv.cert, argv.tlsKey].some((option) => option !== undefined))
       throw usageError(`--cacert, --cert and --key go with https://, and the endpoints are ${endpoints}`);
     return null;
@@ -46,7 +48,7 @@ export function findTls(argv: TlsArguments, world: World): Tls | null {
   const key = pemOf("--key", argv.tlsKey, "RAFTKV_KEY", "PRIVATE KEY", world);
   if ((cert === null) !== (key === null))
     throw usageError("--cert and --key go together (RAFTKV_CERT, RAFTKV_KEY)");
-  if (ca === null && cert === null && !isHttps) return null;
+  if (ca === null && cert === null && !saysTls) return null;
   return { ...(ca === null ? {} : { ca }), ...(cert === null || key === null ? {} : { cert, key }) };
 }
 
@@ -108,7 +110,8 @@ export async function requestOver(tls: Tls | null): Promise<StartRequest> {
 /** Why there is no answer, in terms of what the user typed. */
 export async function whyNoAnswer(error: NodeJS.ErrnoException, tls: Tls | null): Promise<string> {
   if (error.code === "ECONNREFUSED") return "nothing listens there";
-  if (tls === null && error.code !== "ECONNRESET") return error.message;
+  // The error for a name with several addresses has no message of its own.
+  if (tls === null && error.code !== "ECONNRESET" && error.message !== "") return error.message;
   const { dialErrorOf } = await import("@raftkv/client");
   return inOptions(dialErrorOf(error, tls !== null).message);
 }

@@ -5,7 +5,7 @@ import type { Timer } from "@raftkv/protocol/timers";
 import type { TopologyListener } from "./connection-listeners.js";
 import type { Connection } from "./connection.js";
 import { Endpoints } from "./endpoints.js";
-import { isEndpoint } from "../options.js";
+import { splitAddress } from "./endpoint-list.js";
 import type { Settings } from "../options.js";
 
 /** Begins a connection. Its replies go to the requester, whom the pool does not know. */
@@ -157,7 +157,7 @@ export class ConnectionPool {
 
   #dial(address: string): void {
     // What a node tells was not checked before, and the WebSocket would throw (C6).
-    if (!isEndpoint(address)) {
+    if (splitAddress(address) === null) {
       this.endpoints.failed(address, new RaftKvError("UNAVAILABLE", `${address} is no address`));
       return;
     }

@@ -120,7 +120,7 @@ describe("requests", () => {
     ["host:65536"],
     ["a b:1"],
     ["10.0.0.256:7401"],
-    ["http://host:1"],
+    ["ftp://host:1"],
     "host:1",
   ]) {
     it(`connect refuses the endpoints ${JSON.stringify(endpoints)}`, async () => {

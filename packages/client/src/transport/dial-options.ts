@@ -1,0 +1,37 @@
+import { RaftKvError } from "@raftkv/protocol";
+import { parseEndpointList } from "./endpoint-list.js";
+import { toSecureDial } from "./tls-options.js";
+import type { SecureDial, TlsOptions } from "./tls-options.js";
+
+/**
+ * Checks the options `endpoints` and `tls` of `connect`. They are judged together, because a scheme speaks of TLS too.
+ * @throws {RaftKvError} INVALID_ARGUMENT.
+ */
+export function toDialSettings(
+  endpoints: unknown,
+  tls: TlsOptions | (() => TlsOptions) | null,
+): { readonly endpoints: readonly string[]; readonly secureDial: (() => SecureDial) | null } {
+  const entries: readonly unknown[] = Array.isArray(endpoints) ? endpoints : [];
+  for (const entry of entries) if (typeof entry !== "string") throw noEndpoint(entry);
+  const { addresses, wrong, saysTls, saysPlain } = parseEndpointList(entries.join(","));
+  if (wrong !== null) throw noEndpoint(wrong);
+  if (addresses.length === 0) {
+    throw invalid(
+      'endpoints: an array of at least one host:port is wanted, as in connect({ endpoints: ["127.0.0.1:7401"] })',
+    );
+  }
+  if (saysPlain && saysTls) throw invalid(`the endpoints ${entries.join(",")} must all be https://, or none`);
+  if (saysPlain && tls !== null)
+    throw invalid(`tls goes with https://, and the endpoints are ${entries.join(",")}`);
+  return { endpoints: addresses, secureDial: saysTls || tls !== null ? toSecureDial(tls ?? {}) : null };
+}
+
+function noEndpoint(entry: unknown): RaftKvError {
+  const wanted =
+    "host:port or [ipv6]:port with a port of 1 to 65535 is wanted, with https:// in front for TLS";
+  return invalid(`endpoint ${JSON.stringify(entry)}: ${wanted}`);
+}
+
+function invalid(message: string): RaftKvError {
+  return new RaftKvError("INVALID_ARGUMENT", message);
+}
