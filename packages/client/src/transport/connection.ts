@@ -19,14 +19,14 @@ import {
 import type { NodeFrame, Reply, Welcome, WireRequest } from "@raftkv/protocol";
 import { clearTimeout, keepSocketsGoing, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
-import { WebSocket } from "ws";
 import type { RawData } from "ws";
 import type { Requester, TopologyListener } from "./connection-listeners.js";
-import { closeErrorOf, dialErrorOf, refusedUpgrade } from "./dial-errors.js";
+import { closeErrorOf, dialErrorOf, refusedUpgrade, unfitRuntime } from "./dial-errors.js";
 import type { Settings } from "../options.js";
 import type { PendingRequest } from "../requests/pending-request.js";
 import type { Session } from "../requests/session.js";
 import { SilenceDetector } from "./silence-detector.js";
+import { WebSocket } from "./web-socket.js";
 
 /** How long a node may take to answer a close before the socket is destroyed. */
 const CLOSE_GRACE_MS = 500;
@@ -97,9 +97,13 @@ export class Connection {
       this.fail(new RaftKvError("UNAVAILABLE", `no welcome within ${settings.connectTimeoutMs} ms`));
     }, settings.connectTimeoutMs);
     this.#socket.on("upgrade", (response) => {
-      this.#stream = response.socket;
+      this.#stream = response.socket ?? null;
     });
     this.#socket.on("open", () => {
+      if (this.#stream === null) {
+        this.fail(unfitRuntime());
+        return;
+      }
       this.#socket.send(
         encodeHello({
           versionMin: PROTOCOL_VERSION_MIN,

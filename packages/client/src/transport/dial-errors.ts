@@ -33,13 +33,30 @@ function inWords({ kind, why }: TlsFault): string {
   }
 }
 
+/** Node.js tries each address of a name such as `localhost`. If all fail, the reasons are inside an AggregateError with no message. */
+function reasonOf(error: Error): string {
+  const { errors, code } = error as { readonly errors?: unknown; readonly code?: string };
+  const inner = Array.isArray(errors) ? (errors as readonly Error[]).map(reasonOf) : [];
+  return [error.message, ...inner].filter((reason) => reason !== "").join(", ") || (code ?? error.name);
+}
+
+/** The runtime does not hand over the socket of an upgraded HTTP request, so no try will ever succeed. */
+export function unfitRuntime(): RaftKvError {
+  const { bun } = process.versions;
+  const runtime = bun === undefined ? "this runtime" : `Bun ${bun}`;
+  const message =
+    `the client cannot run here: ${runtime} does not give it the socket of a WebSocket. ` +
+    "Use Node.js, or Bun 1.5 or later with the client left out of any bundle";
+  return new RaftKvError("UNSUPPORTED_VERSION", message);
+}
+
 /** What the error of a socket means to whoever dialled. @param isSecure it was dialled over TLS. */
 export function dialErrorOf(error: Error, isSecure: boolean): RaftKvError {
   const fault = tlsFaultOf(error);
   if (fault !== null) return tlsError(fault, error);
   const { code } = error as NodeJS.ErrnoException;
   if (code !== "ECONNRESET" && code !== "EPIPE" && !isHangUp(error))
-    return new RaftKvError("UNAVAILABLE", error.message, { cause: error });
+    return new RaftKvError("UNAVAILABLE", reasonOf(error), { cause: error });
   // Node.js blames TLS for a connection that ends during its handshake, but a node that refuses TLS says why.
   if (isSecure)
     return new HangUpError(
@@ -49,7 +66,7 @@ export function dialErrorOf(error: Error, isSecure: boolean): RaftKvError {
   const hint = isHangUp(error)
     ? ": if it speaks TLS only, give tls.ca, or https:// in front of its address"
     : "";
-  return new HangUpError(`${error.message}${hint}`, error);
+  return new HangUpError(`${reasonOf(error)}${hint}`, error);
 }
 
 /** What it means that the node closed a WebSocket. */
@@ -68,6 +85,8 @@ export function tlsErrorOfAnswer({ statusCode = 0, statusMessage = "" }: HttpAns
 /** Whoever is there does not speak the client protocol, or not with this client. */
 export function refusedUpgrade(answer: HttpAnswer): RaftKvError {
   const { statusCode = 0 } = answer;
+  // The node agreed to the upgrade, and the runtime took that for an ordinary response.
+  if (statusCode === 101 && process.versions["bun"] !== undefined) return unfitRuntime();
   if (statusCode === 503) return new NoRoomError();
   const why =
     statusCode === 421

@@ -1,6 +1,7 @@
 import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
 import type { SecureContext } from "node:tls";
+import { isUint8Array } from "node:util/types";
 import { RaftKvError } from "@raftkv/protocol";
 import { wholeCertificates } from "@raftkv/protocol/pem";
 import type { Bytes } from "../bytes.js";
@@ -42,7 +43,7 @@ export function toSecureDial(tls: TlsOptions | (() => TlsOptions)): () => Secure
       dial = readTls(tls());
       told = null;
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error);
+      const why = (error as Partial<Error> | null | undefined)?.message ?? String(error);
       // No call fails of it, so a warning is the only way to tell before the old certificates end.
       if (why !== told)
         process.emitWarning(`certificates are not renewed, the old ones stay: ${why}`, {
@@ -79,7 +80,7 @@ function isHostName(name: unknown): boolean {
 
 function pemOf(name: string, pem: unknown): Buffer | null {
   if (pem === undefined || pem === null) return null;
-  if (typeof pem !== "string" && !(pem instanceof Uint8Array))
+  if (typeof pem !== "string" && !isUint8Array(pem))
     throw invalid(`${name} is ${typeof pem}: PEM is wanted, as a string or a Buffer`);
   const bytes = Buffer.from(pem);
   if (!bytes.includes("-----BEGIN "))
