@@ -12,7 +12,10 @@ import type { Requests } from "./requests/requests.js";
 import type { TxnResult } from "./txn.js";
 import { whenAborted } from "./requests/when-aborted.js";
 
-/** Told what became of a batch: of the two one is null. The next one is told when what it returns has settled. */
+/**
+ * Gets the outcome of a batch: either the result or the error is null. The next callback runs when what this one
+ * returns has settled.
+ */
 export type AppendCallback = (result: TxnResult | null, error: RaftKvError | null) => unknown;
 
 export interface AppenderOptions {
@@ -26,14 +29,14 @@ export interface AppenderOptions {
 
 const PIPELINE_SIZE = { default: 2, min: 1, max: 16 };
 
-/** Which callback the code that runs now was called from. */
+/** Tells which callback the running code was called from. */
 const running = new AsyncLocalStorage<{ readonly appender: Appender; isOver: boolean }>();
 
 /** A batch from its call until its callback has run. */
 class Batch {
   readonly call: TxnCall;
   readonly callback: AppendCallback | null;
-  /** Told before the callback's turn comes. */
+  /** Called as soon as the answer is there, before the callback's turn. */
   readonly onAnswer: AppendCallback | null;
   answer: { readonly result: TxnResult | null; readonly error: RaftKvError | null } | null = null;
   readonly onAnswered: (() => void)[] = [];
@@ -67,11 +70,11 @@ export class Appender {
   readonly #defaultCallback: AppendCallback | null;
   readonly #batchTimeoutMs: number;
   readonly #chain = new Chain();
-  /** Accepted, in their order, until their callback begins to run. */
+  /** The accepted batches in their order. Each stays until its callback begins. */
   readonly #batches: Batch[] = [];
-  /** The one whose callback runs now. */
+  /** The batch whose callback runs now. */
   #told: Batch | null = null;
-  /** Those of them without an answer. */
+  /** Counts the accepted batches without an answer. */
   #unanswered = 0;
   #waiters: Waiter[] = [];
   /** Appends from inside a callback: they go first, for those outside may wait for that callback. */
@@ -190,7 +193,10 @@ export class Appender {
     });
   }
 
-  /** Outside of callbacks those that wait for their callback count as well, so that slow ones hold up the stream. */
+  /**
+   * For appends from outside a callback, batches that wait for their callback count too, so that slow callbacks
+   * hold up the stream.
+   */
   #hasRoom(isInside: boolean): boolean {
     if (this.#unanswered >= this.pipelineSize) return false;
     return isInside || this.#batches.length - this.#unanswered < this.pipelineSize;
@@ -268,7 +274,7 @@ export class Appender {
   /** Everything so far has its answer, and has been told; from inside a callback: has its answer. */
   async #settled(): Promise<void> {
     const isInside = this.#isInside;
-    // Those outside may wait for room that there is only behind the callback that asks.
+    // Appends from outside may wait for room that only the end of this callback makes.
     const waiters = isInside ? this.#insiders : [...this.#insiders, ...this.#waiters];
     const waiting = waiters.map(({ batch }) => batch);
     const told = this.#told === null || isInside ? [] : [this.#told];

@@ -39,7 +39,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
         finder.otherClusters.connected();
         resolve();
       };
-      // Where this process stood still, an answer may have come in time and is not read yet.
+      // If this process stood still, an answer may have come in time and be unread.
       const afterReading = (): void => {
         lastLook = setImmediate(succeed);
       };
@@ -58,7 +58,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
         if (refusal !== null) fail(refusal);
         else if (finder.limits === null) return;
         else if (finder.hasHeardAll) succeed();
-        // Where the first one was slow to answer, the machine or the network is, and the others get as long again.
+        // A slow first answer means a slow machine or network, so the others get as long again.
         else
           lastCall ??= setTimeout(
             afterReading,

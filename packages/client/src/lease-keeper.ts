@@ -43,7 +43,8 @@ export class LeaseKeeper {
     const tookMs = performance.now() - sentAt;
     const untilLostMs = granted.ttlMs * (1 - marginPercent / 100);
     if (tookMs < (untilLostMs * 2) / 3) return this.#keep(granted, options.onLost);
-    // It waited, as for a leader, and may have been granted just now: counted from the call it would be lost before it is kept alive once.
+    // The grant was delayed, as by an election. Counted from the call, the lease would be lost before its first
+    // keep-alive.
     const leftMs = Math.max(1, Math.ceil(timeoutMs - tookMs));
     return this.attach(granted.lease, { ...options, timeoutMs: leftMs });
   }
@@ -93,7 +94,7 @@ export class LeaseKeeper {
   }
 
   #keep(granted: Granted, onLost: AttachOptions["onLost"]): Lease {
-    // The answer was there, and the client was closed before whoever asked had it. The lease ends by itself.
+    // The client was closed between the reply and now. The lease will expire by itself.
     if (this.#closed) throw unknownOutcome("the client was closed", closedError());
     const lease = new Lease(this, granted, onLost ?? null);
     this.#leases.add(lease);
@@ -110,7 +111,8 @@ export class LeaseKeeper {
   #renew(leases: readonly Lease[]): void {
     const sentAt = performance.now();
     const call = leaseKeepAliveCall(leases.map(({ id }) => id));
-    // As long as any of them has time left; what is tried is tried again, by the lease's own timer.
+    // The request may take as long as any of the leases has left. After a failure each lease's own timer tries
+    // again.
     const timeoutMs = Math.max(1, Math.ceil(Math.max(...leases.map((lease) => lease.remainingMs))));
     this.#dispatcher.submit(call, Math.min(timeoutMs, this.#timeoutMs), null).then(
       (result) => this.#answered(leases, sentAt, (result as LeaseKeepAliveReply).ttlsMs),

@@ -5,7 +5,7 @@ import type { LeaseKeeper } from "./lease-keeper.js";
 import { callListener } from "./watch/listener.js";
 import type { RequestOptions } from "./options.js";
 
-/** Of whatever holds a lease: locks and elections take it too. */
+/** Leases, locks and elections all take this option. */
 export interface MarginOption {
   /**
    * A lease that could not be kept alive counts as lost when this share of its time is still left, so that its holder can stop before
@@ -24,7 +24,7 @@ export interface LeaseOptions extends AttachOptions {
   readonly ttlSeconds: number;
 }
 
-/** What the cluster said of a lease, and how it is to be held. */
+/** The cluster's grant of a lease, and the margin with which it is held. */
 export interface Granted {
   readonly lease: number;
   readonly ttlMs: number;
@@ -52,7 +52,7 @@ export function toMarginPercent(value: number | undefined): number {
 export class Lease {
   readonly id: number;
   readonly ttlMs: number;
-  /** So long before its time is over it counts as lost. */
+  /** The lease counts as lost this long before its time is over. */
   readonly #marginMs: number;
   readonly #keeper: LeaseKeeper;
   readonly #onLost: ((reason: RaftKvError) => void) | null;
@@ -114,11 +114,11 @@ export class Lease {
     if (!this.#isKept) return;
     this.stop();
     this.#lost.abort(reason);
-    // Whoever closes the client wants its leases to end: what is to happen when one is lost would be wrong then.
+    // A program that closes its client wants its leases to end, so `onLost` is not called.
     if (reason.code !== "CLOSED") callListener(() => this.#onLost?.(reason));
   }
 
-  /** A third of its time behind the last renewal it is renewed; and when no more than the margin is left, it is lost. */
+  /** Sets two timers: the renewal after a third of its time, and the loss when only the margin is left. */
   #rearm(): void {
     this.#clear();
     const leftMs = this.#untilMs - performance.now();

@@ -42,7 +42,7 @@ function localCluster(
   return option === undefined && variable === "" ? findCluster(folder) : null;
 }
 
-/** What every command that talks to a cluster takes to name it; see commands/options.ts. */
+/** Every command that talks to a cluster takes this argument; see commands/options.ts. */
 export interface ClusterIdArgument {
   readonly clusterId?: string | undefined;
 }
@@ -70,19 +70,18 @@ export function wantedCluster(...from: Parameters<typeof localCluster>): string 
   return directory === null || state === null ? null : clusterIdIn(directory, state);
 }
 
-/** What to do when nobody answers because all nodes of the local cluster are down; null when that is not so. */
+/** Returns advice if all nodes of the local cluster are down, else null. */
 export function stoppedHint(...from: Parameters<typeof localCluster>): string | null {
   const directory = localCluster(...from);
   const state = directory === null ? null : readCluster(directory);
   if (directory === null || state === null || runningNodes(directory, state).length > 0) return null;
-  // Elsewhere it would make another one.
+  // Without --dir, `cluster start` in this folder would make another cluster.
   const dir = findCluster(dirname(resolve(from[2]))) === directory ? ` --dir ${shellWord(directory)}` : "";
   return `no node of the cluster in ${directory} runs: \`raftkv cluster start${dir}\` resumes it`;
 }
 
 /**
- * Where the cluster is: what the option says, else RAFTKV_ENDPOINTS, else the cluster in `.raftkv` of this folder or
- * one above.
+ * Finds the endpoints: in the option, else in RAFTKV_ENDPOINTS, else in `.raftkv` of this folder or one above.
  * @throws {CliError} USAGE: an address is wrong; NO_ENDPOINTS: there is no cluster to talk to.
  */
 export function findEndpoints(

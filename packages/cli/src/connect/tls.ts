@@ -9,7 +9,7 @@ import type { Context } from "../context.js";
 import { fileArgument } from "../input/directory-argument.js";
 import { usageError } from "../errors.js";
 
-/** What every command that talks to a cluster takes of it; see commands/options.ts. */
+/** Every command that talks to a cluster takes these arguments; see commands/options.ts. */
 export interface TlsArguments {
   readonly endpoints: string | undefined;
   readonly cacert: string | undefined;
@@ -18,7 +18,7 @@ export interface TlsArguments {
   readonly tlsKey: string | undefined;
 }
 
-/** With what nodes are reached over TLS. The files are PEM. */
+/** The certificates with which nodes are reached over TLS, as PEM. */
 export interface Tls {
   readonly ca?: Buffer;
   readonly cert?: Buffer;
@@ -107,7 +107,7 @@ export async function requestOver(tls: Tls | null): Promise<StartRequest> {
   return (options, answered) => request({ ...options, ...dial }, answered);
 }
 
-/** Why there is no answer, in terms of what the user typed. */
+/** Says why there is no answer, in terms of what the user typed. */
 export async function whyNoAnswer(error: NodeJS.ErrnoException, tls: Tls | null): Promise<string> {
   if (error.code === "ECONNREFUSED") return "nothing listens there";
   // The error for a name with several addresses has no message of its own.

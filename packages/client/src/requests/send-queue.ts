@@ -8,21 +8,21 @@ import type { Session, SessionKeeper } from "./session.js";
 import { Urgency } from "./urgency.js";
 
 /**
- * Requests that are to be sent, until a socket has them. Those of one turn of the event loop go out together; here each
- * gets its connection and its number, and a write its place in the session (F3). Apart from the dispatcher, which knows
- * what becomes of a request: here no answer is looked at.
+ * Holds requests until a socket takes them. The requests of one turn of the event loop go out together. Each gets
+ * its connection and its number here, and a write its place in the session (F3). Replies are the business of the
+ * dispatcher.
  */
 export class SendQueue {
   readonly #finder: LeaderFinder;
   readonly #sessions: SessionKeeper;
   readonly #usesSessions: boolean;
   readonly #fail: (request: PendingRequest, error: RaftKvError) => void;
-  /** Not handed to a socket, and not delayed. Those that ended meanwhile stay until the next flush. */
+  /** These requests are neither sent nor delayed. One that has ended meanwhile stays until the next flush. */
   #waiting: PendingRequest[] = [];
-  /** Their order, where the socket has not room for all. */
+  /** Orders them when the socket has no room for all. */
   readonly #urgency = new Urgency();
   #flushScheduled = false;
-  // Odd and even, so that the numbers of a session's writes are dense and reads have none of them.
+  // Writes get odd numbers and reads even ones, so that the numbers of a session's writes are dense.
   #lastWrite = -1;
   #lastRead = 0;
 
@@ -52,7 +52,7 @@ export class SendQueue {
     this.#waiting = [];
   }
 
-  /** Those that wait for a session. */
+  /** Returns the requests that wait for a session. */
   withoutSession(): readonly PendingRequest[] {
     return this.#waiting.filter((request) => this.wantsSession(request));
   }
@@ -61,8 +61,8 @@ export class SendQueue {
   schedule(): void {
     if (this.#flushScheduled || this.#waiting.length === 0) return;
     this.#flushScheduled = true;
-    // Behind everything that this turn still brings: the replies to one frame wake up many callers, and what they
-    // ask next goes into one frame again.
+    // The flush comes last in this turn: the replies of one frame wake many callers, and their next requests share
+    // a frame again.
     setImmediate(() => this.#flush());
   }
 
@@ -84,7 +84,7 @@ export class SendQueue {
     this.#urgency.sort(waiting);
     const now = performance.now();
     let last: PendingRequest | null = null;
-    // Looked up once for each kind, not for each request.
+    // The connection is looked up once for each route, not for each request.
     const ways: Record<Exclude<Route, "range">, Connection | null> = {
       write: this.#writable("write"),
       linearizable: this.#writable("linearizable"),

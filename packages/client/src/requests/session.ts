@@ -15,7 +15,7 @@ const NUMBERS_AHEAD_MAX = 16_000;
 export class Session {
   readonly id: number;
   readonly ttlMs: number;
-  /** `performance.now()` when its last sign of life was asked for that was answered: the cluster heard of it no earlier. */
+  /** The cluster last heard of the session no earlier than this (`performance.now()`). */
   heardAt: number;
   #first: PendingRequest | null = null;
   #last: PendingRequest | null = null;
@@ -28,7 +28,7 @@ export class Session {
     this.heardAt = heardAt;
   }
 
-  /** What a frame with writes of this session says. It never goes back. */
+  /** The place that a frame with writes of this session carries. It never goes back. */
   get place(): SessionPlace {
     return { session: this.id, answeredBelow: this.#first?.id ?? this.#next };
   }
@@ -42,7 +42,10 @@ export class Session {
     return now - this.heardAt > this.ttlMs;
   }
 
-  /** A request of it was answered. What counts is when it was asked for: it may have been carried out then, and answered much later. */
+  /**
+   * Notes an answer. The time of the call counts, because the request may have been carried out then and answered
+   * much later.
+   */
   heard({ dueAt, timeoutMs }: PendingRequest): void {
     this.heardAt = Math.max(this.heardAt, dueAt - timeoutMs);
   }
@@ -69,7 +72,10 @@ export class Session {
   }
 }
 
-/** Nothing of the write was done: it goes on as a new one, and keeps no other from its turn. True when others waited for it. */
+/**
+ * Takes a write of which nothing was done out of its session, so that it goes on as a new one and holds up no
+ * other. Returns true if others waited for it.
+ */
 export function leaveSession(request: PendingRequest): boolean {
   const { session } = request;
   if (session === null) return false;
@@ -80,7 +86,7 @@ export function leaveSession(request: PendingRequest): boolean {
   return wasFull;
 }
 
-/** What the keeper needs of the dispatcher. */
+/** The part of the dispatcher that the keeper needs. */
 export interface SessionTransport {
   /** Sends a call that may be sent twice. */
   start(
@@ -110,8 +116,9 @@ export class SessionKeeper {
   }
 
   /**
-   * Where writes go now; null while there is none, or while that is to be asked. Who stood still, or was cut off, until it may have expired may also have
-   * a connection that is dead: a write that was sent there could not be sent again in another session (C1).
+   * Returns the session for writes; null if there is none, or if it may have expired. A client that stood still or
+   * was cut off for that long may have a dead connection too, and a write sent there could not be repeated in
+   * another session (C1).
    * @param now `performance.now()`.
    */
   currentAt(now: number): Session | null {
@@ -123,7 +130,7 @@ export class SessionKeeper {
     return this.#opening;
   }
 
-  /** Opens one, or asks for the one that there may still be; unless that is under way. */
+  /** Opens a session, or asks whether the doubtful one still lives. Does nothing while either is under way. */
   open(): void {
     if (this.#opening !== null) return;
     const startedAt = performance.now();
@@ -164,7 +171,10 @@ export class SessionKeeper {
     this.#timer = setInterval(() => this.#keepAlive(), Math.max(1, Math.floor(ttlMs / 4)));
   }
 
-  /** Four chances within its time. One is left out when a write was asked for just before, but not for the chance before it. */
+  /**
+   * Runs four times within the session's time. It skips a turn just after a write, but never because of its own
+   * last keep-alive.
+   */
   #keepAlive(): void {
     const session = this.#current;
     if (session === null || performance.now() - session.heardAt < session.ttlMs / 8) return;

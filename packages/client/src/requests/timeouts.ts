@@ -1,7 +1,7 @@
 import { clearImmediate, clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
 import type { Immediate, Timer } from "@raftkv/protocol/timers";
 
-/** What can stand in a `Timeouts`: it carries its own links, so that keeping time costs no object for each. */
+/** An item of `Timeouts`. It carries its own links, so that a timeout costs no further object. */
 export class Timed {
   /** `performance.now()` at which it is due. */
   dueAt = 0;
@@ -73,7 +73,8 @@ export class Timeouts<T extends Timed> {
     this.#armedFor = dueAt;
     const delayMs = Math.max(1, Math.ceil(dueAt - performance.now()));
     this.#timer = setTimeout(() => {
-      // Where this process stood still, what is waited for may have come and is not read yet: the event loop does that in between.
+      // If this process stood still, the awaited reply may be there unread. The event loop reads it before the
+      // immediate runs.
       const now = performance.now();
       this.#immediate = setImmediate(() => this.#fire(now));
     }, delayMs);
@@ -104,7 +105,7 @@ export class Timeouts<T extends Timed> {
     if (earliest < Number.POSITIVE_INFINITY) this.#arm(earliest);
     // A timer that fires late finds several lists due at once.
     due.sort((left, right) => left.dueAt - right.dueAt);
-    // Outside of any change of state: what is called may add and remove.
+    // The callbacks come last, because they may add and remove items.
     for (const item of due) this.#onDue(item);
   }
 }

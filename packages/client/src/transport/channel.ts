@@ -10,9 +10,8 @@ import { unavailable } from "../requests/outcome.js";
 import { WatchSet } from "../watch/watch-set.js";
 
 /**
- * What lies between an application's clients and the cluster: connections, requests, watches and leases. Apart from the
- * client, for those of its namespaces go over the same ones: there is one channel for each `connect`, and it is closed
- * once.
+ * A channel holds the connections, requests, watches and leases of one `connect`. A client and all its namespaces
+ * share it, and it is closed once.
  */
 export class Channel {
   readonly settings: Settings;
@@ -22,7 +21,7 @@ export class Channel {
   readonly leases: LeaseKeeper;
   #closing: Promise<void> | null = null;
 
-  /** @param onChange called whenever requests that found nobody may find somebody. */
+  /** @param onChange is called whenever requests that found no node may find one. */
   constructor(settings: Settings, onChange: () => void) {
     const { timeoutMs } = settings;
     const requester: Requester = {
@@ -66,7 +65,7 @@ export class Channel {
   close(): Promise<void> {
     if (this.#closing === null) {
       let gone = (): void => {};
-      // There before anybody hears of it: whoever is told that a lease is lost may close the client as well.
+      // The promise is set first, because a listener that hears of a lost lease may close the client too.
       this.#closing = new Promise<void>((resolve) => {
         gone = resolve;
       });

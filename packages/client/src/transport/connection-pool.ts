@@ -20,10 +20,10 @@ export interface ConnectionPoolOwner extends TopologyListener {
 }
 
 /**
- * Keeps the connections that a client needs: one to the leader and one to another node, which tells of the next leader
- * also when this one falls silent. It dials what is missing, and drops the rest. When one endpoint alone was given, a
- * connection to it is kept as well. Apart from the leader finder, which knows who leads and who is to be asked: here it
- * is about addresses, and about when each may be dialled.
+ * Keeps the connections that a client needs: one to the leader, and one to another node, which names the next
+ * leader even if this one falls silent. It dials what is missing and drops the rest. If only one endpoint was
+ * given, it keeps a connection to that too. The pool knows addresses and when each may be dialled; the leader
+ * finder knows who leads.
  */
 export class ConnectionPool {
   readonly endpoints: Endpoints;
@@ -38,7 +38,7 @@ export class ConnectionPool {
   readonly #connections = new Map<string, Connection>();
   /** `performance.now()` before which no second endpoint is tried beside the one being dialled. */
   #nextDialAt = 0;
-  /** Those of `dialAll` that have neither answered nor failed. */
+  /** Connections of `dialAll` that have neither answered nor failed. */
   readonly #unheard = new Set<Connection>();
   #timer: Timer | null = null;
   #closed = false;
@@ -53,12 +53,15 @@ export class ConnectionPool {
     this.clusterId = settings.clusterId;
   }
 
-  /** Those that are still being made included. */
+  /** All connections, including those that are still being made. */
   get all(): Iterable<Connection> {
     return this.#connections.values();
   }
 
-  /** Null also while it led before, and has said nothing of who leads now. */
+  /**
+   * The connection to the only endpoint. It is null also while that node is a former leader that has not named the
+   * new one.
+   */
   get openHome(): Connection | null {
     const home = this.home === null ? undefined : this.#connections.get(this.home);
     return home !== undefined && home.isOpen && !home.isSuperseded ? home : null;
@@ -145,7 +148,10 @@ export class ConnectionPool {
     await Promise.all(connections.map((connection) => connection.close()));
   }
 
-  /** The leader's address if it may be dialled, else the best other one. @param missing a leader without a connection. */
+  /**
+   * Returns the leader's address if it may be dialled, else the best other one. @param missing a leader without a
+   * connection.
+   */
   #nextToDial(missing: LeaderHint | null, now: number): string | null {
     if (missing !== null && this.#mayDial(missing.address, now)) return missing.address;
     return this.endpoints.candidates(now, this.#isTaken)[0]?.address ?? null;
@@ -156,7 +162,7 @@ export class ConnectionPool {
   }
 
   #dial(address: string): void {
-    // What a node tells was not checked before, and the WebSocket would throw (C6).
+    // An address that a node has named is not checked yet, and the WebSocket would throw on a bad one (C6).
     if (splitAddress(address) === null) {
       this.endpoints.failed(address, new RaftKvError("UNAVAILABLE", `${address} is no address`));
       return;
@@ -187,7 +193,7 @@ export class ConnectionPool {
       this.#isTaken(address) || this.endpoints.get(address).nodeName === leader.welcome?.nodeName;
   }
 
-  /** With the leader and one more at hand nobody is needed, but for home, and for what still has an answer to come. */
+  /** Drops all connections but the leader, the standby, the only endpoint, and those that still owe an answer. */
   #dropSpare(leader: Connection, standby: Connection | null): void {
     for (const connection of this.#connections.values()) {
       if (connection === leader || connection === standby || connection.address === this.home) continue;
@@ -231,7 +237,7 @@ export class ConnectionPool {
     );
   }
 
-  /** Only here a pause comes to its end, so that none ends unnoticed, with requests left waiting behind it. */
+  /** Pauses end only here, so that none ends unnoticed and leaves requests waiting. */
   #endPauses(): void {
     const now = performance.now();
     for (const connection of this.#connections.values()) {

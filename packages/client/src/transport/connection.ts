@@ -34,9 +34,9 @@ const CLOSE_GRACE_MS = 500;
 /** One connection to one node: its handshake, its frames, and whether anybody is still there. */
 export class Connection {
   readonly address: string;
-  /** Requests handed to this socket that have no answer yet, by number. The dispatcher's. */
+  /** Requests handed to this socket that have no answer yet, by number. The dispatcher removes them. */
   readonly inFlight = new ByNumber<PendingRequest>();
-  /** What the node said of itself; null until it took us. */
+  /** The node's description of itself; null until it has welcomed the client. */
   welcome: Welcome | null = null;
   /** Until then (`performance.now()`) nothing that needs a leader is asked here; 0 when it may be. */
   askAgainAt = 0;
@@ -44,7 +44,7 @@ export class Connection {
   isSuperseded = false;
   /** It knows of no leader. */
   isLeaderless = false;
-  /** Refusals in a row that made us ask later; any other answer makes it 0. */
+  /** Counts the refusals in a row that caused a pause. Any other answer resets it. */
   refusals = 0;
   /** Replies that came over it. */
   answers = 0;
@@ -55,19 +55,22 @@ export class Connection {
   readonly #topology: TopologyListener;
   readonly #requester: Requester;
   readonly #socket: WebSocket;
-  /** What is below it; null until it is open. */
+  /** The TCP or TLS socket below the WebSocket; null until the upgrade. */
   #stream: Socket | null = null;
   #ended = false;
   #congested = false;
   /** The frame that is being put together in this turn. */
   #frame: WireRequest[] = [];
-  /** Undefined while it has nothing but reads, which go with any session; null for writes without one. */
+  /**
+   * The session of that frame. It is undefined while the frame has only reads, which go with any session, and null
+   * for writes without one.
+   */
   #frameSession: Session | null | undefined;
   #frameWeight = 0;
   #frameBytes = 0;
   #lastError: Error | null = null;
   #handshakeTimer: Timer | null;
-  /** Null until the node took us. */
+  /** Null until the node has welcomed the client. */
   #silence: SilenceDetector | null = null;
 
   constructor(
@@ -125,7 +128,7 @@ export class Connection {
       request.destroy();
       this.fail(refusedUpgrade(response));
     });
-    // Kept for as long as the socket lives: an "error" nobody listens to would end the process.
+    // This listener stays as long as the socket lives, because an unheard "error" would end the process.
     this.#socket.on("error", (error) => {
       this.#lastError = error;
     });
@@ -176,7 +179,7 @@ export class Connection {
     this.#frameBytes += bytes;
     request.connection = this;
     this.inFlight.set(request.id, request);
-    // So much may fill the socket by itself: whether it does is to be seen before more is handed over.
+    // A frame this large may fill the socket by itself, and the caller must see that before it hands over more.
     if (this.#frameBytes >= this.#settings.maxBufferedBytes) this.flush();
   }
 
@@ -248,10 +251,10 @@ export class Connection {
     const socket = this.#socket;
     const { maxBufferedBytes } = this.#settings;
     const bytes = encodeRequests(frame, session === null ? null : session.place, expectedBytes);
-    // What the node is closing takes nothing any more; who asked hears that it is down.
+    // A socket that the node is closing takes nothing. The requester hears soon that it is down.
     if (socket.readyState !== WebSocket.OPEN) return;
     keepSocketsGoing();
-    // Head and frame in one piece; `ws` would write them as two.
+    // Head and frame are written in one piece; `ws` would write them as two.
     this.#stream?.write(withHead(bytes, true), () => {
       if (!this.#congested || this.#ended || socket.bufferedAmount >= maxBufferedBytes) return;
       this.#congested = false;

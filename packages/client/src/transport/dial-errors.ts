@@ -21,7 +21,7 @@ export class HangUpError extends RaftKvError {
   }
 }
 
-/** What is wrong, and what helps, in words for whoever gave the options of `connect`. */
+/** Says what is wrong and what helps, in terms of the options of `connect`. */
 function inWords({ kind, why }: TlsFault): string {
   switch (kind) {
     case "untrusted":
@@ -50,7 +50,7 @@ export function unfitRuntime(): RaftKvError {
   return new RaftKvError("UNSUPPORTED_VERSION", message);
 }
 
-/** What the error of a socket means to whoever dialled. @param isSecure it was dialled over TLS. */
+/** Turns a socket's error into the client's. @param isSecure it was dialled over TLS. */
 export function dialErrorOf(error: Error, isSecure: boolean): RaftKvError {
   const fault = tlsFaultOf(error);
   if (fault !== null) return tlsError(fault, error);
@@ -69,20 +69,20 @@ export function dialErrorOf(error: Error, isSecure: boolean): RaftKvError {
   return new HangUpError(`${reasonOf(error)}${hint}`, error);
 }
 
-/** What it means that the node closed a WebSocket. */
+/** Turns the node's closing of a WebSocket into the client's error. */
 export function closeErrorOf(code: number, reason: string): RaftKvError {
   if (code === CLOSE_TRY_LATER && reason.includes("too many clients")) return new NoRoomError();
   const message = `the connection was closed with ${code}${reason === "" ? "" : `: ${reason}`}`;
   return code === CLOSE_ABNORMAL ? new HangUpError(message) : new RaftKvError("UNAVAILABLE", message);
 }
 
-/** What was answered over HTTP; null when it is not about TLS. */
+/** Turns an HTTP answer about TLS into an error; returns null for any other answer. */
 export function tlsErrorOfAnswer({ statusCode = 0, statusMessage = "" }: HttpAnswer): RaftKvError | null {
   const fault = tlsFaultOfAnswer(statusCode, statusMessage);
   return fault === null ? null : tlsError(fault);
 }
 
-/** Whoever is there does not speak the client protocol, or not with this client. */
+/** The server did not upgrade: it does not speak the client protocol, or not with this client. */
 export function refusedUpgrade(answer: HttpAnswer): RaftKvError {
   const { statusCode = 0 } = answer;
   // The node agreed to the upgrade, and the runtime took that for an ordinary response.

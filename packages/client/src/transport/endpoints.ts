@@ -8,7 +8,7 @@ const REDIAL_MS = { first: 50, last: 1_000 };
 /** Learned addresses that are remembered; nodes come and go over a client's life. */
 const LEARNED_MAX = 64;
 
-/** Another try will not change them. */
+/** Another try will not change these refusals. */
 const FOR_GOOD: ReadonlySet<ErrorCode> = new Set(["WRONG_CLUSTER", "UNSUPPORTED_VERSION", "TLS_FAILED"]);
 
 /** One address that may be dialled. */
@@ -16,12 +16,12 @@ export interface Endpoint {
   readonly address: string;
   /** It was given by the caller. The others were learned from nodes. */
   readonly given: boolean;
-  /** Of the node that was last seen there; null while none was. */
+  /** The name of the node that was last seen there; null if none was. */
   nodeName: string | null;
   failures: number;
   /** `performance.now()` before which it is not dialled again. */
   retryAt: number;
-  /** What came of it last, for error messages. */
+  /** The result of the last try, for error messages. */
   said: string;
   /** The refusal that another try will not change: of another cluster, with no version in common, or for want of TLS or trust. */
   refusal: RaftKvError | null;
@@ -44,8 +44,8 @@ export class Endpoints {
   }
 
   /**
-   * Where the members are, as a node says. Those that were learned, and are not among them any more, are forgotten when the
-   * leader says so; what the caller gave is kept.
+   * Learns the addresses of the members from a node. If the list is the leader's (`isWhole`), learned addresses
+   * that it lacks are forgotten. Given ones always stay.
    */
   learn(members: readonly MemberAddress[], isWhole: boolean): void {
     for (const { client, name } of members) this.get(client).nodeName ??= name;
@@ -94,7 +94,10 @@ export class Endpoints {
     endpoint.retryAt = 0;
   }
 
-  /** Those that may be dialled, the most promising first; equals in random order, so that clients spread. */
+  /**
+   * Returns the endpoints that may be dialled, the most promising first. Equals come in random order, so that
+   * clients spread.
+   */
   candidates(now: number, isTaken: (address: string) => boolean): readonly Endpoint[] {
     const free: { endpoint: Endpoint; draw: number }[] = [];
     for (const endpoint of this.#byAddress.values()) {
@@ -104,7 +107,7 @@ export class Endpoints {
     return free.map(({ endpoint }) => endpoint);
   }
 
-  /** When the next one that is not taken may be dialled; infinity when none. */
+  /** Returns when the next endpoint that is not taken may be dialled; infinity if there is none. */
   nextRetryAt(isTaken: (address: string) => boolean): number {
     let earliest = Number.POSITIVE_INFINITY;
     for (const endpoint of this.#byAddress.values()) {

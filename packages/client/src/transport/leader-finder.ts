@@ -20,25 +20,26 @@ import { wantedWaitMs } from "../requests/retry.js";
 
 /** A helper that has answered nothing for so long is passed over. */
 const HELPER_MS = 250;
-/** How long a node that cannot serve now is left alone, unless it says so itself. */
+/** A node that cannot serve now is left alone for this long, unless it names a time itself. */
 const ASK_AGAIN_MS = { first: 20, last: 400 };
 
 /**
- * Kinds of requests, by who can serve them: writes the leader alone; linearizable gets any node that has a leader to
- * ask, and ranges of the latest revision too, which two nodes share; serializable gets any node.
+ * A route says which nodes can serve a request. Only the leader serves writes. Any node that has a leader to ask
+ * serves linearizable gets, and ranges of the latest revision, which two nodes share. Any node serves serializable
+ * gets.
  */
 export type Route = "write" | "linearizable" | "range" | "serializable";
 
 /**
- * Knows whom to ask: learns from what nodes say who leads, and chooses among the connections of its pool for each kind
- * of request. When one endpoint alone was given, gets are served there.
+ * Learns from the nodes who leads, and chooses a connection of its pool for each route. If only one endpoint was
+ * given, gets are served there.
  */
 export class LeaderFinder implements ConnectionPoolOwner {
   readonly otherClusters: OtherClusters;
   readonly #owner: LeaderFinderOwner;
   readonly #pool: ConnectionPool;
   #leader: LeaderHint | null = null;
-  /** The highest term of which a leader was heard: hints of older terms are stale. */
+  /** The highest term in which a leader was named. Hints of older terms are stale. */
   #leaderTerm = 0;
   #limits: Limits | null = null;
   #helperTimer: Timer | null = null;
@@ -49,17 +50,17 @@ export class LeaderFinder implements ConnectionPoolOwner {
     this.otherClusters = new OtherClusters(this.#pool, settings);
   }
 
-  /** Limits that the last node to take us told; null before the first did. */
+  /** The limits in the latest welcome; null before the first. */
   get limits(): Limits | null {
     return this.#limits;
   }
 
-  /** What every endpoint said last. */
+  /** The last word of every endpoint. */
   get reports(): readonly EndpointReport[] {
     return this.#pool.endpoints.reports();
   }
 
-  /** Set when no given endpoint will ever take us. */
+  /** Not null if every given endpoint has refused the client for good. */
   get refusalOfAll(): RaftKvError | null {
     return this.#pool.endpoints.refusalOfAll();
   }
@@ -75,8 +76,9 @@ export class LeaderFinder implements ConnectionPoolOwner {
   }
 
   /**
-   * Who is to be asked for a range: it takes a node as long as a hundred puts, so where several are asked for at one time another node helps `leader`.
-   * `ranges` counts those that one has still to answer.
+   * Chooses the node for a range. A range takes as long as a hundred puts, so another node helps `leader` when
+   * several are under way.
+   * @param ranges counts the ranges that a connection has still to answer.
    */
   lessBusy(leader: Connection | null, ranges: (one: Connection) => number): Connection | null {
     if (leader === null || this.#pool.home !== null || leader !== this.#leaderConnection()) return leader;
@@ -89,7 +91,10 @@ export class LeaderFinder implements ConnectionPoolOwner {
     return helper;
   }
 
-  /** One that answers nothing for a while, frozen or far behind, helps nobody until it does: the leader is asked in its place. */
+  /**
+   * A helper that answers nothing for a while is frozen or far behind. The leader is asked instead until it
+   * answers again.
+   */
   #watchHelper(helper: Connection): void {
     if (this.#helperTimer !== null) return;
     const { answers: answered } = helper;
@@ -104,7 +109,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     }, HELPER_MS);
   }
 
-  /** Where requests of a kind go, or null when there is nobody to ask now. */
+  /** Returns the connection for a route, or null if no node can be asked now. */
   connectionFor(route: Route): Connection | null {
     const home = route === "write" ? null : this.#pool.openHome;
     if (route === "serializable") {
@@ -112,24 +117,23 @@ export class LeaderFinder implements ConnectionPoolOwner {
         this.#leaderConnection() ?? this.#pool.firstOpen((one) => !one.isSuperseded && one.mayAsk);
       return (home !== null && home.mayAsk ? home : other) ?? this.#pool.firstOpen(() => true);
     }
-    // A node that cannot serve now, as one that has just been started, keeps nobody from the leader.
+    // If the only endpoint cannot serve now, as just after its start, requests go to the leader.
     const leader = this.#leaderConnection();
     if (home !== null && home.mayAsk && (leader === null || !home.isLeaderless)) return home;
     if (leader !== null) return leader.mayAsk ? leader : null;
-    if (this.#leader !== null && this.#pool.has(this.#leader.address)) return null; // being dialled
-    // No leader that can be reached is known. Whoever is there refuses with a hint, which costs one round trip.
+    if (this.#leader !== null && this.#pool.has(this.#leader.address)) return null; // No reachable leader is known. Any other node refuses with a hint, which costs one round trip.
     const current = this.#pool.firstOpen((connection) => connection.mayAsk && !connection.isSuperseded);
     return current ?? (this.#leader === null ? this.#pool.firstOpen((one) => one.mayAsk) : null);
   }
 
-  /** Sees to it that there is somebody to ask. */
+  /** Dials what is needed to have a node to ask. */
   seek(): void {
     this.#pool.seek(this.#leader, this.#leaderConnection());
   }
 
   /**
-   * A node refused for what it is, not for what was asked: learn from it, and leave it alone for a moment. The caller
-   * has a request left to send, and so comes back to `seek`.
+   * A node has refused because of its own state, not because of the request. Its hint is taken, and it is left
+   * alone for a moment. The caller still has the request to send, and so will call `seek`.
    */
   refused(connection: Connection, reply: ErrorReply): void {
     const now = performance.now();
@@ -229,7 +233,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     this.#leader = hint;
     this.#leaderTerm = hint.term;
     if (!isNews) return;
-    // What it refused before it may take now.
+    // The new leader may take now what it refused before.
     this.#pool.elected(hint);
     const leader = this.#leaderConnection() ?? this.#pool.firstOpen((one) => this.#isLeader(one, hint));
     if (leader !== null) {
@@ -245,7 +249,10 @@ export class LeaderFinder implements ConnectionPoolOwner {
     }
   }
 
-  /** A node that knows of no leader may be cut off for long, and hears of nothing that is to be watched: the leader does. */
+  /**
+   * A node that knows of no leader may be cut off for long, and sees no changes. Its requests and watches move to
+   * the leader.
+   */
   #leaveLeaderless(): void {
     const leader = this.#leaderConnection();
     if (leader === null) return;
@@ -253,14 +260,15 @@ export class LeaderFinder implements ConnectionPoolOwner {
   }
 
   #isLeader(connection: Connection, leader: LeaderHint): boolean {
-    // By name as well: one node can be reached under several addresses, and needs no second connection.
+    // The name counts too, because one node can have several addresses and needs no second connection.
     return connection.address === leader.address || connection.welcome?.nodeName === leader.name;
   }
 
   #leaderConnection(): Connection | null {
     const leader = this.#leader;
     if (leader === null) return null;
-    // One that had the name before may be there still, and serve nobody: then the leader is dialled at its own address.
+    // A former member with the leader's name may still be connected and serve nothing. Then the leader is dialled
+    // at its own address.
     return (
       this.#pool.firstOpen(({ address }) => address === leader.address) ??
       this.#pool.firstOpen((connection) => this.#isLeader(connection, leader) && connection.mayAsk)

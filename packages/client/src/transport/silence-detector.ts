@@ -3,7 +3,7 @@ import { LinkProgress } from "@raftkv/protocol";
 import { clearInterval, performance, setInterval } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 
-/** Whose silence is watched. */
+/** The other end of a connection, as the detector needs it. */
 export interface SilentPeer {
   /** Asks it for a sign of life. */
   readonly ping: () => void;
@@ -12,8 +12,8 @@ export interface SilentPeer {
 }
 
 /**
- * Finds out whether anybody is still at the other end of a connection. A peer that vanished without a word (power, cable, SIGSTOP) leaves it half open:
- * ask, then give up. Apart from the connection, for this goes by times and counts of bytes, whatever those say.
+ * Detects a peer that has vanished without closing its connection (power, cable, SIGSTOP). It pings after half of
+ * the timeout, and gives up at its end. It looks only at times and counts of bytes, never at frames.
  */
 export class SilenceDetector {
   readonly #stream: Socket | null;
@@ -48,7 +48,7 @@ export class SilenceDetector {
     const now = performance.now();
     const late = now - this.#lookedAt - this.#everyMs;
     this.#lookedAt = now;
-    // It was this process that stood still, and what came meanwhile is not read yet: the silence was ours.
+    // This process stood still and has not read what came meanwhile, so the peer is not to blame.
     if (late > this.#everyMs) this.heard(now);
     this.#lookAtStream(now);
     const silentMs = now - this.#heardAt;
@@ -56,13 +56,13 @@ export class SilenceDetector {
     else if (silentMs * 2 >= this.#timeoutMs) this.#peer.ping();
   }
 
-  /** A slow link has pings and their answers wait behind what it carries: as long as that goes on, somebody is there. */
+  /** On a slow link pings and pongs wait behind the data. The peer counts as alive as long as bytes move. */
   #lookAtStream(now: number): void {
     if (this.#stream === null) return;
     const { bytesRead } = this.#stream;
     if (bytesRead > this.#bytesRead) this.heard(now);
     this.#bytesRead = bytesRead;
-    // What the system holds of it comes on top.
+    // The kernel may still hold bytes to send, so the peer gets one more timeout.
     if (this.#progress.hasMoved(this.#stream)) this.heard(now + this.#timeoutMs);
   }
 }

@@ -6,11 +6,11 @@ import { RaftKvError } from "@raftkv/protocol";
 import { wholeCertificates } from "@raftkv/protocol/pem";
 import type { Bytes } from "../bytes.js";
 
-/** With which certificates a client talks to the nodes, each as PEM. */
+/** The certificates with which a client talks to the nodes, each as PEM. */
 export interface TlsOptions {
-  /** The CA whose certificates nodes must show. Without it one of those that Node.js trusts. */
+  /** The CA that must have signed the nodes' certificates. By default any CA that Node.js trusts. */
   readonly ca?: Bytes;
-  /** What the client shows to nodes that want to know who it is (`--client-cert-auth`); `key` goes with it. */
+  /** The client's certificate, for nodes that ask for one (`--client-cert-auth`). It needs `key`. */
   readonly cert?: Bytes;
   readonly key?: Bytes;
   /** The name that a node's certificate must have, instead of the address at which it is dialled. */
@@ -19,7 +19,7 @@ export interface TlsOptions {
   readonly rejectUnauthorized?: boolean;
 }
 
-/** What one connection is made with, under the names that `tls.connect` has for it. */
+/** The TLS options of one connection, under the names that `tls.connect` has for them. */
 export interface SecureDial {
   readonly secureContext: SecureContext;
   readonly rejectUnauthorized: boolean;
@@ -27,9 +27,10 @@ export interface SecureDial {
 }
 
 /**
- * Asked for each connection, so that a function can give renewed certificates. While it throws or gives what cannot be used, as in the
- * middle of a renewal, what it gave before goes on, and the process gets a warning, once for each reason.
- * @throws {RaftKvError} INVALID_ARGUMENT: already what it gives first is of no use.
+ * Returns the source of TLS options for each connection. A function is called each time, so that it can give
+ * renewed certificates. If it throws or gives unusable ones, as in the middle of a renewal, the previous ones
+ * stay, and the process gets one warning for each reason.
+ * @throws {RaftKvError} INVALID_ARGUMENT: the first certificates cannot be used.
  */
 export function toSecureDial(tls: TlsOptions | (() => TlsOptions)): () => SecureDial {
   if (typeof tls !== "function") {
@@ -67,7 +68,7 @@ function readTls(tls: TlsOptions): SecureDial {
     throw invalid(`serverName is ${JSON.stringify(serverName)}: a host's name is wanted`);
   return {
     secureContext: contextOf(ca, cert, key),
-    // Said in any case: the variable NODE_TLS_REJECT_UNAUTHORIZED is not to decide this.
+    // This is always set, so that NODE_TLS_REJECT_UNAUTHORIZED cannot decide it.
     rejectUnauthorized: rejectUnauthorized ?? true,
     ...(serverName === undefined ? {} : { servername: serverName }),
   };

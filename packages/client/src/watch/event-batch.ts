@@ -20,20 +20,20 @@ export type WatchEvent<K extends Bytes = Bytes> =
       readonly previous: KeyValue<K> | null;
     };
 
-/** What one revision changed, as far as a watch is to see it. Not empty. */
+/** The changes of one revision that a watch is to see. It is never empty. */
 export type Transaction = readonly WatchEvent[];
 
-/** How a watch shows keys. */
+/** Says how a watch shows keys. */
 export interface KeyNaming {
-  /** As strings, not as bytes. */
+  /** Keys are strings, not bytes. */
   readonly asText: boolean;
-  /** Of its namespace, which are left out. They may end in the middle of a character. */
+  /** The length of the namespace's prefix, which is left out. It may end in the middle of a character. */
   readonly prefixBytes: number;
 }
 
-/** One frame of events, made into what the watches give once for all of them that show keys alike. */
+/** The events of one frame. They are decoded once for all watches that show keys in the same way. */
 export class EventBatch {
-  /** Everything up to here has come, unless more of it follows. */
+  /** All events up to this revision have come, unless `moreOfRevision` is true. */
   readonly revision: number;
   readonly moreOfRevision: boolean;
   readonly #events: readonly WireEvent[];

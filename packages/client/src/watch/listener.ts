@@ -1,8 +1,8 @@
 import { queueMicrotask } from "@raftkv/protocol/timers";
 
 /**
- * Calls a listener of the application. An error that it throws is the application's mistake: it surfaces as it would from a listener of its own, and whoever
- * called goes on (J).
+ * Calls a listener of the application. An error that it throws becomes an uncaught exception, as from any
+ * listener, and the caller goes on (J).
  */
 export function callListener(listener: () => void): void {
   try {

@@ -2,7 +2,7 @@ import type { KeyRange } from "@raftkv/protocol";
 import type { EventBatch, KeyNaming, Transaction, WatchEvent } from "./event-batch.js";
 import type { ItemConsumer } from "./watch-iterator.js";
 
-/** What a watch is to see. */
+/** Selects the events of a watch. */
 export interface WatchQuery {
   readonly range: KeyRange;
   readonly wantPrevious: boolean;
@@ -10,12 +10,12 @@ export interface WatchQuery {
   readonly noDelete: boolean;
 }
 
-/** Beside its key and value. */
+/** An event takes this much memory beside its key and value. */
 const EVENT_OVERHEAD_BYTES = 200;
 
 /**
- * What came of one watch and was not consumed yet: whole transactions, ordered by revision, each once (F6), however
- * often the watch has to be placed on another node.
+ * Holds the events of one watch until they are consumed: whole transactions, ordered by revision, each once (F6),
+ * however often the watch moves to another node.
  */
 export class WatchFeed {
   readonly query: WatchQuery;
@@ -27,7 +27,7 @@ export class WatchFeed {
   #queuedBytes = 0;
   /** The revision of what the consumer took, until it has been given all of it; 0: none. */
   #inHand = 0;
-  /** Of a transaction whose other events are still to come. */
+  /** The first events of a transaction whose other events are still to come. */
   #partial: Transaction = [];
   #ending: { readonly error: unknown } | null = null;
   #consumer: ItemConsumer<WatchEvent> | null = null;
@@ -46,7 +46,7 @@ export class WatchFeed {
     return this.#ending !== null;
   }
 
-  /** The first revision that the consumer was not given whole: where another watch begins that is to miss nothing (F6). */
+  /** The first revision that the consumer was not given whole. A watch that begins there misses nothing (F6). */
   get firstNotGiven(): number {
     return this.#inHand > 0 ? this.#inHand : this.#firstWaiting;
   }
@@ -71,7 +71,7 @@ export class WatchFeed {
     this.#partial = [];
   }
 
-  /** @param revision the store's as it began there. */
+  /** @param revision the store's revision when the node took the watch. */
   placed(revision: number): void {
     if (this.nextRevision === 0) this.nextRevision = revision + 1;
   }

@@ -2,18 +2,20 @@ import type { RaftKvError } from "@raftkv/protocol";
 import { clearInterval, setInterval } from "@raftkv/protocol/timers";
 import { callListener } from "./listener.js";
 
-/** Whom a program has told when its watch is cut off, and when not any more. */
+/** The callbacks by which a program hears that its watch is cut off, and served again. */
 export interface OutageListener {
   readonly onDisconnected: ((reason: RaftKvError) => void) | null;
   readonly onConnected: (() => void) | null;
 }
 
-/** How often it is looked whether a watch is served. */
+/** A watch is checked this often. */
 const LOOK_MS = 100;
 
 /**
- * Tells when a watch was not served for `limitMs`, and when it is again. One that changes its node in time is no news. Looks are counted and not the time between
- * them: a process that stood still was not cut off for so long. Returns what ends it.
+ * Reports when a watch was not served for `limitMs`, and when it is served again. A timely move to another node is
+ * not reported. It counts checks rather than time, because a process that stood still was not cut off for that
+ * long.
+ * @returns a function that stops it.
  */
 export function listenForOutages(
   { onConnected, onDisconnected }: OutageListener,
@@ -23,7 +25,7 @@ export function listenForOutages(
 ): () => void {
   if (onConnected === null && onDisconnected === null) return () => {};
   const limit = Math.ceil(limitMs / LOOK_MS);
-  /** Looks in a row at which nobody served it. */
+  /** Counts the checks in a row at which no node served the watch. */
   let missed = 0;
   const timer = setInterval(() => {
     if (!isServed()) {

@@ -17,26 +17,26 @@ import type { OutageListener } from "./watch-outage.js";
 
 const PLACE_AGAIN_MS = { first: 10, last: 1_000 };
 
-/** Where a watch stands. */
+/** The node that serves a watch, and the state of its placing. */
 interface Place {
   readonly feed: WatchFeed;
-  /** Under which its events come; another each time that it is placed, so that no late event is taken for a new one. */
+  /** The id in its events. It changes at each placing, so that no late event is taken for a new one. */
   watchId: number;
   /** Null while no node serves it. */
   connection: Connection | null;
   /** It was taken from its node, until its consumer has caught up. */
   isPaused: boolean;
-  /** Times in a row that no node took it. */
+  /** Counts the tries in a row at which no node took it. */
   failures: number;
   timer: Timer | null;
   readonly owner: WatchOwner;
   readonly stopListening: () => void;
 }
 
-/** Whom the set tells what becomes of a watch. */
+/** Hears from the set what becomes of a watch. */
 export interface WatchOwner {
   readonly outages: OutageListener;
-  /** Each time that a node has taken it. */
+  /** Called each time that a node takes the watch. */
   placed(revision: number): void;
   /** Called once. The error is null if the program closed the watch or the client. */
   ended(error: unknown): void;
@@ -148,7 +148,7 @@ export class WatchSet implements WatchPlaces {
   #watched(connection: Connection, watchId: number, events: EventBatch): void {
     const place = this.#byWatchId.get(watchId);
     if (place === undefined) {
-      // Of a place that it has left: the node may not know.
+      // The watch has left this node, which may not know that yet.
       this.#dispatcher.cancelWatch(connection, watchId);
       return;
     }
@@ -179,7 +179,7 @@ export class WatchSet implements WatchPlaces {
       .catch((error: unknown) => this.#refused(place, error));
   }
 
-  /** No node serves it now: again in a moment, unless that cannot help. */
+  /** No node serves the watch now. It is placed again in a moment, unless that cannot help. */
   #refused(place: Place, error: unknown): void {
     if (!this.#places.has(place.feed)) return;
     const ours = error instanceof RaftKvError ? error : null;
@@ -196,7 +196,7 @@ export class WatchSet implements WatchPlaces {
     }, delayMs);
   }
 
-  /** From its node, if it is on one. */
+  /** Takes a watch off its node, if it has one. */
   #takeAway(place: Place): void {
     this.#byWatchId.delete(place.watchId);
     if (place.connection !== null) this.#dispatcher.cancelWatch(place.connection, place.watchId);
@@ -205,7 +205,7 @@ export class WatchSet implements WatchPlaces {
   }
 }
 
-/** One whose consumer is slow lacks nothing. A node that has lost the leader keeps its watches, and hears of no changes. */
+/** A paused watch counts as served. A node that has lost the leader keeps its watches, but sees no changes. */
 function isServed({ connection, isPaused }: Place): boolean {
   return isPaused || (connection !== null && !connection.isLeaderless);
 }

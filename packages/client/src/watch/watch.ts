@@ -13,9 +13,9 @@ import { whenAborted } from "../requests/when-aborted.js";
 export interface WatchOptions {
   /** The first revision whose events are wanted; without it, or with 0, what comes from now on. */
   readonly fromRevision?: number;
-  /** Whether events shall have what was there before. */
+  /** Each event also carries the version that was there before. */
   readonly previous?: boolean;
-  /** Leave these out. */
+  /** These two leave out puts or deletes. */
   readonly noPut?: boolean;
   readonly noDelete?: boolean;
   readonly signal?: AbortSignal;
@@ -71,7 +71,7 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
         },
       });
     });
-    // Whoever iterates learns of it there.
+    // A program that only iterates gets the error from its loop.
     this.started.catch(() => {});
     if (signal?.aborted === true) onAbort();
   }
@@ -92,7 +92,7 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
     });
   }
 
-  /** What each revision changed within the range, in one piece. */
+  /** Gives the events of each revision in one piece. */
   async *transactions(): AsyncGenerator<readonly WatchEvent<K>[], void, undefined> {
     try {
       for (;;) {
