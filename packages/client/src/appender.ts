@@ -5,7 +5,8 @@ import { TxnCall } from "./calls/txn-call.js";
 import { Chain, brokenError } from "./requests/chain.js";
 import { checkOperation } from "./operations.js";
 import type { Operation } from "./operations.js";
-import { toCallback, toMilliseconds, toSignal } from "./options.js";
+import { NO_OPTIONS, OptionNames } from "./option-names.js";
+import { REQUEST_NAMES, toCallback, toMilliseconds, toSignal } from "./options.js";
 import type { RequestOptions } from "./options.js";
 import { patiently } from "./recipes/patience.js";
 import type { Requests } from "./requests/requests.js";
@@ -26,6 +27,11 @@ export interface AppenderOptions {
   /** How long a batch is tried, from its acceptance on, before its outcome is unknown. 30,000 ms. */
   readonly batchTimeoutMs?: number;
 }
+
+const WAIT_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, {
+  ignores: ["pipelineSize", "defaultCallback", "batchTimeoutMs"],
+  mayBeCallback: true,
+});
 
 const PIPELINE_SIZE = { default: 2, min: 1, max: 16 };
 
@@ -105,8 +111,13 @@ export class Appender {
   append(
     operations: readonly Operation[],
     callback: AppendCallback | null = null,
-    options: RequestOptions = {},
+    options: RequestOptions = NO_OPTIONS,
   ): Promise<unknown> {
+    try {
+      WAIT_OPTIONS.check("append", options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
     if (callback !== null) return this.#accept(operations, callback, options);
     return new Promise((resolve, reject) => {
       const byDefault = this.#defaultCallback;
@@ -124,7 +135,8 @@ export class Appender {
    * callback it waits neither for callbacks nor for what others have waiting to be accepted. Nothing ends.
    * @throws {RaftKvError} what the first batch that failed ended with; TIMEOUT: there is no answer to everything yet.
    */
-  async flush(options: RequestOptions = {}): Promise<void> {
+  async flush(options: RequestOptions = NO_OPTIONS): Promise<void> {
+    WAIT_OPTIONS.check("flush", options);
     await patiently(this.#settled(), options, notSettled);
     if (this.#failure !== null) throw this.#failure;
   }
@@ -134,7 +146,8 @@ export class Appender {
    * has its answer, and its callbacks have run; called from inside a callback it does not wait for callbacks (C4).
    * @throws {RaftKvError} TIMEOUT: it is closed, and there is no answer to everything yet.
    */
-  async close(options: RequestOptions = {}): Promise<void> {
+  async close(options: RequestOptions = NO_OPTIONS): Promise<void> {
+    WAIT_OPTIONS.check("close", options);
     this.#closed = true;
     this.#refuseWaiters(closedError());
     await patiently(this.#settled(), options, notSettled);

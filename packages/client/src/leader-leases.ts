@@ -2,6 +2,8 @@ import { LEASE_MARGIN_PERCENT, LEASE_MARGIN_PERCENT_MAX, RaftKvError } from "@ra
 import type { LeaderLeases as LeaderLeasesStatus } from "@raftkv/protocol";
 import type { Call } from "./calls/call.js";
 import { LeaderLeasesSetCall, LeaderLeasesShowCall } from "./calls/member-calls.js";
+import { NO_OPTIONS, OptionNames } from "./option-names.js";
+import { REQUEST_NAMES } from "./options.js";
 import type { RequestOptions } from "./options.js";
 
 export { LEASE_MARGIN_PERCENT, LEASE_MARGIN_PERCENT_MAX } from "@raftkv/protocol";
@@ -11,6 +13,9 @@ export interface LeaderLeasesOnOptions extends RequestOptions {
   /** By how much of the election timeout a lease ends earlier, for clocks that drift: 1 to 90 percent. 20. */
   readonly marginPercent?: number;
 }
+
+const ON_OPTIONS = new OptionNames<LeaderLeasesOnOptions>({ ...REQUEST_NAMES, marginPercent: true });
+const OTHER_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, { ignores: ON_OPTIONS.names });
 
 /**
  * Whether the leader answers linearizable reads by a lease, without asking a majority for each. A setting of the cluster, off at
@@ -25,7 +30,8 @@ export class LeaderLeases {
   }
 
   /** As the leader has them. @throws {RaftKvError} as `get`. */
-  show(options: RequestOptions = {}): Promise<LeaderLeasesStatus> {
+  async show(options: RequestOptions = NO_OPTIONS): Promise<LeaderLeasesStatus> {
+    OTHER_OPTIONS.check("leaderLeases.show", options);
     return this.#submit(new LeaderLeasesShowCall(), options) as Promise<LeaderLeasesStatus>;
   }
 
@@ -33,17 +39,19 @@ export class LeaderLeases {
    * With the election timeout of the leader of this moment. Resolves once a majority has it in its log.
    * @throws {RaftKvError} LEASES_REFUSED, INVALID_ARGUMENT; as `put`.
    */
-  on(options: LeaderLeasesOnOptions = {}): Promise<LeaderLeasesStatus> {
+  async on(options: LeaderLeasesOnOptions = NO_OPTIONS): Promise<LeaderLeasesStatus> {
+    ON_OPTIONS.check("leaderLeases.on", options);
     const margin = options.marginPercent ?? LEASE_MARGIN_PERCENT;
     if (!Number.isInteger(margin) || margin < 1 || margin > LEASE_MARGIN_PERCENT_MAX) {
       const message = `marginPercent is ${String(margin)}: 1 to ${LEASE_MARGIN_PERCENT_MAX} are allowed`;
-      return Promise.reject(new RaftKvError("INVALID_ARGUMENT", message));
+      throw new RaftKvError("INVALID_ARGUMENT", message);
     }
     return this.#submit(new LeaderLeasesSetCall(margin), options) as Promise<LeaderLeasesStatus>;
   }
 
   /** @throws {RaftKvError} as `put`. */
-  off(options: RequestOptions = {}): Promise<LeaderLeasesStatus> {
+  async off(options: RequestOptions = NO_OPTIONS): Promise<LeaderLeasesStatus> {
+    OTHER_OPTIONS.check("leaderLeases.off", options);
     return this.#submit(new LeaderLeasesSetCall(null), options) as Promise<LeaderLeasesStatus>;
   }
 }

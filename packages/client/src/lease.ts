@@ -3,6 +3,8 @@ import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 import type { LeaseKeeper } from "./lease-keeper.js";
 import { callListener } from "./watch/listener.js";
+import { NO_OPTIONS } from "./option-names.js";
+import { HOLDER_OPTIONS } from "./options.js";
 import type { RequestOptions } from "./options.js";
 
 /** Leases, locks and elections all take this option. */
@@ -85,7 +87,8 @@ export class Lease {
   }
 
   /** Ends it now, and its keys with it. */
-  async revoke(options: RequestOptions = {}): Promise<void> {
+  async revoke(options: RequestOptions = NO_OPTIONS): Promise<void> {
+    HOLDER_OPTIONS.check("revoke", options);
     this.stop();
     await this.#keeper.revoke(this.id, options);
   }

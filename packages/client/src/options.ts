@@ -3,13 +3,13 @@ import type { RouteChange } from "@raftkv/protocol";
 import { toBytes } from "./bytes.js";
 import { OptionNames } from "./option-names.js";
 import type { NamesOf } from "./option-names.js";
-import { toSecureDial } from "./transport/tls-options.js";
+import { toDialSettings } from "./transport/dial-options.js";
 import type { SecureDial, TlsOptions } from "./transport/tls-options.js";
 
 export interface ConnectOptions {
   /**
    * Client addresses of some nodes, `host:port` or `[ipv6]:port`. The others are found through them. With `https://` in front of one all
-   * nodes are dialled over TLS.
+   * nodes are dialled over TLS. An entry may be a whole list, as `--endpoints` and RAFTKV_ENDPOINTS take it.
    */
   readonly endpoints: readonly string[];
   /** All nodes are dialled over TLS, with these certificates. A function is asked for each connection: it can give renewed ones. */
@@ -128,18 +128,11 @@ export function toSettings(options: ConnectOptions): Settings {
   // JavaScript can call `connect()`, `connect("host:port")` or `connect([…])`. They get the message about endpoints.
   if (typeof options === "object" && options !== null && !Array.isArray(options))
     CONNECT_OPTIONS.check("connect", options);
-  const endpoints = (options as ConnectOptions | null | undefined)?.endpoints;
-  if (!Array.isArray(endpoints) || endpoints.length === 0) {
-    throw new RaftKvError(
-      "INVALID_ARGUMENT",
-      'endpoints: an array of at least one host:port is wanted, as in connect({ endpoints: ["127.0.0.1:7401"] })',
-    );
-  }
+  const given = options as ConnectOptions | null | undefined;
+  const dial = toDialSettings(given?.endpoints, given?.tls ?? null);
   const { clusterId = null, clientName = `raftkv-client-${process.pid}` } = options;
-  const tls = options.tls ?? (endpoints.some(isHttps) ? {} : null);
   return {
-    endpoints: [...new Set(endpoints.map(toEndpoint))],
-    secureDial: tls === null ? null : toSecureDial(tls),
+    ...dial,
     timeoutMs: toMilliseconds("timeoutMs", options.timeoutMs, 5_000),
     clusterId: clusterId === null ? null : toText("clusterId", clusterId),
     onMixedClusters: toCallback("onMixedClusters", options.onMixedClusters) ?? warn,
@@ -226,29 +219,5 @@ export function toSize(name: string, value: number | undefined, otherwise: numbe
   throw new RaftKvError(
     "INVALID_ARGUMENT",
     `${name} is ${String(value)}: a whole number of bytes from 1 is wanted`,
-  );
-}
-
-const HTTPS = /^\s*https:\/\//i;
-const ENDPOINT = /^(\[[0-9A-Fa-f:.]+\]|[^\s:/?#@[\]]+):(\d{1,5})$/;
-
-function isHttps(endpoint: unknown): boolean {
-  return typeof endpoint === "string" && HTTPS.test(endpoint);
-}
-
-/** Whether it is host:port or [ipv6]:port. The WebSocket throws when it is to dial anything else. */
-export function isEndpoint(text: string): boolean {
-  const port = Number(ENDPOINT.exec(text)?.[2]);
-  // `10.0.0.256` looks like a name and is none.
-  return port >= 1 && port <= 65_535 && URL.canParse(`ws://${text}`);
-}
-
-function toEndpoint(value: unknown): string {
-  const parts = typeof value === "string" ? ENDPOINT.exec(value.replace(HTTPS, "").trim()) : null;
-  const endpoint = `${parts?.[1]}:${Number(parts?.[2])}`;
-  if (isEndpoint(endpoint)) return endpoint;
-  throw new RaftKvError(
-    "INVALID_ARGUMENT",
-    `endpoint ${JSON.stringify(value)}: host:port or [ipv6]:port with a port of 1 to 65535 is wanted, with https:// in front for TLS`,
   );
 }

@@ -26,6 +26,7 @@ describe("the names of options", () => {
 
   it("an unknown one is refused by every call, which names itself and the option, and sends nothing", async () => {
     const lock = await client.lock("held");
+    const lease = await client.lease({ ttlSeconds: 60 });
     const election = client.election("e");
     const odd = js({ colour: "red" });
     const calls: Record<string, readonly (() => unknown)[]> = {
@@ -46,6 +47,13 @@ describe("the names of options", () => {
       stm: [() => client.stm(() => {}, odd)],
       "tx.put": [() => client.stm((tx) => tx.put("k", "v", odd))],
       appender: [() => client.appender(odd)],
+      append: [() => client.appender().append([del("z")], () => {}, odd)],
+      flush: [() => client.appender().flush(odd)],
+      close: [() => client.appender().close(odd)],
+      revoke: [() => lease.revoke(odd)],
+      "leaderLeases.show": [() => client.leaderLeases.show(odd)],
+      "leaderLeases.on": [() => client.leaderLeases.on(odd)],
+      "leaderLeases.off": [() => client.leaderLeases.off(odd)],
       watch: [() => client.watch("k", odd)],
       lease: [() => client.lease(js({ ttlSeconds: 5, colour: "red" }))],
       attachLease: [() => client.attachLease(1, odd)],

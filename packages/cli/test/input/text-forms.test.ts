@@ -5,6 +5,7 @@ import { RaftKvError } from "@raftkv/client";
 import { parseSignal } from "../../dist/cluster/kill.js";
 import { formatDuration, parseDuration } from "../../dist/input/duration.js";
 import { parseEndpoints } from "../../dist/connect/endpoints.js";
+import { whyNoAnswer } from "../../dist/connect/tls.js";
 import { CliError, reportOf } from "../../dist/errors.js";
 import { EXIT, EXIT_MEANINGS } from "../../dist/exit-codes.js";
 import { exampleText } from "../../dist/output/example-text.js";
@@ -56,14 +57,30 @@ describe("endpoints", () => {
     expect(found.map(({ address }) => address)).to.deep.equal(["127.0.0.1:1", "[::1]:2", "localhost:3"]);
   });
 
+  for (const text of ["a:1,b:2,", "a:1,,b:2", "HTTPS://A:1/ Https://b:2", '"a:1, b:2"\r\n']) {
+    it(`${JSON.stringify(text)} are two nodes`, () => {
+      expect(parseEndpoints("RAFTKV_ENDPOINTS", text).map(({ address }) => address)).to.deep.equal([
+        "a:1",
+        "b:2",
+      ]);
+    });
+  }
+
+  it("with several addresses that all fail are reported with the reason of each", async () => {
+    const error = Object.assign(new AggregateError([new Error("one"), new Error("two")]), {
+      code: "ENETUNREACH",
+    });
+    expect(await whyNoAnswer(error, null)).to.equal("one, two");
+  });
+
   for (const text of [
     "",
     ",",
     "a",
     "a:0",
     "a:65536",
-    "a:1,",
-    "a:1,,b:2",
+    "a:1,b",
+    "http://a:1/v1",
     "u@a:1",
     "a/b:1",
     "300.1.1.1:1",

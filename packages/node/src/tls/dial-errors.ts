@@ -8,6 +8,9 @@ const ALL_OR_NONE = "all members need --peer-cert-file, or none";
 export function whyNotDialled(error: Error, isSecure: boolean): string {
   const fault = tlsFaultOf(error);
   if (fault !== null) return inWords(fault);
+  // Node.js tries each address of a name. If all fail, the reasons are inside an AggregateError with no message.
+  const { errors } = error as { readonly errors?: readonly Error[] };
+  if (errors !== undefined) return errors.map(({ message }) => message).join(", ");
   return isSecure || !isHangUp(error)
     ? error.message
     : `${error.message}: it may speak TLS only, and ${ALL_OR_NONE}`;
