@@ -154,8 +154,8 @@ export class Node implements RunningNode {
     this.#transport.connect();
   }
 
-  status(): Promise<NodeStatus> {
-    return nodeStatus(this.#statusSource(), true);
+  status({ hash = true }: { readonly hash?: boolean } = {}): Promise<NodeStatus> {
+    return nodeStatus(this.#statusSource(), hash);
   }
 
   get endpoint(): string {

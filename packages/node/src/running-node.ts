@@ -7,7 +7,8 @@ export interface RunningNode {
   readonly name: string;
   /** Where clients and HTTP connect, `HOST:PORT`. */
   readonly endpoint: string;
-  status(): Promise<NodeStatus>;
+  /** The hashes take a read of the whole store; with `hash: false` they are null. */
+  status(options?: { readonly hash?: boolean }): Promise<NodeStatus>;
   /** Stops cleanly: answers what waits, makes a checkpoint, frees the directory. Can be called again. */
   close(): Promise<void>;
   /**

@@ -19,7 +19,7 @@ export async function startNode(options?: NodeOptions, parts: NodeParts = {}): P
     name,
     endpoint: node.endpoint,
     ended: node.ended,
-    status: () => node.status(),
+    status: (asked) => node.status(asked),
     close: () => cluster.close(),
     async kill() {
       await node.kill();
