@@ -27,3 +27,4 @@ export { freePorts } from "./testing/free-ports.js";
 export { startNode } from "./testing/start-node.js";
 export { startTestCluster } from "./testing/test-cluster.js";
 export type { TestCluster, TestClusterOptions } from "./testing/test-cluster.js";
+export { TestNodes } from "./testing/test-nodes.js";

@@ -34,8 +34,7 @@ describe("a running member whose address is changed (R21)", function () {
   async function move(name: string, peer: string): Promise<void> {
     await nodes.stop(name);
     const address = { host: "127.0.0.1", port: Number(peer.split(":")[1]) };
-    const moved = { ...nodes.option(name), listenPeer: address, advertisePeer: address };
-    nodes.options.splice(nodes.options.indexOf(nodes.option(name)), 1, moved);
+    nodes.change(name, { listenPeer: address, advertisePeer: address });
     await nodes.start(name);
   }
 

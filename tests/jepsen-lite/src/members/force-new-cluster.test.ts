@@ -1,23 +1,23 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "@raftkv/client";
 import { exitCodeOf, forceNewCluster, startNode } from "@raftkv/node";
-import type { Survivor } from "@raftkv/node";
+import type { Survivor, TestNodes } from "@raftkv/node";
 import { expect } from "chai";
 import { until } from "../harness/until.js";
-import { LiveNodes, member } from "./live-nodes.js";
+import { joiner, member, startAlone } from "./live-nodes.js";
 
 describe("a cluster that lost its majority for good (R21, R23, R25)", function () {
   this.timeout(60_000);
-  let nodes: LiveNodes;
+  let nodes: TestNodes;
 
   afterEach(() => nodes.close());
 
   it("goes on as a cluster of one from what a survivor has, which no old member can join, and grows again", async () => {
-    nodes = await LiveNodes.start();
+    nodes = await startAlone();
     const before = await connect({ endpoints: [nodes.endpoint("n1")] });
     for (const name of ["n2", "n3"]) {
-      await before.members.add(name, { peer: await nodes.prepare(name) });
-      await nodes.run(name);
+      await before.members.add(name, { peer: await joiner(nodes, name) });
+      await nodes.start(name);
       await until(`${name} votes`, async () =>
         member(await before.members.list(), name)?.role === "voter" ? true : null,
       );
@@ -48,7 +48,7 @@ describe("a cluster that lost its majority for good (R21, R23, R25)", function (
       .to.match(/^[0-9a-f]{32}$/)
       .and.not.equal(clusterId);
 
-    await nodes.run("n3");
+    await nodes.start("n3");
     const client = await connect({ endpoints: [nodes.endpoint("n3")] });
     try {
       expect((await client.get("last"))?.text()).to.equal("v");
@@ -57,10 +57,10 @@ describe("a cluster that lost its majority for good (R21, R23, R25)", function (
       expect((await client.members.list()).map(({ name }) => name)).to.deep.equal(["n3"]);
 
       // The old members find nobody: they are of another cluster, and no majority of that is left.
-      await nodes.run("n1");
-      await nodes.run("n2");
-      await client.members.add("n4", { peer: await nodes.prepare("n4") });
-      await nodes.run("n4");
+      await nodes.start("n1");
+      await nodes.start("n2");
+      await client.members.add("n4", { peer: await joiner(nodes, "n4") });
+      await nodes.start("n4");
       await until("n4 votes", async () =>
         member(await client.members.list(), "n4")?.role === "voter" ? true : null,
       );
@@ -74,7 +74,7 @@ describe("a cluster that lost its majority for good (R21, R23, R25)", function (
   });
 
   it("says that a member was removed, and takes it all the same; one that differs from the others it does not", async () => {
-    nodes = await LiveNodes.start();
+    nodes = await startAlone();
     await nodes.stop("n1");
     const { dataDir } = nodes.option("n1");
     const path = `${dataDir}/node.json`;
@@ -86,12 +86,12 @@ describe("a cluster that lost its majority for good (R21, R23, R25)", function (
     expect(refusal).to.have.property("code", "DAMAGED");
     rmSync(quarantine);
     expect(await forceNewCluster(dataDir, () => true)).to.deep.include({ name: "n1", removed: true });
-    await nodes.run("n1");
+    await nodes.start("n1");
     await nodes.leader();
   });
 
   it("refuses a directory that holds no member with data, and one in which it was interrupted does not start", async () => {
-    nodes = await LiveNodes.start();
+    nodes = await startAlone();
     const empty = await forceNewCluster(nodes.dir, () => true).catch((error: unknown) => error as Error);
     expect(empty).to.have.property("code", "NO_DATA");
     await nodes.stop("n1");
@@ -101,7 +101,7 @@ describe("a cluster that lost its majority for good (R21, R23, R25)", function (
     writeFileSync(path, JSON.stringify({ ...record, unfinished: true }));
     expect(await startNode(nodes.option("n1")).catch((error: unknown) => exitCodeOf(error))).to.equal(2);
     expect(await forceNewCluster(dataDir, () => true)).to.deep.include({ name: "n1" });
-    await nodes.run("n1");
+    await nodes.start("n1");
     await nodes.leader();
   });
 });

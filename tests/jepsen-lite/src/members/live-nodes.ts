@@ -1,105 +1,36 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+// What the tests of a cluster whose members change do with its nodes.
 import type { MemberInfo } from "@raftkv/client";
-import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
-import type { NodeOptions, NodeStatus, RawNodeOptions, RunningNode } from "@raftkv/node";
-import { until } from "../harness/until.js";
+import { TestNodes, formatHostPort, freePorts } from "@raftkv/node";
+import type { RawNodeOptions } from "@raftkv/node";
 
-const SETTINGS = { heartbeatMs: "20", electionTimeoutMs: "200", walSegmentBytes: "1MiB", logLevel: "silent" };
+const QUICK = { heartbeatMs: "20", electionTimeoutMs: "200" };
 
-/** Nodes in this process whose number changes: real sockets, real log, real LevelDB, a temporary directory. */
-export class LiveNodes {
-  readonly dir = mkdtempSync(join(tmpdir(), "raftkv-members-"));
-  readonly running = new Map<string, RunningNode>();
-  readonly #options = new Map<string, NodeOptions>();
+/** Starts a cluster of one, n1, and waits until it leads. */
+export async function startAlone(settings: RawNodeOptions = {}): Promise<TestNodes> {
+  const nodes = await TestNodes.create(1, { ...QUICK, ...settings });
+  await nodes.startAll();
+  await nodes.leader();
+  return nodes;
+}
 
-  /** A cluster of one, with a leader. */
-  static async start(settings: RawNodeOptions = {}): Promise<LiveNodes> {
-    const nodes = new LiveNodes();
-    await nodes.prepare("n1", { init: true, ...settings });
-    await nodes.run("n1");
-    await nodes.leader();
-    return nodes;
-  }
+/** Plans a node that is to join, and returns where the others are to find it. */
+export async function joiner(nodes: TestNodes, name: string, settings: RawNodeOptions = {}): Promise<string> {
+  return formatHostPort((await nodes.prepare(name, { ...QUICK, ...settings })).advertisePeer);
+}
 
-  /** Nothing runs yet. Returns where the others are to find it. */
-  async prepare(name: string, more: RawNodeOptions = { join: true }): Promise<string> {
-    const [clientPort = 0, peerPort = 0] = await freePorts(2);
-    const peer = `127.0.0.1:${peerPort}`;
-    const options = parseNodeOptions(
-      {
-        name,
-        dataDir: join(this.dir, name),
-        listenClient: `127.0.0.1:${clientPort}`,
-        listenPeer: peer,
-        ...(more.init === true ? { initialCluster: `${name}=${peer}` } : {}),
-        ...SETTINGS,
-        ...more,
-      },
-      {},
-    );
-    this.#options.set(name, options);
-    return peer;
-  }
+/** Gives a node another peer address for its next start, and returns it. */
+export async function newAddress(nodes: TestNodes, name: string): Promise<string> {
+  const [port = 0] = await freePorts(1);
+  const address = { host: "127.0.0.1", port };
+  nodes.change(name, { listenPeer: address, advertisePeer: address });
+  return formatHostPort(address);
+}
 
-  option(name: string): NodeOptions {
-    const found = this.#options.get(name);
-    if (found === undefined) throw new Error(`there is no ${name}`);
-    return found;
-  }
-
-  /** The same directory, at another address. Returns it. */
-  async move(name: string): Promise<string> {
-    const [port = 0] = await freePorts(1);
-    const address = { host: "127.0.0.1", port };
-    this.#options.set(name, { ...this.option(name), listenPeer: address, advertisePeer: address });
-    return `127.0.0.1:${port}`;
-  }
-
-  endpoint(name: string): string {
-    const { host, port } = this.option(name).listenClient;
-    return `${host}:${port}`;
-  }
-
-  async run(name: string): Promise<RunningNode> {
-    const node = await startNode(this.option(name));
-    this.running.set(name, node);
-    return node;
-  }
-
-  async stop(name: string): Promise<void> {
-    const node = this.running.get(name);
-    this.running.delete(name);
-    await node?.close();
-  }
-
-  /** Waits for the end of a node that ends by itself; resolves with why. */
-  async failureOf(name: string): Promise<Error | null> {
-    const node = this.running.get(name);
-    this.running.delete(name);
-    return (node?.ended ?? Promise.resolve()).then(
-      () => null,
-      (error: unknown) => error as Error,
-    );
-  }
-
-  statuses(): Promise<NodeStatus[]> {
-    return Promise.all([...this.running.values()].map((node) => node.status()));
-  }
-
-  leader(): Promise<NodeStatus> {
-    return until("a leader is elected", async () => {
-      const all = await this.statuses();
-      const leaders = all.filter(({ role }) => role === "leader");
-      return leaders.sort((a, b) => b.term - a.term)[0] ?? null;
-    });
-  }
-
-  async close(): Promise<void> {
-    await Promise.all([...this.running.values()].map((node) => node.close()));
-    rmSync(this.dir, { recursive: true, force: true });
-  }
+/** Waits for the end of a node that ends by itself; resolves with why. */
+export async function failureOf(nodes: TestNodes, name: string): Promise<Error | null> {
+  const why = await nodes.running.get(name)?.ended.catch((error: unknown) => error as Error);
+  await nodes.stop(name);
+  return why ?? null;
 }
 
 export function member(members: readonly MemberInfo[], name: string): MemberInfo | undefined {

@@ -1,17 +1,18 @@
 import { connect } from "@raftkv/client";
 import type { Client, MemberInfo } from "@raftkv/client";
 import { exitCodeOf, startNode } from "@raftkv/node";
+import type { TestNodes } from "@raftkv/node";
 import { expect } from "chai";
 import { until } from "../harness/until.js";
-import { LiveNodes, codeOf, member } from "./live-nodes.js";
+import { codeOf, failureOf, joiner, member, newAddress, startAlone } from "./live-nodes.js";
 
 describe("the members of a live cluster (§4)", function () {
   this.timeout(60_000);
-  let nodes: LiveNodes;
+  let nodes: TestNodes;
   let client: Client;
 
   beforeEach(async () => {
-    nodes = await LiveNodes.start();
+    nodes = await startAlone();
     client = await connect({ endpoints: [nodes.endpoint("n1")] });
   });
   afterEach(async () => {
@@ -28,22 +29,22 @@ describe("the members of a live cluster (§4)", function () {
 
   /** Adds a node, starts it, and waits until it votes. */
   async function grow(name: string): Promise<void> {
-    const peer = await nodes.prepare(name);
+    const peer = await joiner(nodes, name);
     await client.members.add(name, { peer });
-    await nodes.run(name);
+    await nodes.start(name);
     await voter(name);
   }
 
   it("a node that is added and started has everything, and votes by itself; whichever comes first (R22, R25)", async () => {
     for (let at = 0; at < 20; at += 1) await client.put(`k${at}`, "v");
-    const peer = await nodes.prepare("n2");
+    const peer = await joiner(nodes, "n2");
     const added = await client.members.add("n2", { peer });
     expect(member(added, "n2")).to.include({ role: "unstarted", willVote: true, serverId: null, peer });
-    await nodes.run("n2");
+    await nodes.start("n2");
     await voter("n2");
 
-    const third = await nodes.prepare("n3");
-    await nodes.run("n3");
+    const third = await joiner(nodes, "n3");
+    await nodes.start("n3");
     await client.members.add("n3", { peer: third });
     await voter("n3");
     await client.put("last", "v");
@@ -57,11 +58,11 @@ describe("the members of a live cluster (§4)", function () {
     await grow("n2");
     await grow("n3");
     for (const name of ["n1", "n2", "n3"]) await nodes.stop(name);
-    await nodes.run("n1");
-    await nodes.run("n2");
+    await nodes.start("n1");
+    await nodes.start("n2");
     await nodes.leader();
-    await client.members.update("n3", { peer: await nodes.move("n3") });
-    await nodes.run("n3");
+    await client.members.update("n3", { peer: await newAddress(nodes, "n3") });
+    await nodes.start("n3");
     await until("n3 is alive", async () =>
       member(await client.members.list(), "n3")?.alive === true ? true : null,
     );
@@ -71,14 +72,14 @@ describe("the members of a live cluster (§4)", function () {
     await grow("n2");
     await grow("n3");
     await client.members.remove("n3");
-    const error = await nodes.failureOf("n3");
+    const error = await failureOf(nodes, "n3");
     expect(error?.message).to.contain("n3 was removed");
     expect(exitCodeOf(error)).to.equal(77);
     expect(await startNode(nodes.option("n3")).catch((failure: unknown) => exitCodeOf(failure))).to.equal(77);
     expect((await client.members.list()).map(({ name }) => name)).to.deep.equal(["n1", "n2"]);
-    const peer = await nodes.prepare("n3", { join: true, dataDir: `${nodes.dir}/n3-again` });
+    const peer = await joiner(nodes, "n3", { dataDir: `${nodes.dir}/n3-again` });
     await client.members.add("n3", { peer });
-    await nodes.run("n3");
+    await nodes.start("n3");
     await voter("n3");
   });
 
@@ -87,8 +88,8 @@ describe("the members of a live cluster (§4)", function () {
     await grow("n3");
     await nodes.stop("n3");
     await client.members.remove("n3");
-    await nodes.run("n3");
-    expect(exitCodeOf(await nodes.failureOf("n3"))).to.equal(77);
+    await nodes.start("n3");
+    expect(exitCodeOf(await failureOf(nodes, "n3"))).to.equal(77);
   });
 
   it("a leader that is removed hands over first, and ends; clients that knew it alone go on", async () => {
@@ -96,7 +97,7 @@ describe("the members of a live cluster (§4)", function () {
     await grow("n3");
     const { name } = await nodes.leader();
     await client.members.remove(name);
-    expect(exitCodeOf(await nodes.failureOf(name))).to.equal(77);
+    expect(exitCodeOf(await failureOf(nodes, name))).to.equal(77);
     expect((await client.put("after", "v")).revision).to.be.above(0);
   });
 
@@ -148,10 +149,10 @@ describe("the members of a live cluster (§4)", function () {
   });
 
   it("gives a learner that lags, or is not there, no vote (R22)", async () => {
-    const peer = await nodes.prepare("n2");
+    const peer = await joiner(nodes, "n2");
     await client.members.add("n2", { peer, learner: true });
     expect(await codeOf(client.members.promote("n2"))).to.equal("MEMBER_LAGS");
-    await nodes.run("n2");
+    await nodes.start("n2");
     await until("n2 is met", async () =>
       member(await client.members.list(), "n2")?.role === "learner" ? true : null,
     );
@@ -163,7 +164,7 @@ describe("the members of a live cluster (§4)", function () {
     await Promise.all(Array.from({ length: 1_200 }, (_, at) => client.put(`k${at}`, "v")));
     const lag = member(await client.members.list(), "n2")?.lag ?? 0;
     expect(lag).to.be.above(0);
-    await nodes.run("n2");
+    await nodes.start("n2");
     await until("n2 is promoted", async () =>
       (await codeOf(client.members.promote("n2"))) === "done" ? true : null,
     );
@@ -171,7 +172,7 @@ describe("the members of a live cluster (§4)", function () {
   });
 
   it("does each change once, however often it is asked for, and refuses another one of the same name", async () => {
-    const peer = await nodes.prepare("n2");
+    const peer = await joiner(nodes, "n2");
     await client.members.add("n2", { peer });
     await client.members.add("n2", { peer });
     expect(await codeOf(client.members.add("n2", { peer: "127.0.0.1:1" }))).to.equal("MEMBER_EXISTS");

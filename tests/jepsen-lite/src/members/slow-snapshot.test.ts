@@ -1,9 +1,10 @@
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import type { TestNodes } from "@raftkv/node";
 import { expect } from "chai";
 import { metricOf } from "../harness/metric.js";
 import { until } from "../harness/until.js";
-import { LiveNodes, member } from "./live-nodes.js";
+import { joiner, member, startAlone } from "./live-nodes.js";
 
 const KEYS = 200;
 const VALUE = "v".repeat(1_000);
@@ -19,11 +20,11 @@ const SETTINGS = {
 
 describe("a log that is cut faster than a snapshot is sent (R23)", function () {
   this.timeout(120_000);
-  let nodes: LiveNodes;
+  let nodes: TestNodes;
   let client: Client;
 
   beforeEach(async () => {
-    nodes = await LiveNodes.start(SETTINGS);
+    nodes = await startAlone(SETTINGS);
     client = await connect({ endpoints: [nodes.endpoint("n1")] });
   });
   afterEach(async () => {
@@ -35,9 +36,9 @@ describe("a log that is cut faster than a snapshot is sent (R23)", function () {
     const put = (at: number) => client.put(`k${at % KEYS}`, VALUE);
     for (let at = 0; at < KEYS; at += 20)
       await Promise.all(Array.from({ length: 20 }, (_, i) => put(at + i)));
-    const peer = await nodes.prepare("n2", { join: true, ...SETTINGS });
+    const peer = await joiner(nodes, "n2", SETTINGS);
     await client.members.add("n2", { peer });
-    await nodes.run("n2");
+    await nodes.start("n2");
     const end = new AbortController();
     const load = (async () => {
       for (let at = 0; !end.signal.aborted; at += 1) await put(at);

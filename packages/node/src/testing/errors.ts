@@ -1,0 +1,28 @@
+import type { NodeStatus } from "../http/status.js";
+
+/** A node of a test cluster has stopped serving by itself. `cause` is the node's own error. */
+export class NodeFailedError extends Error {
+  override readonly name = "NodeFailedError";
+  readonly code = "NODE_FAILED";
+  readonly node: string;
+
+  constructor(node: string, cause: unknown) {
+    const why = (cause as { readonly message?: string }).message ?? String(cause);
+    super(`node ${node} of the test cluster failed: ${why}`, { cause });
+    this.node = node;
+  }
+}
+
+/** A test cluster elected nobody in time. The message says how each node is. */
+export class NoLeaderError extends Error {
+  override readonly name = "NoLeaderError";
+  readonly code = "NO_LEADER";
+
+  constructor(timeoutMs: number, names: readonly string[], statuses: readonly NodeStatus[]) {
+    const states = names.map((name) => {
+      const status = statuses.find((one) => one.name === name);
+      return `${name}: ${status?.failure?.message ?? status?.role ?? "down"}`;
+    });
+    super(`no leader within ${timeoutMs} ms (${states.join(", ")})`);
+  }
+}

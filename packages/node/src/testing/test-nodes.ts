@@ -1,0 +1,189 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { NodeStatus } from "../http/status.js";
+import type { NodeParts, RunningNode } from "../running-node.js";
+import { formatHostPort } from "../settings/host-port.js";
+import { parseNodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/options.js";
+import type { RawNodeOptions } from "../settings/settings.js";
+import { startNode } from "../start-node.js";
+import { NoLeaderError, NodeFailedError } from "./errors.js";
+import { freePorts } from "./free-ports.js";
+
+const DEFAULTS = { logLevel: "silent", walSegmentBytes: "1MiB" } as const;
+const LOOK_MS = 10;
+
+export interface LeaderWait {
+  /** 30 seconds by default. */
+  readonly timeoutMs?: number;
+  /** How many nodes must know the leader, itself among them. 1 by default. */
+  readonly knownBy?: number;
+}
+
+/**
+ * The nodes of one cluster in this process, with real sockets, logs and stores, in a temporary directory. Each is started by
+ * itself, so a test can form, change and damage the cluster. A test that only needs one that runs takes `startTestCluster`.
+ */
+export class TestNodes {
+  readonly dir = mkdtempSync(join(tmpdir(), "raftkv-test-"));
+  /** What each node is started with. */
+  readonly options: NodeOptions[] = [];
+  /** The nodes that were started and not stopped or killed, those that failed too. */
+  readonly running = new Map<string, RunningNode>();
+  /** What a node is to stand on instead of the operating system, by its name. */
+  readonly parts = new Map<string, NodeParts>();
+  /** Why a node of `running` has failed, by its name. A member that was removed has not failed. */
+  readonly failures = new Map<string, NodeFailedError>();
+  /** Is called at the moment that a node fails. */
+  onFailed: ((failure: NodeFailedError) => void) | null = null;
+
+  /**
+   * Plans the members n1, n2, … of a new cluster on free ports, and starts none.
+   * @param witnesses how many of the last ones are witnesses.
+   * @throws {ConfigurationError} a setting is wrong.
+   */
+  static async create(count: number, settings: RawNodeOptions = {}, witnesses = 0): Promise<TestNodes> {
+    const ports = await freePorts(count * 2);
+    const members = Array.from({ length: count }, (_, at) => ({
+      name: `n${at + 1}`,
+      listenClient: `127.0.0.1:${ports[at]}`,
+      listenPeer: `127.0.0.1:${ports[count + at]}`,
+      witness: at >= count - witnesses,
+    }));
+    const initialCluster = members
+      .map(({ name, listenPeer, witness }) => `${name}=${listenPeer}${witness ? "/witness" : ""}`)
+      .join(",");
+    const nodes = new TestNodes();
+    try {
+      for (const member of members) nodes.#plan(member.name, { ...member, init: true, initialCluster, ...settings });
+    } catch (error) {
+      await nodes.close();
+      throw error;
+    }
+    return nodes;
+  }
+
+  /** Plans a node that is to join, in the place of any other of that name, and does not start it. */
+  async prepare(name: string, settings: RawNodeOptions = {}): Promise<NodeOptions> {
+    const [client, peer] = await freePorts(2);
+    const listen = { listenClient: `127.0.0.1:${client}`, listenPeer: `127.0.0.1:${peer}` };
+    return this.#plan(name, { join: true, ...listen, ...settings });
+  }
+
+  /** Changes what the node is started with from now on. @throws {RangeError} */
+  change(name: string, changes: Partial<NodeOptions>): void {
+    this.#keep({ ...this.option(name), ...changes });
+  }
+
+  /** @throws {RangeError} there is no such node. */
+  option(name: string): NodeOptions {
+    const found = this.options.find((options) => options.name === name);
+    if (found === undefined) throw new RangeError(`there is no node ${name}: there are ${this.names.join(", ")}`);
+    return found;
+  }
+
+  get names(): string[] {
+    return this.options.map(({ name }) => name);
+  }
+
+  /** The first members, as `--initial-cluster` takes them. */
+  get members(): string {
+    return (this.options[0]?.initialCluster ?? [])
+      .map((member) => `${member.name}=${formatHostPort(member)}${member.witness ? "/witness" : ""}`)
+      .join(",");
+  }
+
+  /** Where the node listens for clients, whether it runs or not. @throws {RangeError} */
+  endpoint(name: string): string {
+    return formatHostPort(this.option(name).listenClient);
+  }
+
+  get endpoints(): string[] {
+    return this.names.map((name) => this.endpoint(name));
+  }
+
+  async start(name: string, options: NodeOptions = this.option(name)): Promise<RunningNode> {
+    const node = await startNode(options, this.parts.get(name));
+    this.running.set(name, node);
+    this.failures.delete(name);
+    node.ended.catch((cause: unknown) => {
+      const wasRemoved = (cause as { readonly code?: unknown }).code === "REMOVED";
+      if (wasRemoved || this.running.get(name) !== node) return;
+      const failure = new NodeFailedError(name, cause);
+      this.failures.set(name, failure);
+      this.onFailed?.(failure);
+    });
+    return node;
+  }
+
+  /** Rejects only when every start is over, so that `close()` finds all nodes that did start. */
+  startAll(): Promise<void> {
+    return allOf(this.names.map((name) => this.start(name)));
+  }
+
+  /** Stops the node cleanly, if it runs. */
+  async stop(name: string): Promise<void> {
+    await this.#take(name)?.close();
+  }
+
+  /** Ends the node at once, if it runs. */
+  async kill(name: string): Promise<void> {
+    await this.#take(name)?.kill();
+  }
+
+  statuses(options: { readonly hash?: boolean } = {}): Promise<NodeStatus[]> {
+    return Promise.all([...this.running.values()].map((node) => node.status(options)));
+  }
+
+  /**
+   * Waits for a leader, and gives its status without hashes. Of two that take themselves for one, it is the one of the later term.
+   * @throws {NodeFailedError} at once, when a node has failed and the others are too few.
+   * @throws {NoLeaderError}
+   */
+  async leader({ timeoutMs = 30_000, knownBy = 1 }: LeaderWait = {}): Promise<NodeStatus> {
+    const deadline = performance.now() + timeoutMs;
+    for (;;) {
+      const all = await this.statuses({ hash: false });
+      const [leader] = all.filter(({ role }) => role === "leader").sort((a, b) => b.term - a.term);
+      const know = all.filter((status) => status.leader === leader?.name);
+      if (leader !== undefined && know.length >= knownBy) return leader;
+      const [failure] = this.failures.values();
+      if (failure !== undefined && this.running.size - this.failures.size < knownBy) throw failure;
+      if (performance.now() > deadline) throw new NoLeaderError(timeoutMs, this.names, all);
+      await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+    }
+  }
+
+  /** Stops all nodes and removes the directory, also when one of them could not be stopped well, which is told. */
+  async close(): Promise<void> {
+    try {
+      await allOf([...this.running.keys()].map((name) => this.stop(name)));
+    } finally {
+      rmSync(this.dir, { recursive: true, force: true });
+    }
+  }
+
+  #plan(name: string, settings: RawNodeOptions): NodeOptions {
+    // Variables that happen to be set must not change what a test does.
+    return this.#keep(parseNodeOptions({ ...DEFAULTS, name, dataDir: join(this.dir, name), ...settings }, {}));
+  }
+
+  #keep(options: NodeOptions): NodeOptions {
+    const at = this.names.indexOf(options.name);
+    this.options[at === -1 ? this.options.length : at] = options;
+    return options;
+  }
+
+  #take(name: string): RunningNode | undefined {
+    const node = this.running.get(name);
+    this.running.delete(name);
+    this.failures.delete(name);
+    return node;
+  }
+}
+
+/** Like `Promise.all`, but it waits for all of them before it rejects. */
+async function allOf(promises: readonly Promise<unknown>[]): Promise<void> {
+  for (const result of await Promise.allSettled(promises)) if (result.status === "rejected") throw result.reason;
+}
