@@ -206,7 +206,8 @@ export class LogWriter {
       this.#checkOpen();
       // What was read, or missed, counts only if none of it was replaced or compacted meanwhile.
       if (tail.rewrites !== rewrites || from <= tail.baseIndex) continue;
-      if (read instanceof Error) throw read;
+      // An error is no array, in whichever context it was made.
+      if (!Array.isArray(read)) throw read;
       return read;
     }
   }

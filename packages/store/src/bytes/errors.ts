@@ -1,3 +1,5 @@
+import { types } from "node:util";
+
 /** Expected in operation. Callers match on `code`, never on the message. */
 export class StoreError extends Error {
   override readonly name: string = "StoreError";
@@ -106,6 +108,15 @@ export function invariant(holds: boolean, what: string): asserts holds {
   if (!holds) throw new InvariantViolation(what);
 }
 
+/** Under Jest this code runs in a context of its own, where an error of Node.js or LevelDB is no `instanceof Error`. */
+export function isError(error: unknown): error is Error {
+  return error instanceof Error || types.isNativeError(error);
+}
+
+export function asError(error: unknown): Error {
+  return isError(error) ? error : new Error(String(error));
+}
+
 export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return isError(error) ? error.message : String(error);
 }

@@ -1,6 +1,6 @@
 import { writeCheckpoint } from "./checkpoint-file.js";
 import type { Checkpoint } from "./checkpoint-file.js";
-import { invariant } from "../bytes/errors.js";
+import { asError, invariant } from "../bytes/errors.js";
 import type { FileSystem } from "../disk/file-system.js";
 import type { Position } from "../record/position.js";
 import type { Flusher } from "./flusher.js";
@@ -91,7 +91,7 @@ export class Checkpointer {
     try {
       return await step();
     } catch (error) {
-      const failure = error instanceof Error ? error : new Error(String(error));
+      const failure = asError(error);
       this.#source.onFailure(failure);
       throw failure;
     }

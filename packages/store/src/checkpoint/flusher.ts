@@ -1,3 +1,4 @@
+import { asError } from "../bytes/errors.js";
 import { flushMemtable } from "./flush.js";
 import type { FlushSource } from "./flush.js";
 
@@ -77,7 +78,7 @@ export class Flusher {
       if (sampled.status === "rejected") throw sampled.reason;
       return sampled.value;
     } catch (error) {
-      const failure = error instanceof Error ? error : new Error(String(error));
+      const failure = asError(error);
       this.#source.onFailure(failure);
       throw failure;
     }

@@ -14,6 +14,7 @@ import { decodeRecord } from "../record/record.js";
 import { changesIn, latestKey } from "../record/record-keys.js";
 import type { Position } from "../record/position.js";
 import type { RevisionPins } from "../read/revision-pins.js";
+import { asError } from "../bytes/errors.js";
 
 /** The latest versions of so many are removed in one turn, when the batch is handed over. */
 const TOMBSTONES_PER_STEP = 4_096;
@@ -141,7 +142,7 @@ export class Collector {
         else if (!(await this.#mergeNext()) && !this.#isWoken) break;
       }
     } catch (error) {
-      this.#source.onFailure(error instanceof Error ? error : new Error(String(error)));
+      this.#source.onFailure(asError(error));
     } finally {
       this.#source.leaving.clear();
       this.#running = null;

@@ -1,7 +1,7 @@
 import { access } from "node:fs/promises";
 import { join } from "node:path";
 import { Level } from "level";
-import { StoreCorruptError, StoreOpenError } from "../bytes/errors.js";
+import { StoreCorruptError, StoreOpenError, isError } from "../bytes/errors.js";
 import { nodeFileSystem } from "./file-system.js";
 import { removeLatest } from "./latest-records.js";
 import { levelFailure } from "./level-failure.js";
@@ -178,7 +178,7 @@ export async function openLevel(
   try {
     await level.open();
   } catch (error) {
-    const cause = error instanceof Error && error.cause !== undefined ? error.cause : error;
+    const cause = isError(error) && error.cause !== undefined ? error.cause : error;
     const failure = levelFailure(location, cause);
     throw failure instanceof StoreCorruptError ? failure : new StoreOpenError(location, cause);
   }

@@ -3,6 +3,7 @@ import { mkdir, open, readFile, readdir, rename, rm } from "node:fs/promises";
 import type { FileHandle } from "node:fs/promises";
 import { dirname } from "node:path";
 import { fileSystemSpace } from "./file-system-space.js";
+import { isError } from "../bytes/errors.js";
 
 /** What the checkpoint asks of the disk; the tests break it off at every step. */
 export interface FileSystem {
@@ -47,7 +48,7 @@ export const nodeFileSystem: FileSystem = {
     try {
       return await readFile(path);
     } catch (error) {
-      if (error instanceof Error && "code" in error && error.code === "ENOENT") return null;
+      if (isError(error) && "code" in error && error.code === "ENOENT") return null;
       throw error;
     }
   },

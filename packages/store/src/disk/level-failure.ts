@@ -1,4 +1,4 @@
-import { StoreCorruptError, StoreFailedError } from "../bytes/errors.js";
+import { StoreCorruptError, StoreFailedError, isError } from "../bytes/errors.js";
 
 const OF_THE_SYSTEM = /^IO error: /;
 /** How LevelDB tells of a file of its own that is too short, or gone. */
@@ -10,7 +10,7 @@ const MISSING_BYTES = /: (Invalid argument|No such file or directory)$/;
  */
 export function levelFailure(location: string, error: unknown): unknown {
   const told = error instanceof StoreFailedError ? error.cause : error;
-  if (!(told instanceof Error)) return error;
+  if (!isError(told)) return error;
   // Damage that the store found itself, whatever it was about to do with it: that is no disk which fails, and to start again is of no use.
   if (told instanceof StoreCorruptError) return told;
   const isOfTheSystem = OF_THE_SYSTEM.test(told.message);

@@ -2,7 +2,7 @@ import { barrierKey } from "./change-packs.js";
 import type { ChangePlace } from "../record/change-place.js";
 import { ChangeRun } from "./change-run.js";
 import type { Database, DatabaseBatch } from "./database.js";
-import { invariant } from "../bytes/errors.js";
+import { asError, invariant } from "../bytes/errors.js";
 import { MARK } from "../record/record-keys.js";
 
 /**
@@ -257,7 +257,7 @@ export class WriteQueue {
     this.#writing = group;
     this.#write(group).then(
       () => this.#written(group),
-      (error: unknown) => this.onFailure(error instanceof Error ? error : new Error(String(error))),
+      (error: unknown) => this.onFailure(asError(error)),
     );
   }
 

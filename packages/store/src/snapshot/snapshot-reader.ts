@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { SNAPSHOT_HEAD_FORMAT, encodeCheckpoint } from "../checkpoint/checkpoint-file.js";
 import type { SmallState } from "../checkpoint/checkpoint-file.js";
-import { invariant } from "../bytes/errors.js";
+import { asError, invariant } from "../bytes/errors.js";
 import type { Position } from "../record/position.js";
 import { CHUNK_BYTES_TARGET, encodeChunk, encodeRecords } from "./snapshot-chunk.js";
 import { SnapshotRecords } from "./snapshot-records.js";
@@ -66,7 +66,7 @@ export class SnapshotReader {
   chunk(number: number): Promise<Buffer | null> {
     const got = this.#last.then(() => this.#chunk(number));
     this.#last = got.catch((error: unknown) => {
-      this.#failure ??= error instanceof Error ? error : new Error(String(error));
+      this.#failure ??= asError(error);
     });
     return got;
   }

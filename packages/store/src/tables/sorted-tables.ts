@@ -5,7 +5,7 @@ import type {
   LatestOptions,
   Records,
 } from "../disk/database.js";
-import { StoreClosedError, StoreCorruptError, StoreOpenError } from "../bytes/errors.js";
+import { StoreClosedError, StoreCorruptError, StoreOpenError, asError } from "../bytes/errors.js";
 import type { FileSystem } from "../disk/file-system.js";
 import { nextTurn, rested } from "../bytes/turns.js";
 import { EntryList, ListedEntries } from "./entries.js";
@@ -171,7 +171,7 @@ export class SortedTables implements Records {
     try {
       size = await writeTable(this.#fileSystem, tablePath(this.location, number), entries);
     } catch (error) {
-      this.#failure ??= error instanceof Error ? error : new Error(String(error));
+      this.#failure ??= asError(error);
       throw error;
     }
     await this.#step(async () => {
@@ -217,7 +217,7 @@ export class SortedTables implements Records {
       try {
         return await step();
       } catch (error) {
-        this.#failure = error instanceof Error ? error : new Error(String(error));
+        this.#failure = asError(error);
         throw this.#failure;
       }
     });
@@ -245,10 +245,7 @@ export class SortedTables implements Records {
   #mergeWhatIsDue(): void {
     this.#merging ??= this.#merge(null)
       // The next write reports it.
-      .catch(
-        (error: unknown) =>
-          void (this.#failure ??= error instanceof Error ? error : new Error(String(error))),
-      )
+      .catch((error: unknown) => void (this.#failure ??= asError(error)))
       .finally(() => void (this.#merging = null));
   }
 

@@ -4,6 +4,7 @@ import type { EntryCursor, Span } from "./cursor.js";
 import type { EntryView } from "./entries.js";
 import { MergedCursor } from "./merged-cursor.js";
 import type { Table } from "./table.js";
+import { asError } from "../bytes/errors.js";
 
 /** What is there at one moment, newest first. */
 export interface TablesView {
@@ -38,7 +39,7 @@ export class TableScan extends MergedCursor implements LatestRecords {
     try {
       await super.load();
     } catch (error) {
-      this.#failure = error instanceof Error ? error : new Error(String(error));
+      this.#failure = asError(error);
       throw this.#failure;
     }
   }

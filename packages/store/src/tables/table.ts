@@ -1,4 +1,4 @@
-import { StoreCorruptError } from "../bytes/errors.js";
+import { StoreCorruptError, isError } from "../bytes/errors.js";
 import type { FileSystem, ReadableFile } from "../disk/file-system.js";
 import { BloomFilter } from "./bloom-filter.js";
 import { EntryPlace } from "./entries.js";
@@ -153,7 +153,7 @@ async function openTable(fileSystem: FileSystem, path: string): Promise<Readable
   try {
     return await fileSystem.openFile(path);
   } catch (cause) {
-    if (!(cause instanceof Error && "code" in cause && cause.code === "ENOENT")) throw cause;
+    if (!(isError(cause) && "code" in cause && cause.code === "ENOENT")) throw cause;
     throw new StoreCorruptError(path, "a table that the manifest names", "none", { cause });
   }
 }

@@ -391,7 +391,7 @@ export const MUTANTS: readonly Mutant[] = [
     "        return this.#orFail(() => new Promise((done) => setImmediate(done)).then(() => this.sample())).then((later) => ({ ...later, ...position }));",
   ]),
   mutant("S9", "a write that fails in the background is forgotten", "disk/write-queue.ts", [
-    "(error: unknown) => this.onFailure(error instanceof Error ? error : new Error(String(error))),",
+    "(error: unknown) => this.onFailure(asError(error)),",
     "() => this.#written(group),",
   ]),
   mutant("S9", "a checkpoint that fails leaves the store in service", "checkpoint/checkpointer.ts", [

@@ -77,16 +77,16 @@ export const MUTANTS_OF_TABLES: readonly Mutant[] = [
     "",
   ]),
   mutant("C6", "a table that is not there is told as another error", "tables/table.ts", [
-    '    if (!(cause instanceof Error && "code" in cause && cause.code === "ENOENT")) throw cause;\n',
-    "    if (cause instanceof Error) throw cause;\n",
+    '    if (!(isError(cause) && "code" in cause && cause.code === "ENOENT")) throw cause;\n',
+    "    if (isError(cause)) throw cause;\n",
   ]),
   mutant("C6", "the checksum of the D file does not cover its format", "checkpoint/checkpoint-file.ts", [
     "return format < 3 ? 0 :",
     "return format < 3_000 ? 0 :",
   ]),
   mutant("S9", "a merge that fails is forgotten", "tables/sorted-tables.ts", [
-    "void (this.#failure ??= error instanceof Error ? error : new Error(String(error))),",
-    "void error,",
+    "void (this.#failure ??= asError(error))",
+    "void error",
   ]),
   mutant("S9", "tables are written once they are closed", "tables/sorted-tables.ts", [
     "    // Another may have opened what lies there by then, or removed it.\n    if (this.#isClosed) throw new StoreClosedError();\n",
