@@ -1,6 +1,7 @@
 import { LOG_FORMAT } from "@raftkv/fsm";
 import { levelFailure } from "@raftkv/store";
 import type { LogWriter } from "raft-ts";
+import { clearInterval, performance, setInterval, type Timer } from "@raftkv/protocol/timers";
 import { Frontend } from "./client/frontend.js";
 import { ReplicaDiffersError } from "./errors.js";
 import { DiskSpace } from "./data-dir/disk-space.js";
@@ -43,7 +44,7 @@ export class Node implements RunningNode {
   readonly #metrics: ReturnType<typeof createMetrics>;
   #serving: Serving | null = null;
   #opening: Promise<void> | null = null;
-  #ticker: NodeJS.Timeout | null = null;
+  #ticker: Timer | null = null;
   #failure: Error | null = null;
   #closing: Promise<void> | null = null;
   readonly #end = withResolvers();

@@ -1,4 +1,5 @@
 import { setFlagsFromString } from "node:v8";
+import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import { exitCodeOf } from "./errors.js";
 import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
 import { startNode } from "./start-node.js";

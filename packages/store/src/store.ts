@@ -19,6 +19,7 @@ import { collectState } from "./checkpoint/small-state.js";
 import type { SmallStateSlices } from "./checkpoint/small-state.js";
 import { SnapshotReader } from "./snapshot/snapshot-reader.js";
 import { nextTurn } from "./bytes/turns.js";
+import { performance } from "./bytes/timers.js";
 
 export type Mutation =
   | {

@@ -1,3 +1,4 @@
+import { performance } from "@raftkv/protocol/timers";
 import type { ClientConnection } from "./connection.js";
 
 export interface ConnectionMonitorOptions {

@@ -13,6 +13,7 @@ import {
 } from "@raftkv/protocol";
 import type { EncodedEvent, LeaderHint, PackedFrame, WireReply } from "@raftkv/protocol";
 import { WebSocket } from "ws";
+import { clearTimeout, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { ClientTraffic } from "../metrics/client-traffic.js";
 import type { RepeatedLines } from "../log-lines/repeated-lines.js";
@@ -69,7 +70,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   readonly #host: ConnectionHost;
   readonly #webSocket: WebSocket;
   readonly #remote: string;
-  readonly #helloTimer: NodeJS.Timeout;
+  readonly #helloTimer: Timer;
   readonly #keepAlive: KeepAlive;
   readonly #inbox: Inbox;
   #greeted = false;

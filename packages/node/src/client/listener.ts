@@ -4,6 +4,15 @@ import { WebSocketServer } from "ws";
 import type { WebSocket } from "ws";
 import { CLIENT_PATH, CLOSE_GOING_AWAY, encodeMembersNotice } from "@raftkv/protocol";
 import type { LeaderHint, MemberAddress } from "@raftkv/protocol";
+import {
+  clearInterval,
+  clearTimeout,
+  performance,
+  setImmediate,
+  setInterval,
+  setTimeout,
+  type Timer,
+} from "@raftkv/protocol/timers";
 import { Door, remoteOf } from "../door/door.js";
 import { openFilesMax, withinFiles } from "../settings/file-limit.js";
 import type { HostPort } from "../settings/host-port.js";
@@ -66,7 +75,7 @@ export class ClientListener {
   readonly #greeted = new Set<ClientConnection>();
   #toFlush: ClientConnection[] = [];
   #flushScheduled = false;
-  #looker: NodeJS.Timeout | null = null;
+  #looker: Timer | null = null;
   #cut = 0;
   #refused = 0;
 
@@ -186,8 +195,8 @@ export class ClientListener {
     const gone = Promise.all(
       clients.map((socket) => new Promise((resolve) => socket.once("close", resolve))),
     );
-    let timer: NodeJS.Timeout | undefined;
-    await Promise.race([gone, new Promise((resolve) => (timer = setTimeout(resolve, GOODBYE_MS)))]);
+    let timer: Timer | undefined;
+    await Promise.race([gone, new Promise<void>((resolve) => (timer = setTimeout(resolve, GOODBYE_MS)))]);
     clearTimeout(timer);
     for (const socket of this.#sockets.clients) socket.terminate();
     this.#http.closeAllConnections();

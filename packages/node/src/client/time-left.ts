@@ -1,3 +1,5 @@
+import { performance } from "@raftkv/protocol/timers";
+
 /** Less than this part of a deadline is not worth an object more. */
 const PART_MIN = 0.1;
 

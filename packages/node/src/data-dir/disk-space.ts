@@ -1,5 +1,6 @@
 import { fileSystemSpace } from "@raftkv/store";
 import type { FileSystemSpace } from "@raftkv/store";
+import { clearInterval, setInterval, type Timer } from "@raftkv/protocol/timers";
 import type { Logger } from "../log-lines/logger.js";
 
 export type { FileSystemSpace } from "@raftkv/store";
@@ -66,7 +67,7 @@ export class DiskSpace {
   #looking = false;
   #complained = false;
   #toldOfGuess = false;
-  #timer: NodeJS.Timeout | null = null;
+  #timer: Timer | null = null;
 
   constructor(options: DiskSpaceOptions) {
     this.#options = options;

@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { Server as TlsServer } from "node:tls";
 import { CERTIFICATE_REFUSED, LinkProgress } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
 import { HttpThrottle } from "../http/http-throttle.js";
 import { hasBody, refuseUpgrade } from "./refuse-upgrade.js";
 import type { RepeatedLines } from "../log-lines/repeated-lines.js";

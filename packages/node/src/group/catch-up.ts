@@ -1,5 +1,6 @@
 import type { PeerMessage } from "@raftkv/protocol";
 import type { ServerId } from "raft-ts";
+import { clearTimeout, performance, setImmediate, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import type { Logger } from "../log-lines/logger.js";
 import type { Pace } from "./raft-options.js";
 import type { CpuThrottle } from "../pace/cpu-throttle.js";
@@ -40,7 +41,7 @@ export class CatchUp {
   readonly #take: (append: Append) => void;
   #held: Append[] = [];
   #heldBytes = 0;
-  #timer: NodeJS.Timeout | null = null;
+  #timer: Timer | null = null;
   /** The sender of the held appends was last heard at this time. */
   #heardMs = 0;
   /** That sender seems to have fallen silent. */

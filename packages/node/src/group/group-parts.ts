@@ -1,6 +1,7 @@
 import type { PeerMessage } from "@raftkv/protocol";
 import { serverId, term } from "raft-ts";
 import type { LogIndex, Raft, RaftEvent, StorageWrite } from "raft-ts";
+import { performance } from "@raftkv/protocol/timers";
 import { CpuThrottle } from "../pace/cpu-throttle.js";
 import { replicatedSettings } from "../settings/limits.js";
 import { GroupSnapshots } from "../snapshot/group-snapshots.js";

@@ -1,6 +1,7 @@
 import type { CommandResult } from "@raftkv/fsm";
 import type { LeaderHint, LeaderLeases, PeerFrame, PeerMessage, SnapshotMessage } from "@raftkv/protocol";
 import type { LogIndex, RaftEvent, RaftStatus, Ready, ServerId, StorageWrite, Term } from "raft-ts";
+import { setImmediate } from "@raftkv/protocol/timers";
 import type { GroupHost } from "./group-host.js";
 import { assembleGroup } from "./group-parts.js";
 import type { GroupParts, RecoveredGroup } from "./group-parts.js";

@@ -1,5 +1,5 @@
-import { setTimeout as pause } from "node:timers/promises";
 import type { ServerId } from "raft-ts";
+import { delay as pause, performance } from "@raftkv/protocol/timers";
 import type { Group } from "./group.js";
 
 /** How often it is looked whether the others have taken over. */

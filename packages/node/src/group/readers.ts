@@ -1,3 +1,4 @@
+import { performance } from "@raftkv/protocol/timers";
 import type { Replica } from "./replica/replica.js";
 
 /** A client that has read within this time is likely to read again. */

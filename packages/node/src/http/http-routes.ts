@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Registry } from "prom-client";
+import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import { whyNotFormed } from "../peer/formation.js";
 import type { Group } from "../group/group.js";
 import type { GroupSnapshots } from "../snapshot/group-snapshots.js";

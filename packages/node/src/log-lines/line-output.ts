@@ -1,3 +1,5 @@
+import { setTimeout, type Timer } from "@raftkv/protocol/timers";
+
 /** How soon a reader that took nothing is tried again. */
 const RETRY_MS = 50;
 /** The same behind an error that is likely to last: a full disk, or a pipe without a reader. */
@@ -30,7 +32,7 @@ export class LineOutput {
   #dropped = 0;
   /** Dropped lines of which the reader has not been told. */
   #untold = 0;
-  #retry: NodeJS.Timeout | null = null;
+  #retry: Timer | null = null;
 
   constructor(writeNow: WriteNow, waitingBytesMax: number) {
     this.#writeNow = writeNow;

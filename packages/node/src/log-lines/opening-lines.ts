@@ -1,3 +1,4 @@
+import { performance } from "@raftkv/protocol/timers";
 import type { Logger } from "./logger.js";
 
 const LINE_EVERY_MS = 2_000;

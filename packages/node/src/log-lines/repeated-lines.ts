@@ -1,3 +1,4 @@
+import { clearTimeout, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import type { Logger } from "./logger.js";
 
 /** Lines of one kind that are written before the others are counted. */
@@ -7,7 +8,7 @@ const LINES_MAX = 10;
 interface Kind {
   written: number;
   counted: number;
-  readonly timer: NodeJS.Timeout;
+  readonly timer: Timer;
 }
 
 /**

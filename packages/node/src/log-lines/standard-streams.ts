@@ -1,4 +1,5 @@
 import { fstatSync, writeSync } from "node:fs";
+import { performance } from "@raftkv/protocol/timers";
 import { KNOBS } from "../settings/knobs.js";
 import type { KnobValues } from "../settings/knobs.js";
 import { LineOutput } from "./line-output.js";

@@ -1,3 +1,4 @@
+import { performance } from "@raftkv/protocol/timers";
 import { processorWaitMs } from "./processor-wait.js";
 
 /** The share is adjusted this often. */

@@ -1,3 +1,5 @@
+import { performance, setTimeout } from "@raftkv/protocol/timers";
+
 /** The shortest pause. */
 const PAUSE_MS = 1;
 /** However long a turn took, the next one begins after this. */

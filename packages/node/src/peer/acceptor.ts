@@ -15,6 +15,14 @@ import {
   isMemberName,
 } from "@raftkv/protocol";
 import type { PeerHello, PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
+import {
+  clearInterval,
+  clearTimeout,
+  performance,
+  setInterval,
+  setTimeout,
+  type Timer,
+} from "@raftkv/protocol/timers";
 import { Door, remoteOf } from "../door/door.js";
 import type { PeerRefusal } from "./formation.js";
 import type { HostPort } from "../settings/host-port.js";
@@ -73,7 +81,7 @@ export class PeerAcceptor {
   /** How many connections of each peer and lane are open: a new one often comes before the old one is known to be gone. */
   readonly #open = new Map<string, number>();
   readonly #peers = new Map<WebSocket, PeerHello>();
-  #looker: NodeJS.Timeout | null = null;
+  #looker: Timer | null = null;
   #cutCount = 0;
   #refused = 0;
 

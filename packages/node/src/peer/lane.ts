@@ -11,6 +11,7 @@ import {
   withHead,
 } from "@raftkv/protocol";
 import type { Lane, PackedFrame, PeerIdentity } from "@raftkv/protocol";
+import { clearInterval, clearTimeout, setInterval, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import type { Logger } from "../log-lines/logger.js";
 import { refusalOf, whyNotDialled } from "../tls/dial-errors.js";
 import type { LiveCertificates } from "../tls/live-certificates.js";
@@ -41,6 +42,8 @@ export interface LaneOptions {
   readonly onRefused: (code: string) => void;
   readonly onUp: (peer: PeerIdentity) => void;
   readonly onDown: () => void;
+  /** Sets the timer for the next try; `setTimeout` unless given. */
+  readonly retryAfter?: (dial: () => void, delayMs: number) => Timer;
 }
 
 /** A zero mask leaves the bytes as they are, and both ends skip the work. Masks guard proxies against browsers only. */
@@ -57,10 +60,10 @@ export class LaneConnection {
   #up = false;
   #closed = false;
   #retryMs = RETRY_MS_MIN;
-  #retryTimer: NodeJS.Timeout | null = null;
+  #retryTimer: Timer | null = null;
   /** The last try ended by a word of one of the two ends. */
   #wasRefused = false;
-  #pingTimer: NodeJS.Timeout | null = null;
+  #pingTimer: Timer | null = null;
   #pingsUnanswered = 0;
   /** The last complaint that was logged: the same one is not told twice in a row. */
   #complaint: string | null = null;
@@ -232,6 +235,6 @@ export class LaneConnection {
     // Jitter keeps the members from dialling in step.
     const delay = this.#retryMs * (0.5 + Math.random());
     this.#retryMs = Math.min(this.#retryMs * 2, RETRY_MS_MAX);
-    this.#retryTimer = setTimeout(() => this.dial(), delay);
+    this.#retryTimer = (this.#options.retryAfter ?? setTimeout)(() => this.dial(), delay);
   }
 }

@@ -14,6 +14,7 @@ import type {
   ServerId,
   SnapshotTask,
 } from "raft-ts";
+import { performance } from "@raftkv/protocol/timers";
 import type { LogProposal } from "../group/writes/log-proposal.js";
 import type { Replica } from "../group/replica/replica.js";
 import type { Logger } from "../log-lines/logger.js";

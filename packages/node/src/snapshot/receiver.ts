@@ -1,8 +1,8 @@
-import { setTimeout as pause } from "node:timers/promises";
 import type { SnapshotBody, SnapshotMessage } from "@raftkv/protocol";
 import { discardSnapshot, receiveSnapshot } from "@raftkv/store";
 import type { SnapshotWriter, StoreOptions } from "@raftkv/store";
 import type { LogBase, ServerId, SnapshotTask, Term } from "raft-ts";
+import { delay as pause } from "@raftkv/protocol/timers";
 import type { Logger } from "../log-lines/logger.js";
 import type { CpuThrottle } from "../pace/cpu-throttle.js";
 

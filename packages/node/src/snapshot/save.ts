@@ -1,10 +1,10 @@
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { setTimeout as pause } from "node:timers/promises";
 import { LinkProgress } from "@raftkv/protocol";
 import { encodeAbout } from "@raftkv/store";
 import type { SnapshotAbout, SnapshotReader } from "@raftkv/store";
+import { clearInterval, delay as pause, performance, setInterval } from "@raftkv/protocol/timers";
 import type { Bandwidth } from "./bandwidth.js";
 
 /** How often a receiver is looked at before it has taken nothing for too long. */
@@ -33,7 +33,7 @@ export async function sendSaved(options: SaveOptions, response: ServerResponse):
       }
       reader.release(number + 1);
       const waitMs = bandwidth.take(bytes.length, performance.now());
-      if (waitMs > 0) await pause(waitMs, undefined, { ref: false });
+      if (waitMs > 0) await pause(waitMs, { ref: false });
       if (!receiver.isGone && !response.write(bytes)) await receiver.drained();
     }
   } catch (error) {

@@ -1,7 +1,7 @@
-import { setTimeout as pause } from "node:timers/promises";
 import type { SnapshotBody } from "@raftkv/protocol";
 import type { SnapshotReader } from "@raftkv/store";
 import type { InstallSnapshot, LogBase } from "raft-ts";
+import { delay as pause, performance } from "@raftkv/protocol/timers";
 import type { Bandwidth } from "./bandwidth.js";
 
 /** Chunks that are out and not acknowledged: enough to keep a connection busy, and what a cut one costs in memory. */
@@ -123,7 +123,7 @@ export class Transfer {
       const bytes = await reader.chunk(number);
       if (bytes === null) return;
       const waitMs = bandwidth.take(bytes.length, performance.now());
-      if (waitMs > 0) await pause(waitMs, undefined, { ref: false });
+      if (waitMs > 0) await pause(waitMs, { ref: false });
       if (this.#closed) return;
       // Meanwhile the follower may have asked for an earlier one.
       if (this.#next !== number) continue;

@@ -1,5 +1,6 @@
 import { createServer } from "node:net";
 import type { Server } from "node:net";
+import { keepSocketsGoing } from "@raftkv/protocol/timers";
 
 /**
  * Below the range that Linux gives to outgoing connections: from there, whoever tries to reach a node that is down could be
@@ -18,6 +19,7 @@ let given = 0;
  * started what is to listen on them, and this one not before all others of its block had their turn.
  */
 export async function freePorts(count: number): Promise<readonly number[]> {
+  keepSocketsGoing();
   const from = await (ownBlock ??= claimBlock());
   const ports: number[] = [];
   for (let tried = 0; ports.length < count; tried += 1) {

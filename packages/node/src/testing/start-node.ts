@@ -1,3 +1,4 @@
+import { keepSocketsGoing } from "@raftkv/protocol/timers";
 import { startNode as start } from "../start-node.js";
 import type { NodeOptions } from "../settings/options.js";
 import type { NodeParts, RunningNode } from "../running-node.js";
@@ -10,6 +11,7 @@ import { startTestCluster } from "./test-cluster.js";
  * @throws errors with a `code` that `exitCodeOf` knows; nothing is left open then.
  */
 export async function startNode(options?: NodeOptions, parts: NodeParts = {}): Promise<RunningNode> {
+  keepSocketsGoing();
   if (options !== undefined) return start(options, parts);
   const cluster = await startTestCluster({ nodes: 1 });
   const [name = ""] = cluster.names;

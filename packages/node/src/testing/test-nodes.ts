@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { delay, keepSocketsGoing, performance } from "@raftkv/protocol/timers";
 import type { NodeStatus } from "../http/status.js";
 import type { NodeParts, RunningNode } from "../running-node.js";
 import { formatHostPort } from "../settings/host-port.js";
@@ -56,7 +57,8 @@ export class TestNodes {
       .join(",");
     const nodes = new TestNodes();
     try {
-      for (const member of members) nodes.#plan(member.name, { ...member, init: true, initialCluster, ...settings });
+      for (const member of members)
+        nodes.#plan(member.name, { ...member, init: true, initialCluster, ...settings });
     } catch (error) {
       await nodes.close();
       throw error;
@@ -79,7 +81,8 @@ export class TestNodes {
   /** @throws {RangeError} there is no such node. */
   option(name: string): NodeOptions {
     const found = this.options.find((options) => options.name === name);
-    if (found === undefined) throw new RangeError(`there is no node ${name}: there are ${this.names.join(", ")}`);
+    if (found === undefined)
+      throw new RangeError(`there is no node ${name}: there are ${this.names.join(", ")}`);
     return found;
   }
 
@@ -104,6 +107,7 @@ export class TestNodes {
   }
 
   async start(name: string, options: NodeOptions = this.option(name)): Promise<RunningNode> {
+    keepSocketsGoing();
     const node = await startNode(options, this.parts.get(name));
     this.running.set(name, node);
     this.failures.delete(name);
@@ -151,7 +155,7 @@ export class TestNodes {
       const [failure] = this.failures.values();
       if (failure !== undefined && this.running.size - this.failures.size < knownBy) throw failure;
       if (performance.now() > deadline) throw new NoLeaderError(timeoutMs, this.names, all);
-      await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+      await delay(LOOK_MS);
     }
   }
 
@@ -166,7 +170,9 @@ export class TestNodes {
 
   #plan(name: string, settings: RawNodeOptions): NodeOptions {
     // Variables that happen to be set must not change what a test does.
-    return this.#keep(parseNodeOptions({ ...DEFAULTS, name, dataDir: join(this.dir, name), ...settings }, {}));
+    return this.#keep(
+      parseNodeOptions({ ...DEFAULTS, name, dataDir: join(this.dir, name), ...settings }, {}),
+    );
   }
 
   #keep(options: NodeOptions): NodeOptions {
@@ -175,7 +181,9 @@ export class TestNodes {
     return options;
   }
 
+  /** Takes a node out of `running`, for whoever is about to close its sockets. */
   #take(name: string): RunningNode | undefined {
+    keepSocketsGoing();
     const node = this.running.get(name);
     this.running.delete(name);
     this.failures.delete(name);
@@ -185,5 +193,6 @@ export class TestNodes {
 
 /** Like `Promise.all`, but it waits for all of them before it rejects. */
 async function allOf(promises: readonly Promise<unknown>[]): Promise<void> {
-  for (const result of await Promise.allSettled(promises)) if (result.status === "rejected") throw result.reason;
+  for (const result of await Promise.allSettled(promises))
+    if (result.status === "rejected") throw result.reason;
 }

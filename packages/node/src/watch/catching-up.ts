@@ -1,6 +1,6 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { CompactedError, StoreClosedError, StoreFailedError } from "@raftkv/store";
 import type { Change, ChangeList, Store } from "@raftkv/store";
+import { nextTurn, performance } from "@raftkv/protocol/timers";
 import { ChangeEvents } from "./change-events.js";
 import { WatchIndex } from "./watch-index.js";
 import type { Watcher } from "./watcher.js";

@@ -1,6 +1,7 @@
 import { Op, watchCancelReply, watchReply } from "@raftkv/protocol";
 import type { WatchCancelRequest, WatchRequest } from "@raftkv/protocol";
 import type { Change, Store } from "@raftkv/store";
+import { performance } from "@raftkv/protocol/timers";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import { CatchingUp } from "./catching-up.js";
 import { ChangeEvents } from "./change-events.js";

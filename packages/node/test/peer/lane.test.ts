@@ -40,19 +40,14 @@ describe("a lane to an address that is none", () => {
 });
 
 describe("a lane to a peer that was away", () => {
-  const realSetTimeout = globalThis.setTimeout;
   let server: Server;
   let dials = 0;
   let retries = 0;
 
   /** Whoever waits for its next try waits for ever: only a hurry can dial. */
-  function withoutRetries(): void {
-    const patched = (callback: () => void, ms: number, ...rest: unknown[]): NodeJS.Timeout => {
-      const isRetry = callback.toString().includes("this.dial()");
-      if (isRetry) retries += 1;
-      return realSetTimeout(isRetry ? () => undefined : callback, ms, ...(rest as []));
-    };
-    globalThis.setTimeout = patched as typeof setTimeout;
+  function never(_dial: () => void, delayMs: number): NodeJS.Timeout {
+    retries += 1;
+    return setTimeout(() => undefined, delayMs);
   }
 
   async function listen(port: number): Promise<void> {
@@ -65,14 +60,12 @@ describe("a lane to a peer that was away", () => {
   }
 
   afterEach(() => {
-    globalThis.setTimeout = realSetTimeout;
     server.close();
   });
 
   it("dials at once when that one has dialled, and not a second time while it does", async () => {
     const [port = 0] = await freePorts(1);
-    withoutRetries();
-    const lane = new LaneConnection({ ...unheard, address: `127.0.0.1:${port}` });
+    const lane = new LaneConnection({ ...unheard, address: `127.0.0.1:${port}`, retryAfter: never });
     lane.dial();
     await until("the first try to fail", () => (retries === 1 ? true : null));
     await listen(port);
@@ -87,16 +80,12 @@ describe("a lane to a peer that was away", () => {
 });
 
 describe("a lane to a peer that cuts it for what comes over it", () => {
-  const realSetTimeout = globalThis.setTimeout;
-  afterEach(() => (globalThis.setTimeout = realSetTimeout));
-
   it("is dialled ever more seldom, though each time it is welcome", async () => {
     const delaysMs: number[] = [];
-    const patched = (callback: () => void, ms: number, ...rest: unknown[]): NodeJS.Timeout => {
-      if (callback.toString().includes("this.dial()")) delaysMs.push(ms);
-      return realSetTimeout(callback, ms, ...(rest as []));
+    const retryAfter = (dial: () => void, delayMs: number): NodeJS.Timeout => {
+      delaysMs.push(delayMs);
+      return setTimeout(dial, delayMs);
     };
-    globalThis.setTimeout = patched as typeof setTimeout;
     const identity = {
       clusterId: null,
       name: "n1",
@@ -118,7 +107,7 @@ describe("a lane to a peer that cuts it for what comes over it", () => {
     );
     let ups = 0;
     const options = { ...unheard, identity: () => identity, onUp: () => (ups += 1) };
-    const lane = new LaneConnection({ ...options, address: `127.0.0.1:${port}` });
+    const lane = new LaneConnection({ ...options, address: `127.0.0.1:${port}`, retryAfter });
     lane.dial();
     await until("six connections are lost", () => (delaysMs.length >= 6 ? true : null));
     lane.close();

@@ -10,6 +10,7 @@ import { SEGMENT_HEADER_BYTES } from "./segment.js";
 import type { OpenSegment } from "./segment.js";
 import { SegmentPreparer } from "./segment-preparer.js";
 import { CONTROL_RECORDS, WrittenGroup } from "./written-group.js";
+import { queueMicrotask } from "../timers.js";
 
 /** One append as the appender takes it: encoded control records and frames, and what they do to the group. */
 export interface Append extends BatchPart {

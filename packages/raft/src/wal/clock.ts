@@ -1,3 +1,5 @@
+import { clearTimeout, performance, setTimeout } from "../timers.js";
+
 /** Monotonic time, for what the log does after a while (W3). The simulator puts a clock of its own here. */
 export interface LogClock {
   /** Milliseconds since any fixed moment. */

@@ -1,3 +1,5 @@
+import { queueMicrotask } from "../timers.js";
+
 /** Called with null when the position is durable, with the error when it never will be. */
 export type DurabilityCallback = (error: Error | null) => void;
 

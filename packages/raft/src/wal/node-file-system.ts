@@ -15,6 +15,7 @@ import { promisify } from "node:util";
 import { lockDirectory } from "./directory-lock.js";
 import { bytesOf } from "./file-system.js";
 import type { Completion, DirectoryLock, FileAccess, FileSystem, LogFile } from "./file-system.js";
+import { queueMicrotask } from "../timers.js";
 
 const openFile = promisify(openFd);
 const closeFile = promisify(close);

@@ -4,6 +4,7 @@ import { WalCorruptError, WalFormatError } from "./errors.js";
 import { writeAll } from "./file-system.js";
 import type { FileSystem, LogFile } from "./file-system.js";
 import { hex, readInteger, writeInteger } from "./integers.js";
+import { setTimeout } from "../timers.js";
 
 /**
  * A segment is one file of the log: a header of one disk sector, then batches, then zeros up to its size. The header
@@ -148,7 +149,7 @@ export async function patiently<Result>(open: () => Promise<Result>): Promise<Re
       return await open();
     } catch (error) {
       if (tries === OPEN_TRIES_MAX || !isOutOfFiles(error)) throw error;
-      await new Promise((resolve) => setTimeout(resolve, OPEN_AGAIN_MS));
+      await new Promise<void>((resolve) => setTimeout(resolve, OPEN_AGAIN_MS));
     }
   }
 }

@@ -1,6 +1,7 @@
 import type { FileSystem, LogFile } from "./file-system.js";
 import { FileWindow, SegmentCursor } from "./segment-cursor.js";
 import { readSegmentHeader, SEGMENT_HEADER_BYTES, segmentName, segmentNumber } from "./segment.js";
+import { setTimeout } from "../timers.js";
 
 /** How often, and how long, a place at the tail is looked at again before it counts as what is there. */
 const LOOKS = 20;
@@ -98,7 +99,7 @@ export class StableView {
         opened.bytes = end;
         return;
       }
-      await new Promise((resolve) => setTimeout(resolve, LOOK_AGAIN_MS));
+      await new Promise<void>((resolve) => setTimeout(resolve, LOOK_AGAIN_MS));
     }
   }
 }

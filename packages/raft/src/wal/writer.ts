@@ -28,6 +28,7 @@ import { groupStats } from "./stats.js";
 import type { WalStats } from "./stats.js";
 import { TermRuns } from "./term-runs.js";
 import type { LogBatch, RecoveredGroup } from "./types.js";
+import { queueMicrotask } from "../timers.js";
 
 /**
  * The log's one entry point. Appends are queued, and everything that queued up while the batch before was written

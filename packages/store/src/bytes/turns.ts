@@ -1,3 +1,5 @@
+import { setImmediate, setTimeout } from "./timers.js";
+
 const REST_MS = 1;
 
 /** Lets the event loop do what waits. */

@@ -1,6 +1,7 @@
 import type { Database } from "../disk/database.js";
 import type { Position } from "../record/position.js";
 import { changesIn } from "../record/record-keys.js";
+import { clearTimeout, performance, setTimeout, type Timer } from "../bytes/timers.js";
 
 /** So much written between two checkpoints says that the store is busy. */
 const BUSY_BYTES = 8 * 1024 * 1024;
@@ -27,7 +28,7 @@ export class CollectionDue {
   #beforeMs = 0;
   #lastMs = performance.now();
   #isQuiet = false;
-  #timer: NodeJS.Timeout | null = null;
+  #timer: Timer | null = null;
 
   constructor(options: CollectionDueOptions) {
     this.#options = options;

@@ -1,5 +1,6 @@
 import type { Position } from "../record/position.js";
 import { rested } from "../bytes/turns.js";
+import { performance } from "../bytes/timers.js";
 
 /** Behind so many changes, half a millisecond (C5), it rests. */
 const CHANGES_PER_TURN = 512;

@@ -15,6 +15,7 @@ import { changesIn, latestKey } from "../record/record-keys.js";
 import type { Position } from "../record/position.js";
 import type { RevisionPins } from "../read/revision-pins.js";
 import { asError } from "../bytes/errors.js";
+import { performance } from "../bytes/timers.js";
 
 /** The latest versions of so many are removed in one turn, when the batch is handed over. */
 const TOMBSTONES_PER_STEP = 4_096;

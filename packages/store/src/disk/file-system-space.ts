@@ -2,6 +2,7 @@ import { execFile } from "node:child_process";
 import type { StatsFs } from "node:fs";
 import { stat, statfs } from "node:fs/promises";
 import { promisify } from "node:util";
+import { performance } from "../bytes/timers.js";
 
 /** The room of a file system. Unlike in `fs.statfs`, `bsize` is the unit in which the blocks are counted. */
 export interface FileSystemSpace {

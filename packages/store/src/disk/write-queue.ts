@@ -4,6 +4,7 @@ import { ChangeRun } from "./change-run.js";
 import type { Database, DatabaseBatch } from "./database.js";
 import { asError, invariant } from "../bytes/errors.js";
 import { MARK } from "../record/record-keys.js";
+import { clearTimeout, setTimeout, type Timer } from "../bytes/timers.js";
 
 /**
  * A batch that need not be synced starts once it holds this much, or after this long. Handing a write to another thread
@@ -63,7 +64,7 @@ export class WriteQueue {
   /** Of the last change that it took. */
   #takenRevision: number;
   #failure: Error | null = null;
-  #timer: NodeJS.Timeout | null = null;
+  #timer: Timer | null = null;
 
   constructor(database: Database, options: { revision: number; unwrittenBytesMax: number }) {
     this.#database = database;

@@ -9,6 +9,7 @@ import type { Memtables } from "./memtable.js";
 import type { MemtableScan } from "./memtable-scan.js";
 import type { Version } from "../record/version.js";
 import type { WriteQueue } from "../disk/write-queue.js";
+import { performance } from "../bytes/timers.js";
 
 /** One step of a scan passes at most this many keys. */
 const KEYS_PER_STEP = 256;

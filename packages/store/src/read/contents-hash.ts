@@ -8,6 +8,7 @@ import { aliveAt } from "./range.js";
 import { shortParts } from "../checkpoint/small-state.js";
 import { nextTurn } from "../bytes/turns.js";
 import type { Version } from "../record/version.js";
+import { performance } from "../bytes/timers.js";
 
 const FACTS_BYTES = 40;
 /** Keys of one step of a reading that is to go unnoticed: their values may have to come from the disk one by one. */

@@ -1,3 +1,5 @@
+import { nextTick, performance, queueMicrotask, setImmediate } from "../bytes/timers.js";
+
 /** What all scans together take of one turn of the event loop, but for the last step: a heartbeat that comes meanwhile waits as long (C5). */
 const TURN_MS = 2;
 
@@ -52,7 +54,7 @@ function wakeNext(): void {
   }
   first();
   queueMicrotask(() => {
-    process.nextTick(() => {
+    nextTick(() => {
       if (isTimeLeft()) wakeNext();
       else setImmediate(serve);
     });

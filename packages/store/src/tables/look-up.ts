@@ -3,6 +3,7 @@ import { findEntry } from "./entries.js";
 import { hashKey } from "./key-order.js";
 import { BlockScratch } from "./table.js";
 import type { TablesView } from "./table-scan.js";
+import { performance } from "../bytes/timers.js";
 
 /** So long one turn of the event loop looks up keys (C5). By time, since one that is not in the page cache takes as long as hundreds that are. */
 const LOOKUP_MS = 1;

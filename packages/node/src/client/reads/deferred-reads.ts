@@ -1,4 +1,5 @@
 import type { Limits } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
 import type { RequestRefusal } from "../../group/writes/log-proposal.js";
 import type { Requester } from "../requester.js";
 import { ReadScheduler } from "../scheduling/read-scheduler.js";

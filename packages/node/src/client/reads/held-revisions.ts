@@ -1,4 +1,5 @@
 import type { HeldRevision, RangeList, RangeQuery, Store } from "@raftkv/store";
+import { performance } from "@raftkv/protocol/timers";
 
 /** How long a client may take with one page before it asks for the next one. */
 const IDLE_MS = 60_000;

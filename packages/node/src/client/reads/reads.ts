@@ -17,6 +17,7 @@ import type {
   WireReply,
 } from "@raftkv/protocol";
 import { StoreClosedError, StoreFailedError } from "@raftkv/store";
+import { performance } from "@raftkv/protocol/timers";
 import type { RequestRefusal } from "../../group/writes/log-proposal.js";
 import { LASTING_LEAVE } from "../../group/pending-reads.js";
 import type { ReadLeave } from "../../group/pending-reads.js";

@@ -1,3 +1,4 @@
+import { performance, setImmediate } from "@raftkv/protocol/timers";
 import { pauseAfterTurn } from "../../pace/pause.js";
 
 /** Other clients count as present for so long after their last request. */

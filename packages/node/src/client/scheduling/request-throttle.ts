@@ -1,4 +1,5 @@
 import { performance } from "node:perf_hooks";
+import { clearTimeout, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import { pauseFor } from "../../pace/pause.js";
 
 /** A slice has so many requests, and so many bytes of their frames, but at least one request. */
@@ -33,7 +34,7 @@ export class RequestThrottle {
   /** Earlier slices left so many requests unanswered, and the current slice does not wait for them. */
   #leftOver = 0;
   #isPaused = false;
-  #timer: NodeJS.Timeout | null = null;
+  #timer: Timer | null = null;
 
   /** A connection that is not busy has begun a request. */
   otherBegan(other: object, cameMs: number): void {

@@ -1,4 +1,5 @@
 import type { Message, ServerId } from "raft-ts";
+import { performance, setTimeout } from "@raftkv/protocol/timers";
 
 type CommitNotice = Extract<Message, { readonly kind: "commitNotice" }>;
 

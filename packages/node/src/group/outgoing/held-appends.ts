@@ -1,5 +1,6 @@
 import type { WirePeerMessage } from "@raftkv/protocol";
 import type { LogIndex, ServerId } from "raft-ts";
+import { performance, setTimeout } from "@raftkv/protocol/timers";
 
 /** How often is looked after what is held. */
 const LOOK_MS = 5;

@@ -1,4 +1,5 @@
 import type { AppendRequest, Configuration, LogIndex, Message, ServerId, Term } from "raft-ts";
+import { performance } from "@raftkv/protocol/timers";
 
 const NOBODY: ReadonlySet<ServerId> = new Set();
 /** Where entries come less often, there is nothing for them to wait for. */

@@ -1,7 +1,7 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
 import type { CommandResult, StateMachine } from "@raftkv/fsm";
 import { LogCompactedError, LogRangeError, logIndex } from "raft-ts";
 import type { Frame, GroupId, IndexRange, LogIndex, LogWriter, Term } from "raft-ts";
+import { clearTimeout, nextTurn, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
 
 /** Bytes of entries that are applied as one batch, some 20 ms for small ones (C5); a single larger one is applied alone. */
 const APPLY_BYTES_MAX = 512 * 1024;
@@ -61,7 +61,7 @@ export class Applier implements Applies {
   #suspended = 0;
   #stopped = false;
   #idle: (() => void)[] = [];
-  #timer: NodeJS.Timeout | null = null;
+  #timer: Timer | null = null;
 
   constructor(options: ApplierOptions) {
     this.#options = options;

@@ -1,4 +1,5 @@
 import type { LogIndex } from "raft-ts";
+import { performance } from "@raftkv/protocol/timers";
 import type { Logger } from "../../log-lines/logger.js";
 
 export interface CheckpointPolicy {

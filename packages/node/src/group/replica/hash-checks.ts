@@ -1,4 +1,3 @@
-import { setTimeout as pause } from "node:timers/promises";
 import type { HashPoint } from "@raftkv/fsm";
 import { encodeStateHash } from "@raftkv/protocol";
 import type { PackedFrame, StateHashMessage } from "@raftkv/protocol";
@@ -6,6 +5,7 @@ import { EVERY_KEY, collectState, hashSmallState, hashWhole } from "@raftkv/stor
 import type { KeysPart, Store } from "@raftkv/store";
 import { logIndex } from "raft-ts";
 import type { Configuration, GroupId, LogIndex, ServerId } from "raft-ts";
+import { delay as pause, performance } from "@raftkv/protocol/timers";
 import { ReplicaDiffersError } from "../../errors.js";
 import type { Logger } from "../../log-lines/logger.js";
 import { FIRST_KEY, whereOf } from "./checked-part.js";
@@ -183,7 +183,7 @@ export class HashChecks {
     if (hash === null) return;
     for (let times = 0; times < FAREWELLS; times += 1) {
       this.#tell(this.#others(), index, hash, false);
-      await pause(FAREWELL_MS, undefined, { ref: false });
+      await pause(FAREWELL_MS, { ref: false });
     }
   }
 
@@ -225,7 +225,7 @@ export class HashChecks {
       owedMs += tookMs * factor;
       if (owedMs < PAUSE_MS_MIN) return;
       const startMs = performance.now();
-      await pause(owedMs, undefined, { ref: false });
+      await pause(owedMs, { ref: false });
       owedMs -= performance.now() - startMs;
     };
   }

@@ -1,3 +1,4 @@
+import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import { Linger } from "./linger.js";
 import type { LogProposal } from "./log-proposal.js";
 import { STOPPING, overloaded } from "./refusals.js";
@@ -21,7 +22,7 @@ export class ArrivingWrites {
   readonly #wake: () => void;
   readonly #nowMs: () => number;
   readonly #linger: Linger;
-  #timer: NodeJS.Timeout | null = null;
+  #timer: Timer | null = null;
   #timerDueMs = 0;
   #waiting: LogProposal[] = [];
   /** Writes with entries that are on their way to the disk. */
