@@ -1,26 +1,35 @@
-import { existsSync, readdirSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { expect } from "chai";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { ConfigurationError, startNode, startTestCluster } from "@raftkv/node";
-import type { RawNodeOptions, TestCluster } from "@raftkv/node";
+import type { TestCluster, TestClusterOptions } from "@raftkv/node";
+import { ask } from "../support/http.js";
 
-function temporaryDirectories(): readonly string[] {
-  return readdirSync(tmpdir()).filter((name) => name.startsWith("raftkv-test-"));
+/** Gives the tests of a suite a temporary directory of their own, and returns what lists it. */
+function ownTemporaryDirectory(): () => string[] {
+  const shared = tmpdir();
+  let own = "";
+  before(() => (process.env["TMPDIR"] = own = mkdtempSync(join(shared, "raftkv-tmpdir-"))));
+  after(() => {
+    process.env["TMPDIR"] = shared;
+    rmSync(own, { recursive: true, force: true });
+  });
+  return () => readdirSync(own);
 }
 
 describe("startTestCluster()", function () {
   this.timeout(60_000);
-  let before: readonly string[] = [];
+  const made = ownTemporaryDirectory();
   let cluster: TestCluster;
   let client: Client;
-  beforeEach(async () => {
-    before = temporaryDirectories();
+  before(async () => {
     cluster = await startTestCluster();
     client = await connect({ endpoints: [...cluster.endpoints] });
   });
-  afterEach(async () => {
+  after(async () => {
     await client.close();
     await cluster.close();
   });
@@ -49,31 +58,53 @@ describe("startTestCluster()", function () {
     expect(found).to.equal(100);
   });
 
+  it("refuses a name that no node has", async () => {
+    expect(() => cluster.endpoint("n4")).to.throw(RangeError, "there is no node n4: there are n1, n2, n3");
+    for (const call of ["kill", "stop", "restart"] as const)
+      expect(await cluster[call]("n4").catch((error: unknown) => error)).to.be.instanceOf(RangeError);
+  });
+
+  // This one comes last, since it ends the cluster.
   it("frees everything when it is closed: addresses, and the directory; and can be closed twice", async () => {
-    const made = temporaryDirectories().filter((name) => !before.includes(name));
-    expect(made.length).to.be.at.least(1);
+    expect(made()).to.have.length(1);
     const node = cluster.node("n1");
+    await client.close();
     await Promise.all([cluster.close(), cluster.close()]);
     await node?.ended;
     expect(cluster.node("n1")).to.equal(null);
     for (const endpoint of cluster.endpoints) {
-      const error = await fetch(`http://${endpoint}/health`).catch((reason: unknown) => reason);
-      expect(error).to.be.instanceOf(TypeError);
+      const error = await ask(endpoint, "/health").catch((reason: unknown) => reason);
+      expect(error).to.include({ code: "ECONNREFUSED" });
     }
-    expect(made.some((name) => !existsSync(`${tmpdir()}/${name}`))).to.equal(true);
+    expect(made()).to.deep.equal([]);
   });
+});
 
-  it("refuses what it cannot do, and leaves nothing behind", async () => {
-    expect(() => cluster.endpoint("n4")).to.throw(RangeError, "there is no node n4: there are n1, n2, n3");
-    const failed = async (nodes: number, settings: RawNodeOptions) =>
-      startTestCluster({ nodes, settings }).then(
-        () => null,
-        (error: unknown) => error,
+describe("startTestCluster() refuses what it cannot do, and leaves nothing behind", () => {
+  const made = ownTemporaryDirectory();
+  const refusals: readonly (readonly [unknown, new (...values: never[]) => Error, string])[] = [
+    [{ nodes: 0 }, RangeError, "nodes is 0"],
+    [{ settings: { tickMs: 5_000 } }, ConfigurationError, '--tick-ms is "5000"'],
+    [{ settings: { tickMs: "x" } }, ConfigurationError, '--tick-ms is "x"'],
+    [{ node: 1 }, ConfigurationError, 'is "node", but must be one of nodes, settings, timeoutMs'],
+    [{ timeout: 5 }, ConfigurationError, 'is "timeout"'],
+    [{ logLevel: "info" }, ConfigurationError, "is given as { settings: { logLevel: … } }"],
+    [{ settings: { "tick-ms": 5 } }, ConfigurationError, 'is "tick-ms", but must be tickMs'],
+    [{ settings: { ttl: 5 } }, ConfigurationError, 'is "ttl", but must be one of advertiseClient, '],
+    [{ timeoutMs: "8s" }, ConfigurationError, 'timeoutMs is "8s"'],
+    [1, ConfigurationError, "must be an object, as in { nodes: 3 }"],
+  ];
+
+  for (const [options, kind, message] of refusals) {
+    it(JSON.stringify(options), async () => {
+      const error = await startTestCluster(options as TestClusterOptions).then(
+        (cluster) => cluster.close(),
+        (reason: unknown) => reason,
       );
-    expect(await failed(0, {})).to.be.instanceOf(RangeError);
-    expect(await failed(1, { tickMs: 5_000 })).to.be.instanceOf(ConfigurationError);
-    expect(await failed(1, { tickMs: "x" })).to.be.instanceOf(ConfigurationError);
-  });
+      expect(error).to.be.instanceOf(kind).and.to.have.property("message").that.contains(message);
+      expect(made()).to.deep.equal([]);
+    });
+  }
 });
 
 describe("startNode()", function () {
