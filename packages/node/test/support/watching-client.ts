@@ -74,9 +74,10 @@ export class WatchingClient {
     for (let at = 0; at < requests.length; at += FRAME_REQUESTS) {
       this.raw.socket.send(encodeRequests(requests.slice(at, at + FRAME_REQUESTS)));
     }
-    return Promise.all(
-      requests.map(([id]) => until(`request ${id} is answered`, () => this.#replies.get(id) ?? null)),
-    );
+    return until("all requests are answered", () => {
+      const replies = requests.flatMap(([id]) => this.#replies.get(id) ?? []);
+      return replies.length === requests.length ? replies : null;
+    });
   }
 
   #received(frame: NodeFrame): void {

@@ -2,28 +2,35 @@ import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { connect } from "@raftkv/client";
-import type { NodeStatus } from "@raftkv/node";
+import type { Client } from "@raftkv/client";
 import { metric } from "../../support/metric.js";
-import { TestNodes, until } from "../../support/nodes.js";
+import { CALM, TestNodes, until, untilEqual } from "../../support/nodes.js";
 
-const VALUE = Buffer.alloc(512, "v");
+/** Fifteen of them fill a segment. */
+const VALUE = Buffer.alloc(4096, "v");
+const BATCH = 12;
 
 describe("the log is cut after a checkpoint (W5, S4)", function () {
-  this.timeout(60_000);
+  this.timeout(120_000);
   let nodes: TestNodes;
+  let client: Client;
+  let puts = 0;
 
-  beforeEach(async () => {
+  before(async () => {
     nodes = await TestNodes.create(3, {
+      ...CALM,
       walSegmentBytes: "64KiB",
       walMemtableBytes: "16KiB",
-      checkpointEntries: "300",
-      // What is applied during a slow checkpoint waits for the next one by time, which is ten seconds by default.
-      checkpointIntervalMs: "500",
-      logKeepEntries: "50",
+      checkpointEntries: "100",
+      logKeepEntries: "10",
     });
     await nodes.startAll();
+    client = await connect({ endpoints: nodes.endpoints, timeoutMs: 30_000 });
   });
-  afterEach(() => nodes.close());
+  after(async () => {
+    await client.close();
+    await nodes.close();
+  });
 
   /** Numbers of the segments that a node has, ascending. */
   function segments(name: string): number[] {
@@ -33,77 +40,62 @@ describe("the log is cut after a checkpoint (W5, S4)", function () {
       .sort((a, b) => a - b);
   }
 
-  /**
-   * Puts keys [from, to), a few at a time, so that they become several batches of the log. The client makes each exactly one
-   * revision, also where leadership moves meanwhile, as it does on a busy machine.
-   */
-  async function put(from: number, to: number): Promise<void> {
-    const client = await connect({
-      endpoints: [...nodes.running.keys()].map((name) => nodes.endpoint(name)),
-    });
-    try {
-      for (let at = from; at < to; at += 20) {
-        const count = Math.min(20, to - at);
-        await Promise.all(Array.from({ length: count }, (_, i) => client.put(`k${at + i}`, VALUE)));
-      }
-    } finally {
-      await client.close();
-    }
+  /** Puts a few new keys. The client makes each exactly one revision, also where leadership moves, as it does on a busy machine. */
+  async function put(): Promise<void> {
+    await Promise.all(Array.from({ length: BATCH }, () => client.put(`k${(puts += 1)}`, VALUE)));
   }
 
-  function equal(revision: number): Promise<NodeStatus[]> {
-    return until(
-      `all nodes are at revision ${revision} with equal contents`,
-      async () => {
-        const all = await nodes.statuses();
-        const same = new Set(all.map((status) => status.hash)).size === 1;
-        return all.length === 3 && same && all.every((status) => status.revision === revision) ? all : null;
-      },
-      30_000,
-    );
+  /**
+   * Puts until those nodes have dropped the segments below `first`. It must go on putting: a leader keeps what a slow follower
+   * lacks at a checkpoint, and without further entries there is no next one. A log that grows instead ends the wait.
+   */
+  async function putUntilCut(names: readonly string[], first: number): Promise<void> {
+    const isCut = (name: string): boolean => (segments(name)[0] ?? 0) >= first && segments(name).length <= 25;
+    for (const from = puts; !names.every(isCut); await put())
+      expect(puts - from, `puts until ${names.join(", ")} dropped the segments below ${first}`).to.be.below(
+        5_000,
+      );
   }
+
+  /** The catalog is the first revision, and each put is one more. */
+  const equal = (): Promise<void> => untilEqual(nodes, puts + 1);
 
   it("on every node, and what is left still opens to the same contents", async () => {
-    await put(0, 3000);
-    for (const { name } of nodes.options) {
-      await until(`${name} has dropped most of its segments`, () =>
-        (segments(name)[0] ?? 0) >= 15 && segments(name).length <= 25 ? true : null,
-      );
-    }
-    await equal(3001);
-    for (const { name } of nodes.options) await nodes.stop(name);
+    await putUntilCut(nodes.names, 15);
+    await equal();
+    for (const name of nodes.names) await nodes.stop(name);
     await nodes.startAll();
-    await put(3000, 3010);
-    await equal(3011);
+    await put();
+    await equal();
   });
 
   it("also while a member is away, which then catches up through a snapshot, whoever leads", async () => {
-    await put(0, 1000);
+    await put();
     const leader = (await nodes.leader()).name;
-    const away = nodes.options.find((options) => options.name !== leader)?.name ?? "";
-    const rest = nodes.options.map((options) => options.name).filter((name) => name !== away);
+    const away = nodes.names.find((name) => name !== leader) ?? "";
     await nodes.stop(away);
-    const last = segments(away).at(-1) ?? 0;
-    await put(1000, 4000);
-    for (const name of rest) {
-      await until(`${name} has dropped what ${away} lacks`, () =>
-        (segments(name)[0] ?? 0) > last + 5 && segments(name).length <= 25 ? true : null,
-      );
-    }
+    const last = Math.max(...nodes.names.map((name) => segments(name).at(-1) ?? 0));
+    await putUntilCut(
+      nodes.names.filter((name) => name !== away),
+      last + 6,
+    );
     await nodes.start(away);
-    await equal(4001);
-    expect(await metric(nodes.endpoint(away), "raftkv_snapshots_received_total")).to.equal(1);
-    await put(4000, 5000);
-    await equal(5001);
+    await equal();
+    // A snapshot is counted a moment after its contents can be seen.
+    const received = async (): Promise<number | null> =>
+      (await metric(nodes.endpoint(away), "raftkv_snapshots_received_total")) || null;
+    expect(await until("the snapshot is counted", received)).to.equal(1);
+    await putUntilCut([away], (segments(away).at(-1) ?? 0) + 1);
+    await equal();
     await nodes.stop(away);
     await nodes.start(away);
-    await equal(5001);
+    await equal();
   });
 
+  // This one comes last, since it ruins a node.
   it("so a store that lost its checkpoint is refused as damaged, not rebuilt from a log that begins later", async () => {
-    await put(0, 2000);
-    const name = nodes.options[0]?.name ?? "";
-    await until(`${name} has cut its log`, () => ((segments(name)[0] ?? 0) > 5 ? true : null));
+    const name = "n1";
+    await putUntilCut([name], 6);
     await nodes.stop(name);
     rmSync(join(nodes.option(name).dataDir, "groups", "1", "checkpoint"));
     const node = await nodes.start(name);
