@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { deleteRequest, getRequest, putRequest } from "@raftkv/protocol";
 import type { Reply } from "@raftkv/protocol";
-import { TestNodes, until } from "./support/nodes.js";
+import { TestNodes, atRest, until, untilEqual } from "./support/nodes.js";
 import { RawClient } from "./support/raw-client.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
@@ -11,27 +11,39 @@ function only(replies: ReadonlyMap<number, Reply>): Reply {
   return [...replies.values()][0] as Reply;
 }
 
-describe("a cluster of three nodes", () => {
+describe("a cluster of three nodes", function () {
+  this.timeout(60_000);
   let nodes: TestNodes;
+  let tests = 0;
+  let key: Buffer;
+  /** The revision at which the test begins. */
+  let base: number;
 
+  before(async () => (nodes = await TestNodes.create(3)));
   beforeEach(async () => {
-    nodes = await TestNodes.create(3);
-    await nodes.startAll();
+    key = bytes(`test ${(tests += 1)}`);
+    base = (await atRest(nodes)).revision;
   });
-  afterEach(() => nodes.close());
+  after(() => nodes.close());
 
   it("answers a put, and a linearizable get from every node shows it (R18)", async () => {
     const leader = await nodes.leader();
     const writer = await RawClient.greeted(nodes.endpoint(leader.name));
-    const put = only(await writer.ask([putRequest(1, 0, bytes("k"), bytes("v"))]));
-    expect(put).to.deep.include({ op: 1, revision: 2 });
+    const put = only(await writer.ask([putRequest(1, 0, key, bytes("v"))]));
+    expect(base, "the catalog is the first revision").to.equal(1);
+    expect(put).to.deep.include({ op: 1, revision: base + 1 });
     for (const endpoint of nodes.endpoints) {
       const reader = await RawClient.greeted(endpoint);
       const read = await until("the node serves a linearizable read", async () => {
-        const reply = only(await reader.ask([getRequest(1, 0, bytes("k"), true)]));
+        const reply = only(await reader.ask([getRequest(1, 0, key, true)]));
         return reply.op === 2 ? reply : null;
       });
-      expect(read).to.deep.include({ revision: 2, createRevision: 2, modRevision: 2, version: 1 });
+      expect(read).to.deep.include({
+        revision: base + 1,
+        createRevision: base + 1,
+        modRevision: base + 1,
+        version: 1,
+      });
       expect(read.value?.toString()).to.equal("v");
       reader.close();
     }
@@ -44,11 +56,13 @@ describe("a cluster of three nodes", () => {
     const puts = Array.from({ length: 200 }, (_, i) => putRequest(i + 1, 0, bytes(`k${i}`), bytes(`v${i}`)));
     const replies = await client.ask(puts);
     const revisions = [...replies.values()].map((reply) => (reply.op === 1 ? reply.revision : 0));
-    expect([...revisions].sort((a, b) => a - b)).to.deep.equal(Array.from({ length: 200 }, (_, i) => i + 2));
+    expect([...revisions].sort((a, b) => a - b)).to.deep.equal(
+      Array.from({ length: 200 }, (_, i) => base + i + 1),
+    );
     const removed = only(await client.ask([deleteRequest(300, 0, bytes("k7"))]));
-    expect(removed).to.deep.include({ op: 3, deleted: 1, revision: 202 });
+    expect(removed).to.deep.include({ op: 3, deleted: 1, revision: base + 201 });
     const again = only(await client.ask([deleteRequest(301, 0, bytes("k7"))]));
-    expect(again).to.deep.include({ op: 3, deleted: 0, revision: 202 });
+    expect(again).to.deep.include({ op: 3, deleted: 0, revision: base + 201 });
     client.close();
   });
 
@@ -57,12 +71,12 @@ describe("a cluster of three nodes", () => {
     const follower = nodes.options.find((options) => options.name !== leader.name)?.name ?? "";
     const client = await RawClient.greeted(nodes.endpoint(follower));
     const refused = await until("the follower knows the leader", async () => {
-      const reply = only(await client.ask([putRequest(1, 0, bytes("k"), bytes("v"))]));
+      const reply = only(await client.ask([putRequest(1, 0, key, bytes("v"))]));
       return reply.op === 0 && reply.leader !== null ? reply : null;
     });
     expect(refused).to.deep.include({ code: "NOT_LEADER", retryable: true });
     expect(refused.leader).to.deep.include({ name: leader.name, address: nodes.endpoint(leader.name) });
-    expect((await nodes.leader()).revision).to.equal(1);
+    expect((await nodes.leader()).revision).to.equal(base);
     client.close();
   });
 
@@ -74,30 +88,24 @@ describe("a cluster of three nodes", () => {
     await client.ask(Array.from({ length: 50 }, (_, i) => putRequest(i + 1, 0, bytes(`k${i}`), bytes("v"))));
     client.close();
     await nodes.start(follower);
-    const equal = await until("all nodes have the same contents", async () => {
-      const all = await nodes.statuses();
-      return all.length === 3 && new Set(all.map((status) => `${status.revision} ${status.hash}`)).size === 1
-        ? all
-        : null;
-    });
-    expect(equal.map((status) => status.revision)).to.deep.equal([51, 51, 51]);
+    await untilEqual(nodes, base + 50);
   });
 
   it("keeps what was acknowledged when all nodes stop and start again", async () => {
     const leader = await nodes.leader();
     const client = await RawClient.greeted(nodes.endpoint(leader.name));
-    await client.ask([putRequest(1, 0, bytes("k"), bytes("v")), putRequest(2, 0, bytes("k"), bytes("w"))]);
+    await client.ask([putRequest(1, 0, key, bytes("v")), putRequest(2, 0, key, bytes("w"))]);
     client.close();
     for (const { name } of nodes.options) await nodes.stop(name);
     await nodes.startAll();
     const now = await nodes.leader();
     const reader = await RawClient.greeted(nodes.endpoint(now.name));
     const read = await until("the read is served", async () => {
-      const reply = only(await reader.ask([getRequest(1, 0, bytes("k"), true)]));
+      const reply = only(await reader.ask([getRequest(1, 0, key, true)]));
       return reply.op === 2 ? reply : null;
     });
     expect(read.value?.toString()).to.equal("w");
-    expect(read).to.deep.include({ createRevision: 2, modRevision: 3, version: 2 });
+    expect(read).to.deep.include({ createRevision: base + 1, modRevision: base + 2, version: 2 });
     reader.close();
   });
 
@@ -105,17 +113,17 @@ describe("a cluster of three nodes", () => {
     const leader = await nodes.leader();
     for (const { name } of nodes.options) if (name !== leader.name) await nodes.stop(name);
     const client = await RawClient.greeted(nodes.endpoint(leader.name));
-    const write = only(await client.ask([putRequest(1, 300, bytes("k"), bytes("v"))]));
+    const write = only(await client.ask([putRequest(1, 300, key, bytes("v"))]));
     expect(write.op).to.equal(0);
     // Appended while it still believed that it leads: nobody knows. Asked after it stepped down: refused.
     expect((write as { code: string }).code).to.be.oneOf(["OUTCOME_UNKNOWN", "UNAVAILABLE", "NOT_LEADER"]);
     const read = await until("the read is refused", async () => {
       // Its deadline is far behind the moment when the leader notices.
-      const reply = only(await client.ask([getRequest(2, 60_000, bytes("k"), true)]));
+      const reply = only(await client.ask([getRequest(2, 60_000, key, true)]));
       return reply.op === 0 ? reply : null;
     });
     expect(read.code).to.equal("UNAVAILABLE");
-    const stale = only(await client.ask([getRequest(3, 0, bytes("k"), false)]));
+    const stale = only(await client.ask([getRequest(3, 0, key, false)]));
     expect(stale.op, "a serializable read is served all the same").to.equal(2);
     client.close();
   });

@@ -11,6 +11,7 @@ import { WebSocket } from "ws";
 import type { Group } from "../dist/group/group.js";
 import { leave } from "../dist/group/leave.js";
 import { groupOver } from "./group/group-over.js";
+import { ask as askHttp } from "./support/http.js";
 import { TestNodes, until } from "./support/nodes.js";
 import { proposalOf, told } from "./support/proposals.js";
 import { RawClient } from "./support/raw-client.js";
@@ -139,12 +140,16 @@ async function exitOf(nodes: TestNodes, script = ""): Promise<{ code: number | n
   let err = "";
   child.stderr.on("data", (chunk: Buffer) => (err += chunk.toString()));
   const closed = new Promise<number | null>((resolve) => child.once("close", resolve));
-  const leads = until("it leads, or has ended", async () => {
-    if (child.exitCode !== null || child.signalCode !== null) return true;
-    const answer = await fetch(`http://${nodes.endpoint("n1")}/v1/status`).catch(() => null);
-    const status = (await answer?.json()) as { readonly role: string } | undefined;
-    return status?.role === "leader" ? true : null;
-  });
+  const leads = until(
+    "it leads, or has ended",
+    async () => {
+      if (child.exitCode !== null || child.signalCode !== null) return true;
+      const answer = await askHttp(nodes.endpoint("n1"), "/v1/status").catch(() => null);
+      const { role } = JSON.parse(answer?.text ?? "{}") as { readonly role?: string };
+      return role === "leader" ? true : null;
+    },
+    60_000,
+  );
   await leads.catch((error: unknown) => {
     child.kill("SIGKILL");
     throw error;
@@ -153,7 +158,8 @@ async function exitOf(nodes: TestNodes, script = ""): Promise<{ code: number | n
   return { code: await closed, err };
 }
 
-describe("the end of a node process (C6)", () => {
+describe("the end of a node process (C6)", function () {
+  this.timeout(90_000);
   let nodes: TestNodes;
   beforeEach(async () => {
     nodes = await TestNodes.create(1);

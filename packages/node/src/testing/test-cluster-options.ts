@@ -15,7 +15,14 @@ export interface TestClusterOptions {
 const OPTIONS = ["nodes", "settings", "timeoutMs"];
 const NODE_SETTINGS = ["config", ...Object.keys(SETTINGS), ...Object.keys(KNOBS)];
 /** The cluster gives each node its own, whatever `settings` says. */
-const SET_BY_THE_CLUSTER = new Set(["name", "dataDir", "init", "initialCluster", "listenClient", "listenPeer"]);
+const SET_BY_THE_CLUSTER = new Set([
+  "name",
+  "dataDir",
+  "init",
+  "initialCluster",
+  "listenClient",
+  "listenPeer",
+]);
 
 /**
  * Checks what a program gave, which no compiler may have seen, and fills in the defaults.
@@ -27,7 +34,11 @@ export function readTestClusterOptions(options: TestClusterOptions): Required<Te
     if (OPTIONS.includes(name)) continue;
     const setting = settingLike(name);
     const hint = setting === null ? "" : `; a node's setting is given as { settings: { ${setting}: … } }`;
-    throw new ConfigurationError("an option of startTestCluster", name, `one of ${OPTIONS.join(", ")}${hint}`);
+    throw new ConfigurationError(
+      "an option of startTestCluster",
+      name,
+      `one of ${OPTIONS.join(", ")}${hint}`,
+    );
   }
   const nodes = options.nodes ?? 3;
   if (!Number.isInteger(nodes) || nodes < 1) throw new RangeError(`nodes is ${nodes}, but must be 1 or more`);
@@ -40,7 +51,9 @@ export function readTestClusterOptions(options: TestClusterOptions): Required<Te
     const allowed = settingLike(name) ?? `one of ${NODE_SETTINGS.toSorted().join(", ")}`;
     throw new ConfigurationError("a name in settings", name, allowed);
   }
-  const settings = Object.fromEntries(Object.entries(given).filter(([name]) => !SET_BY_THE_CLUSTER.has(name)));
+  const settings = Object.fromEntries(
+    Object.entries(given).filter(([name]) => !SET_BY_THE_CLUSTER.has(name)),
+  );
   return { nodes, settings, timeoutMs };
 }
 

@@ -3,21 +3,25 @@ import { putRequest } from "@raftkv/protocol";
 import type { Reply } from "@raftkv/protocol";
 import { GatedDisk } from "../support/gated-disk.js";
 import { metric } from "../support/metric.js";
-import { TestNodes, until } from "../support/nodes.js";
+import { CALM, TestNodes, atRest, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const VALUE = Buffer.alloc(40_000, "v");
 const put = (id: number, deadlineMs: number) => putRequest(id, deadlineMs, Buffer.from("k"), VALUE);
 
-describe("admission of writes by bytes (C2)", () => {
+describe("admission of writes by bytes (C2)", function () {
+  this.timeout(60_000);
   let nodes: TestNodes;
   let leader: string;
+  /** The revision at which the test begins. */
+  let base: number;
   const disks = new Map<string, GatedDisk>();
   const clients: RawClient[] = [];
 
-  beforeEach(async () => {
+  before(async () => {
     // Room for one write of these, not for two.
     nodes = await TestNodes.create(3, {
+      ...CALM,
       appendInflightBytes: "1",
       maxKeyBytes: "16",
       maxValueBytes: "48KiB",
@@ -28,14 +32,13 @@ describe("admission of writes by bytes (C2)", () => {
       disks.set(name, disk);
       nodes.parts.set(name, { fileSystem: disk.fileSystem });
     }
-    await nodes.startAll();
-    leader = (await nodes.leader()).name;
   });
-  afterEach(async () => {
+  beforeEach(async () => ({ name: leader, revision: base } = await atRest(nodes)));
+  afterEach(() => {
     for (const client of clients.splice(0)) client.close();
     releaseFollowers();
-    await nodes.close();
   });
+  after(() => nodes.close());
 
   const followers = (): string[] => nodes.options.map(({ name }) => name).filter((name) => name !== leader);
 
@@ -71,7 +74,9 @@ describe("admission of writes by bytes (C2)", () => {
     const revisions = [...replies]
       .sort(([a], [b]) => a - b)
       .map(([, reply]) => reply.op === 1 && reply.revision);
-    expect(revisions, "first come first served").to.deep.equal(Array.from({ length: 200 }, (_, i) => i + 2));
+    expect(revisions, "first come first served").to.deep.equal(
+      Array.from({ length: 200 }, (_, i) => base + i + 1),
+    );
     expect([await gauge("inflight_bytes"), await gauge("waiting")]).to.deep.equal([0, 0]);
   });
 
@@ -83,7 +88,7 @@ describe("admission of writes by bytes (C2)", () => {
     expect(await gauge("waiting")).to.equal(0);
     expect(await gauge("inflight_bytes")).to.be.greaterThan(40_000);
     releaseFollowers();
-    expect(await answer).to.deep.include({ op: 1, revision: 2 });
+    expect(await answer).to.deep.include({ op: 1, revision: base + 1 });
     await untilGauge("inflight_bytes", 0);
   });
 
@@ -97,8 +102,11 @@ describe("admission of writes by bytes (C2)", () => {
     expect(await abandoned).to.equal("cut");
     expect((await nodes.leader()).name, "for no other reason").to.equal(leader);
     releaseFollowers();
-    expect(await answer).to.deep.include({ op: 1, revision: 2 });
-    expect((await (await connected()).ask([put(4, 0)])).get(4)).to.deep.include({ op: 1, revision: 3 });
+    expect(await answer).to.deep.include({ op: 1, revision: base + 1 });
+    expect((await (await connected()).ask([put(4, 0)])).get(4)).to.deep.include({
+      op: 1,
+      revision: base + 2,
+    });
   });
 
   it("keeps the permit of a client that is gone until its write is decided: the bytes are still in flight", async () => {
@@ -110,6 +118,7 @@ describe("admission of writes by bytes (C2)", () => {
     await untilGauge("inflight_bytes", 0);
   });
 
+  // This one comes last, since it ends the followers.
   it("a leader that steps down lets nobody wait for what is in flight, and has every permit back (C1)", async () => {
     const { answer } = await fill();
     const waits = (await connected()).ask([put(2, 60_000)]);

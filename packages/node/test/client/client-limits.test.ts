@@ -4,6 +4,7 @@ import { expect } from "chai";
 import { CLOSE_PROTOCOL_ERROR, CLOSE_TRY_LATER, getRequest, putRequest } from "@raftkv/protocol";
 import type { WebSocket } from "ws";
 import { KeepAlive } from "../../dist/client/keep-alive.js";
+import { ask as askHttp } from "../support/http.js";
 import { metric } from "../support/metric.js";
 import { TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
@@ -137,7 +138,7 @@ describe("what strangers may take of a node (C7)", () => {
       await said;
     }
     await until("both places are free again", async () => {
-      return (await fetch(`http://${endpoint}/v1/status`)).status === 200 ? true : null;
+      return (await askHttp(endpoint, "/v1/status")).status === 200 ? true : null;
     });
     // A probe is answered among them: an orchestrator would end a node that is only busy.
     const probe = "GET /health HTTP/1.1\r\nhost: n1\r\n\r\n";
@@ -174,7 +175,8 @@ describe("what strangers may take of a node (C7)", () => {
   });
 
   it("one client more than --max-connections is told to come later, also when both came before either said hello", async () => {
-    while ((await clients()) < 59) await greeted();
+    for (let count = await clients(); count < 59; count = await clients())
+      for (; count < 59; count += 1) await greeted();
     const [first, second] = [await RawClient.open(endpoint), await RawClient.open(endpoint)];
     open.push(first, second);
     expect((await first.hello(null)).accepted).to.equal(true);
@@ -183,7 +185,8 @@ describe("what strangers may take of a node (C7)", () => {
   });
 });
 
-describe("a client behind a slow link", () => {
+describe("a client behind a slow link", function () {
+  this.timeout(90_000);
   let nodes: TestNodes;
   afterEach(() => nodes.close());
 

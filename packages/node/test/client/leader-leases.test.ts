@@ -8,7 +8,7 @@ import {
 } from "@raftkv/protocol";
 import type { LeaderLeases, Reply, WireRequest } from "@raftkv/protocol";
 import { metric } from "../support/metric.js";
-import { TestNodes, until as untilWithin } from "../support/nodes.js";
+import { STEADY, TestNodes, until as untilWithin } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const KEY = Buffer.from("k");
@@ -90,7 +90,7 @@ describe("leader leases in the nodes (R19)", function () {
   });
 
   it("a read by a lease needs no other node: it is answered while those are stopped, until the lease ends", async () => {
-    nodes = await TestNodes.create(3, { electionTimeoutMs: "2000" });
+    nodes = await TestNodes.create(3, STEADY);
     await nodes.startAll();
     await put("1");
     await setLeases(10);
@@ -134,8 +134,9 @@ describe("leader leases in the nodes (R19)", function () {
     const last = (await nodes.leader()).lastIndex;
     const value = Buffer.alloc(1_000);
     await until("the log begins behind the change", async () => {
-      lastId += 1;
-      await client.one(putRequest(10_000 + lastId, 0, KEY, value, 0, false));
+      await client.ask(
+        Array.from({ length: 20 }, () => putRequest(10_000 + (lastId += 1), 0, KEY, value, 0, false)),
+      );
       return (await first(name)) > last ? true : null;
     });
     client.close();

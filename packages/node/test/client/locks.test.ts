@@ -15,13 +15,13 @@ describe("locks and elections over outages of a cluster", function () {
     return one;
   };
 
-  beforeEach(async () => {
+  before(async () => {
     cluster = await startTestCluster();
   });
   afterEach(async () => {
     await Promise.all(clients.splice(0).map((one) => one.close()));
-    await cluster.close();
   });
+  after(() => cluster.close());
 
   it("a lock that is asked for without a leader is had once there is one, and nothing is left behind", async () => {
     const [patient, impatient] = [await client(1_000), await client(1_000)];

@@ -9,7 +9,7 @@ import {
   txnRequest,
 } from "@raftkv/protocol";
 import type { Compare, Txn, TxnGet } from "@raftkv/protocol";
-import { TestNodes, until } from "../support/nodes.js";
+import { CALM, TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
@@ -45,7 +45,7 @@ describe("transactions that write nothing", () => {
   const id = (): number => (lastId += 1);
 
   before(async () => {
-    nodes = await TestNodes.create(3);
+    nodes = await TestNodes.create(3, CALM);
     await nodes.startAll();
     const { name: leading } = await nodes.leader();
     for (const { name } of nodes.options) clients.set(name, await RawClient.greeted(nodes.endpoint(name)));

@@ -12,24 +12,30 @@ import {
 } from "@raftkv/protocol";
 import type { Reply, WireRequest } from "@raftkv/protocol";
 import { metric } from "../support/metric.js";
-import { TestNodes, until } from "../support/nodes.js";
+import { CALM, TestNodes, atRest, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 const TTL_MS = 600_000;
 
-describe("sessions (F3)", () => {
+describe("sessions (F3)", function () {
+  this.timeout(60_000);
   let nodes: TestNodes;
   const clients: RawClient[] = [];
+  const sessions: number[] = [];
+  let tests = 0;
+  let key: Buffer;
 
+  before(async () => (nodes = await TestNodes.create(3, CALM)));
   beforeEach(async () => {
-    nodes = await TestNodes.create(3);
-    await nodes.startAll();
+    key = bytes(`k${(tests += 1)}`);
+    await atRest(nodes);
   });
   afterEach(async () => {
+    for (const session of sessions.splice(0)) await answered(sessionCloseRequest(99, 0), session, 99);
     for (const client of clients.splice(0)) client.close();
-    await nodes.close();
   });
+  after(() => nodes.close());
 
   async function toLeader(): Promise<RawClient> {
     const client = await RawClient.greeted(nodes.endpoint((await nodes.leader()).name));
@@ -40,6 +46,7 @@ describe("sessions (F3)", () => {
   async function openSession(client: RawClient, ttlMs = TTL_MS): Promise<number> {
     const opened = await client.one(sessionOpenRequest(1, 0, ttlMs));
     if (opened.op !== 11) throw new Error(`refused: ${JSON.stringify(opened)}`);
+    sessions.push(opened.session);
     return opened.session;
   }
 
@@ -54,22 +61,22 @@ describe("sessions (F3)", () => {
   it("give a retry its first answer, also over another leader, and carry nothing out again", async () => {
     const client = await toLeader();
     const session = await openSession(client);
-    const write = putRequest(2, 0, bytes("k"), bytes("v"), 0, true);
+    const write = putRequest(2, 0, key, bytes("v"), 0, true);
     const first = await client.one(write, { session, answeredBelow: 2 });
     expect(first).to.deep.include({ op: 1, previous: null });
     await nodes.stop((await nodes.leader()).name);
     const retry = await answered(write, session, 2);
     expect(retry).to.deep.equal(first);
-    const read = await answered(getRequest(9, 0, bytes("k"), true), session, 2);
+    const read = await answered(getRequest(9, 0, key, true), session, 2);
     expect(read.op === 2 && read.version, "put once").to.equal(1);
   });
 
   it("forget answers that the client has, and say so of a retry (C1)", async () => {
     const client = await toLeader();
     const session = await openSession(client);
-    const write = putRequest(2, 0, bytes("k"), bytes("v"));
+    const write = putRequest(2, 0, key, bytes("v"));
     await client.one(write, { session, answeredBelow: 2 });
-    await client.one(putRequest(3, 0, bytes("k"), bytes("w")), { session, answeredBelow: 3 });
+    await client.one(putRequest(3, 0, key, bytes("w")), { session, answeredBelow: 3 });
     const reply = await client.one(write, { session, answeredBelow: 3 });
     expect(reply).to.deep.include({ op: 0, code: "OUTCOME_UNKNOWN", retryable: false });
   });
@@ -77,10 +84,10 @@ describe("sessions (F3)", () => {
   it("refuse a batch until its predecessor is carried out, and take it then (F3)", async () => {
     const client = await toLeader();
     const place = { session: await openSession(client), answeredBelow: 2 };
-    const put = { kind: "put", key: bytes("k"), value: bytes("2"), lease: 0, wantPrevious: false } as const;
+    const put = { kind: "put", key, value: bytes("2"), lease: 0, wantPrevious: false } as const;
     const second = txnRequest(3, 0, { compares: [], then: [put], else: [] }, 2);
     expect(await client.one(second, place)).to.deep.include({ op: 0, code: "OUT_OF_ORDER" });
-    await client.one(putRequest(2, 0, bytes("k"), bytes("1")), place);
+    await client.one(putRequest(2, 0, key, bytes("1")), place);
     expect(await client.one(second, place)).to.deep.include({ op: 5, succeeded: true });
     expect(await client.one(txnRequest(4, 0, { compares: [], then: [put], else: [] }, 3))).to.deep.include({
       op: 0,
@@ -91,8 +98,8 @@ describe("sessions (F3)", () => {
   it("take a batch behind one that only read: that is an entry as well (F3)", async () => {
     const client = await toLeader();
     const place = { session: await openSession(client), answeredBelow: 2 };
-    const get = { kind: "get", ...EVERYTHING, range: singleKey(bytes("k")) } as const;
-    const put = { kind: "put", key: bytes("k"), value: bytes("2"), lease: 0, wantPrevious: false } as const;
+    const get = { kind: "get", ...EVERYTHING, range: singleKey(key) } as const;
+    const put = { kind: "put", key, value: bytes("2"), lease: 0, wantPrevious: false } as const;
     for (const request of [
       txnRequest(2, 0, { compares: [], then: [get], else: [] }),
       txnRequest(3, 0, { compares: [], then: [put], else: [] }, 2),
@@ -103,7 +110,7 @@ describe("sessions (F3)", () => {
   it("refuse a batch for good when its predecessor was, also when that is answered meanwhile (F3)", async () => {
     const client = await toLeader();
     const session = await openSession(client);
-    const put = { kind: "put", key: bytes("k"), value: bytes("2"), lease: 0, wantPrevious: false } as const;
+    const put = { kind: "put", key, value: bytes("2"), lease: 0, wantPrevious: false } as const;
     const first = txnRequest(2, 0, { compares: [], then: [{ ...put, lease: 999_999 }], else: [] });
     const second = txnRequest(3, 0, { compares: [], then: [put], else: [] }, 2);
     const failed = { op: 0, code: "PREDECESSOR_FAILED", retryable: false };
@@ -121,7 +128,7 @@ describe("sessions (F3)", () => {
     expect(await metric(endpoint, "raftkv_sessions")).to.equal(1);
     expect(await client.one(sessionCloseRequest(3, 0), place)).to.deep.include({ op: 12 });
     const expired = { op: 0, code: "SESSION_EXPIRED", retryable: true };
-    expect(await client.one(putRequest(4, 0, bytes("k"), bytes("v")), place)).to.deep.include(expired);
+    expect(await client.one(putRequest(4, 0, key, bytes("v")), place)).to.deep.include(expired);
     const short = await openSession(client, 100);
     await until("it expires", async () => ((await metric(endpoint, "raftkv_sessions")) === 0 ? true : null));
     const late = await client.one(leaseGrantRequest(5, 0, 1_000), { session: short, answeredBelow: 2 });

@@ -4,7 +4,8 @@ import { exitCodeOf, startNode } from "@raftkv/node";
 import type { NodeStatus, RunningNode } from "@raftkv/node";
 import { getRequest, putRequest } from "@raftkv/protocol";
 import { expect } from "chai";
-import { TestNodes, until } from "../support/nodes.js";
+import { ask } from "../support/http.js";
+import { CALM, TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const DAMAGED = 76;
@@ -17,17 +18,18 @@ async function put(endpoint: string, count: number): Promise<void> {
 }
 
 async function checkpoint(endpoint: string): Promise<void> {
-  await fetch(`http://${endpoint}/v1/admin/checkpoint`, { method: "POST" });
+  await ask(endpoint, "/v1/admin/checkpoint", "POST");
 }
 
 /** Most of what is damaged is met only when it is read. */
 async function read(node: RunningNode): Promise<void> {
-  await until("it serves", async () => ((await fetch(`http://${node.endpoint}/ready`)).ok ? true : null));
+  await until("it serves", async () => ((await ask(node.endpoint, "/ready")).status === 200 ? true : null));
   const client = await RawClient.greeted(node.endpoint);
   await client.ask([getRequest(1, 0, Buffer.from("k1"), false)]);
 }
 
-describe("a data directory that is not what its node left", () => {
+describe("a data directory that is not what its node left", function () {
+  this.timeout(60_000);
   let nodes: TestNodes;
 
   afterEach(() => nodes.close());
@@ -41,7 +43,7 @@ describe("a data directory that is not what its node left", () => {
     try {
       const node = await startNode(nodes.option(name));
       void use(node).catch(() => undefined);
-      const limit = setTimeout(() => void node.close(), 10_000);
+      const limit = setTimeout(() => void node.close(), 30_000);
       await node.ended.catch((reason: unknown) => (error = reason));
       clearTimeout(limit);
       await node.close().catch(() => undefined);
@@ -54,7 +56,7 @@ describe("a data directory that is not what its node left", () => {
   }
 
   it("is refused when an older copy took its place, which lacks what it acknowledged (R1, R25)", async () => {
-    nodes = await TestNodes.create(3);
+    nodes = await TestNodes.create(3, CALM);
     await nodes.startAll();
     const leader = await nodes.leader();
     const away = leader.name === "n1" ? "n2" : "n1";
@@ -135,7 +137,7 @@ describe("a data directory that is not what its node left", () => {
       writeFileSync(path, bytes.fill(7, 10, 20));
     }
     const write = async ({ endpoint }: RunningNode): Promise<void> => {
-      await until("it serves", async () => ((await fetch(`http://${endpoint}/ready`)).ok ? true : null));
+      await until("it serves", async () => ((await ask(endpoint, "/ready")).status === 200 ? true : null));
       await put(endpoint, 1);
     };
     expect((await refusal("n1", write)).message).to.contain(tables);

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { exitCodeOf, freePorts, startNode } from "@raftkv/node";
 import { getRequest, putRequest } from "@raftkv/protocol";
-import { TestNodes, until } from "../support/nodes.js";
+import { CALM, TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 async function failure(start: Promise<unknown>): Promise<Error & { readonly code: string }> {
@@ -15,7 +15,8 @@ async function failure(start: Promise<unknown>): Promise<Error & { readonly code
   throw new Error("it started");
 }
 
-describe("who a node is (R25)", () => {
+describe("who a node is (R25)", function () {
+  this.timeout(60_000);
   let nodes: TestNodes;
 
   afterEach(() => nodes.close());
@@ -43,7 +44,7 @@ describe("who a node is (R25)", () => {
   });
 
   it("an address that was mistyped can be put right until the cluster has formed", async () => {
-    nodes = await TestNodes.create(2);
+    nodes = await TestNodes.create(2, CALM);
     const options = nodes.option("n1");
     const [port = 0] = await freePorts(1);
     const initialCluster = options.initialCluster.map((member) =>
@@ -56,7 +57,7 @@ describe("who a node is (R25)", () => {
   });
 
   it("nodes that were told different members form no cluster, and one once the lists are the same", async () => {
-    nodes = await TestNodes.create(3);
+    nodes = await TestNodes.create(3, CALM);
     const options = nodes.option("n1");
     const initialCluster = options.initialCluster.filter(({ name }) => name !== "n3");
     nodes.running.set("n1", await startNode({ ...options, initialCluster }));
@@ -138,7 +139,7 @@ describe("who a node is (R25)", () => {
   });
 
   it("a node that has nothing to show yet refuses a serializable get: that is not 'no such key'", async () => {
-    nodes = await TestNodes.create(3);
+    nodes = await TestNodes.create(3, CALM);
     await nodes.start("n1");
     const client = await RawClient.greeted(nodes.endpoint("n1"));
     const replies = await client.ask([getRequest(1, 0, Buffer.from("k"), false)]);
@@ -165,7 +166,7 @@ describe("who a node is (R25)", () => {
   });
 
   it("a port in use is named", async () => {
-    nodes = await TestNodes.create(2);
+    nodes = await TestNodes.create(2, CALM);
     await nodes.start("n1");
     const taken = { ...nodes.option("n2"), listenClient: nodes.option("n1").listenClient };
     const error = await failure(startNode(taken));
@@ -174,7 +175,7 @@ describe("who a node is (R25)", () => {
   });
 
   it("a cluster forms once every member was reached, and all agree on its id", async () => {
-    nodes = await TestNodes.create(3);
+    nodes = await TestNodes.create(3, CALM);
     await nodes.start("n1");
     await nodes.start("n2");
     await until("n1 and n2 know each other", async () => {
@@ -192,7 +193,7 @@ describe("who a node is (R25)", () => {
   });
 
   it("a member whose directory was wiped is refused by all: it cannot come back under its old name", async () => {
-    nodes = await TestNodes.create(3);
+    nodes = await TestNodes.create(3, CALM);
     await nodes.startAll();
     const before = await nodes.leader();
     const victim = before.name === "n1" ? "n2" : "n1";

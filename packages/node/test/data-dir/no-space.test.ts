@@ -14,7 +14,7 @@ import {
 import type { Reply, TxnGet } from "@raftkv/protocol";
 import { GatedDisk } from "../support/gated-disk.js";
 import { metric } from "../support/metric.js";
-import { TestNodes, until } from "../support/nodes.js";
+import { TestNodes, atRest, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 import { SmallDisk } from "../support/small-disk.js";
 
@@ -87,13 +87,16 @@ describe("a node alone whose disk is full (W12)", () => {
   });
 });
 
-describe("a cluster whose disks are full (W12)", () => {
+describe("a cluster whose disks are full (W12)", function () {
+  this.timeout(60_000);
   let nodes: TestNodes;
+  /** The revision at which the test begins. */
+  let base: number;
   const disks = new Map<string, SmallDisk>();
   const logDisks = new Map<string, GatedDisk>();
   const clients: RawClient[] = [];
 
-  beforeEach(async () => {
+  before(async () => {
     nodes = await TestNodes.create(3, { walSegmentBytes: "64KiB", spaceCheckMs: "10" });
     for (const { name } of nodes.options) {
       const disk = new SmallDisk(100 * MIB);
@@ -102,12 +105,15 @@ describe("a cluster whose disks are full (W12)", () => {
       logDisks.set(name, logDisk);
       nodes.parts.set(name, { fileSystem: logDisk.fileSystem, statfs: disk.statfs });
     }
-    await nodes.startAll();
   });
-  afterEach(async () => {
+  beforeEach(async () => {
+    await setFree(names(), 100, false);
+    base = (await atRest(nodes)).revision;
+  });
+  afterEach(() => {
     for (const client of clients.splice(0)) client.close();
-    await nodes.close();
   });
+  after(() => nodes.close());
 
   const names = (): string[] => nodes.options.map(({ name }) => name);
 
@@ -125,7 +131,7 @@ describe("a cluster whose disks are full (W12)", () => {
   async function setFree(which: readonly string[], freeMib: number, full: boolean): Promise<void> {
     for (const name of which) (disks.get(name) as SmallDisk).freeBytes = freeMib * MIB;
     await until(`${which.join()} know`, async () => {
-      const all = await nodes.statuses();
+      const all = await nodes.statuses({ hash: false });
       return all.every((one) => !which.includes(one.name) || one.diskFull === full) ? true : null;
     });
   }
@@ -145,7 +151,7 @@ describe("a cluster whose disks are full (W12)", () => {
     // The old leader has 40 MiB: below a leader's mark, above a follower's.
     await until("it follows, and has the write", async () => {
       const own = await nodes.running.get(leader)?.status();
-      return own?.role === "follower" && own.revision === 3 ? true : null;
+      return own?.role === "follower" && own.revision === base + 2 ? true : null;
     });
   });
 
@@ -178,19 +184,19 @@ describe("a cluster whose disks are full (W12)", () => {
     const followers = names().filter((name) => name !== leader);
     const client = await connected(leader);
     await setFree(followers, 10, true);
-    expect(await ask(client, put(1, "a", 300))).to.deep.include({ op: 0, code: "OUTCOME_UNKNOWN" });
-    const read = (await client.ask([getRequest(2, 0, Buffer.from("a"), true)])).get(2);
-    expect(read).to.deep.include({ op: 2, value: null, revision: 1 });
+    expect(await ask(client, put(1, "waits", 300))).to.deep.include({ op: 0, code: "OUTCOME_UNKNOWN" });
+    const read = (await client.ask([getRequest(2, 0, Buffer.from("waits"), true)])).get(2);
+    expect(read).to.deep.include({ op: 2, value: null, revision: base });
     await setFree(followers.slice(0, 1), 90, false);
     await until("the write that waited is committed", async () => {
       const own = await nodes.running.get(leader)?.status();
-      return own?.revision === 2 ? true : null;
+      return own?.revision === base + 1 ? true : null;
     });
     expect((await ask(client, put(3, "b"))).op).to.equal(1);
     await setFree(followers, 90, false);
     await until("the other one has caught up", async () => {
-      const all = await nodes.statuses();
-      return all.every((one) => one.revision === 3) ? true : null;
+      const all = await nodes.statuses({ hash: false });
+      return all.every((one) => one.revision === base + 2) ? true : null;
     });
     expect((await nodes.leader()).name, "nobody had to be elected").to.equal(leader);
   });
@@ -200,7 +206,7 @@ describe("a cluster whose disks are full (W12)", () => {
     expect((await ask(await connected(leader), put(1, "a"))).op).to.equal(1);
     // Who lacks it when its disk is full cannot take it in, and has nothing to show until there is room.
     await until("everybody has it", async () =>
-      (await nodes.statuses()).every((one) => one.revision === 2) ? true : null,
+      (await nodes.statuses({ hash: false })).every((one) => one.revision === base + 1) ? true : null,
     );
     await setFree(names(), 10, true);
     for (const name of names()) {
@@ -212,7 +218,11 @@ describe("a cluster whose disks are full (W12)", () => {
         return read?.op === 2 && read.value !== null ? true : null;
       });
     }
-    expect((await nodes.statuses()).map((one) => one.revision)).to.deep.equal([2, 2, 2]);
+    expect((await nodes.statuses({ hash: false })).map((one) => one.revision)).to.deep.equal([
+      base + 1,
+      base + 1,
+      base + 1,
+    ]);
     await setFree(names(), 90, false);
     await until("a write is taken", async () => {
       const client = await connected((await nodes.leader()).name);

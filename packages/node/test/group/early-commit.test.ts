@@ -2,38 +2,44 @@ import { expect } from "chai";
 import { getRequest, putRequest } from "@raftkv/protocol";
 import type { Reply } from "@raftkv/protocol";
 import { GatedDisk } from "../support/gated-disk.js";
-import { TestNodes, until } from "../support/nodes.js";
+import { metric } from "../support/metric.js";
+import { STEADY, TestNodes, atRest, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
-const KEY = Buffer.from("k");
-
 /** Syncs are held back and let go by hand: what is shown is the order of events, whatever the machine's speed. */
-describe("whose sync counts for a commit (§10.2.1, C8)", () => {
+describe("whose sync counts for a commit (§10.2.1, C8)", function () {
+  this.timeout(60_000);
   let nodes: TestNodes;
   let leader: string;
+  /** The revision at which the test begins. */
+  let base: number;
+  let key: Buffer;
   const disks = new Map<string, GatedDisk>();
   const disk = (name: string): GatedDisk => disks.get(name) as GatedDisk;
 
-  beforeEach(async () => {
+  before(async () => {
     // Nobody seals and nobody campaigns meanwhile: the only syncs are those of the entry.
-    nodes = await TestNodes.create(3, { walSealAfterMs: "60000", electionTimeoutMs: "1500" });
+    nodes = await TestNodes.create(3, { ...STEADY, walSealAfterMs: "60000" });
     for (const { name } of nodes.options) {
       disks.set(name, new GatedDisk());
       nodes.parts.set(name, { fileSystem: disk(name).fileSystem });
     }
-    await nodes.startAll();
-    leader = (await nodes.leader()).name;
+  });
+  beforeEach(async () => {
+    ({ name: leader, revision: base } = await atRest(nodes));
+    key = Buffer.from(`k${base}`);
+    // A node can apply an entry before its own sync of it is done.
     await until("everybody has everything on disk", async () => {
-      const all = await nodes.statuses();
-      return all.every(({ appliedIndex, lastIndex }) => lastIndex > 0 && appliedIndex === lastIndex)
-        ? true
-        : null;
+      const queued = await Promise.all(
+        nodes.endpoints.map((endpoint) => metric(endpoint, "raftkv_wal_queued_appends")),
+      );
+      return queued.every((count) => count === 0) ? true : null;
     });
   });
-  afterEach(async () => {
+  afterEach(() => {
     for (const one of disks.values()) one.release();
-    await nodes.close();
   });
+  after(() => nodes.close());
 
   const followers = (): string[] => nodes.options.map(({ name }) => name).filter((name) => name !== leader);
 
@@ -41,11 +47,11 @@ describe("whose sync counts for a commit (§10.2.1, C8)", () => {
     const before = disk(leader).synced;
     disk(leader).holding = true;
     const client = await RawClient.greeted(nodes.endpoint(leader));
-    const reply = (await client.ask([putRequest(1, 0, KEY, Buffer.from("v"))])).get(1);
-    expect(reply).to.deep.include({ op: 1, revision: 2 });
+    const reply = (await client.ask([putRequest(1, 0, key, Buffer.from("v"))])).get(1);
+    expect(reply).to.deep.include({ op: 1, revision: base + 1 });
     expect(disk(leader).held, "the leader's sync was asked for, and has not begun").to.equal(1);
     expect(disk(leader).synced).to.equal(before);
-    const read = (await client.ask([getRequest(2, 0, KEY, true)])).get(2);
+    const read = (await client.ask([getRequest(2, 0, key, true)])).get(2);
     expect(read?.op === 2 && read.value?.toString()).to.equal("v");
     client.close();
   });
@@ -57,7 +63,7 @@ describe("whose sync counts for a commit (§10.2.1, C8)", () => {
     for (const name of holding) disk(name).holding = true;
     const writer = await RawClient.greeted(nodes.endpoint(leader));
     let answer: Reply | null = null;
-    const answered = writer.ask([putRequest(1, 60_000, KEY, Buffer.from("v"))]).then((replies) => {
+    const answered = writer.ask([putRequest(1, 60_000, key, Buffer.from("v"))]).then((replies) => {
       answer = replies.get(1) ?? null;
       return answer;
     });
@@ -69,11 +75,11 @@ describe("whose sync counts for a commit (§10.2.1, C8)", () => {
     );
     // A round of heartbeats goes by: had anything been acknowledged, it would be here before their answers.
     const reader = await RawClient.greeted(nodes.endpoint(leader));
-    const read = (await reader.ask([getRequest(1, 0, KEY, true)])).get(1);
-    expect(read).to.deep.include({ op: 2, value: null, revision: 1 });
+    const read = (await reader.ask([getRequest(1, 0, key, true)])).get(1);
+    expect(read).to.deep.include({ op: 2, value: null, revision: base });
     expect(answer).to.equal(null);
     disk(released).release();
-    expect(await answered).to.deep.include({ op: 1, revision: 2 });
+    expect(await answered).to.deep.include({ op: 1, revision: base + 1 });
     for (const name of holding) {
       if (name !== released)
         expect(disk(name).held, `${name}'s sync has still not begun`).to.be.greaterThan(0);

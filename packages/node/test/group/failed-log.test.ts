@@ -3,6 +3,7 @@ import { LOG_FORMAT } from "@raftkv/fsm";
 import { exitCodeOf } from "@raftkv/node";
 import { getRequest, putRequest } from "@raftkv/protocol";
 import { GatedDisk } from "../support/gated-disk.js";
+import { ask } from "../support/http.js";
 import { metric } from "../support/metric.js";
 import { TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
@@ -67,7 +68,7 @@ describe("a log whose sync failed (W1)", () => {
       putRequest(5, 0, KEY, Buffer.from("no")),
     ]);
     for (const reply of refused.values()) expect(reply).to.deep.include({ op: 0, code: "UNAVAILABLE" });
-    expect((await fetch(`http://${nodes.endpoint(leader)}/health`)).status).to.equal(503);
+    expect((await ask(nodes.endpoint(leader), "/health")).status).to.equal(503);
     const others = nodes.options.map(({ name }) => name).filter((name) => name !== leader);
     const read = await until("another leader serves", async () => {
       const reader = await RawClient.greeted(nodes.endpoint(others[0] ?? ""));

@@ -6,7 +6,7 @@ import { LogWriter, encodeFrame, groupId, logIndex, serverId, term } from "raft-
 import { exitCodeOf } from "../../dist/errors.js";
 import { formatOfAll } from "../../dist/group/log-format.js";
 import { metric } from "../support/metric.js";
-import { TestNodes, until } from "../support/nodes.js";
+import { CALM, TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 /** A version that knows nothing of formats: it understands the first. */
@@ -61,7 +61,7 @@ describe("the format of the log (upgrades of one node after the other)", functio
     }
 
     it("is raised only once the last member was upgraded; what older ones do not know is not proposed before", async () => {
-      nodes = await TestNodes.create(3, { hashCheckIntervalMs: "100", hashCheckPercent: "100" });
+      nodes = await TestNodes.create(3, { ...CALM, hashCheckIntervalMs: "100", hashCheckPercent: "100" });
       const failures: unknown[] = [];
       nodes.parts.set("n2", OLDER);
       await nodes.startAll();
@@ -97,7 +97,7 @@ describe("the format of the log (upgrades of one node after the other)", functio
     });
 
     it("that older members understand has replicas compared as a whole, and not part by part", async () => {
-      nodes = await TestNodes.create(3, { hashCheckIntervalMs: "100", hashCheckPercent: "100" });
+      nodes = await TestNodes.create(3, { ...CALM, hashCheckIntervalMs: "100", hashCheckPercent: "100" });
       nodes.parts.set("n2", { logFormat: 4 });
       await nodes.startAll();
       await formatIs(["n1", "n2", "n3"], 4);
@@ -163,7 +163,7 @@ describe("the format of the log (upgrades of one node after the other)", functio
     });
 
     it("is found to be of a version that is yet to come by its first byte, also with nobody there to commit it", async () => {
-      nodes = await TestNodes.create(2);
+      nodes = await TestNodes.create(2, CALM);
       await nodes.startAll();
       await put(1);
       await nodes.stop("n1");
@@ -173,7 +173,7 @@ describe("the format of the log (upgrades of one node after the other)", functio
     });
 
     it("is what ends a node that is sent what it does not understand, not the store that met it", async () => {
-      nodes = await TestNodes.create(2);
+      nodes = await TestNodes.create(2, CALM);
       for (const name of ["n1", "n2"]) nodes.parts.set(name, OLDER);
       await nodes.startAll();
       await put(1);

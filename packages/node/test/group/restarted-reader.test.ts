@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { getRequest, putRequest } from "@raftkv/protocol";
 import type { Reply } from "@raftkv/protocol";
-import { TestNodes, until } from "../support/nodes.js";
+import { STEADY, TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const KEY = Buffer.from("k");
@@ -14,8 +14,7 @@ describe("a follower that was just started again (R18)", function () {
   let nodes: TestNodes;
 
   before(async () => {
-    // One leader throughout, also on a busy machine.
-    nodes = await TestNodes.create(3, { electionTimeoutMs: "2000" });
+    nodes = await TestNodes.create(3, STEADY);
     await nodes.startAll();
     await nodes.leader();
   });

@@ -4,24 +4,22 @@ import { exitCodeOf, startNode } from "@raftkv/node";
 import { expect } from "chai";
 import { getRequest, putRequest } from "@raftkv/protocol";
 import { clusterIdOf } from "../../dist/data-dir/identity.js";
-import { TestNodes, until } from "../support/nodes.js";
+import { CALM, TestNodes, atRest, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const KEY = Buffer.from("k");
 
-describe("a witness (R24)", () => {
+describe("a witness (R24)", function () {
+  this.timeout(60_000);
   let nodes: TestNodes;
   const clients: RawClient[] = [];
 
-  async function start(settings: Record<string, string> = {}): Promise<void> {
-    nodes = await TestNodes.create(3, settings, 1);
-    await nodes.startAll();
-  }
-
-  afterEach(async () => {
+  before(async () => (nodes = await TestNodes.create(3, CALM, 1)));
+  beforeEach(() => atRest(nodes));
+  afterEach(() => {
     for (const client of clients.splice(0)) client.close();
-    await nodes.close();
   });
+  after(() => nodes.close());
 
   async function connected(name: string): Promise<RawClient> {
     const client = await RawClient.greeted(nodes.endpoint(name));
@@ -48,7 +46,6 @@ describe("a witness (R24)", () => {
   const other = (name: string): string => (name === "n1" ? "n2" : "n1");
 
   it("stores the log and nothing else, shows no data, and sends writes to the leader", async () => {
-    await start();
     const leader = await put("v");
     const { dataDir } = nodes.option("n3");
     const stored = (await nodes.leader()).lastIndex;
@@ -76,7 +73,6 @@ describe("a witness (R24)", () => {
   });
 
   it("with either member with data gone, the other serves", async () => {
-    await start();
     await put("all have met");
     for (const gone of ["n1", "n2"]) {
       await nodes.stop(gone);
@@ -91,7 +87,6 @@ describe("a witness (R24)", () => {
   });
 
   it("alone with the newest entry, it wins, brings the other member up to date, and hands over", async () => {
-    await start();
     // Who takes a write has data; the first leader may be the witness.
     const leader = await put("all have met");
     const behind = other(leader);
@@ -109,7 +104,6 @@ describe("a witness (R24)", () => {
   });
 
   it("is what its directory says, whatever it is told later", async () => {
-    await start();
     await put("v");
     await nodes.stop("n3");
     const plain = { ...nodes.option("n3"), witness: false, start: "resume", initialCluster: [] } as const;
@@ -124,13 +118,20 @@ describe("a witness (R24)", () => {
   });
 
   it("shortens its log, but keeps what a member with data lacks until that one has it", async () => {
-    await start({
-      walSegmentBytes: "16KiB",
-      checkpointEntries: "50",
-      checkpointIntervalMs: "100",
-      logKeepEntries: "0",
-      logKeepBytes: "0",
-    });
+    await nodes.close();
+    nodes = await TestNodes.create(
+      3,
+      {
+        ...CALM,
+        walSegmentBytes: "16KiB",
+        checkpointEntries: "50",
+        checkpointIntervalMs: "100",
+        logKeepEntries: "0",
+        logKeepBytes: "0",
+      },
+      1,
+    );
+    await nodes.startAll();
     await put("all have met");
     const segments = (): string[] =>
       readdirSync(join(nodes.option("n3").dataDir, "wal")).filter((name) => name.endsWith(".wal"));

@@ -4,13 +4,14 @@ import type { Client } from "@raftkv/client";
 import { startTestCluster } from "@raftkv/node";
 import type { TestCluster } from "@raftkv/node";
 import { codeOf } from "../support/code-of.js";
+import { ask } from "../support/http.js";
 import { until } from "../support/nodes.js";
 
 /** `name{labels}` -> value, without the label of the node. */
 type Samples = ReadonlyMap<string, number>;
 
 async function samplesOf(endpoint: string): Promise<Samples> {
-  const text = await (await fetch(`http://${endpoint}/metrics`)).text();
+  const { text } = await ask(endpoint, "/metrics");
   const found = new Map<string, number>();
   for (const line of text.split("\n")) {
     const {

@@ -3,7 +3,7 @@ import type { Client } from "@raftkv/client";
 import { freePorts } from "@raftkv/node";
 import { expect } from "chai";
 import { codeOf } from "../support/code-of.js";
-import { TestNodes, until } from "../support/nodes.js";
+import { STEADY, TestNodes, until } from "../support/nodes.js";
 
 /** Where nobody is. */
 async function nowhere(): Promise<string> {
@@ -18,8 +18,7 @@ describe("a running member whose address is changed (R21)", function () {
 
   /** Returns who leads. */
   async function start(count: number): Promise<string> {
-    // Long enough that a busy machine brings no election about.
-    nodes = await TestNodes.create(count, { electionTimeoutMs: "2000" });
+    nodes = await TestNodes.create(count, STEADY);
     await nodes.startAll();
     client = await connect({ endpoints: nodes.endpoints });
     return (await nodes.leader()).name;

@@ -4,7 +4,7 @@ import { formatHostPort, freePorts } from "@raftkv/node";
 import type { HostPort, NodeOptions } from "@raftkv/node";
 import { expect } from "chai";
 import { codeOf } from "../support/code-of.js";
-import { TestNodes, until } from "../support/nodes.js";
+import { CALM, TestNodes, until } from "../support/nodes.js";
 
 type Place = Pick<NodeOptions, "listenClient" | "listenPeer">;
 
@@ -35,7 +35,7 @@ describe("members that come back with their data under other addresses (R25)", f
   }
 
   beforeEach(async () => {
-    nodes = await TestNodes.create(3);
+    nodes = await TestNodes.create(3, CALM);
     await nodes.startAll();
     await (await clientOf(nodes.endpoints)).put("k", "before", { timeoutMs: LIMIT_MS });
   });
@@ -69,7 +69,7 @@ describe("members that come back with their data under other addresses (R25)", f
   async function reachesAll(asked: Client): Promise<void> {
     const { revision } = await asked.put("latest", "v", { timeoutMs: LIMIT_MS });
     const have = async (): Promise<true | null> =>
-      (await nodes.statuses()).every((status) => status.revision >= revision) ? true : null;
+      (await nodes.statuses({ hash: false })).every((status) => status.revision >= revision) ? true : null;
     await until("all have applied a put", have, LIMIT_MS);
   }
 

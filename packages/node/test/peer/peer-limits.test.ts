@@ -14,6 +14,7 @@ import {
   encodePeerHello,
   withHead,
 } from "@raftkv/protocol";
+import { ask } from "../support/http.js";
 import { metric } from "../support/metric.js";
 import { TestNodes, until } from "../support/nodes.js";
 
@@ -151,9 +152,8 @@ describe("what strangers may take of a node at its peer address (C7)", function 
   it("is told by HTTP that this is no address for it, however often it asks", async () => {
     const { host, port } = nodes.option("n1").listenPeer;
     for (let i = 0; i < 40; i += 1) {
-      const response = await fetch(`http://${host}:${port}/health`);
+      const response = await ask(`${host}:${port}`, "/health");
       expect(response.status).to.equal(421);
-      await response.text();
     }
   });
 });

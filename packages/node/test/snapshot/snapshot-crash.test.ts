@@ -1,20 +1,20 @@
-import { cpSync, existsSync, readFileSync, readdirSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { putRequest } from "@raftkv/protocol";
-import type { NodeStatus } from "@raftkv/node";
+import type { NodeOptions } from "@raftkv/node";
 import { Store, installSnapshot, receiveSnapshot } from "@raftkv/store";
 import type { SnapshotWriter } from "@raftkv/store";
 import { LogWriter, groupId } from "raft-ts";
 import type { LogBase } from "raft-ts";
 import { GatedDisk } from "../support/gated-disk.js";
 import { metric } from "../support/metric.js";
-import { TestNodes, until } from "../support/nodes.js";
+import { CALM, TestNodes, until, untilEqual } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 import { SmallDisk } from "../support/small-disk.js";
 
 const GROUP = groupId(1);
-const VALUE = Buffer.alloc(300, "v");
+const VALUE = Buffer.alloc(1_200, "v");
 const MIB = 1024 * 1024;
 
 /** What a crash can leave of an installation, in the order in which it goes. */
@@ -31,14 +31,17 @@ describe("a node that was killed while a snapshot was being installed (S10)", fu
   let leader: string;
   let away: string;
   let puts: number;
+  let putsBefore: number;
+  /** A writer that a test left as a crash would. It holds a lock of LevelDB. */
+  let unfinished: SnapshotWriter | null = null;
 
-  /** Three nodes, of which one has missed what the others' logs do not hold any more. All are stopped. */
-  beforeEach(async () => {
+  /** Three nodes, of which one has missed what the others' logs do not hold any more. Each test begins with a copy of them, all stopped. */
+  before(async () => {
     nodes = await TestNodes.create(3, {
+      ...CALM,
       walSegmentBytes: "64KiB",
-      checkpointEntries: "200",
-      logKeepEntries: "50",
-      snapshotBytesPerSecond: "256KiB",
+      checkpointEntries: "100",
+      logKeepEntries: "25",
       // Nobody looks at a disk but for a reason.
       spaceCheckMs: "60000",
     });
@@ -46,17 +49,37 @@ describe("a node that was killed while a snapshot was being installed (S10)", fu
     leader = (await nodes.leader()).name;
     away = nodes.options.find(({ name }) => name !== leader)?.name ?? "";
     puts = 0;
-    await put(300);
+    await put(50);
     await nodes.stop(away);
     const rest = nodes.options.map(({ name }) => name).filter((name) => name !== away);
     // It may have everything so far, so the first entry that it lacks must be gone. As long as the leader counts it as
     // there, the log stays for it.
     const { lastIndex } = await nodes.leader();
-    while (puts < 1_500 || !(await firstIndexes(rest)).every((first) => first > lastIndex + 1))
-      await put(200);
-    for (const { name } of nodes.options) await nodes.stop(name);
+    while (puts < 400 || !(await firstIndexes(rest)).every((first) => first > lastIndex + 1)) await put(50);
+    for (const name of nodes.names) await nodes.stop(name);
+    for (const name of nodes.names) cpSync(nodes.option(name).dataDir, copyOf(name), { recursive: true });
+    putsBefore = puts;
   });
-  afterEach(() => nodes.close());
+  afterEach(async () => {
+    await Promise.all(nodes.names.map((name) => nodes.kill(name)));
+    await unfinished?.abort();
+    unfinished = null;
+    nodes.parts.clear();
+    rmSync(join(nodes.dir, "source"), { recursive: true, force: true });
+    for (const { name, dataDir } of nodes.options) {
+      rmSync(dataDir, { recursive: true });
+      cpSync(copyOf(name), dataDir, { recursive: true });
+    }
+    puts = putsBefore;
+  });
+  after(() => nodes.close());
+
+  const copyOf = (name: string): string => join(nodes.dir, `copy-of-${name}`);
+
+  async function startOthers(changes: Partial<NodeOptions> = {}): Promise<void> {
+    for (const name of nodes.names)
+      if (name !== away) await nodes.start(name, { ...nodes.option(name), ...changes });
+  }
 
   function firstIndexes(names: readonly string[]): Promise<number[]> {
     return Promise.all(names.map((name) => metric(nodes.endpoint(name), "raftkv_raft_first_index")));
@@ -77,18 +100,7 @@ describe("a node that was killed while a snapshot was being installed (S10)", fu
   const group = (name: string): string => join(nodes.option(name).dataDir, "groups", "1");
 
   /** The catalog is the first revision, and each put is one more. */
-  function equal(): Promise<NodeStatus[]> {
-    const revision = puts + 1;
-    return until(
-      `all nodes are at revision ${revision} with equal contents`,
-      async () => {
-        const all = await nodes.statuses();
-        const same = new Set(all.map((status) => status.hash)).size === 1;
-        return all.length === 3 && same && all.every((status) => status.revision === revision) ? all : null;
-      },
-      30_000,
-    );
-  }
+  const equal = (): Promise<void> => untilEqual(nodes, puts + 1);
 
   /** The leader's snapshot, written beside the store of the one that was away: all of it, or only its first chunks. */
   async function receive(
@@ -127,20 +139,22 @@ describe("a node that was killed while a snapshot was being installed (S10)", fu
   for (const [at, state] of STATES.entries()) {
     it(`finds it ${state}: it starts, and ends equal`, async () => {
       const { writer, base } = await receive(at === 0 ? 2 : Infinity);
-      if (at === 0) expect(writer.complete).to.equal(false);
-      else await writer.finish();
+      if (at === 0) {
+        unfinished = writer;
+        expect(writer.complete).to.equal(false);
+      } else await writer.finish();
       if (at >= 2) await nameInLog(base);
       if (at >= 3) await installSnapshot(group(away));
       const node = await nodes.start(away);
       const opened = await until(`${away} is open`, async () => {
-        const status = await node.status();
+        const status = await node.status({ hash: false });
         return status.lastIndex > 0 ? status : null;
       });
       if (at >= 2) expect(opened.appliedIndex).to.equal(base.index);
       else expect(opened.appliedIndex).to.be.below(base.index - 100);
-      for (const { name } of nodes.options) if (name !== away) await nodes.start(name);
+      await startOthers();
       await equal();
-      await put(100);
+      await put(50);
       await equal();
       const received = await metric(nodes.endpoint(away), "raftkv_snapshots_received_total");
       expect(received, "snapshots that were needed after the start").to.equal(at >= 2 ? 0 : 1);
@@ -154,8 +168,9 @@ describe("a node that was killed while a snapshot was being installed (S10)", fu
   it("does not install before its log has the intent on disk", async () => {
     const disk = new GatedDisk();
     nodes.parts.set(away, { fileSystem: disk.fileSystem });
-    for (const { name } of nodes.options) if (name !== away) await nodes.start(name);
-    await put(100);
+    // Slowly, so that the disk is held before the snapshot is whole.
+    await startOthers({ snapshotBytesPerSecond: 256 * 1024 });
+    await put(50);
     await nodes.start(away);
     const received = (): Promise<number> =>
       metric(nodes.endpoint(away), "raftkv_snapshot_received_bytes_total");
@@ -165,7 +180,7 @@ describe("a node that was killed while a snapshot was being installed (S10)", fu
     await until("it is whole", () => (existsSync(incoming) ? true : null), 30_000);
     await until("its base is on the way to the disk", () => (disk.held > 0 ? true : null));
     const live = readFileSync(join(group(away), "checkpoint"));
-    await put(100);
+    await put(50);
     expect(existsSync(incoming), "the intent is not on disk").to.equal(true);
     expect(readFileSync(join(group(away), "checkpoint")).equals(live)).to.equal(true);
     disk.release();
@@ -178,7 +193,7 @@ describe("a node that was killed while a snapshot was being installed (S10)", fu
     // Writes are taken as long as 64 MiB and a segment are free.
     disk.freeBytes = 64.25 * MIB;
     nodes.parts.set(away, { statfs: disk.statfs });
-    for (const { name } of nodes.options) if (name !== away) await nodes.start(name);
+    await startOthers();
     await nodes.start(away);
     expect(disk.looks).to.equal(1);
     await equal();

@@ -97,7 +97,10 @@ describe("a test cluster in a test that fakes the timers", function () {
   /** While `run` runs, no timer that is set ever fires, and the clock stands still. mocha needs the real ones afterwards. */
   async function withFakeTimers<T>(run: () => Promise<T>): Promise<T> {
     mock.timers.enable();
-    const restores = [replaceGlobal("performance", { now: () => 0 }), replaceGlobal("queueMicrotask", () => undefined)];
+    const restores = [
+      replaceGlobal("performance", { now: () => 0 }),
+      replaceGlobal("queueMicrotask", () => undefined),
+    ];
     const limit = delay(60_000, { ref: false }).then(() => expect.fail("it hangs"));
     try {
       return await Promise.race([run(), limit]);
@@ -125,7 +128,9 @@ describe("a test cluster in a test that fakes the timers", function () {
   it("gives up its wait for a leader in real time", async () => {
     const nodes = await TestNodes.create(1);
     undo.push(() => nodes.close());
-    const error = await withFakeTimers(() => nodes.leader({ timeoutMs: 20 }).catch((reason: unknown) => reason));
+    const error = await withFakeTimers(() =>
+      nodes.leader({ timeoutMs: 20 }).catch((reason: unknown) => reason),
+    );
     expect(error).to.include({ code: "NO_LEADER", message: "no leader within 20 ms (n1: down)" });
   });
 });

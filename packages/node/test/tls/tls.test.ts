@@ -10,7 +10,7 @@ import { LaneConnection } from "../../dist/peer/lane.js";
 import { LiveCertificates } from "../../dist/tls/live-certificates.js";
 import { CLIENT_MUTUAL_TLS, PEER_TLS, clientTls, getSecurely, pemFile } from "../support/certificates.js";
 import { metric } from "../support/metric.js";
-import { TestNodes, until } from "../support/nodes.js";
+import { CALM, TestNodes, until } from "../support/nodes.js";
 
 /** With what `connect` ends. */
 async function refusalOf(options: ConnectOptions): Promise<RaftKvError> {
@@ -28,7 +28,7 @@ describe("a cluster with mutual TLS everywhere", function () {
   this.timeout(60_000);
   let nodes: TestNodes;
   before(async () => {
-    nodes = await TestNodes.create(3, { ...CLIENT_MUTUAL_TLS, ...PEER_TLS });
+    nodes = await TestNodes.create(3, { ...CALM, ...CLIENT_MUTUAL_TLS, ...PEER_TLS });
     await nodes.startAll();
     await nodes.leader();
   });

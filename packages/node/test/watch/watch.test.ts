@@ -11,14 +11,15 @@ import {
 } from "@raftkv/protocol";
 import type { WireRequest } from "@raftkv/protocol";
 import { metric } from "../support/metric.js";
-import { TestNodes, until } from "../support/nodes.js";
+import { CALM, TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 import { WatchLog, WatchingClient } from "../support/watching-client.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 const LONG_MS = 60_000;
 
-describe("watches (F6)", () => {
+describe("watches (F6)", function () {
+  this.timeout(60_000);
   let nodes: TestNodes;
   const open: { close(): void }[] = [];
 
@@ -28,7 +29,7 @@ describe("watches (F6)", () => {
   });
 
   async function start(count: number, settings: Readonly<Record<string, string>> = {}): Promise<void> {
-    nodes = await TestNodes.create(count, settings);
+    nodes = await TestNodes.create(count, { ...CALM, ...settings });
     await nodes.startAll();
     await nodes.leader();
   }
@@ -114,8 +115,12 @@ describe("watches (F6)", () => {
     await round();
     await whenAllSaw();
     await whenNoneIsBehind();
-    for (const [at, log] of onKeys.entries()) expect(log.revisions).to.deep.equal(revisions[at]);
-    for (const log of onPrefix) expect(log.revisions).to.deep.equal(inPrefix());
+    const wrong = onKeys.filter((log, at) => log.revisions.join() !== revisions[at]?.join());
+    expect(
+      wrong.map((log) => log.revisions),
+      "of watches that saw something else",
+    ).to.deep.equal([]);
+    expect([...new Set(onPrefix.map((log) => log.revisions.join()))]).to.deep.equal([inPrefix().join()]);
     const late = new WatchLog(prefixRange(bytes("key/012")), 1);
     await back.watch([late]);
     const end = await until("it ends", () => late.end);
@@ -124,7 +129,8 @@ describe("watches (F6)", () => {
 
   it("of a client that stops reading cost bounded memory, hold nobody up, and go on when it reads again", async function () {
     this.timeout(4 * LONG_MS);
-    await start(1, { watchUnreadBytes: "64KiB" });
+    // A client that does not read answers no ping either, and must not be cut for that however long the puts take.
+    await start(1, { watchUnreadBytes: "64KiB", clientSilenceMs: String(4 * LONG_MS) });
     const [slow, quick] = [await watching("n1"), await watching("n1")];
     const [slowLog, quickLog] = [0, 1].map(() => new WatchLog(prefixRange(bytes("k")), 1)) as [
       WatchLog,

@@ -3,7 +3,7 @@ import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { freePorts } from "@raftkv/node";
 import { GatedDisk } from "../../support/gated-disk.js";
-import { TestNodes, until } from "../../support/nodes.js";
+import { STEADY, TestNodes, atRest, until } from "../../support/nodes.js";
 
 /** While the followers' syncs are held nothing commits, however long one waits: so any deadline shows the same. */
 const SHORT = { timeoutMs: 300 };
@@ -21,8 +21,8 @@ describe("a change of the members that is not committed, and may yet be truncate
   let client: Client;
   let followers: string[];
 
-  beforeEach(async () => {
-    nodes = await TestNodes.create(3, { walSealAfterMs: "60000", electionTimeoutMs: "1500" });
+  before(async () => {
+    nodes = await TestNodes.create(3, { ...STEADY, walSealAfterMs: "60000" });
     for (const { name } of nodes.options) {
       const disk = new GatedDisk();
       disks.set(name, disk);
@@ -30,12 +30,17 @@ describe("a change of the members that is not committed, and may yet be truncate
     }
     await nodes.startAll();
     client = await connect({ endpoints: nodes.endpoints, timeoutMs: 20_000 });
+  });
+  beforeEach(async () => {
     await client.put("k", "v");
+    await atRest(nodes);
     const leader = (await nodes.leader()).name;
     followers = [...disks.keys()].filter((name) => name !== leader);
   });
-  afterEach(async () => {
+  afterEach(() => {
     for (const disk of disks.values()) disk.release();
+  });
+  after(async () => {
     await client.close();
     await nodes.close();
   });
@@ -60,14 +65,6 @@ describe("a change of the members that is not committed, and may yet be truncate
     return one;
   }
 
-  it("a removal is in no linearizable list", async () => {
-    const [leaving = ""] = followers;
-    const listed = await isToldOnlyOnceCommitted(() => client.members.remove(leaving));
-    expect(listed.map(({ name }) => name))
-      .to.have.length(2)
-      .and.not.to.include(leaving);
-  });
-
   it("a new member is in no linearizable list", async () => {
     const peer = `127.0.0.1:${(await freePorts(1))[0]}`;
     const listed = await isToldOnlyOnceCommitted(() => client.members.add("n4", { peer }));
@@ -77,7 +74,7 @@ describe("a change of the members that is not committed, and may yet be truncate
   for (const kind of ["add", "update"] as const) {
     it(`an ${kind} that is asked for again is not told as done`, async () => {
       const peer = `127.0.0.1:${(await freePorts(1))[0]}`;
-      const name = kind === "add" ? "n4" : (followers[0] ?? "");
+      const name = kind === "add" ? "n5" : (followers[0] ?? "");
       const change = (options = {}) => client.members[kind](name, { peer, ...options });
       const { lastIndex } = await nodes.leader();
       for (const follower of followers) (disks.get(follower) as GatedDisk).holding = true;
@@ -90,4 +87,12 @@ describe("a change of the members that is not committed, and may yet be truncate
       expect((await change()).find((member) => member.name === name)?.peer).to.equal(peer);
     });
   }
+
+  // This one comes last, since it ends a node.
+  it("a removal is in no linearizable list", async () => {
+    const [leaving = ""] = followers;
+    const staying = (await client.members.list()).map(({ name }) => name).filter((name) => name !== leaving);
+    const listed = await isToldOnlyOnceCommitted(() => client.members.remove(leaving));
+    expect(listed.map(({ name }) => name)).to.have.members(staying);
+  });
 });

@@ -4,8 +4,9 @@ import { expect } from "chai";
 import { connect } from "@raftkv/client";
 import { getRequest } from "@raftkv/protocol";
 import type { NodeStatus } from "@raftkv/node";
+import { ask } from "../../support/http.js";
 import { metric } from "../../support/metric.js";
-import { TestNodes, until } from "../../support/nodes.js";
+import { CALM, TestNodes, until } from "../../support/nodes.js";
 import { RawClient } from "../../support/raw-client.js";
 
 interface Tables {
@@ -46,18 +47,18 @@ async function tamper(dataDir: string, key: string): Promise<void> {
 }
 
 async function statusOf(endpoint: string): Promise<NodeStatus> {
-  return (await (await fetch(`http://${endpoint}/v1/status`)).json()) as NodeStatus;
+  return JSON.parse((await ask(endpoint, "/v1/status")).text) as NodeStatus;
 }
 
 describe("replicas are compared in the background (promise 4)", function () {
-  this.timeout(60_000);
+  this.timeout(120_000);
   let nodes: TestNodes;
   const settings = { hashCheckIntervalMs: "100", hashCheckPercent: "100" };
 
   afterEach(() => nodes.close());
 
   async function started(count: number, witnesses = 0): Promise<void> {
-    nodes = await TestNodes.create(count, settings, witnesses);
+    nodes = await TestNodes.create(count, { ...CALM, ...settings }, witnesses);
     await nodes.startAll();
     await nodes.leader();
   }
@@ -78,11 +79,15 @@ describe("replicas are compared in the background (promise 4)", function () {
       return hashComparedIndex > above ? hashComparedIndex : null;
     });
 
-  it("one that differs stops for good and says so everywhere; the others serve on and name it; it never comes back", async () => {
+  it("goes on while writes come in; one that differs stops for good and says so everywhere; the others serve on and name it; it never comes back", async () => {
     await started(3);
-    await put(500);
+    let index = 0;
+    for (let round = 0; round < 2; round += 1) {
+      await put(300);
+      index = await compared("n2", index);
+    }
     for (const name of ["n1", "n2", "n3"]) await compared(name, 0);
-    for (const status of await nodes.statuses()) {
+    for (const status of await nodes.statuses({ hash: false })) {
       expect(status).to.include({ hashAlarm: null, failure: null });
       expect(await metric(nodes.endpoint(status.name), "raftkv_hash_differs")).to.equal(0);
     }
@@ -101,9 +106,9 @@ describe("replicas are compared in the background (promise 4)", function () {
       expect(status.failure?.code).to.equal("REPLICA_DIFFERS");
       expect(status.failure?.message).to.contain(good.join(", ")).and.to.contain("must be replaced");
       for (const path of ["/ready", "/health"]) {
-        const response = await fetch(`http://${nodes.endpoint(bad)}${path}`);
+        const response = await ask(nodes.endpoint(bad), path);
         expect(response.status, path).to.equal(503);
-        expect(await response.json(), path).to.include({ code: "REPLICA_DIFFERS" });
+        expect(JSON.parse(response.text), path).to.include({ code: "REPLICA_DIFFERS" });
       }
       expect(await metric(nodes.endpoint(bad), "raftkv_failed")).to.equal(1);
       expect(await metric(nodes.endpoint(bad), "raftkv_hash_differs")).to.equal(1);
@@ -123,7 +128,7 @@ describe("replicas are compared in the background (promise 4)", function () {
       expect(await metric(nodes.endpoint(name), "raftkv_hash_differs")).to.equal(1);
     }
     await until("the others have a leader", async () =>
-      (await nodes.statuses()).some(({ role }) => role === "leader") ? true : null,
+      (await nodes.statuses({ hash: false })).some(({ role }) => role === "leader") ? true : null,
     );
     await put(10);
 
@@ -133,7 +138,7 @@ describe("replicas are compared in the background (promise 4)", function () {
     const { lastIndex } = await nodes.leader();
     await nodes.stop(good[0] ?? "");
     await until("the last one leads no more: the wrong one votes for nobody", async () =>
-      (await nodes.statuses()).some(({ role }) => role === "leader") ? null : true,
+      (await nodes.statuses({ hash: false })).some(({ role }) => role === "leader") ? null : true,
     );
     expect((await statusOf(nodes.endpoint(bad))).lastIndex).to.be.at.most(lastIndex);
   });
@@ -158,16 +163,5 @@ describe("replicas are compared in the background (promise 4)", function () {
     }
     expect(await statusOf(nodes.endpoint("n3"))).to.include({ hashAlarm: null, hashComparedIndex: 0 });
     await put(10);
-  });
-
-  it("goes on while writes come in", async () => {
-    await started(3);
-    let index = 0;
-    for (let round = 0; round < 2; round += 1) {
-      await put(300);
-      index = await compared("n2", index);
-    }
-    for (const status of await nodes.statuses())
-      expect(status).to.include({ hashAlarm: null, failure: null });
   });
 });
