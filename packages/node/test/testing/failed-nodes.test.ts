@@ -60,7 +60,11 @@ describe("a test cluster whose node fails says so at once", function () {
     const client = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 30_000 });
     const warned = once(process, "warning");
     breakDisk();
-    await client.put("k", "v").finally(() => client.close());
+    try {
+      await client.put("k", "v");
+    } finally {
+      await client.close();
+    }
     const [warning] = (await warned) as [Error];
     expect(warning).to.include({ code: "NODE_FAILED" });
     expect(warning.message).to.match(/^node n3 .*EIO/);

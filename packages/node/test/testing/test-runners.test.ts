@@ -1,5 +1,5 @@
 // What other people's test runners do to the process in which a test cluster runs.
-import { readdirSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,10 +10,13 @@ import { TestNodes, exitCodeOf, startTestCluster } from "@raftkv/node";
 import type { TestCluster } from "@raftkv/node";
 import { getRequest, putRequest } from "@raftkv/protocol";
 import type { Reply, WireRequest } from "@raftkv/protocol";
-import { delay } from "@raftkv/protocol/timers";
+import { LogWriter, encodeFrame, groupId, logIndex, nodeFileSystem, term } from "raft-ts";
+import type { FileSystem } from "raft-ts";
 import { RawClient } from "../support/raw-client.js";
 
 const TRIES_MAX = 2_000;
+const realSetTimeout = setTimeout;
+const delay = (ms: number): Promise<void> => new Promise((resolve) => realSetTimeout(resolve, ms).unref());
 const undo: (() => unknown)[] = [];
 
 /** Returns what puts the global back. */
@@ -70,6 +73,32 @@ describe("a test cluster whose globals are those of another context, as under Je
     await outlivesItsLeader(await started(3), "v");
   });
 
+  it("rejects a read of its log that fails, and does not take the error for entries", async () => {
+    const dir = mkdtempSync(join(tmpdir(), "raftkv-foreign-"));
+    undo.push(() => rmSync(dir, { recursive: true }));
+    let fails = false;
+    const fileSystem: FileSystem = {
+      ...nodeFileSystem,
+      async open(path, access) {
+        const file = await nodeFileSystem.open(path, access);
+        const read = file.read.bind(file);
+        file.read = async (target, position) => {
+          if (fails) await readFile(join(dir, "missing"));
+          return read(target, position);
+        };
+        return file;
+      },
+    };
+    const log = await LogWriter.open({ dir, fileSystem, enableMemtable: false, segmentBytes: 64 * 1024 });
+    undo.push(() => log.close());
+    const [group, index] = [groupId(1), logIndex(1)];
+    const entries = [encodeFrame({ group, term: term(1), index, kind: "command" }, Buffer.from("v"))];
+    log.append({ group, hardState: { currentTerm: term(1), votedFor: null }, base: null, entries });
+    fails = true;
+    const reading = log.read(group, { from: index, to: logIndex(2) }, { maxBytes: 1024 });
+    expect(await reading.then(() => "resolved", String)).to.contain("ENOENT");
+  });
+
   for (const [what, pattern] of [
     ["a table", /\.table$/],
     ["LevelDB's manifest", /MANIFEST/],
@@ -101,7 +130,7 @@ describe("a test cluster in a test that fakes the timers", function () {
       replaceGlobal("performance", { now: () => 0 }),
       replaceGlobal("queueMicrotask", () => undefined),
     ];
-    const limit = delay(60_000, { ref: false }).then(() => expect.fail("it hangs"));
+    const limit = delay(60_000).then(() => expect.fail("it hangs"));
     try {
       return await Promise.race([run(), limit]);
     } finally {
