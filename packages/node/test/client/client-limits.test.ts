@@ -197,13 +197,13 @@ describe("a client behind a slow link", function () {
     await nodes.startAll();
     await nodes.leader();
     const client = await RawClient.greeted(nodes.endpoint("n1"));
-    expect((await client.one(putRequest(1, 0, Buffer.from("k"), value))).op).to.equal(1);
+    expect((await client.one(putRequest(1, 60_000, Buffer.from("k"), value))).op).to.equal(1);
     const socket = under(client);
     socket.on("data", () => {
       socket.pause();
       setTimeout(() => socket.resume(), 10);
     });
-    const reply = await client.one(getRequest(2, 0, Buffer.from("k"), true));
+    const reply = await client.one(getRequest(2, 60_000, Buffer.from("k"), true));
     expect(reply.op === 2 && reply.value?.length).to.equal(value.length);
     client.close();
   });

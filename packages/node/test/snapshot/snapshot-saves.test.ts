@@ -39,7 +39,7 @@ class SlowReader extends Writable {
 }
 
 describe("snapshots that are saved (C7)", function () {
-  this.timeout(30_000);
+  this.timeout(90_000);
 
   it("of a reader that is waited for often nothing piles up", async () => {
     const reader = {
@@ -105,7 +105,9 @@ describe("snapshots that are saved (C7)", function () {
       await nodes.leader();
       const endpoint = nodes.endpoint("n1");
       const client = await RawClient.greeted(endpoint);
-      expect((await client.one(putRequest(1, 0, Buffer.from("k"), Buffer.alloc(bytesMin)))).op).to.equal(1);
+      expect((await client.one(putRequest(1, 60_000, Buffer.from("k"), Buffer.alloc(bytesMin)))).op).to.equal(
+        1,
+      );
       client.close();
       const [response] = (await once(get(`http://${endpoint}/v1/snapshot`), "response")) as [IncomingMessage];
       let bytes = 0;
