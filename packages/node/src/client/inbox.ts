@@ -1,6 +1,6 @@
-import { performance } from "node:perf_hooks";
 import { ProtocolError, decodeClientFrame } from "@raftkv/protocol";
 import type { ClientRequest, Limits, RefusedRequest, SessionPlace } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { RequestScheduler, RequestWindow } from "./scheduling/request-scheduler.js";
 import type { Throttled } from "./scheduling/request-throttle.js";

@@ -1,5 +1,5 @@
+import { performance } from "@raftkv/protocol/timers";
 import type { Socket } from "node:net";
-import { performance } from "node:perf_hooks";
 import { LinkProgress } from "@raftkv/protocol";
 import type { WebSocket } from "ws";
 

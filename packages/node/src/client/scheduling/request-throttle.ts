@@ -1,5 +1,4 @@
-import { performance } from "node:perf_hooks";
-import { clearTimeout, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import { pauseFor } from "../../pace/pause.js";
 
 /** A slice has so many requests, and so many bytes of their frames, but at least one request. */

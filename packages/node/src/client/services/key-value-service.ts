@@ -1,8 +1,8 @@
-import { performance } from "node:perf_hooks";
 import { CommandTooLargeError, InvalidCommandError, encodedSize, validateCommand } from "@raftkv/fsm";
 import type { Command, CommandLimits } from "@raftkv/fsm";
 import { Op, isReadOnly } from "@raftkv/protocol";
 import type { ClientRequest, Limits, NodeIdentity, SessionPlace } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
 import { ClientProposal } from "../../group/writes/client-proposal.js";
 import { entryBytes } from "../../group/writes/entry-bodies.js";
 import type { RequestRefusal } from "../../group/writes/log-proposal.js";

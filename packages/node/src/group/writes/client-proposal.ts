@@ -1,8 +1,8 @@
-import { performance } from "node:perf_hooks";
 import { decode, encodeInto, encodedSize } from "@raftkv/fsm";
 import type { Command, CommandResult, Envelope } from "@raftkv/fsm";
 import { logIndex, term } from "raft-ts";
 import type { LogIndex, Term } from "raft-ts";
+import { performance } from "@raftkv/protocol/timers";
 import type { ByteBudget, Permitted } from "../../pace/byte-budget.js";
 import type { DurationHistogram } from "../../metrics/duration-histogram.js";
 import type { LogProposal, RequestRefusal } from "./log-proposal.js";
