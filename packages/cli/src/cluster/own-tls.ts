@@ -4,12 +4,12 @@ import { findTls } from "../connect/tls.js";
 import type { Tls } from "../connect/tls.js";
 import type { Environment } from "./node-environment.js";
 
-/** This command line has no options for it: all that is said stands in variables, as for the nodes. */
+/** `cluster start` has no TLS flags: it reads the variables, as its nodes do. */
 const NOTHING_TYPED = { endpoints: "", cacert: undefined, cert: undefined, tlsKey: undefined } as const;
 
 /**
- * How the nodes that this command starts are asked whether they serve; null: without TLS.
- * @throws {CliError} USAGE: they take nobody without a certificate, and there is none to show.
+ * Returns the TLS settings with which `cluster start` probes the nodes that it started, or null if they use none.
+ * @throws {CliError} USAGE: the nodes demand a client certificate, and the command has none.
  */
 export function tlsOfNodes({ clientCertificates }: NodeOptions, env: Environment): Tls | null {
   if (clientCertificates === null) return null;

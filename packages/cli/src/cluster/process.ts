@@ -1,3 +1,4 @@
+// Tells whether a recorded pid is still a node of the local cluster, before it is signalled or its ports are used again.
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 

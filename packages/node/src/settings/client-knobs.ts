@@ -1,7 +1,7 @@
 import { GIB, HOUR_MS, KIB, MIB } from "./knob.js";
 import type { Knob } from "./knob.js";
 
-/** What clients may take of a node, and connections of whoever dials it. */
+/** These settings limit how much of a node's memory, time and connections its clients may use. */
 export const CLIENT_KNOBS = {
   maxFrameBytes: {
     default: 4 * MIB,

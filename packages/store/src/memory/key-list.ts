@@ -14,8 +14,8 @@ export class KeySpot implements KeyPlace {
 }
 
 /**
- * Copies of keys, end to end in the order in which they came, and numbered from 0. A million of them lie in 16 MiB, where the changes that they came with take
- * twenty times as much: who sorts them waits for memory a tenth as long.
+ * Holds copies of keys end to end, numbered from 0 in the order of their arrival, so that they can be sorted quickly.
+ * A million keys take 16 MiB, a twentieth of their changes, so a sort waits for memory only a tenth as long.
  */
 export class KeyList {
   readonly #slabs: Buffer[] = [];
