@@ -24,8 +24,8 @@ import {
   LEASE_OPTIONS,
   PUT_OPTIONS,
   WATCH_OPTIONS,
-} from "./client-options.js";
-import type { PutOptions } from "./client-options.js";
+} from "./options/client-options.js";
+import type { PutOptions } from "./options/client-options.js";
 import type { Channel } from "./transport/channel.js";
 import { Election } from "./recipes/election.js";
 import type { ElectionOptions } from "./recipes/election.js";
@@ -38,7 +38,7 @@ import type { AttachOptions, Lease, LeaseOptions } from "./lease.js";
 import { acquire, withLock } from "./recipes/lock.js";
 import type { Lock, LockOptions, TryLockOptions } from "./recipes/lock.js";
 import { toLeaseId } from "./operations.js";
-import { NO_OPTIONS } from "./option-names.js";
+import { NO_OPTIONS } from "./options/option-names.js";
 import {
   HOLDER_OPTIONS,
   REQUEST_OPTIONS,
@@ -49,8 +49,8 @@ import {
   toRoutes,
   toSignal,
   toSize,
-} from "./options.js";
-import type { DeleteOptions, GetOptions, RequestOptions, Settings } from "./options.js";
+} from "./options/options.js";
+import type { DeleteOptions, GetOptions, RequestOptions, Settings } from "./options/options.js";
 import { Members } from "./members.js";
 import { NamespacedRequests } from "./requests/namespaced-requests.js";
 import { RangeReader } from "./range-query.js";

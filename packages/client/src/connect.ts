@@ -2,8 +2,8 @@ import { clearImmediate, clearTimeout, performance, setImmediate, setTimeout } f
 import type { Immediate, Timer } from "@raftkv/protocol/timers";
 import { Channel } from "./transport/channel.js";
 import { Client } from "./client.js";
-import { toSettings } from "./options.js";
-import type { ConnectOptions } from "./options.js";
+import { toSettings } from "./options/options.js";
+import type { ConnectOptions } from "./options/options.js";
 import { unavailable } from "./requests/outcome.js";
 
 /**

@@ -1,6 +1,6 @@
 export { connect } from "./connect.js";
 export { Client } from "./client.js";
-export type { PutOptions } from "./client-options.js";
+export type { PutOptions } from "./options/client-options.js";
 export { Appender, type AppendCallback, type AppenderOptions } from "./appender.js";
 export { KeyValue, type KeyValueJson } from "./key-value.js";
 export { Lease, type AttachOptions, type LeaseOptions } from "./lease.js";
@@ -30,7 +30,7 @@ export { Watch, type WatchOptions } from "./watch/watch.js";
 export type { WatchEvent } from "./watch/event-batch.js";
 export type { Bytes, KindOf } from "./bytes.js";
 export type { Range } from "./key-range.js";
-export type { ConnectOptions, DeleteOptions, GetOptions, RequestOptions } from "./options.js";
+export type { ConnectOptions, DeleteOptions, GetOptions, RequestOptions } from "./options/options.js";
 export type { RangeOptions, RangeResult } from "./range-query.js";
 export type { Catalog, DeleteResult, LeaseStatus, PutResult } from "./results.js";
 export type { TlsOptions } from "./transport/tls-options.js";

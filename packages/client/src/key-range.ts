@@ -2,8 +2,8 @@ import { RaftKvError, prefixRange, singleKey } from "@raftkv/protocol";
 import type { KeyRange } from "@raftkv/protocol";
 import { isBytes, toBytes } from "./bytes.js";
 import type { Bytes } from "./bytes.js";
-import { nearestName } from "./nearest-name.js";
-import type { OptionNames } from "./option-names.js";
+import { nearestName } from "./options/nearest-name.js";
+import type { OptionNames } from "./options/option-names.js";
 
 /**
  * Several keys: those that begin with `prefix`, or those in [start, end) in byte order; without an `end`, all from

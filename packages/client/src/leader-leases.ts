@@ -2,9 +2,9 @@ import { LEASE_MARGIN_PERCENT, LEASE_MARGIN_PERCENT_MAX, RaftKvError } from "@ra
 import type { LeaderLeases as LeaderLeasesStatus } from "@raftkv/protocol";
 import type { Call } from "./calls/call.js";
 import { LeaderLeasesSetCall, LeaderLeasesShowCall } from "./calls/member-calls.js";
-import { NO_OPTIONS, OptionNames } from "./option-names.js";
-import { REQUEST_NAMES } from "./options.js";
-import type { RequestOptions } from "./options.js";
+import { NO_OPTIONS, OptionNames } from "./options/option-names.js";
+import { REQUEST_NAMES } from "./options/options.js";
+import type { RequestOptions } from "./options/options.js";
 
 export { LEASE_MARGIN_PERCENT, LEASE_MARGIN_PERCENT_MAX } from "@raftkv/protocol";
 export type { LeaderLeaseSettings, LeaderLeases as LeaderLeasesStatus } from "@raftkv/protocol";

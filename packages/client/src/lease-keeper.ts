@@ -5,8 +5,8 @@ import { leaseGrantCall, leaseKeepAliveCall, leaseRevokeCall } from "./calls/rar
 import type { Dispatcher } from "./requests/dispatcher.js";
 import { Lease, toMarginPercent } from "./lease.js";
 import type { AttachOptions, Granted, LeaseOptions } from "./lease.js";
-import { toCallback, toMilliseconds, toSignal, toTtlMs } from "./options.js";
-import type { RequestOptions } from "./options.js";
+import { toCallback, toMilliseconds, toSignal, toTtlMs } from "./options/options.js";
+import type { RequestOptions } from "./options/options.js";
 import { closedError, unknownOutcome } from "./requests/outcome.js";
 
 /** Fewer than a cluster takes in one request by default. */

@@ -3,9 +3,9 @@ import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 import type { LeaseKeeper } from "./lease-keeper.js";
 import { callListener } from "./watch/listener.js";
-import { NO_OPTIONS } from "./option-names.js";
-import { HOLDER_OPTIONS } from "./options.js";
-import type { RequestOptions } from "./options.js";
+import { NO_OPTIONS } from "./options/option-names.js";
+import { HOLDER_OPTIONS } from "./options/options.js";
+import type { RequestOptions } from "./options/options.js";
 
 /** Leases, locks and elections all take this option. */
 export interface MarginOption {

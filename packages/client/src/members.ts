@@ -3,9 +3,9 @@ import { RaftKvError } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import type { Call } from "./calls/call.js";
 import { LeaderTransferCall, MemberChangeCall, MemberListCall } from "./calls/member-calls.js";
-import { NO_OPTIONS, OptionNames } from "./option-names.js";
-import { REQUEST_NAMES, isLinearizable, toText } from "./options.js";
-import type { GetOptions, RequestOptions } from "./options.js";
+import { NO_OPTIONS, OptionNames } from "./options/option-names.js";
+import { REQUEST_NAMES, isLinearizable, toText } from "./options/options.js";
+import type { GetOptions, RequestOptions } from "./options/options.js";
 
 export interface AddMemberOptions extends RequestOptions {
   /** Where the other members reach it, `host:port`. */

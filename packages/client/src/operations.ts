@@ -6,9 +6,9 @@ import { checkKeysAndOptions, checkRangeFields, toKeyRange } from "./key-range.j
 import type { CheckedRange, Range } from "./key-range.js";
 import type { KeyValue } from "./key-value.js";
 import type { Lease } from "./lease.js";
-import { NO_OPTIONS, OptionNames } from "./option-names.js";
-import type { NamesOf } from "./option-names.js";
-import { OF_LISTINGS, OF_WRITES, toCount } from "./options.js";
+import { NO_OPTIONS, OptionNames } from "./options/option-names.js";
+import type { NamesOf } from "./options/option-names.js";
+import { OF_LISTINGS, OF_WRITES, toCount } from "./options/options.js";
 
 /** One operation of a transaction or of an appender's batch. Made by `put`, `get` and `del`. */
 export interface Operation<K extends Bytes = Bytes> {

@@ -10,7 +10,7 @@ import type { Range } from "./key-range.js";
 import type { KeyValue } from "./key-value.js";
 import { SELECTION_NAMES, toSelection } from "./operations.js";
 import type { Selection } from "./operations.js";
-import { OptionNames } from "./option-names.js";
+import { OptionNames } from "./options/option-names.js";
 import {
   GET_NAMES,
   OF_LISTINGS,
@@ -19,8 +19,8 @@ import {
   toCount,
   toMilliseconds,
   toSignal,
-} from "./options.js";
-import type { GetOptions, Settings } from "./options.js";
+} from "./options/options.js";
+import type { GetOptions, Settings } from "./options/options.js";
 import type { Requests } from "./requests/requests.js";
 
 const BEHIND_MS = { first: 10, last: 200 };

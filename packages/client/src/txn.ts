@@ -3,9 +3,9 @@ import type { Compare, NestedTxn } from "@raftkv/protocol";
 import type { Bytes } from "./bytes.js";
 import { checkOperation } from "./operations.js";
 import type { Operation, OperationResult, Transaction } from "./operations.js";
-import { NO_OPTIONS } from "./option-names.js";
-import { REQUEST_OPTIONS } from "./options.js";
-import type { RequestOptions } from "./options.js";
+import { NO_OPTIONS } from "./options/option-names.js";
+import { REQUEST_OPTIONS } from "./options/options.js";
+import type { RequestOptions } from "./options/options.js";
 
 /** What became of a transaction. */
 export interface TxnResult<K extends Bytes = Bytes> {

@@ -3,9 +3,9 @@ import { takeTurn, tryTurn } from "./candidate.js";
 import type { Candidacy } from "./candidate.js";
 import type { RecipeClient } from "./recipe-client.js";
 import type { MarginOption } from "../lease.js";
-import { NO_OPTIONS, OptionNames } from "../option-names.js";
-import { HOLDER_OPTIONS, REQUEST_NAMES } from "../options.js";
-import type { RequestOptions } from "../options.js";
+import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
+import { HOLDER_OPTIONS, REQUEST_NAMES } from "../options/options.js";
+import type { RequestOptions } from "../options/options.js";
 import { Queue, giveUp } from "./queue.js";
 import type { Place } from "./queue.js";
 

@@ -1,8 +1,8 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
-import { toMilliseconds, toSignal } from "../options.js";
-import type { RequestOptions } from "../options.js";
+import { toMilliseconds, toSignal } from "../options/options.js";
+import type { RequestOptions } from "../options/options.js";
 
 /**
  * Waits for a promise no longer than the options allow. The work behind the promise goes on in any case.

@@ -5,8 +5,8 @@ import { backoffMs } from "../requests/backoff.js";
 import type { RecipeClient } from "./recipe-client.js";
 import type { KeyValue } from "../key-value.js";
 import type { Lease } from "../lease.js";
-import { toText } from "../options.js";
-import type { RequestOptions } from "../options.js";
+import { toText } from "../options/options.js";
+import type { RequestOptions } from "../options/options.js";
 import type { RangeOptions } from "../range-query.js";
 
 /** Hexadecimal digits of a lease in the key of a place: enough for each up to 2^53. */

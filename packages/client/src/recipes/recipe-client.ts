@@ -2,7 +2,7 @@ import type { Bytes, KindOf } from "../bytes.js";
 import type { Range } from "../key-range.js";
 import type { KeyValue } from "../key-value.js";
 import type { AttachOptions, Lease, LeaseOptions } from "../lease.js";
-import type { GetOptions } from "../options.js";
+import type { GetOptions } from "../options/options.js";
 import type { RangeOptions, RangeResult } from "../range-query.js";
 import type { Txn } from "../txn.js";
 import type { Watch, WatchOptions } from "../watch/watch.js";

@@ -6,8 +6,8 @@ import { KeyValue } from "../key-value.js";
 import type { Lease } from "../lease.js";
 import { compare, del, get, put, toLeaseId } from "../operations.js";
 import type { Operation } from "../operations.js";
-import { NO_OPTIONS, OptionNames } from "../option-names.js";
-import type { RequestOptions } from "../options.js";
+import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
+import type { RequestOptions } from "../options/options.js";
 import type { TxnResult } from "../txn.js";
 
 type StmPutFields = NonNullable<Parameters<Stm["put"]>[2]>;

@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
-import type { RequestOptions } from "../options.js";
+import type { RequestOptions } from "../options/options.js";
 import { closedError } from "../requests/outcome.js";
 import { whenAborted } from "../requests/when-aborted.js";
 import type { KeyTurns, Turn } from "./key-turns.js";

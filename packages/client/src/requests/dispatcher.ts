@@ -5,7 +5,7 @@ import { brokenError } from "./chain.js";
 import type { Chain } from "./chain.js";
 import type { Connection } from "../transport/connection.js";
 import type { LeaderFinder } from "../transport/leader-finder.js";
-import type { Settings } from "../options.js";
+import type { Settings } from "../options/options.js";
 import { closedError, expired, unknownOutcome } from "./outcome.js";
 import { PendingRequest, isRefusal, refusalError } from "./pending-request.js";
 import { afterRefusal } from "./retry.js";

@@ -5,7 +5,7 @@ import { Connection } from "./connection.js";
 import type { LeaderFinderOwner } from "./leader-finder-owner.js";
 import { LeaderFinder } from "./leader-finder.js";
 import { LeaseKeeper } from "../lease-keeper.js";
-import type { Settings } from "../options.js";
+import type { Settings } from "../options/options.js";
 import { unavailable } from "../requests/outcome.js";
 import { WatchSet } from "../watch/watch-set.js";
 

@@ -6,7 +6,7 @@ import type { TopologyListener } from "./connection-listeners.js";
 import type { Connection } from "./connection.js";
 import { Endpoints } from "./endpoints.js";
 import { splitAddress } from "./endpoint-list.js";
-import type { Settings } from "../options.js";
+import type { Settings } from "../options/options.js";
 
 /** Begins a connection. Its replies go to the requester, whom the pool does not know. */
 export type Dial = (address: string, clusterId: string | null, topology: TopologyListener) => Connection;

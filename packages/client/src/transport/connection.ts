@@ -22,7 +22,7 @@ import type { Timer } from "@raftkv/protocol/timers";
 import type { RawData } from "ws";
 import type { Requester, TopologyListener } from "./connection-listeners.js";
 import { closeErrorOf, dialErrorOf, refusedUpgrade, unfitRuntime } from "./dial-errors.js";
-import type { Settings } from "../options.js";
+import type { Settings } from "../options/options.js";
 import type { PendingRequest } from "../requests/pending-request.js";
 import type { Session } from "../requests/session.js";
 import { SilenceDetector } from "./silence-detector.js";

@@ -14,7 +14,7 @@ import { ConnectionPool } from "./connection-pool.js";
 import type { ConnectionPoolOwner, Dial } from "./connection-pool.js";
 import type { Connection } from "./connection.js";
 import type { LeaderFinderOwner } from "./leader-finder-owner.js";
-import type { Settings } from "../options.js";
+import type { Settings } from "../options/options.js";
 import { OtherClusters } from "./other-clusters.js";
 import { wantedWaitMs } from "../requests/retry.js";
 

@@ -3,7 +3,7 @@ import type { EndpointReport } from "@raftkv/protocol";
 import type { ConnectionPool } from "./connection-pool.js";
 import type { Endpoint } from "./endpoints.js";
 import { callListener } from "../watch/listener.js";
-import type { Settings } from "../options.js";
+import type { Settings } from "../options/options.js";
 
 /**
  * Says what it means that endpoints lead to nodes of other clusters (R25). When some do, the list is wrong. When all do,

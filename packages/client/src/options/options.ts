@@ -1,10 +1,10 @@
 import { DEADLINE_MS_MAX, RaftKvError, TTL_MS_MAX } from "@raftkv/protocol";
 import type { RouteChange } from "@raftkv/protocol";
-import { toBytes } from "./bytes.js";
+import { toBytes } from "../bytes.js";
 import { OptionNames } from "./option-names.js";
 import type { NamesOf } from "./option-names.js";
-import { toDialSettings } from "./transport/dial-options.js";
-import type { SecureDial, TlsOptions } from "./transport/tls-options.js";
+import { toDialSettings } from "../transport/dial-options.js";
+import type { SecureDial, TlsOptions } from "../transport/tls-options.js";
 
 export interface ConnectOptions {
   /**

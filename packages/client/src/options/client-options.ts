@@ -1,12 +1,12 @@
-import type { AppenderOptions } from "./appender.js";
-import type { AttachOptions, LeaseOptions } from "./lease.js";
-import { PUT_NAMES } from "./operations.js";
-import type { PutFields } from "./operations.js";
+import type { AppenderOptions } from "../appender.js";
+import type { AttachOptions, LeaseOptions } from "../lease.js";
+import { PUT_NAMES } from "../operations.js";
+import type { PutFields } from "../operations.js";
 import { OptionNames } from "./option-names.js";
 import type { NamesOf } from "./option-names.js";
 import { GET_NAMES, OF_LISTINGS, OF_WRITES, REQUEST_NAMES } from "./options.js";
 import type { DeleteOptions, GetOptions, RequestOptions } from "./options.js";
-import type { WatchOptions } from "./watch/watch.js";
+import type { WatchOptions } from "../watch/watch.js";
 
 // These are the options of the calls that `Client` checks itself. The recipes, ranges and members have their own lists.
 
