@@ -6,8 +6,14 @@ export interface Turn {
   blockedIn: number;
   /** Its holder keeps losing, so transactions without a turn must not write its keys. */
   isUrgent: boolean;
-  onGranted: (() => void) | null;
+  /** Its holder may run once before it is granted, to see whether it still needs the turn. It keeps its place. */
+  isInvited: boolean;
+  /** Called when it is granted or invited. */
+  wake: (() => void) | null;
 }
+
+/** An unused turn invites this many waiters at a key. Their number then doubles with each run, and needless runs stay few. */
+const INVITED_PER_KEY = 2;
 
 /** The turns at one key. Those in front are either one writer or any number of readers. */
 class Line {
@@ -35,7 +41,7 @@ export class KeyTurns {
   readonly #lines = new Map<string, Line>();
 
   join(keys: ReadonlyMap<string, boolean>): Turn {
-    const turn: Turn = { keys, blockedIn: 0, isUrgent: false, onGranted: null };
+    const turn: Turn = { keys, blockedIn: 0, isUrgent: false, isInvited: false, wake: null };
     for (const [name, isWriter] of keys) {
       const line = this.#lines.get(name) ?? new Line();
       this.#lines.set(name, line);
@@ -55,10 +61,33 @@ export class KeyTurns {
         if (!line.admit(next, next.keys.get(name) === true)) break;
         line.behind.delete(next);
         next.blockedIn -= 1;
-        if (next.blockedIn === 0) next.onGranted?.();
+        if (next.blockedIn === 0) next.wake?.();
       }
       if (line.front.size === 0) this.#lines.delete(name);
     }
+  }
+
+  /**
+   * Invites waiters at the keys that `turn` was to write and did not. They have probably lost their reason to write too, as
+   * when a key is created once or a stock is sold out, and would otherwise run one after the other for nothing.
+   * @param used are the keys of the last run, in the form of `Turn.keys`.
+   */
+  inviteBehind(turn: Turn, used: ReadonlyMap<string, boolean>): void {
+    for (const [name, isWriter] of turn.keys) {
+      if (!isWriter || used.get(name) === true) continue;
+      let left = INVITED_PER_KEY;
+      for (const next of this.#lines.get(name)?.behind ?? []) {
+        if (next === turn || next.isInvited) continue;
+        next.isInvited = true;
+        next.wake?.();
+        left -= 1;
+        if (left === 0) break;
+      }
+    }
+  }
+
+  isInFront(turn: Turn, name: string): boolean {
+    return this.#lines.get(name)?.front.has(turn) === true;
   }
 
   /** Gives the turns that are in front in the lines of this one. */

@@ -74,6 +74,11 @@ export class Attempt implements Stm {
     return new Map(names.map((name) => [prefix + name, this.#writes.has(name)]));
   }
 
+  /** Gives the names of the keys that were both read and written, behind `prefix`. */
+  updatedKeys(prefix: string): string[] {
+    return [...this.#writes.keys()].filter((name) => this.#reads.has(name)).map((name) => prefix + name);
+  }
+
   async get<K extends Bytes>(key: K): Promise<KeyValue<KindOf<K>> | null> {
     const name = this.#nameOf(key);
     const written = this.#writes.get(name);

@@ -90,8 +90,14 @@ class Contender {
         this.#signal?.throwIfAborted();
         const startedMs = performance.now();
         const attempt = new Attempt(client, () => this.#requestOptions(readMsMin));
-        const done = await this.#limitTurn(attempt.run(body));
-        if (done !== null && (await this.#commit(attempt))) return done.result;
+        const done = await this.#limitTurn(attempt.run(body)).catch((error: unknown) => {
+          this.#inviteBehind(null);
+          throw error;
+        });
+        if (done !== null && (await this.#commit(attempt))) {
+          this.#inviteBehind(attempt);
+          return done.result;
+        }
         this.#runMs = Math.max(1, performance.now() - startedMs);
         this.#losses += 1;
         await this.#awaitNextRun(attempt.keys(prefix));
@@ -130,7 +136,11 @@ class Contender {
   /** Resolves with false when nothing was written. An error of the commit passes unchanged, OUTCOME_UNKNOWN above all. */
   async #commit(attempt: Attempt): Promise<boolean> {
     const { prefix, requestTimeoutMs, turns } = this.#context;
-    // Only a first run gives way, and only if it has the time to wait.
+    const turn = this.#turn;
+    // An invited run must not spoil the runs of those whose turn it is.
+    const isEarly = turn !== null && turn.blockedIn > 0;
+    if (isEarly && !attempt.updatedKeys(prefix).every((name) => turns.isInFront(turn, name))) return false;
+    // Otherwise only a first run gives way, and only if it has the time to wait.
     const mayGiveWay = this.#losses === 0 && attempt.hasRead && this.#leftMs > this.#timeoutMs / 2;
     if (mayGiveWay && turns.isClaimed(attempt.keys(prefix))) return false;
     const overdueMs = Math.max(COMMIT_MS_MIN, OVERDUE_FACTOR * this.#runMs);
@@ -139,13 +149,9 @@ class Contender {
 
   /** @throws {RaftKvError} TIMEOUT: no time is left for another run. Every run so far is known to have written nothing. */
   async #awaitNextRun(keys: ReadonlyMap<string, boolean>): Promise<void> {
-    if (this.#turn !== null) {
-      this.#lossesInTurn += 1;
-      // Others may write its keys while it pauses.
-      this.#turn.isUrgent = false;
-    }
-    if (this.#lossesInTurn >= LOSSES_IN_TURN_MAX) this.#leave();
-    await this.#wait(Math.random() * this.#pauseMsMax(), null);
+    // An invited run met only the transactions of this client, so it goes back to its place without a pause.
+    if (this.#turn?.isInvited === true) this.#turn.isInvited = false;
+    else await this.#pause();
     this.#turn ??= this.#context.turns.join(keys);
     this.#turn.isUrgent = this.#losses >= URGENT_LOSSES;
     const mayRun = await this.#awaitTurn(this.#turn);
@@ -153,6 +159,16 @@ class Contender {
     const lost = this.#losses === 1 ? "once" : `${this.#losses} times`;
     const message = `the transaction lost its keys to others ${lost}, and its ${this.#timeoutMs} ms allow no further run: nothing was written`;
     throw new RaftKvError("TIMEOUT", message);
+  }
+
+  async #pause(): Promise<void> {
+    if (this.#turn !== null) {
+      this.#lossesInTurn += 1;
+      // Others may write its keys while it pauses.
+      this.#turn.isUrgent = false;
+    }
+    if (this.#lossesInTurn >= LOSSES_IN_TURN_MAX) this.#leave();
+    await this.#wait(Math.random() * this.#pauseMsMax(), null);
   }
 
   #pauseMsMax(): number {
@@ -167,17 +183,17 @@ class Contender {
     const { turns } = this.#context;
     const before = new Set(turns.inFrontOf(turn));
     await this.#wait(this.#spareMs / 2, turn);
-    if (turn.blockedIn === 0) return true;
+    if (turn.blockedIn === 0 || turn.isInvited) return true;
     // The lines stood still for half of the time. Their holders may have far more time than this transaction has.
     if (turns.inFrontOf(turn).every((other) => before.has(other))) {
       this.#leave();
       return true;
     }
     await this.#wait(this.#spareMs, turn);
-    return turn.blockedIn === 0;
+    return turn.blockedIn === 0 || turn.isInvited;
   }
 
-  /** Waits for `ms`, or until `turn` is granted. @throws {RaftKvError} CLOSED. Or the signal's reason. */
+  /** Waits for `ms`, or until `turn` is granted or invited. @throws {RaftKvError} CLOSED. Or the signal's reason. */
   async #wait(ms: number, turn: Turn | null): Promise<void> {
     const { closed } = this.#context;
     const signals = this.#signal === null ? [closed] : [closed, this.#signal];
@@ -190,11 +206,17 @@ class Contender {
         };
         const timer = setTimeout(wake, ms);
         const listening = signals.map((signal) => whenAborted(signal, wake));
-        if (turn !== null) turn.onGranted = wake;
+        if (turn !== null) turn.wake = wake;
       });
     }
     this.#signal?.throwIfAborted();
     if (closed.aborted) throw closedError();
+  }
+
+  /** @param last is the run that ended the transaction; null if its body threw, and so wrote nothing. */
+  #inviteBehind(last: Attempt | null): void {
+    const { prefix, turns } = this.#context;
+    if (this.#turn !== null) turns.inviteBehind(this.#turn, last?.keys(prefix) ?? new Map());
   }
 
   #leave(): void {

@@ -134,6 +134,53 @@ describe("client.stm under contention", () => {
     expect(await numberAt("k")).to.equal(1);
   });
 
+  describe("when the losers no longer write the key that they lost", () => {
+    const { random } = Math;
+    // Without their random pause all losers stand in line before the first has run again.
+    beforeEach(() => void (Math.random = () => 0));
+    afterEach(() => void (Math.random = random));
+
+    const endings: Record<string, (tx: Stm, at: number) => unknown> = {
+      "write nothing": () => {},
+      "put a key of their own": (tx, at) => tx.put(`own/${at}`, "v"),
+      "raise a key of their own": (tx, at) => add(tx, `own/${at}`),
+      throw: (tx) => (tx.put("k", "late"), Promise.reject(new Error("sold out"))),
+    };
+    for (const [name, end] of Object.entries(endings)) {
+      it(`those that ${name} run side by side, not one after the other`, async () => {
+        const running = { now: 0, most: 0 };
+        const claim = (at: number): Promise<unknown> =>
+          client.stm(async (tx) => {
+            runs += 1;
+            running.now += 1;
+            const isTaken = (await tx.get("k")) !== null;
+            if (isTaken) running.most = Math.max(running.most, running.now);
+            running.now -= 1;
+            if (!isTaken) tx.put("k", "mine");
+            if (isTaken || name !== "throw") await end(tx, at);
+          });
+        const outcomes = await Promise.allSettled(times(60, claim));
+        expect(outcomes.filter(({ status }) => status === "fulfilled")).to.have.length(
+          name === "throw" ? 1 : 60,
+        );
+        expect((await client.get("k"))?.version).to.equal(1);
+        expect(running.most).to.be.at.least(8);
+        expect(runs).to.be.at.most(120);
+      });
+    }
+
+    it("those that still write it keep to their turns", async () => {
+      const sometimes = (at: number): Promise<void> =>
+        client.stm(async (tx) => {
+          runs += 1;
+          if ((await tx.get("k")) === null || at % 2 === 0) await add(tx, "k");
+        });
+      await Promise.all(times(60, sometimes));
+      expect(await numberAt("k")).to.equal(30);
+      expect(runs).to.be.at.most(4 * 60);
+    });
+  });
+
   describe("behind a turn whose commit gets no answer", () => {
     let holder: Promise<void>;
 
