@@ -3,6 +3,7 @@ import type { KeyRange } from "@raftkv/protocol";
 import { isBytes, toBytes } from "./bytes.js";
 import type { Bytes } from "./bytes.js";
 import { nearestName } from "./options/nearest-name.js";
+import { RANGE_FIELDS } from "./options/option-names.js";
 import type { OptionNames } from "./options/option-names.js";
 
 /**
@@ -12,10 +13,6 @@ import type { OptionNames } from "./options/option-names.js";
 export type Range<K extends Bytes = Bytes> =
   | { readonly prefix: K }
   | { readonly start: K; readonly end?: Bytes | null };
-
-type RangeField = keyof Extract<Range, { prefix: unknown }> | keyof Extract<Range, { start: unknown }>;
-
-const RANGE_FIELDS = Object.keys({ prefix: true, start: true, end: true } satisfies Record<RangeField, true>);
 
 /** A range as it was checked. */
 export interface CheckedRange {

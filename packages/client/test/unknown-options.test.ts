@@ -123,6 +123,8 @@ describe("the names of options", () => {
       [() => client.getRange(js({ ...USERS, order: "descending" })), "belongs in the options of getRange()"],
       [() => client.get("user/", js({ prefix: true })), "{ prefix } in the place of the key"],
       [() => client.watch("user/", js({ prefix: "user/" })), "{ prefix } in the place of the key"],
+      [() => client.delete({ prefix: "" }, js(USERS)), "{ prefix } in the place of the key"],
+      [() => client.delete({ start: "user/" }, js({ start: "user/", end: "user0" })), 'no option "end"'],
       [() => client.election("e").campaign("me", js({ ttlSeconds: 2 })), "election() takes it"],
       [() => client.put("k", "v", js(60)), "are a number"],
       [() => client.put("k", "v", js(null)), "are null"],
@@ -183,6 +185,11 @@ describe("the names of options", () => {
     const query = { ...USERS, limit: 1 };
     expect((await client.getRange(query, query)).entries).to.have.length(1);
     expect(await client.count(query)).to.equal(2);
+    expect((await client.getRange({ prefix: query.prefix }, query)).entries).to.have.length(1);
+    const span = { start: Buffer.from("user/"), end: Buffer.from("user0"), limit: 1 };
+    expect(await client.count({ start: span.start, end: span.end }, js(span))).to.equal(2);
+    const feed = { ...USERS, fromRevision: 1 };
+    await client.watch({ prefix: feed.prefix }, feed).started;
     const [route] = (await client.catalog()).routes;
     expect(await client.count(js(route))).to.equal(5);
     await client

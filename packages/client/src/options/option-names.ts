@@ -10,6 +10,9 @@ export type NamesOf<Options> = { readonly [Name in keyof Options]-?: true };
 /** Programs give one object with these to many calls. A call that has no use for them lets them pass. */
 const SHARED_BY_ALL = ["timeoutMs", "signal", "consistency"];
 
+/** The fields of a `Range`. */
+export const RANGE_FIELDS = ["prefix", "start", "end"];
+
 /** What a call lets pass beside its own options. */
 interface Leniency {
   /** Options of related calls. They may come in a shared object, and nobody can expect them to change this call. */
@@ -62,9 +65,10 @@ export class OptionNames<Options extends object> {
   #checkUnknown(call: string, options: object, name: string, subject: unknown): void {
     const value: unknown = Reflect.get(options, name);
     if (value === undefined || value === null || name in Object.prototype) return;
+    // The range may have been taken from the options: `getRange({ prefix: query.prefix }, query)`.
+    if (RANGE_FIELDS.includes(name) && Reflect.get(Object(subject), name) === value) return;
     // Users of etcdctl write `get("user/", { prefix: true })`.
-    const isMisplacedPrefix = name === "prefix" && options !== subject;
-    const mayBeOwnField = !isMisplacedPrefix && this.#isRecord(options, subject);
+    const mayBeOwnField = name !== "prefix" && this.#isRecord(options, subject);
     if (mayBeOwnField && mistakenName(name, this.names) === null) return;
     throw new RaftKvError("INVALID_ARGUMENT", `${call}() has no option "${name}": ${this.#advice(name)}`);
   }
