@@ -52,8 +52,8 @@ export class KeyValue<K extends Bytes = Bytes> {
     return toText(this.value);
   }
 
-  /** `JSON.stringify` calls this. */
-  toJSON(): KeyValueJson {
+  /** `JSON.stringify` calls this. It is always there, and optional only so that a hand-written fake has this type too. */
+  toJSON?(): KeyValueJson {
     const [key, keyBase64] = textOrBase64(this.key);
     const [value, valueBase64] = textOrBase64(this.value);
     const { createRevision, lease, modRevision, version } = this;

@@ -71,6 +71,12 @@ describe("a KeyValue", () => {
     }
   });
 
+  it("may be written by hand without toJSON, as the fakes in a program's tests are", () => {
+    // The compiler makes this test: the build fails if the type demands more.
+    const fake: KeyValue<string> = { key: "k", value: viewOf("v"), ...FACTS, text: () => "v" };
+    expect(jsonOf(new KeyValue(fake.key, fake.value, fake))).to.include({ key: "k", value: fake.text() });
+  });
+
   it("spreads, clones and compares as its six fields", () => {
     const kv = new KeyValue("k", viewOf("v"), FACTS);
     const fields = { key: "k", value: new Uint8Array([0x76]), ...FACTS };

@@ -99,7 +99,7 @@ describe("arguments from another vm context, as under Jest", () => {
     const client = await (await fakeCluster()).connect();
     const key: Uint8Array = foreign("new Uint8Array([0, 107, 0]).subarray(1, 2)");
     await client.put(key, foreign("new Uint8Array([118])"), foreign("({ timeoutMs: 30000 })"));
-    expect((await client.get(key))?.toJSON()).to.include({ key: "k", value: "v" });
+    expect((await client.get(key))?.toJSON?.()).to.include({ key: "k", value: "v" });
     expect(await client.count({ prefix: key })).to.equal(1);
     await client.stm(async (tx) => tx.put("copy", (await tx.get(key))?.value ?? ""));
     const { succeeded } = await client
