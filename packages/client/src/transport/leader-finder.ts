@@ -121,7 +121,8 @@ export class LeaderFinder implements ConnectionPoolOwner {
     const leader = this.#leaderConnection();
     if (home !== null && home.mayAsk && (leader === null || !home.isLeaderless)) return home;
     if (leader !== null) return leader.mayAsk ? leader : null;
-    if (this.#leader !== null && this.#pool.has(this.#leader.address)) return null; // No reachable leader is known. Any other node refuses with a hint, which costs one round trip.
+    if (this.#leader !== null && this.#pool.has(this.#leader.address)) return null; // being dialled
+    // No reachable leader is known. Any other node refuses with a hint, which costs one round trip.
     const current = this.#pool.firstOpen((connection) => connection.mayAsk && !connection.isSuperseded);
     return current ?? (this.#leader === null ? this.#pool.firstOpen((one) => one.mayAsk) : null);
   }
