@@ -18,16 +18,16 @@ export const TOOL_RUNS = [
   "packages/raft/dist-test/sim/real-log.test.js",
   "packages/raft/dist-test/sim/simulation.test.js",
   "scripts/mutants.test.mjs",
-  "tests/jepsen-lite/dist/exactly-once.test.js",
-  "tests/jepsen-lite/dist/group-commit.test.js",
-  "tests/jepsen-lite/dist/hostile.test.js",
+  "tests/jepsen-lite/dist/exactly-once/exactly-once.test.js",
+  "tests/jepsen-lite/dist/group-commit/group-commit.test.js",
+  "tests/jepsen-lite/dist/hostile/hostile.test.js",
   "tests/jepsen-lite/dist/members/show.test.js",
   "tests/jepsen-lite/dist/power-loss/catalog.test.js",
   "tests/jepsen-lite/dist/power-loss/coverage.test.js",
   "tests/jepsen-lite/dist/power-loss/run.test.js",
   "tests/jepsen-lite/dist/run/run.test.js",
-  "tests/jepsen-lite/dist/snapshot.test.js",
-  "tests/jepsen-lite/dist/sync-order.test.js",
+  "tests/jepsen-lite/dist/snapshot/snapshot.test.js",
+  "tests/jepsen-lite/dist/sync-order/sync-order.test.js",
 ];
 
 /** `packages/raft/test/core/election.test.ts` -> the file that mocha can run. */

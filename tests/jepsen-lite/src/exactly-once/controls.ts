@@ -1,4 +1,4 @@
-import type { Patch } from "../power-loss/patches.js";
+import type { Patch } from "../harness/patches.js";
 
 const SESSIONS = new URL("state/sessions.js", import.meta.resolve("@raftkv/fsm")).href;
 

@@ -1,7 +1,7 @@
 import { put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { until } from "../harness/until.js";
-import { Random } from "../power-loss/random.js";
+import { Random } from "../harness/random.js";
 import type { Control } from "./controls.js";
 import { LossyCluster } from "./lossy-cluster.js";
 

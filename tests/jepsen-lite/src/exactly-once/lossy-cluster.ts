@@ -7,7 +7,7 @@ import { LossyLink } from "../harness/lossy-link.js";
 import type { Fate } from "../harness/lossy-link.js";
 import { NodeProcesses } from "../harness/node-processes.js";
 import { until } from "../harness/until.js";
-import { patchedEnv } from "../power-loss/patches.js";
+import { patchedEnv } from "../harness/patches.js";
 import { CONTROLS } from "./controls.js";
 import type { Control } from "./controls.js";
 

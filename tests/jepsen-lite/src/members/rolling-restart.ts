@@ -1,5 +1,5 @@
 import { until } from "../harness/until.js";
-import type { Random } from "../power-loss/random.js";
+import type { Random } from "../harness/random.js";
 import type { Scene } from "./show.js";
 
 export const THREE = ["n1", "n2", "n3"];

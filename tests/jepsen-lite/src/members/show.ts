@@ -2,7 +2,7 @@ import { monitorEventLoopDelay } from "node:perf_hooks";
 import type { Operation } from "@raftkv/checker";
 import { RaftKvError, connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { Random } from "../power-loss/random.js";
+import { Random } from "../harness/random.js";
 import { Load } from "../run/load.js";
 import { WORKLOADS } from "../run/workloads/all.js";
 import type { Stage, Workload } from "../run/workloads/workload.js";

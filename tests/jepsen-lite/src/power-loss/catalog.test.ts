@@ -9,9 +9,9 @@ import { NodeProcesses } from "../harness/node-processes.js";
 import { until } from "../harness/until.js";
 import { compileShim } from "./compile.js";
 import { PowerLossDisk } from "./disk.js";
-import { patchedEnv } from "./patches.js";
-import type { Patch } from "./patches.js";
-import { Random } from "./random.js";
+import { patchedEnv } from "../harness/patches.js";
+import type { Patch } from "../harness/patches.js";
+import { Random } from "../harness/random.js";
 
 /** A node goes no further once the bootstrap's promise has resolved, and says so. */
 const STOP_BEHIND_BOOTSTRAP: Patch = {

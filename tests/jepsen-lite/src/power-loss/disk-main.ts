@@ -6,7 +6,7 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { compileShim } from "./compile.js";
 import { PowerLossDisk, PowerLossError } from "./disk.js";
-import { Random } from "./random.js";
+import { Random } from "../harness/random.js";
 
 const USAGE = `usage: npm run power-loss:disk -- run DIR -- COMMAND [ARGUMENTS]
        npm run power-loss:disk -- cut DIR [--seed S]

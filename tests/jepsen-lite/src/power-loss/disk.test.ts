@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { compileShim } from "./compile.js";
 import { PowerLossDisk, PowerLossError } from "./disk.js";
-import { Random } from "./random.js";
+import { Random } from "../harness/random.js";
 
 /** What every program below begins with. */
 const PRELUDE = `

@@ -6,7 +6,7 @@ import { SingleBar } from "cli-progress";
 import { compileShim } from "./compile.js";
 import { USAGE, UsageError, parseOptions } from "./options.js";
 import type { Options } from "./options.js";
-import { PatchError } from "./patches.js";
+import { PatchError } from "../harness/patches.js";
 import { run } from "./run.js";
 import type { RoundReport } from "./run.js";
 

@@ -7,7 +7,7 @@ import type { Ended } from "../harness/node-processes.js";
 import { until } from "../harness/until.js";
 import { PowerLossDisk } from "./disk.js";
 import type { CutOptions } from "./disk.js";
-import type { Random } from "./random.js";
+import type { Random } from "../harness/random.js";
 
 /** A node that shows the hash of all that it holds at an applied index. */
 export interface HashedStatus extends NodeStatus {

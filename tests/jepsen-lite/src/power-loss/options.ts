@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
-import { CONTROLS } from "./patches.js";
-import type { Control } from "./patches.js";
+import { CONTROLS } from "../harness/patches.js";
+import type { Control } from "../harness/patches.js";
 import type { Mode } from "./run.js";
 
 const ROUNDS_MAX = 100_000;

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { compileShim } from "./compile.js";
-import type { Control } from "./patches.js";
+import type { Control } from "../harness/patches.js";
 import { run } from "./run.js";
 import type { Mode, RoundReport } from "./run.js";
 

@@ -2,9 +2,9 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { Life } from "./life.js";
 import { NodeFailure } from "./nodes.js";
-import { CONTROLS, MEMTABLE_BYTES, memtablePatch, patchedEnv } from "./patches.js";
-import type { Control, Patch } from "./patches.js";
-import { Random } from "./random.js";
+import { CONTROLS, MEMTABLE_BYTES, memtablePatch, patchedEnv } from "../harness/patches.js";
+import type { Control, Patch } from "../harness/patches.js";
+import { Random } from "../harness/random.js";
 
 /** After so many cuts a cluster ends, and the next begins with other settings. */
 const ROUNDS_OF_A_LIFE = 20;

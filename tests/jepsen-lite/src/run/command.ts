@@ -2,14 +2,14 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { formatHistory, summarize } from "@raftkv/checker";
 import { renderReport } from "../report/page.js";
-import { describeEffects } from "./effects.js";
+import { describeEffects } from "./faults/effects.js";
 import { NODES, record } from "./run.js";
 import type { Recorded } from "./run.js";
 import { commandOf } from "./options.js";
 import type { RunArguments } from "./options.js";
-import { describeRefusals } from "./refusals.js";
-import { judgeRun } from "./verdict.js";
-import type { Judged, RunVerdict } from "./verdict.js";
+import { describeRefusals } from "./verdict/refusals.js";
+import { judgeRun } from "./verdict/verdict.js";
+import type { Judged, RunVerdict } from "./verdict/verdict.js";
 
 /** A contract with scripts. */
 export const RUN_EXIT = { kept: 0, broken: 1 } as const;

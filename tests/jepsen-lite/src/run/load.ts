@@ -3,8 +3,8 @@ import { HistoryRecorder } from "@raftkv/checker";
 import type { Answer, Invocation, Operation } from "@raftkv/checker";
 import { RaftKvError, connect } from "@raftkv/client";
 import type { Client, ConnectOptions } from "@raftkv/client";
-import type { Random } from "../power-loss/random.js";
-import { Deadlines } from "./deadlines.js";
+import type { Random } from "../harness/random.js";
+import { Deadlines } from "./verdict/deadlines.js";
 
 /** The clients' deadline: short enough that faults leave outcomes unknown. */
 export const TIMEOUT_MS = 3_000;

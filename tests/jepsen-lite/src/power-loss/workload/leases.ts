@@ -11,7 +11,7 @@ import {
 import type { Reply } from "@raftkv/protocol";
 import type { Client } from "@raftkv/client";
 import { until } from "../../harness/until.js";
-import type { Random } from "../random.js";
+import type { Random } from "../../harness/random.js";
 import type { Generator, Load, Reach } from "./generator.js";
 import type { Wire } from "./wire.js";
 

@@ -2,8 +2,8 @@ import { expect } from "chai";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CONTROLS, MEMTABLE_BYTES, memtablePatch, patchedEnv } from "../../power-loss/patches.js";
-import type { Patch } from "../../power-loss/patches.js";
+import { CONTROLS, MEMTABLE_BYTES, memtablePatch, patchedEnv } from "../../harness/patches.js";
+import type { Patch } from "../../harness/patches.js";
 import { BROKEN_BUILDS } from "./controls.js";
 
 describe("what is broken on purpose", () => {

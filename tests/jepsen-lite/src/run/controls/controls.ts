@@ -1,7 +1,7 @@
-import { CONTROLS as DISK_CONTROLS, EARLY_LEASES } from "../../power-loss/patches.js";
-import type { Control, Patch } from "../../power-loss/patches.js";
+import { CONTROLS as DISK_CONTROLS, EARLY_LEASES } from "../../harness/patches.js";
+import type { Control, Patch } from "../../harness/patches.js";
 import type { Mode } from "../../power-loss/run.js";
-import type { RunVerdict } from "../verdict.js";
+import type { RunVerdict } from "../verdict/verdict.js";
 
 /** A way to break the product on purpose, and the run that must notice. */
 export interface BrokenBuild {
@@ -262,7 +262,7 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       kind: "jepsen",
       patches: [
         {
-          url: new URL("../link.js", import.meta.url).href,
+          url: new URL("../network/link.js", import.meta.url).href,
           original: "if (this.quality.cut)",
           replacement: "if (false)",
         },

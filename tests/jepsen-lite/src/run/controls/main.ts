@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { patchedEnv } from "../../power-loss/patches.js";
-import type { RunVerdict } from "../verdict.js";
+import { patchedEnv } from "../../harness/patches.js";
+import type { RunVerdict } from "../verdict/verdict.js";
 import { BROKEN_BUILDS } from "./controls.js";
 import type { BrokenBuild, JepsenRun, PowerLossRun } from "./controls.js";
 

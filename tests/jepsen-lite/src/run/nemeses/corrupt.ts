@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Random } from "../../power-loss/random.js";
+import type { Random } from "../../harness/random.js";
 import { follower, untilOver } from "./nemesis.js";
 import type { Nemesis, Scene } from "./nemesis.js";
 

@@ -1,4 +1,4 @@
-import type { ClusterUnderTest } from "../cluster-under-test.js";
+import type { ClusterUnderTest } from "../testbed/testbed.js";
 import { untilOver } from "./nemesis.js";
 import type { Nemesis } from "./nemesis.js";
 

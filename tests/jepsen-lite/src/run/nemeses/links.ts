@@ -1,6 +1,6 @@
-import type { Random } from "../../power-loss/random.js";
-import type { Held } from "../link.js";
-import type { Network } from "../network.js";
+import type { Random } from "../../harness/random.js";
+import type { Held } from "../network/link.js";
+import type { Network } from "../network/network.js";
 import { leaderOrAny, shuffled } from "./nemesis.js";
 import type { Fault, Nemesis, Scene } from "./nemesis.js";
 

@@ -1,5 +1,5 @@
-import type { Random } from "../../power-loss/random.js";
-import type { ClusterUnderTest } from "../cluster-under-test.js";
+import type { Random } from "../../harness/random.js";
+import type { ClusterUnderTest } from "../testbed/testbed.js";
 
 /** What a nemesis works on. Its random numbers are the fault's own. */
 export interface Scene {

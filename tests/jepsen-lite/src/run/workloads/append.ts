@@ -2,7 +2,7 @@ import type { Step } from "@raftkv/checker";
 import { compare, get, put } from "@raftkv/client";
 import type { Client, Operation as Part, OperationResult } from "@raftkv/client";
 import { judge } from "../../check/judge.js";
-import type { Random } from "../../power-loss/random.js";
+import type { Random } from "../../harness/random.js";
 import { NothingDone } from "../load.js";
 import { lookAtAll } from "./workload.js";
 import type { Stage, Workload } from "./workload.js";

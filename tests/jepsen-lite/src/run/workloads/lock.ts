@@ -5,7 +5,7 @@ import type { Client, Lock } from "@raftkv/client";
 import { setTimeout as pause } from "node:timers/promises";
 import { NothingDone, TIMEOUT_MS } from "../load.js";
 import type { Load } from "../load.js";
-import type { Random } from "../../power-loss/random.js";
+import type { Random } from "../../harness/random.js";
 import { judgement } from "./workload.js";
 import type { Stage, Workload } from "./workload.js";
 

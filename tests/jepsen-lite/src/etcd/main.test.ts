@@ -1,0 +1,31 @@
+import { spawnSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { expect } from "chai";
+import { Requests } from "./requests.js";
+import { Random } from "../harness/random.js";
+
+const LIMIT_MS = 150_000;
+
+describe("etcd and raftkv beside each other", () => {
+  it("both answer random requests alike", function () {
+    this.timeout(LIMIT_MS + 10_000);
+    const check = fileURLToPath(new URL("main.js", import.meta.url));
+    const args = [check, "--operations", "200"];
+    const options = { encoding: "utf8", timeout: LIMIT_MS } as const;
+    const { error, status, stderr, stdout } = spawnSync(process.execPath, args, options);
+    if (status === 77) {
+      process.stderr.write(stdout);
+      this.skip();
+    }
+    expect(status, `${stdout}${stderr}${error?.message ?? ""}`).to.equal(0);
+  });
+
+  it("are asked for a watch only once there is an event that ends it", () => {
+    const requests = new Requests(new Random(248_588));
+    const watches = (): number =>
+      Array.from({ length: 1_000 }, () => requests.next()).filter(({ path }) => path === "watch").length;
+    expect(watches()).to.equal(0);
+    requests.done({ path: "lease/leases", body: {} }, 2);
+    expect(watches()).to.be.above(0);
+  });
+});

@@ -1,0 +1,64 @@
+import { assert } from "chai";
+import { RaftKvError } from "@raftkv/client";
+import { Load } from "../load.js";
+import type { Recorded } from "../run.js";
+import { judgeRun } from "./verdict.js";
+
+const KILL = { kind: "kill", label: "kill -9 of n1", start: 5_000, end: 6_000, hadEffect: true };
+
+/** A minute into a run that has nothing else to be judged: one operation was refused, if so. */
+async function recorded(wasRefused: boolean, changes: Partial<Recorded> = {}): Promise<Recorded> {
+  const load = new Load(() => [], performance.now() - 60_000);
+  await load.ask("register", load.newProcess(), { op: "write", key: "k", value: 1 }, async () => {
+    if (wasRefused) throw new RaftKvError("UNAVAILABLE", "not now");
+    return {};
+  });
+  return {
+    dir: "",
+    load,
+    workloads: [],
+    nemeses: ["kill"],
+    faults: [KILL],
+    unrest: [],
+    standstills: [],
+    loadedMs: 60_000,
+    settings: {},
+    findings: [],
+    hashes: {},
+    ...changes,
+  };
+}
+
+function findingsOf(run: Recorded): readonly string[] {
+  const chosen = { timeMs: 60_000, workloads: [], nemeses: ["kill"], seed: 1, nodes: 3 };
+  const { verdict } = judgeRun(run, { ...chosen, pauseMs: 0, floor: 0, out: "" });
+  assert.equal(verdict.ok, verdict.findings.length === 0);
+  return verdict.findings;
+}
+
+describe("the verdict of a run", () => {
+  it("is a pass when its faults met something, and nothing was refused or late", async () => {
+    assert.deepEqual(findingsOf(await recorded(false)), []);
+  });
+
+  it("is none when a healthy cluster refused something; a standstill of the clients explains it", async () => {
+    assert.match(findingsOf(await recorded(true)).join(), /^a healthy cluster refused operations: 1;/);
+    const standstills = [{ start: 58_000, end: 59_000 }];
+    assert.deepEqual(findingsOf(await recorded(true, { standstills })), []);
+  });
+
+  it("is none when a kind of fault never met anything, unless the run was broken off", async () => {
+    const idle = { ...KILL, hadEffect: false };
+    const faults = [idle, idle, idle];
+    assert.deepEqual(findingsOf(await recorded(false, { faults })), [
+      "nothing was tested: kill had no effect, 0 of 3",
+    ]);
+    assert.deepEqual(findingsOf(await recorded(false, { faults, findings: ["given up"] })), ["given up"]);
+  });
+
+  it("is none when a call ended long after its deadline", async () => {
+    const run = await recorded(false);
+    run.load.deadlines.overdue.push({ name: "put", timeoutMs: 3_000, dueMs: 10_000, endMs: 20_000 });
+    assert.match(findingsOf(run).join(), /^calls that ended long after their deadline: 1;/);
+  });
+});
