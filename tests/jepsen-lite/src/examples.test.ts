@@ -1,8 +1,9 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { startTestCluster } from "@raftkv/node";
+import type { TestCluster } from "@raftkv/node";
 import { expect } from "chai";
-import { TestCluster } from "./harness/cluster.js";
 
 const run = promisify(execFile);
 
@@ -15,9 +16,9 @@ describe("the examples", () => {
 
   before(async function () {
     this.timeout(60_000);
-    cluster = await TestCluster.start();
+    cluster = await startTestCluster({ settings: { walSegmentBytes: "256KiB" } });
   });
-  after(() => cluster.stop());
+  after(() => cluster.close());
 
   const examples: readonly (readonly [string, RegExp])[] = [
     ["hello", /put at revision \d+/],

@@ -1,7 +1,7 @@
 import { RaftKvError, connect, put } from "@raftkv/client";
 import type { Appender, Client, ErrorCode } from "@raftkv/client";
 import { expect } from "chai";
-import { TestCluster } from "../harness/cluster.js";
+import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
 import { SlowLink } from "../harness/slow-link.js";
 import { until } from "../harness/until.js";
 
@@ -18,24 +18,25 @@ async function codeOf(promise: Promise<unknown>): Promise<ErrorCode | null> {
 /** What was appended to `key`, batch by batch: every value that it has ever had. */
 async function valuesOf(client: Client, key: string): Promise<string[]> {
   const now = await client.get(key);
+  if (now === null) return [];
   const values: string[] = [];
-  for (let kv = now; kv !== null;) {
-    values.push(kv.text());
-    kv = kv.version === 1 ? null : await client.get(key, { revision: kv.modRevision - 1 });
+  const options = { fromRevision: now.createRevision, signal: AbortSignal.timeout(60_000) };
+  for await (const { kv, revision } of client.watch(key, options)) {
+    values.push(kv?.text() ?? "deleted");
+    if (revision >= now.modRevision) break;
   }
-  return values.toReversed();
+  return values;
 }
 
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, i) => String(i));
 
 describe("an appender at a real cluster (C3, C4)", function () {
   this.timeout(120_000);
-  let cluster: TestCluster;
+  let cluster: NodeProcesses;
   let client: Client;
 
   before(async () => {
-    cluster = await TestCluster.start();
-    await cluster.leader();
+    cluster = await NodeProcesses.start({ nodes: 3, env: LIGHT_NODES });
     client = await connect({ endpoints: cluster.endpoints });
   });
   after(async () => {
@@ -183,9 +184,12 @@ describe("an appender at a real cluster (C3, C4)", function () {
         if (error !== null) errors.push(error.message);
       });
       if (i === "200" || i === "400") {
-        if (killed !== null) await cluster.startNodes([killed]);
+        if (killed !== null) {
+          cluster.spawn(killed);
+          await cluster.ready(killed);
+        }
         killed = (await cluster.leader()).name;
-        cluster.kill([killed]);
+        await cluster.kill(killed);
       }
     }
     await appender.flush();

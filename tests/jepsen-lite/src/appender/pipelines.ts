@@ -1,6 +1,6 @@
 import { connect, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { TestCluster } from "../harness/cluster.js";
+import { NodeProcesses } from "../harness/node-processes.js";
 import { SlowLink } from "../harness/slow-link.js";
 
 const VALUE = "v".repeat(64);
@@ -26,7 +26,7 @@ export interface PipelineFigures {
 export async function comparePipelines(
   options: PipelinesOptions,
 ): Promise<{ readonly figures: readonly PipelineFigures[]; readonly wrong: readonly string[] }> {
-  const cluster = await TestCluster.start();
+  const cluster = await NodeProcesses.start({ nodes: 3 });
   const wrong: string[] = [];
   const runs: PipelineFigures[] = [];
   try {

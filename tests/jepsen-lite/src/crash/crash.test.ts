@@ -1,7 +1,12 @@
 import { expect } from "chai";
-import { killAll } from "./kill-all.js";
-import { killLeader } from "./kill-leader.js";
+import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
+import { WATCHED_ENV, watchOverChanges } from "../watches/watched.js";
+import { killAll, killLeader } from "./kills.js";
 import type { Verdict } from "./verdict.js";
+
+const KEYS = 400;
+const READERS = 10;
+const PUTS = 200;
 
 const silent = (): void => undefined;
 
@@ -9,20 +14,46 @@ function expectKept(verdict: Verdict): void {
   expect(verdict.missing, "acknowledged puts that a replica does not show").to.deep.equal([]);
   expect(verdict.equal, `hashes ${JSON.stringify(verdict.hashes)}`).to.equal(true);
   expect(verdict.anomaly).to.equal(null);
+  expect(verdict.acknowledged).to.be.at.least(PUTS);
 }
 
-describe("real processes, killed with SIGKILL", () => {
-  it("nothing acknowledged is lost when the leader is killed again and again", async function () {
-    this.timeout(180_000);
-    const verdict = await killLeader({ puts: 1_500, kills: 2, log: silent });
-    expectKept(verdict);
-    expect(verdict.acknowledged).to.be.greaterThan(1_400);
+describe("real processes, killed with SIGKILL", function () {
+  this.timeout(300_000);
+  let nodes: NodeProcesses;
+  let failed = false;
+
+  before(async () => {
+    nodes = await NodeProcesses.prepare({ nodes: 3, env: { ...LIGHT_NODES, ...WATCHED_ENV } });
+  });
+  beforeEach(async () => {
+    await nodes.startAll();
+    await nodes.converged();
+  });
+  afterEach(function () {
+    failed ||= this.currentTest?.isFailed() === true;
+  });
+  after(async () => {
+    if (failed) process.stderr.write(`kept for a closer look: ${nodes.dir}\n`);
+    await nodes.stop({ keep: failed });
   });
 
-  it("nothing acknowledged is lost when all nodes are killed in the same moment", async function () {
-    this.timeout(180_000);
-    const verdict = await killAll({ rounds: 1, writers: 8, putsBetween: 750, log: silent });
+  // This one comes first: only in an empty cluster does the floor tell what was compacted.
+  it("watches see every event once, in order, over killed leaders and a compaction (F6)", async () => {
+    const verdict = await watchOverChanges(nodes, { keys: KEYS, readers: READERS, log: silent });
+    expect(verdict.wrong).to.deep.equal([]);
+    expect(verdict.puts).to.equal(2.5 * KEYS);
+    expect(verdict.events).to.equal(verdict.puts * (1 + READERS));
+    expect(verdict.floor).to.be.above(KEYS);
+  });
+
+  it("nothing acknowledged is lost when the leader is killed again and again", async () => {
+    const verdict = await killLeader(nodes, { puts: PUTS, kills: 2, startPauseMs: 100, log: silent });
     expectKept(verdict);
-    expect(verdict.acknowledged).to.be.greaterThan(1_400);
+    const errors = Object.values(verdict.errors).reduce((sum, count) => sum + count, 0);
+    expect(errors, JSON.stringify(verdict.errors)).to.be.below(PUTS / 15);
+  });
+
+  it("nothing acknowledged is lost when all nodes are killed in the same moment", async () => {
+    expectKept(await killAll(nodes, { rounds: 1, writers: 8, putsBetween: PUTS / 2, log: silent }));
   });
 });

@@ -1,8 +1,8 @@
 // `npm run check:crash`: the leader killed three times under a loop of 5,000 puts, then all nodes killed at once five times
 // over. Prints what it found; exits 1 when a promise was broken or the loop stalled longer than --stall-ms.
 import { parseArgs } from "node:util";
-import { killAll } from "./kill-all.js";
-import { killLeader } from "./kill-leader.js";
+import { NodeProcesses } from "../harness/node-processes.js";
+import { killAll, killLeader } from "./kills.js";
 import { isKept } from "./verdict.js";
 import type { Verdict } from "./verdict.js";
 
@@ -57,13 +57,29 @@ function report(verdict: Verdict): boolean {
   return isKept(verdict);
 }
 
+/** The directories of a cluster that broke a promise are kept. */
+async function onNewCluster(play: (nodes: NodeProcesses) => Promise<Verdict>): Promise<Verdict> {
+  const nodes = await NodeProcesses.start({ nodes: 3 });
+  let keep = true;
+  try {
+    const verdict = await play(nodes);
+    keep = !isKept(verdict);
+    return verdict;
+  } finally {
+    if (keep) process.stderr.write(`kept for a closer look: ${nodes.dir}\n`);
+    await nodes.stop({ keep });
+  }
+}
+
 async function check({ puts, kills, rounds, stallMs }: Settings): Promise<boolean> {
   log(`The leader is killed ${kills} times while a loop puts ${puts} keys.`);
-  const first = await killLeader({ puts, kills, log });
+  const first = await onNewCluster((nodes) => killLeader(nodes, { puts, kills, startPauseMs: 0, log }));
   const firstKept = report(first) && first.longestStallMs <= stallMs;
   log(`All nodes are killed at once, ${rounds} times, under 16 writers.`);
-  const secondKept = report(await killAll({ rounds, writers: 16, putsBetween: 1_000, log }));
-  return firstKept && secondKept;
+  const second = await onNewCluster((nodes) =>
+    killAll(nodes, { rounds, writers: 16, putsBetween: 1_000, log }),
+  );
+  return report(second) && firstKept;
 }
 
 let settings: Settings | null = null;

@@ -7,7 +7,7 @@ import {
 } from "@raftkv/checker";
 import type { KvOperation } from "@raftkv/checker";
 import { connect } from "@raftkv/client";
-import type { TestCluster } from "../harness/cluster.js";
+import type { NodeProcesses } from "../harness/node-processes.js";
 import type { Writers } from "./writers.js";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -30,10 +30,10 @@ export interface Verdict {
 }
 
 /** Waits until the replicas agree, then compares everything that was promised with what each of them holds. */
-async function judge(cluster: TestCluster, writers: Writers): Promise<Verdict> {
-  const statuses = await cluster.converged();
+async function judge(nodes: NodeProcesses, writers: Writers): Promise<Verdict> {
+  const statuses = await nodes.converged(nodes.names);
   const missing: string[] = [];
-  for (const name of cluster.names) missing.push(...(await missingOn(cluster, name, writers.acknowledged)));
+  for (const name of nodes.names) missing.push(...(await missingOn(nodes, name, writers.acknowledged)));
   const history = writers.history();
   return {
     acknowledged: writers.acknowledged.size,
@@ -51,30 +51,25 @@ export function isKept(verdict: Verdict): boolean {
   return verdict.missing.length === 0 && verdict.equal && verdict.anomaly === null;
 }
 
-/** Judges and ends the run. What broke a promise is kept, with its history, for whoever wants to know why. */
-export async function conclude(cluster: TestCluster, writers: Writers): Promise<Verdict> {
+/** Judges the run. A history that broke a promise is written beside the directories of the nodes. */
+export async function conclude(nodes: NodeProcesses, writers: Writers): Promise<Verdict> {
   let kept = false;
   try {
-    const verdict = await judge(cluster, writers);
+    const verdict = await judge(nodes, writers);
     kept = isKept(verdict);
     return verdict;
   } finally {
-    if (!kept) {
-      const path = join(cluster.dir, "history.jsonl");
-      writeFileSync(path, formatHistory(writers.history()));
-      process.stderr.write(`kept for a closer look: ${cluster.dir} and its history.jsonl\n`);
-    }
-    await cluster.stop({ keep: !kept });
+    if (!kept) writeFileSync(join(nodes.dir, "history.jsonl"), formatHistory(writers.history()));
   }
 }
 
 /** Each replica is asked for what it holds itself: a linearizable read would ask the leader for the rest. */
 async function missingOn(
-  cluster: TestCluster,
+  nodes: NodeProcesses,
   name: string,
   acknowledged: ReadonlyMap<string, string>,
 ): Promise<string[]> {
-  const client = await connect({ endpoints: [cluster.endpoint(name)] });
+  const client = await connect({ endpoints: [nodes.endpoint(name)] });
   const missing: string[] = [];
   try {
     const entries = [...acknowledged];

@@ -1,3 +1,4 @@
+import { setTimeout as pause } from "node:timers/promises";
 import { HistoryRecorder } from "@raftkv/checker";
 import type { KvOperation } from "@raftkv/checker";
 import { RaftKvError, connect } from "@raftkv/client";
@@ -8,8 +9,8 @@ export interface WritersOptions {
   readonly endpoints: readonly string[];
   /** Writers at the same time; each writes one key after the other. */
   readonly writers: number;
-  /** Puts in all; Infinity goes on until `stop()`. */
-  readonly puts: number;
+  /** All their keys begin with it. */
+  readonly prefix: string;
   readonly timeoutMs: number;
 }
 
@@ -18,6 +19,8 @@ export interface WritersOptions {
  * writer keeps rewriting and reading a few shared keys, so that the history says something about order too.
  */
 export class Writers {
+  /** Each writer waits so long between two of its keys. */
+  pauseMs = 0;
   readonly #options: WritersOptions;
   readonly #recorder = new HistoryRecorder();
   readonly #acknowledged = new Map<string, string>();
@@ -63,38 +66,39 @@ export class Writers {
 
   /** Resolves when this many puts were acknowledged in all. @throws nothing is acknowledged any more. */
   async untilAcknowledged(count: number): Promise<void> {
-    await until(
-      `${count} puts are acknowledged, ${this.#acknowledged.size} are, errors ${JSON.stringify(Object.fromEntries(this.#errors))}`,
-      async () => (this.#acknowledged.size >= count ? true : null),
-      { limitMs: 60_000, everyMs: 2 },
-    );
+    while (this.#acknowledged.size < count) {
+      const before = this.#acknowledged.size;
+      await until(
+        `${count} puts are acknowledged, ${before} are, errors ${JSON.stringify(Object.fromEntries(this.#errors))}`,
+        async () => (this.#acknowledged.size > before ? true : null),
+        { limitMs: 60_000, everyMs: 5 },
+      );
+    }
   }
 
-  /** Waits for the writers to have put all that they were to put. */
-  async finished(): Promise<void> {
+  /** Waits for the answers that are still to come. */
+  async stop(): Promise<void> {
+    this.#stopped = true;
     await Promise.all(this.#running);
     this.#endedMs = performance.now();
     await Promise.all(this.#clients.map((client) => client.close()));
   }
 
-  async stop(): Promise<void> {
-    this.#stopped = true;
-    await this.finished();
-  }
-
   async #write(client: Client, writer: number): Promise<void> {
-    while (!this.#stopped && this.#issued < this.#options.puts) {
+    const { prefix } = this.#options;
+    while (!this.#stopped) {
       this.#issued += 1;
       const number = this.#issued;
       const value = `${writer}/${number}`;
-      if (await this.#put(client, writer, `unique/${number}`, value)) {
-        this.#acknowledged.set(`unique/${number}`, value);
+      if (await this.#put(client, writer, `${prefix}unique/${number}`, value)) {
+        this.#acknowledged.set(`${prefix}unique/${number}`, value);
         this.#progressed();
       }
-      const shared = `shared/${number % 4}`;
+      const shared = `${prefix}shared/${number % 4}`;
       if (number % 5 === 0) await this.#put(client, writer, shared, value);
       if (number % 11 === 0) await this.#delete(client, writer, shared);
       if (number % 7 === 0) await this.#get(client, writer, shared);
+      if (this.pauseMs > 0) await pause(this.pauseMs);
     }
   }
 

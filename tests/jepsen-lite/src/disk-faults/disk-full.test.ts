@@ -1,18 +1,21 @@
 import { randomBytes } from "node:crypto";
-import { rmSync, writeFileSync } from "node:fs";
+import { truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
-import { NodeProcesses } from "../harness/node-processes.js";
+import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
 import { mountSmallFileSystem } from "../harness/small-file-system.js";
 import type { SmallFileSystem } from "../harness/small-file-system.js";
 import { until } from "../harness/until.js";
 
+const MIB = 1024 * 1024;
 const VALUE_BYTES = 4096;
 const WRITERS = 16;
 /** Long enough for an election on a busy machine: a put that finds no leader in its time is UNAVAILABLE, whatever the disk holds. */
 const PUT_MS = 10_000;
+/** A client sends a put that finds no room again until its time is over, so each refusal takes all of that time. */
+const FIRST_TRY_MS = 1_000;
 
 /** What was acknowledged, and what became of the rest. */
 interface Filled {
@@ -20,14 +23,24 @@ interface Filled {
   readonly refusals: string[];
 }
 
+/** A put that reached no leader in its short time gets a patient second try, and that one counts. */
+async function put(client: Client, key: string, value: Buffer): Promise<void> {
+  try {
+    await client.put(key, value, { timeoutMs: FIRST_TRY_MS });
+  } catch (error) {
+    if (!["UNAVAILABLE", "TIMEOUT"].includes((error as { code: string }).code)) throw error;
+    await client.put(key, value, { timeoutMs: PUT_MS });
+  }
+}
+
 /** Puts until every writer was refused. */
 async function fill(client: Client, filled: Filled, prefix: string): Promise<void> {
   const write = async (writer: number): Promise<void> => {
     for (let i = 0; ; i += 1) {
-      const key = `${prefix}/${writer}/${i}`;
+      const key = `filled/${prefix}/${writer}/${i}`;
       const value = randomBytes(VALUE_BYTES);
       try {
-        await client.put(key, value, { timeoutMs: PUT_MS });
+        await put(client, key, value);
         filled.kept.set(key, value);
       } catch (error) {
         filled.refusals.push((error as { code: string }).code);
@@ -58,11 +71,11 @@ describe("three node processes on a file system of a few MiB (W12)", () => {
     this.timeout(180_000);
     disk = mounted;
     const ballast = join(disk.path, "ballast");
-    writeFileSync(ballast, randomBytes(12 * 1024 * 1024));
+    writeFileSync(ballast, randomBytes(10 * MIB));
     const cluster = await NodeProcesses.start({
       nodes: 3,
       dir: join(disk.path, "nodes"),
-      env: { RAFTKV_WAL_SEGMENT_BYTES: "16KiB" },
+      env: { ...LIGHT_NODES, RAFTKV_WAL_SEGMENT_BYTES: "64KiB" },
     });
     nodes = cluster;
     const client = await connect({ endpoints: cluster.endpoints });
@@ -76,16 +89,22 @@ describe("three node processes on a file system of a few MiB (W12)", () => {
     ).to.deep.equal([]);
 
     const expectKept = async (): Promise<void> => {
-      for (const [key, value] of filled.kept) {
-        const read = await client.get(key);
-        expect(read !== null && value.equals(read.value), `${key} is there, with its bytes`).to.equal(true);
-      }
+      const { entries } = await client.getRange({ prefix: "filled/" });
+      const found = new Map(entries.map(({ key, value }) => [key, value]));
+      for (const [key, value] of filled.kept)
+        expect(value.equals(found.get(key) ?? Buffer.alloc(0)), `${key} is there, with its bytes`).to.equal(
+          true,
+        );
+      const [key = "", value] = [...filled.kept].at(-1) ?? [];
+      expect(value?.equals((await client.get(key))?.value ?? Buffer.alloc(0)), "a single get").to.equal(true);
     };
     await expectKept();
     const pids = await Promise.all(cluster.names.map(async (name) => (await cluster.status(name)).pid));
 
-    rmSync(ballast);
-    await until("a write is taken again", async () => client.put("again", "v", { timeoutMs: 500 }));
+    truncateSync(ballast, 4 * MIB);
+    await until("a write is taken again", async () => client.put("again", "v", { timeoutMs: 500 }), {
+      everyMs: 100,
+    });
     const before = filled.kept.size;
     await fill(client, filled, "second");
     expect(filled.kept.size, "there was room for more").to.be.greaterThan(before + 50);
@@ -93,15 +112,11 @@ describe("three node processes on a file system of a few MiB (W12)", () => {
     const still = await Promise.all(cluster.names.map(async (name) => (await cluster.status(name)).pid));
     expect(still, "nobody had to be started again").to.deep.equal(pids);
 
-    for (const name of cluster.names) await cluster.kill(name);
-    for (const name of cluster.names) cluster.spawn(name);
-    await cluster.leader();
+    await cluster.killAll();
+    await cluster.startAll();
     await expectKept();
-    const hashes = await until("the replicas are equal", async () => {
-      const each = await Promise.all(cluster.names.map((name) => cluster.status(name, true)));
-      return new Set(each.map(({ revision, hash }) => `${revision} ${hash}`)).size === 1 ? each : null;
-    });
-    expect(hashes).to.have.length(3);
+    const replicas = await cluster.converged(cluster.names);
+    expect(new Set(replicas.map(({ hash, revision }) => `${revision} ${hash}`))).to.have.length(1);
     await client.close();
   });
 });

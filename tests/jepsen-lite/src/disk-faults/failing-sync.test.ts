@@ -4,8 +4,7 @@ import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import { expect } from "chai";
 import { compileShim } from "./fail-sync.js";
-import { NodeProcesses } from "../harness/node-processes.js";
-import { until } from "../harness/until.js";
+import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
 
 describe("a node process whose disk fails to sync the log (W1)", () => {
   let dir: string;
@@ -25,9 +24,9 @@ describe("a node process whose disk fails to sync the log (W1)", () => {
       this.skip();
     }
     this.timeout(120_000);
-    nodes = await NodeProcesses.start({ nodes: 3, env: { LD_PRELOAD: shim } });
+    nodes = await NodeProcesses.start({ nodes: 3, env: { ...LIGHT_NODES, LD_PRELOAD: shim } });
     const client = await connect({ endpoints: nodes.endpoints });
-    for (let i = 0; i < 50; i += 1) await client.put(`k${i}`, `v${i}`);
+    await Promise.all(Array.from({ length: 50 }, (_, i) => client.put(`k${i}`, `v${i}`)));
     const { name } = await nodes.leader();
     const mark = join(nodes.dataDir(name), "FAIL_SYNC");
     writeFileSync(mark, "");
@@ -48,13 +47,11 @@ describe("a node process whose disk fails to sync the log (W1)", () => {
     expect((await nodes.leader()).name).not.to.equal(name);
     rmSync(mark);
     nodes.spawn(name);
-    const all = nodes;
-    const hashes = await until("the replicas are equal", async () => {
-      const each = await Promise.all(all.names.map((one) => all.status(one, true)));
-      return new Set(each.map(({ revision, hash }) => `${revision} ${hash}`)).size === 1 ? each : null;
-    });
+    const hashes = await nodes.converged();
+    expect(new Set(hashes.map(({ hash, revision }) => `${revision} ${hash}`))).to.have.length(1);
     expect(hashes[0]?.revision).to.be.at.least(kept.size + 1);
-    for (const i of kept) expect((await client.get(`k${i}`))?.text(), `k${i}`).to.equal(`v${i}`);
+    const read = await Promise.all([...kept].map(async (i) => (await client.get(`k${i}`))?.text()));
+    expect(read).to.deep.equal([...kept].map((i) => `v${i}`));
     await client.close();
   });
 });

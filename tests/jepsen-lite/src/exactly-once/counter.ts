@@ -2,8 +2,7 @@ import { put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { until } from "../harness/until.js";
 import { Random } from "../harness/random.js";
-import type { Control } from "./controls.js";
-import { LossyCluster } from "./lossy-cluster.js";
+import type { LossyScene } from "./lossy-links.js";
 
 export interface CounterOptions {
   readonly increments: number;
@@ -15,7 +14,6 @@ export interface CounterOptions {
   readonly lossRate: number;
   /** Of which answers are lost and when leaders are killed; processes and sockets run in real time beside that. */
   readonly seed: number;
-  readonly control: Control | null;
   readonly log: (line: string) => void;
 }
 
@@ -39,24 +37,23 @@ interface Answer {
  * again (F3). The counter is the version of one key: a put that is carried out twice shows, whatever it puts. Each
  * increment also puts a key of its own, which must have been put once, at the revision that its answer names.
  */
-export async function countExactly(options: CounterOptions): Promise<CounterVerdict> {
-  const { clients, control, increments, kills, log, lossRate, seed } = options;
+export async function countExactly(
+  { links, nodes }: LossyScene,
+  options: CounterOptions,
+): Promise<CounterVerdict> {
+  const { clients, increments, kills, log, lossRate, seed } = options;
   const random = new Random(seed);
   const losses = random.fork();
   const moments = Array.from({ length: kills }, () => random.below(increments)).sort((a, b) => a - b);
   let answersLost = 0;
-  let calm = false;
-  const cluster = await LossyCluster.start({
-    control,
-    fate: (answers) => {
-      if (calm || !answers || !losses.chance(lossRate)) return "deliver";
-      answersLost += 1;
-      return "cut";
-    },
-  });
+  links.fate = () => {
+    if (!losses.chance(lossRate)) return "deliver";
+    answersLost += 1;
+    return "cut";
+  };
   const connected: Client[] = [];
   try {
-    for (let i = 0; i < clients; i++) connected.push(await cluster.connect());
+    for (let i = 0; i < clients; i++) connected.push(await links.connect());
     const answers: Answer[] = [];
     const wrong: string[] = [];
     let issued = 0;
@@ -75,12 +72,12 @@ export async function countExactly(options: CounterOptions): Promise<CounterVerd
         const due = async () => (answers.length >= moment || wrong.length > 0 ? true : null);
         await until(`${moment} increments`, due, { limitMs: 240_000 });
         if (wrong.length > 0) return;
-        await cluster.changeLeader();
+        await nodes.changeLeader();
         log(`kill ${i + 1}: behind ${moment} increments, ${answersLost} answers lost`);
       }
     };
     await Promise.all([...connected.map(increment), nemesis()]);
-    calm = true;
+    links.fate = () => "deliver";
     const [reader] = connected;
     if (reader === undefined) throw new RangeError("there are no clients");
     const counted = (await reader.get("counter"))?.version ?? 0;
@@ -89,7 +86,6 @@ export async function countExactly(options: CounterOptions): Promise<CounterVerd
     return { counted, answersLost, wrong };
   } finally {
     await Promise.all(connected.map((client) => client.close()));
-    await cluster.stop();
   }
 }
 

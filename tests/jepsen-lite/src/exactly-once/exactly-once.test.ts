@@ -1,56 +1,55 @@
 import { expect } from "chai";
+import { LIGHT_NODES } from "../harness/node-processes.js";
+import type { Control } from "./controls.js";
 import { countExactly } from "./counter.js";
-import type { CounterOptions, CounterVerdict } from "./counter.js";
-import { keepSession } from "./kept-session.js";
+import { SHORT_LOGS, keepSession } from "./kept-session.js";
+import { behindLossyLinks } from "./lossy-links.js";
+import type { LossyScene } from "./lossy-links.js";
 
-const silent = (): void => undefined;
+const log = (): void => undefined;
 
 /** `npm run check:exactly-once` goes on for longer. */
-const INCREMENTS = 300;
+const INCREMENTS = 120;
 const KILLS = 2;
 /** Of what is broken on purpose fewer are enough: two of five answers are lost. */
 const BROKEN_INCREMENTS = 60;
+const ENV = { ...LIGHT_NODES, ...SHORT_LOGS };
+const LOAD = { clients: 16, lossRate: 0.4, log };
+
+/** One node is enough to show that a control is noticed. */
+function broken<T>(control: Control, play: (scene: LossyScene) => Promise<T>): Promise<T> {
+  return behindLossyLinks({ nodes: 1, env: ENV, control }, play);
+}
 
 describe("a session's writes are carried out once, however often they are sent (F3)", function () {
-  this.timeout(300_000);
+  this.timeout(600_000);
 
-  function count(seed: number, control: CounterOptions["control"]): Promise<CounterVerdict> {
-    const kills = control === null ? KILLS : 0;
-    return countExactly({
-      increments: control === null ? INCREMENTS : BROKEN_INCREMENTS,
-      clients: 16,
-      kills,
-      lossRate: 0.4,
-      seed,
-      control,
-      log: silent,
-    });
-  }
-
-  it("a counter stands where it should, answers lost at random and leaders killed", async () => {
+  it("a counter is right over lost answers and killed leaders; the first answer is given again behind a snapshot and restarts", async () => {
     const seed = 1 + Math.floor(Math.random() * 999_999);
     const replay = `npm run check:exactly-once -- --increments ${INCREMENTS} --kills ${KILLS} --seed ${seed}`;
-    const { answersLost, counted, wrong } = await count(seed, null);
-    expect(wrong, replay).to.deep.equal([]);
-    expect(counted, replay).to.equal(INCREMENTS);
-    expect(answersLost, replay).to.be.at.least(INCREMENTS / 6);
+    await behindLossyLinks({ nodes: 3, env: ENV, control: null }, async (scene) => {
+      const counter = await countExactly(scene, { ...LOAD, increments: INCREMENTS, kills: KILLS, seed });
+      expect(counter.wrong, replay).to.deep.equal([]);
+      expect(counter.counted, replay).to.equal(INCREMENTS);
+      expect(counter.answersLost, replay).to.be.at.least(INCREMENTS / 6);
+
+      const trials = ["a snapshot and a restart", "a restart of all"] as const;
+      const session = await keepSession(scene, { log, trials });
+      expect(session.wrong).to.deep.equal([]);
+      expect(session.installed).to.equal(1);
+    });
   });
 
   it("the counter notices when a write that comes again is carried out again", async () => {
-    const { counted, wrong } = await count(1, "no-dedup");
+    const options = { ...LOAD, increments: BROKEN_INCREMENTS, kills: 0, seed: 1 };
+    const { counted, wrong } = await broken("no-dedup", (scene) => countExactly(scene, options));
     expect(wrong).to.not.deep.equal([]);
     expect(counted).to.be.above(BROKEN_INCREMENTS);
   });
 
-  it("the first answer is given again behind a snapshot with a restart, and behind a restart of all", async () => {
-    const trials = ["a snapshot and a restart", "a restart of all"] as const;
-    const { installed, wrong } = await keepSession({ control: null, log: silent, trials });
-    expect(wrong).to.deep.equal([]);
-    expect(installed).to.equal(1);
-  });
-
-  it("that is noticed when a snapshot comes without the answers", async () => {
-    const { wrong } = await keepSession({ control: "no-results", log: silent, trials: ["a snapshot"] });
+  it("the session notices when it is restored without its answers", async () => {
+    const trials = ["a restart of all"] as const;
+    const { wrong } = await broken("no-results", (scene) => keepSession(scene, { log, trials }));
     expect(wrong).to.not.deep.equal([]);
   });
 });

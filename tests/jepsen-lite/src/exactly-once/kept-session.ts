@@ -3,12 +3,10 @@ import type { Client } from "@raftkv/client";
 import { metricOf } from "../harness/metric.js";
 import type { NodeProcesses } from "../harness/node-processes.js";
 import { until } from "../harness/until.js";
-import type { Control } from "./controls.js";
-import { LossyCluster } from "./lossy-cluster.js";
+import type { LossyScene } from "./lossy-links.js";
 
 export interface KeptSessionOptions {
   readonly trials?: readonly Trial[];
-  readonly control: Control | null;
   readonly log: (line: string) => void;
 }
 
@@ -21,9 +19,18 @@ export interface KeptSessionVerdict {
 /** The log reaches back so far only, and checkpoints and snapshots come as often. */
 const ENTRIES = 100;
 const BATCH = 50;
+const KEY = "session/counter";
+
+/** The settings that the nodes need for `keepSession`. */
+export const SHORT_LOGS = {
+  RAFTKV_LOG_KEEP_ENTRIES: String(ENTRIES),
+  RAFTKV_CHECKPOINT_ENTRIES: String(ENTRIES),
+  RAFTKV_WAL_SEGMENT_BYTES: "64KiB",
+  RAFTKV_LOG_KEEP_BYTES: "1MiB",
+} as const;
 
 /** A cluster is started, loaded and killed on a machine that may have much else to do. */
-const PATIENT = { limitMs: 120_000 };
+const PATIENT = { limitMs: 120_000, everyMs: 100 };
 
 /** One that asks the wrong node gives up, and another one goes on. */
 const LOAD_TIMEOUT_MS = 10_000;
@@ -37,37 +44,28 @@ type Trial = (typeof TRIALS)[number];
  * asking again ever since, gets through to a node that knows the session from a snapshot, or from its own disk (F3, S10).
  * It must be told the first answer.
  */
-export async function keepSession({
-  control,
-  log,
-  trials = TRIALS,
-}: KeptSessionOptions): Promise<KeptSessionVerdict> {
+export async function keepSession(
+  { links, nodes }: LossyScene,
+  { log, trials = TRIALS }: KeptSessionOptions,
+): Promise<KeptSessionVerdict> {
   let held = false;
-  const cluster = await LossyCluster.start({
-    control,
-    env: {
-      RAFTKV_LOG_KEEP_ENTRIES: String(ENTRIES),
-      RAFTKV_CHECKPOINT_ENTRIES: String(ENTRIES),
-      RAFTKV_WAL_SEGMENT_BYTES: "64KiB",
-      RAFTKV_LOG_KEEP_BYTES: "1MiB",
-    },
-    fate: (answers) => (held && answers ? "swallow" : "deliver"),
-  });
-  const { nodes } = cluster;
+  links.fate = () => (held ? "swallow" : "deliver");
   let client: Client | null = null;
   try {
-    client = await cluster.connect();
+    client = await links.connect();
     const wrong: string[] = [];
     let installed = 0;
-    await client.put("counter", "the session is open");
+    await client.put(KEY, "the session is open");
     for (const [i, trial] of trials.entries()) {
       const before = i + 1;
+      await nodes.startAll();
+      await nodes.converged();
       const away = trial === "a restart of all" ? null : await followerOf(nodes);
       if (away !== null) await nodes.kill(away);
       held = true;
       const answer = client
         .txn()
-        .then(put("counter", trial, { previous: true }))
+        .then(put(KEY, trial, { previous: true }))
         .commit();
       // It is awaited further down, once nothing can fail any more in between.
       answer.catch(() => {});
@@ -102,13 +100,11 @@ export async function keepSession({
         wrong.push(`behind ${trial}: the counter is ${now.version}, not ${before + 1}`);
         break;
       }
-      for (const other of nodes.names) if (nodes.hasEnded(other)) nodes.spawn(other);
     }
     return { installed, wrong };
   } finally {
     held = false;
     await client?.close();
-    await cluster.stop();
   }
 }
 
@@ -130,7 +126,7 @@ async function withLeader<T>(
 function counterAt(
   nodes: NodeProcesses,
 ): Promise<{ readonly version: number; readonly modRevision: number }> {
-  return withLeader(nodes, async (client) => (await client.get("counter")) ?? { version: 0, modRevision: 0 });
+  return withLeader(nodes, async (client) => (await client.get(KEY)) ?? { version: 0, modRevision: 0 });
 }
 
 async function load(client: Client): Promise<void> {
@@ -151,7 +147,7 @@ async function restart(nodes: NodeProcesses, name: string): Promise<void> {
 async function restartAll(nodes: NodeProcesses): Promise<void> {
   await untilCut(nodes, nodes.names);
   await nodes.killAll();
-  for (const name of nodes.names) nodes.spawn(name);
+  nodes.spawnMissing();
 }
 
 /** Loads the cluster until the logs of these nodes begin behind everything that there is now. */
@@ -190,6 +186,5 @@ async function makeLeader(nodes: NodeProcesses, wanted: string): Promise<void> {
   await withLeader(nodes, (client) => client.put("newest", ""));
   await nodes.kill(leader);
   nodes.spawn(third);
-  const leads = async () => ((await nodes.leader()).name === wanted ? true : null);
-  await until(`${wanted} leads`, leads, PATIENT);
+  await nodes.leader(({ name }) => name === wanted);
 }

@@ -5,7 +5,8 @@ import { parseArgs } from "node:util";
 import { CONTROLS } from "./controls.js";
 import type { Control } from "./controls.js";
 import { countExactly } from "./counter.js";
-import { keepSession } from "./kept-session.js";
+import { SHORT_LOGS, keepSession } from "./kept-session.js";
+import { behindLossyLinks } from "./lossy-links.js";
 
 const CONTROL_NAMES = Object.keys(CONTROLS) as Control[];
 const USAGE = `usage: npm run check:exactly-once -- [--increments 1000] [--kills 6] [--seed S] [--control ${CONTROL_NAMES.join("|")}]`;
@@ -54,12 +55,16 @@ async function check(settings: ReturnType<typeof readArguments>): Promise<boolea
   log(
     `again: npm run check:exactly-once -- --increments ${increments} --kills ${kills} --seed ${seed}${broken}`,
   );
-  const counter = await countExactly({ ...settings, clients: CLIENTS, lossRate: LOSS_RATE, log });
+  const counter = await behindLossyLinks({ nodes: 3, env: {}, control }, (scene) =>
+    countExactly(scene, { increments, kills, seed, clients: CLIENTS, lossRate: LOSS_RATE, log }),
+  );
   log(
     `${increments} increments, ${counter.answersLost} answers lost, ${kills} leaders killed: ${counter.counted}`,
   );
   const counted = judge("the counter", counter.wrong);
-  const session = await keepSession({ control, log });
+  const session = await behindLossyLinks({ nodes: 3, env: SHORT_LOGS, control }, (scene) =>
+    keepSession(scene, { log }),
+  );
   return judge("the session", session.wrong) && counted;
 }
 

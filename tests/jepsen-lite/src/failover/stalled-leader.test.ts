@@ -15,8 +15,9 @@ import {
 import type { Reply } from "@raftkv/protocol";
 import { expect } from "chai";
 import { WebSocket } from "ws";
+import { LIGHT_NODES } from "../harness/node-processes.js";
 import { until } from "../harness/until.js";
-import { ClusterUnderTest } from "../run/testbed/testbed.js";
+import { Testbed } from "../run/testbed/testbed.js";
 
 const KEY = "stalled";
 const LIMIT_MS = 60_000;
@@ -65,7 +66,7 @@ class StubbornClient {
 describe("a leader that is stopped while it has a lease (R19)", function () {
   this.timeout(180_000);
   let dir: string;
-  let cluster: ClusterUnderTest | null = null;
+  let cluster: Testbed | null = null;
   const open: { close(): Promise<void> | void }[] = [];
 
   before(() => {
@@ -78,7 +79,7 @@ describe("a leader that is stopped while it has a lease (R19)", function () {
   after(() => rmSync(dir, { recursive: true, force: true }));
 
   it("answers nothing from before when it goes on, although nobody tells it that another one leads", async () => {
-    const started = await ClusterUnderTest.start({ nodes: 3, dir, env: process.env, shim: null, disk: null });
+    const started = await Testbed.start({ nodes: 3, dir, env: LIGHT_NODES, shim: null, disk: null });
     cluster = started;
     const { network, processes } = cluster;
     const endpointsOf = (names: readonly string[]): string[] => names.map((name) => processes.endpoint(name));
@@ -96,7 +97,7 @@ describe("a leader that is stopped while it has a lease (R19)", function () {
     const before = stubborn.get();
     await until("it answers", async () => (stubborn.replies.has(before) ? true : null));
 
-    cluster.pause(old);
+    processes.pause(old);
     for (const other of others) {
       network.setPeer(old, other, { cut: true });
       network.setPeer(other, old, { cut: true });
@@ -111,7 +112,7 @@ describe("a leader that is stopped while it has a lease (R19)", function () {
     await until("another leader takes a write", isPut, limit);
     // They lie in its socket when it goes on, and come one after the other from then on.
     const asked = Array.from({ length: 100 }, () => stubborn.get());
-    cluster.resume(old);
+    processes.resume(old);
     const isAnswered = async (): Promise<true | null> => {
       asked.push(stubborn.get());
       return asked.slice(0, 100).every((id) => stubborn.replies.has(id)) ? true : null;

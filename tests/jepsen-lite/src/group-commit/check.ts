@@ -3,8 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { TestCluster } from "../harness/cluster.js";
+import { untilAtRest } from "../harness/at-rest.js";
 import { metricOf } from "../harness/metric.js";
+import { NodeProcesses } from "../harness/node-processes.js";
 import { until } from "../harness/until.js";
 import { isLog, isWrite, syncsWritesToLog } from "../sync-order/log-file.js";
 import { Strace, straceMissing } from "../sync-order/strace.js";
@@ -46,9 +47,12 @@ export const ratioOf = ({ committed, syncs }: SyncsOfPuts): number => syncs / co
 /** Concurrent proposers on a fresh cluster of three: how many syncs their puts cost the leader. */
 export async function checkGroupCommit(options: GroupCommitOptions): Promise<GroupCommit> {
   // The log's idle sealing is put off, so that every sync that is counted belongs to the puts; and so is an election: a leader that strace holds up is late.
-  const cluster = await TestCluster.start({
-    RAFTKV_WAL_SEAL_AFTER_MS: "60000",
-    RAFTKV_ELECTION_TIMEOUT_MS: "3000",
+  const cluster = await NodeProcesses.start({
+    nodes: 3,
+    env: {
+      RAFTKV_WAL_SEAL_AFTER_MS: "60000",
+      RAFTKV_ELECTION_TIMEOUT_MS: "3000",
+    },
   });
   const traces = mkdtempSync(join(tmpdir(), "raftkv-strace-"));
   try {
@@ -56,7 +60,7 @@ export async function checkGroupCommit(options: GroupCommitOptions): Promise<Gro
     const endpoints = [cluster.endpoint(leader.name)];
     const clients = await Promise.all(Array.from({ length: CONNECTIONS }, () => connect({ endpoints })));
     await Promise.all(clients.map((client) => client.put("before", "the connection stands")));
-    await cluster.converged();
+    await untilAtRest(cluster);
     const load = await measure(cluster, leader.name, clients, options.proposers, options.puts);
     let traced: GroupCommit["traced"] = null;
     if (options.tracedPuts > 0 && straceMissing() === null) {
@@ -77,7 +81,7 @@ export async function checkGroupCommit(options: GroupCommitOptions): Promise<Gro
 }
 
 async function measure(
-  cluster: TestCluster,
+  cluster: NodeProcesses,
   leader: string,
   clients: readonly Client[],
   proposers: number,

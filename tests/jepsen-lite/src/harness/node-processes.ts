@@ -1,59 +1,78 @@
-import { spawn } from "node:child_process";
-import type { ChildProcess } from "node:child_process";
-import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { NodeStatus } from "./cluster.js";
 import { freePorts } from "@raftkv/node";
+import type { NodeStatus } from "@raftkv/node";
+import { atExit } from "./at-exit.js";
+import { httpGet } from "./http.js";
+import { NodeProcess, describeEnd } from "./node-process.js";
+import type { Ended } from "./node-process.js";
 import { RAFTKV } from "./raftkv.js";
 import { until } from "./until.js";
 
 export interface NodeProcessesOptions {
+  /** The members of the new cluster are named n1, n2 and so on. */
   readonly nodes: number;
-  /** Where the nodes keep their directories; a temporary one by default. It stays the caller's. */
-  readonly dir?: string;
-  readonly env?: NodeJS.ProcessEnv;
-  /** What one node has beside that. */
-  readonly envOf?: (name: string) => NodeJS.ProcessEnv;
-  /** The address under which clients are told of it; by default the one on which it listens. */
-  readonly advertised?: (name: string) => string;
-  /** The last so many are witnesses. */
+  /** The last so many of them are witnesses. */
   readonly witnesses?: number;
-  /** Where the other nodes find it; by default where it listens. */
+  /** False: the directories hold a cluster already, and the nodes start without `--init`. */
+  readonly init?: boolean;
+  /** Where the nodes keep their directories. It stays the caller's. The default is a temporary one that `stop` removes. */
+  readonly dir?: string;
+  /** Added to the environment of this process. A variable that is `undefined` is left out. */
+  readonly env?: NodeJS.ProcessEnv;
+  /** Added to that for one node, at each of its starts. */
+  readonly envOf?: (name: string) => NodeJS.ProcessEnv;
+  /** Further flags of `raftkv node start`. */
+  readonly flags?: readonly string[];
+  /** The address that clients are told, such as that of a proxy. The default is where the node listens. */
+  readonly advertised?: (name: string) => string;
+  /** The same for the other nodes. */
   readonly peerAddress?: (name: string) => string;
-  /** A file that takes what a node says on its standard output, behind what is in it. */
+  /** The file that a node's standard output is appended to. */
   readonly logOf?: (name: string) => string;
 }
 
-export interface Ended {
-  readonly code: number | null;
-  readonly signal: NodeJS.Signals | null;
-  readonly stderr: string;
+/**
+ * Settings for tests that measure no speed. By default a node fills 32 MiB of segments with zeros when it starts, and its ticks and
+ * heartbeats take a twentieth of a processor while it waits.
+ */
+export const LIGHT_NODES = {
+  RAFTKV_WAL_SEGMENT_BYTES: "256KiB",
+  RAFTKV_TICK_MS: "25",
+  RAFTKV_HEARTBEAT_MS: "100",
+} as const;
+
+/** Nodes did not come to what they must, or one of them ended meanwhile. */
+export class NodeFailure extends Error {
+  override readonly name = "NodeFailure";
 }
 
-/** Where a node listens, and whether it is of the first or joins them. */
+/** Where a node listens, and whether it is one of the first members or joins them. */
 interface Place {
   readonly client: string;
   readonly peer: string;
   readonly joins: boolean;
 }
 
-interface NodeProcess {
-  readonly child: ChildProcess;
-  readonly ended: Promise<Ended>;
-  running: boolean;
-}
-
-const ANSWER_MS_MAX = 10_000;
+/** Nodes start and elect within this time on a busy machine. Each look takes processor time from them. */
+const PATIENT = { limitMs: 120_000, everyMs: 100 };
 /** A hash reads all keys and values: a million of them take half a minute of a core, and more when others want it. */
 const HASH_MS_MAX = 300_000;
+const LOOK_MS_MAX = 1_000;
+/** A graceful end writes a checkpoint first. */
+const GRACE_MS = 60_000;
 
-/** `raftkv node start`, as children of this process: so how each one ended can be seen. */
+/** Starts, kills, pauses and awaits `raftkv node start` as children of this process. They end with it. */
 export class NodeProcesses {
   readonly dir: string;
-  readonly #places = new Map<string, Place>();
   readonly #options: NodeProcessesOptions;
+  readonly #places = new Map<string, Place>();
   readonly #processes = new Map<string, NodeProcess>();
+  readonly #leaveAtExit = atExit(() => {
+    void this.killAll();
+    this.#removeOwnDirectory();
+  });
 
   private constructor(options: NodeProcessesOptions, ports: readonly number[]) {
     this.#options = options;
@@ -63,16 +82,16 @@ export class NodeProcesses {
     mkdirSync(this.dir, { recursive: true });
   }
 
-  /** Nothing runs yet. */
+  /** Gives each node its addresses. Nothing runs yet. */
   static async prepare(options: NodeProcessesOptions): Promise<NodeProcesses> {
     return new NodeProcesses(options, await freePorts(options.nodes * 2));
   }
 
+  /** Resolves when the cluster has a leader. */
   static async start(options: NodeProcessesOptions): Promise<NodeProcesses> {
     const nodes = await NodeProcesses.prepare(options);
-    for (const name of nodes.names) nodes.spawn(name);
     try {
-      await nodes.leader();
+      await nodes.startAll();
     } catch (error) {
       await nodes.stop();
       throw error;
@@ -80,7 +99,7 @@ export class NodeProcesses {
     return nodes;
   }
 
-  /** A node that is to join the others, with an empty directory; one of a name that was there before keeps the addresses. */
+  /** Prepares a node that is to join the others. A name that was there before keeps its addresses. */
   async prepareToJoin(name: string): Promise<void> {
     const known = this.#places.get(name);
     this.#places.set(
@@ -91,6 +110,10 @@ export class NodeProcesses {
 
   get names(): readonly string[] {
     return [...this.#places.keys()];
+  }
+
+  get runningNames(): readonly string[] {
+    return this.names.filter((name) => this.running(name));
   }
 
   get endpoints(): string[] {
@@ -109,98 +132,183 @@ export class NodeProcesses {
     return join(this.dir, name);
   }
 
-  /** Returns its process id. */
-  spawn(name: string): number {
-    const { nodes, witnesses = 0, env = {}, envOf = () => ({}), advertised, peerAddress } = this.#options;
-    const peer = peerAddress ?? ((to) => this.peerEndpoint(to));
-    const first = this.names.slice(0, nodes);
-    const isWitness = (member: string): boolean => first.indexOf(member) >= nodes - witnesses;
-    const members = first.map((member) => `${member}=${peer(member)}${isWitness(member) ? "/witness" : ""}`);
-    const args = ["node", "start", "--name", name, "--data-dir", this.dataDir(name)];
-    args.push("--listen-client", this.endpoint(name), "--listen-peer", this.peerEndpoint(name));
-    if (this.#place(name).joins) args.push("--join");
-    else args.push("--init", "--initial-cluster", members.join(","));
-    if (advertised !== undefined) args.push("--advertise-client", advertised(name));
-    if (peerAddress !== undefined) args.push("--advertise-peer", peer(name));
-    if (isWitness(name)) args.push("--witness");
-    const log = this.#options.logOf === undefined ? "ignore" : openSync(this.#options.logOf(name), "a");
-    const child = spawn(process.execPath, [RAFTKV, ...args], {
-      env: { ...process.env, RAFTKV_LOG_LEVEL: "warn", ...env, ...envOf(name) },
-      stdio: ["ignore", log, "pipe"],
-    });
-    if (typeof log === "number") closeSync(log);
-    let stderr = "";
-    child.stderr?.setEncoding("utf8").on("data", (text: string) => (stderr += text));
-    const ended = new Promise<Ended>((resolve) => {
-      child.once("close", (code, signal) => {
-        const own = this.#processes.get(name);
-        if (own?.child === child) own.running = false;
-        resolve({ code, signal, stderr });
-      });
-    });
-    this.#processes.set(name, { child, ended, running: true });
-    return child.pid ?? -1;
+  /** Starts a node, by default of today's build, and returns its process id. It does not wait for the node. */
+  spawn(name: string, executable = RAFTKV): number {
+    const { env, envOf, logOf } = this.#options;
+    const started = new NodeProcess(
+      [executable, ...this.#arguments(name)],
+      { ...process.env, RAFTKV_LOG_LEVEL: "warn", ...env, ...envOf?.(name) },
+      logOf?.(name) ?? null,
+    );
+    this.#processes.set(name, started);
+    return started.pid;
   }
 
-  /** By itself, or because it was killed. */
-  hasEnded(name: string): boolean {
-    return this.#processes.get(name)?.running === false;
+  /** Starts every node that does not run. */
+  spawnMissing(): void {
+    for (const name of this.names) if (!this.running(name)) this.spawn(name);
+  }
+
+  /** Does the same, and resolves when one of them leads. @throws {NodeFailure} */
+  async startAll(): Promise<NodeStatus> {
+    this.spawnMissing();
+    return this.reach("a leader", () => this.#claimedLeader());
   }
 
   running(name: string): boolean {
     return this.#processes.get(name)?.running === true;
   }
 
-  /** Resolves when the process is gone. */
+  /** It was started, and has ended by itself or was killed. */
+  hasEnded(name: string): boolean {
+    return this.#processes.get(name)?.running === false;
+  }
+
+  /** Resolves when the node's latest process is gone. */
   ended(name: string): Promise<Ended> {
-    const found = this.#processes.get(name);
-    if (found === undefined) throw new Error(`${name} was never started`);
-    return found.ended;
+    return this.#process(name).ended;
   }
 
-  /** All of them, in the same moment. Resolves with how each ended, now or before. */
-  killAll(): Promise<ReadonlyMap<string, Ended>> {
-    const names = [...this.#processes.keys()];
-    for (const { child } of this.#processes.values()) child.kill("SIGKILL");
-    return Promise.all(names.map(async (name) => [name, await this.ended(name)] as const)).then(
-      (all) => new Map(all),
-    );
+  /** Sends SIGKILL, and resolves when the process is gone. */
+  kill(name: string): Promise<Ended> {
+    return this.#process(name).kill();
   }
 
-  /** Does not wait for what becomes of it. False: there is no such process any more. */
-  signal(name: string, signal: NodeJS.Signals): boolean {
-    return this.#processes.get(name)?.child.kill(signal) ?? false;
+  /** Kills all in the same moment. */
+  async killAll(): Promise<void> {
+    await Promise.all([...this.#processes.values()].map((one) => one.kill()));
   }
 
-  async kill(name: string, signal: NodeJS.Signals = "SIGKILL"): Promise<Ended> {
-    this.#processes.get(name)?.child.kill(signal);
-    return this.ended(name);
+  /** Sends SIGTERM, and SIGKILL when the node is still there after `graceMs`. */
+  terminate(name: string, graceMs = GRACE_MS): Promise<Ended> {
+    return this.#process(name).terminate(graceMs);
+  }
+
+  /** Sends SIGSTOP. Returns false when there is no process to pause. */
+  pause(name: string): boolean {
+    return this.#processes.get(name)?.pause() ?? false;
+  }
+
+  resume(name: string): void {
+    this.#processes.get(name)?.resume();
+  }
+
+  /** Kills the leader, and starts it again once another node leads. */
+  async changeLeader(): Promise<void> {
+    const { name, term } = await this.leader();
+    await this.kill(name);
+    await this.leader((next) => next.term > term);
+    this.spawn(name);
   }
 
   /** What the node says of itself. @throws it does not answer. */
-  async status(name: string, withHash = false): Promise<NodeStatus> {
-    const query = withHash ? "?hash=true" : "";
-    const signal = AbortSignal.timeout(withHash ? HASH_MS_MAX : ANSWER_MS_MAX);
-    const response = await fetch(`http://${this.endpoint(name)}/v1/status${query}`, { signal });
-    return (await response.json()) as NodeStatus;
+  status(name: string, withHash = false): Promise<NodeStatus> {
+    return withHash ? this.#status(name, "?hash=true", HASH_MS_MAX) : this.#status(name, "");
   }
 
-  /** The leader of the highest term that a running node claims to lead. */
-  leader(): Promise<NodeStatus> {
-    return until("a leader", async () => {
-      const running = this.names.filter((name) => this.running(name));
-      const all = await Promise.allSettled(running.map((name) => this.status(name)));
-      const leaders = all.flatMap((one) =>
-        one.status === "fulfilled" && one.value.role === "leader" ? [one.value] : [],
-      );
-      return leaders.sort((a, b) => b.term - a.term)[0] ?? null;
+  /** The same, but null when the node does not answer at once. */
+  async look(name: string): Promise<NodeStatus | null> {
+    if (!this.#mayAnswer(name)) return null;
+    return this.#status(name, "", LOOK_MS_MAX).catch(() => null);
+  }
+
+  /** Waits for a leader that is as `wanted`. Where several nodes claim to lead, the highest term counts. */
+  leader(wanted: (leader: NodeStatus) => boolean = () => true): Promise<NodeStatus> {
+    const look = async (): Promise<NodeStatus | null> => {
+      const found = await this.#claimedLeader();
+      if (found === null || wanted(found)) return found;
+      throw new Error(`${found.name} leads in term ${found.term}`);
+    };
+    return until("a leader", look, PATIENT);
+  }
+
+  /** Waits until the node answers linearizable reads. @throws {NodeFailure} */
+  async ready(name: string): Promise<void> {
+    const look = async () => ((await httpGet(this.endpoint(name), "/ready")).ok ? true : null);
+    await this.reach(`${name} is ready`, look, [name]);
+  }
+
+  /** Waits until these nodes have applied the same entries, and returns what each shows then, with hashes. @throws {NodeFailure} */
+  converged(names = this.runningNames): Promise<NodeStatus[]> {
+    const statuses = (withHash: boolean) => Promise.all(names.map((name) => this.status(name, withHash)));
+    const look = async (): Promise<NodeStatus[] | null> => {
+      const before = await statuses(false);
+      // Nodes that have only started stand at their checkpoints, which may be equal too.
+      const leader = leaderAmong(before);
+      if (leader === null || before.some(({ appliedIndex }) => appliedIndex !== leader.lastIndex))
+        return null;
+      // A lease or a session may end while the nodes hash.
+      const hashed = await statuses(true);
+      const index = hashed[0]?.stateHashIndex ?? null;
+      return index !== null && hashed.every(({ stateHashIndex }) => stateHashIndex === index) ? hashed : null;
+    };
+    return this.reach("the replicas show a hash at the same applied index", look, names);
+  }
+
+  /**
+   * Waits until `look` finds something, but not for nodes that are gone.
+   * @throws {NodeFailure} it finds nothing in time, or one of `needed` has ended; the message has its last words.
+   */
+  async reach<T>(what: string, look: () => Promise<T | null>, needed = this.names): Promise<T> {
+    const lookUnlessGone = async (): Promise<{ readonly found: T } | { readonly gone: string } | null> => {
+      const gone = needed.find((name) => this.hasEnded(name));
+      if (gone !== undefined) return { gone };
+      const found = await look();
+      return found === null ? null : { found };
+    };
+    const outcome = await until(what, lookUnlessGone, PATIENT).catch(({ cause, message }: Error) => {
+      throw new NodeFailure(cause instanceof Error ? `${message} (${cause.message})` : message);
     });
+    if ("found" in outcome) return outcome.found;
+    throw new NodeFailure(describeEnd(outcome.gone, await this.ended(outcome.gone)));
   }
 
-  /** Ends every process, and removes the directory if it was made here. */
-  async stop(): Promise<void> {
+  /** Kills every process. A temporary directory is removed, unless somebody is to look at it. */
+  async stop({ keep = false }: { readonly keep?: boolean } = {}): Promise<void> {
     await this.killAll();
-    if (this.#options.dir === undefined) rmSync(this.dir, { recursive: true, force: true });
+    this.#leaveAtExit();
+    if (!keep) this.#removeOwnDirectory();
+  }
+
+  #removeOwnDirectory(): void {
+    // A node that was killed a moment ago may still make a file.
+    if (this.#options.dir === undefined) rmSync(this.dir, { recursive: true, force: true, maxRetries: 3 });
+  }
+
+  #arguments(name: string): string[] {
+    const { nodes, witnesses = 0, init = true, flags = [], advertised, peerAddress } = this.#options;
+    const peer = peerAddress ?? ((to) => this.peerEndpoint(to));
+    const first = this.names.slice(0, nodes);
+    const isWitness = (member: string): boolean => first.indexOf(member) >= nodes - witnesses;
+    const members = first.map((member) => `${member}=${peer(member)}${isWitness(member) ? "/witness" : ""}`);
+    const args = ["node", "start", "--name", name, "--data-dir", this.dataDir(name), ...flags];
+    args.push("--listen-client", this.endpoint(name), "--listen-peer", this.peerEndpoint(name));
+    if (this.#place(name).joins) args.push("--join");
+    else if (init) args.push("--init", "--initial-cluster", members.join(","));
+    if (advertised !== undefined) args.push("--advertise-client", advertised(name));
+    if (peerAddress !== undefined) args.push("--advertise-peer", peer(name));
+    if (isWitness(name)) args.push("--witness");
+    return args;
+  }
+
+  async #status(name: string, query: string, limitMs?: number): Promise<NodeStatus> {
+    const { body } = await httpGet(this.endpoint(name), `/v1/status${query}`, limitMs);
+    return JSON.parse(body) as NodeStatus;
+  }
+
+  async #claimedLeader(): Promise<NodeStatus | null> {
+    const asked = this.names.filter((name) => this.#mayAnswer(name));
+    return leaderAmong(await Promise.all(asked.map((name) => this.status(name).catch(() => null))));
+  }
+
+  #mayAnswer(name: string): boolean {
+    return this.running(name) && !this.#process(name).paused;
+  }
+
+  #process(name: string): NodeProcess {
+    const found = this.#processes.get(name);
+    if (found === undefined) throw new Error(`${name} was never started`);
+    return found;
   }
 
   #place(name: string): Place {
@@ -208,6 +316,12 @@ export class NodeProcesses {
     if (place === undefined) throw new Error(`there is no ${name}`);
     return place;
   }
+}
+
+/** The node that claims to lead in the highest term. */
+export function leaderAmong(statuses: readonly (NodeStatus | null)[]): NodeStatus | null {
+  const leading = statuses.flatMap((status) => (status?.role === "leader" ? [status] : []));
+  return leading.sort((a, b) => b.term - a.term)[0] ?? null;
 }
 
 function placeAt([client, peer]: readonly number[], joins: boolean): Place {

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { NodeProcesses } from "../harness/node-processes.js";
+import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
 import { until } from "../harness/until.js";
 import { cutBy } from "./check.js";
 import { GoodClient } from "./good-client.js";
@@ -18,6 +18,7 @@ const CORE_SHARE = 0.5;
 
 /** Small enough for few to be too many, and for what takes time to be over in seconds. */
 const ENV = {
+  ...LIGHT_NODES,
   RAFTKV_MAX_CONNECTIONS: String(CONNECTIONS_MAX),
   RAFTKV_HANDSHAKE_TIMEOUT_MS: "1000",
   RAFTKV_CLIENT_SILENCE_MS: "1500",
@@ -34,8 +35,7 @@ describe("clients that misbehave (C5, C6, C7)", function () {
 
   before(async () => {
     nodes = await NodeProcesses.prepare({ nodes: 3, env: ENV, logOf });
-    for (const name of nodes.names) nodes.spawn(name);
-    leader = (await nodes.leader()).name;
+    leader = (await nodes.startAll()).name;
     good = await GoodClient.connect(nodes.endpoints);
   });
   after(async () => {

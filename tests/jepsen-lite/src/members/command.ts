@@ -6,7 +6,8 @@ import type { Scene } from "./show.js";
 export interface ShowCommand {
   readonly name: string;
   readonly usage: string;
-  readonly first: readonly string[];
+  /** How many members the cluster begins with. */
+  readonly first: number;
   readonly stallMsMax: number;
   readonly rounds: number;
   readonly play: (scene: Scene, run: MembersArguments) => Promise<void>;

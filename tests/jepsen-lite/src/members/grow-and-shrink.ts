@@ -6,7 +6,7 @@ import type { Scene } from "./show.js";
 const REMOVED = 77;
 
 /** One node, then three, then five, then three that were none of the first. */
-export const FIRST = ["n1"];
+export const FIRST = 1;
 /** The whole of it, and one that takes little time. */
 export const GROWTH = ["n2", "n3", "n4", "n5"];
 export const SMALL_GROWTH = ["n2", "n3"];
@@ -33,19 +33,19 @@ export async function growAndShrink(scene: Scene, growth: readonly string[], res
 
 async function grow(scene: Scene, name: string): Promise<void> {
   const { nodes, operator, random, step } = scene;
-  await nodes.prepare(name);
+  await nodes.prepareToJoin(name);
   // Both orders are right.
   const startsFirst = random.chance(0.5);
-  if (startsFirst) nodes.start(name);
-  await operator.members.add(name, { peer: nodes.peer(name) });
-  if (!startsFirst) nodes.start(name);
+  if (startsFirst) nodes.spawn(name);
+  await operator.members.add(name, { peer: nodes.peerEndpoint(name) });
+  if (!startsFirst) nodes.spawn(name);
   await until(
     `${name} votes`,
     async () => {
       const members = await operator.members.list();
       return members.find((member) => member.name === name)?.role === "voter" ? true : null;
     },
-    { limitMs: 60_000 },
+    { limitMs: 60_000, everyMs: 100 },
   );
   step(`${name} votes, ${startsFirst ? "started" : "added"} first`);
 }
@@ -61,7 +61,7 @@ async function shrink({ nodes, operator, step }: Scene, name: string): Promise<v
 
 async function moveLeadership({ nodes, operator, random, step }: Scene): Promise<void> {
   const { name } = await nodes.leader();
-  const to = random.pick(nodes.running.filter((other) => other !== name));
+  const to = random.pick(nodes.runningNames.filter((other) => other !== name));
   // On a busy machine one can take longer than an election timeout, and the leader leads on.
   await untilNot("TRANSFER_FAILED", () => operator.members.transferLeadership({ to }));
   step(`${to} leads, ${name} did`);

@@ -2,19 +2,17 @@ import { until } from "../harness/until.js";
 import type { Random } from "../harness/random.js";
 import type { Scene } from "./show.js";
 
-export const THREE = ["n1", "n2", "n3"];
-
 /** @param restMs how long the load goes on between two nodes. */
 export async function restartAll(scene: Scene, rounds: number, restMs: number): Promise<void> {
   const { nodes, random, step } = scene;
   await scene.rest(restMs);
   step("three members");
   for (let round = 1; round <= rounds; round += 1) {
-    for (const name of shuffled(THREE, random)) {
+    for (const name of shuffled(nodes.names, random)) {
       const { name: leader } = await nodes.leader();
-      const { code, signal, stderr } = await nodes.stop(name);
+      const { code, signal, stderr } = await nodes.terminate(name);
       if (code !== 0) throw new Error(`${name} was stopped, and ended with ${code ?? signal}: ${stderr}`);
-      nodes.start(name);
+      nodes.spawn(name);
       await nodes.ready(name);
       await caughtUp(scene, name);
       step(`${name} restarted${leader === name ? ", it led" : ""} (round ${round})`);

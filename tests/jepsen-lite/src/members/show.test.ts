@@ -1,26 +1,23 @@
 import { assert } from "chai";
+import { LIGHT_NODES } from "../harness/node-processes.js";
 import { FIRST, SMALL_GROWTH, growAndShrink } from "./grow-and-shrink.js";
-import { THREE, restartAll } from "./rolling-restart.js";
+import { restartAll } from "./rolling-restart.js";
 import { show } from "./show.js";
 import type { Scene } from "./show.js";
 
 /** Short, and with a light load: the commands are for more. How long a request takes is not judged here. */
-async function keeps(
-  command: string,
-  first: readonly string[],
-  play: (scene: Scene) => Promise<void>,
-): Promise<void> {
+async function keeps(command: string, first: number, play: (scene: Scene) => Promise<void>): Promise<void> {
   const seed = Number(process.env["RAFTKV_SEED"] ?? 1 + Math.floor(Math.random() * 1_000_000));
   const lines: string[] = [];
   const { findings } = await show(first, play, {
     seed,
-    pauseMs: 40,
+    pauseMs: 100,
     workloads: ["register", "counter"],
     stallMsMax: null,
-    env: {},
+    env: LIGHT_NODES,
     tell: (line) => lines.push(line),
   });
-  const again = `npm run ${command} -- --seed ${seed} --workload register,counter --pause 40 --rest 100`;
+  const again = `npm run ${command} -- --seed ${seed} --workload register,counter --pause 100 --rest 100`;
   assert.deepEqual(findings, [], `${lines.join("\n")}\n${again}`);
 }
 
@@ -31,5 +28,5 @@ describe("what an operator does to a cluster under load", function () {
     keeps("check:members", FIRST, (scene) => growAndShrink(scene, SMALL_GROWTH, 100)));
 
   it("every node is stopped and started again, one after the other: no request fails (§3.10)", () =>
-    keeps("check:rolling", THREE, (scene) => restartAll(scene, 1, 100)));
+    keeps("check:rolling", 3, (scene) => restartAll(scene, 1, 100)));
 });

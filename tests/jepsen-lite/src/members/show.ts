@@ -2,11 +2,11 @@ import { monitorEventLoopDelay } from "node:perf_hooks";
 import type { Operation } from "@raftkv/checker";
 import { RaftKvError, connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import { NodeProcesses } from "../harness/node-processes.js";
 import { Random } from "../harness/random.js";
 import { Load } from "../run/load.js";
 import { WORKLOADS } from "../run/workloads/all.js";
 import type { Stage, Workload } from "../run/workloads/workload.js";
-import { LiveProcesses } from "./live-processes.js";
 
 /** The clients' deadline: what is planned must not come near it. */
 const CLIENT_TIMEOUT_MS = 10_000;
@@ -24,7 +24,7 @@ export interface ShowOptions {
 
 /** What an operator has at hand while the load goes on. */
 export interface Scene {
-  readonly nodes: LiveProcesses;
+  readonly nodes: NodeProcesses;
   readonly operator: Client;
   readonly random: Random;
   /** A line of progress, with the time, and what the clients saw so far. */
@@ -42,17 +42,17 @@ export interface ShowVerdict {
 }
 
 /**
- * Runs `play` while checked workloads go on, whose clients were told of the first nodes alone. No request may fail, none may
+ * Runs `play` while checked workloads go on, whose clients were told of the `first` nodes alone. No request may fail, none may
  * take longer than allowed, every history must be what was promised, and all replicas must hold the same at the end.
  */
 export async function show(
-  first: readonly string[],
+  first: number,
   play: (scene: Scene) => Promise<void>,
   options: ShowOptions,
 ): Promise<ShowVerdict> {
   const { env, pauseMs, seed, tell } = options;
   const random = new Random(seed);
-  const nodes = new LiveProcesses(env);
+  const nodes = await NodeProcesses.prepare({ nodes: first, env });
   const delay = monitorEventLoopDelay({ resolution: 5 });
   delay.enable();
   const findings: string[] = [];
@@ -60,8 +60,8 @@ export async function show(
   let operator: Client | null = null;
   const workloads = WORKLOADS.filter(({ name }) => options.workloads.includes(name));
   try {
-    await nodes.begin(first);
-    const endpoints = first.map((name) => nodes.endpoint(name));
+    await nodes.startAll();
+    const { endpoints } = nodes;
     load = new Load(() => endpoints, performance.now(), CLIENT_TIMEOUT_MS);
     operator = await connect({ endpoints, timeoutMs: 60_000 });
     const stage: Stage = { load, random: random.fork(), pauseMs };
@@ -69,7 +69,7 @@ export async function show(
     await play(sceneOf({ nodes, operator, random: random.fork() }, load, tell));
     await load.rest();
     // Whoever comes now needs to be told of a member that is there.
-    const last = await load.client({ endpoints: nodes.running.map((name) => nodes.endpoint(name)) });
+    const last = await load.client({ endpoints: nodes.runningNames.map((name) => nodes.endpoint(name)) });
     for (const workload of workloads) await workload.finish?.(stage, last);
     const statuses = await nodes.converged();
     const hashes = new Set(statuses.map(({ stateHash }) => stateHash));
@@ -82,7 +82,7 @@ export async function show(
   } finally {
     await operator?.close();
     await load?.close().catch((error: unknown) => findings.push(textOf(error as Error)));
-    await nodes.close();
+    await nodes.stop();
   }
   delay.disable();
   const delayMs = Math.round(delay.max / 1e6);

@@ -5,8 +5,7 @@ import { connect } from "@raftkv/client";
 import { CATALOG_REVISION, FIRST_CATALOG, encodeCatalog, readCatalog } from "@raftkv/fsm";
 import { Store } from "@raftkv/store";
 import { expect } from "chai";
-import { NodeProcesses } from "../harness/node-processes.js";
-import { until } from "../harness/until.js";
+import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
 import { compileShim } from "./compile.js";
 import { PowerLossDisk } from "./disk.js";
 import { patchedEnv } from "../harness/patches.js";
@@ -50,16 +49,14 @@ describe("the catalog, with the power cut right behind its bootstrap (S6)", func
       const all = await NodeProcesses.prepare({
         nodes: 3,
         dir,
+        env: LIGHT_NODES,
         envOf: (name) => ({ ...disk.env(), ...patched, RAFTKV_TEST_MARK: mark(name) }),
       });
       nodes = all;
-      for (const name of all.names) all.spawn(name);
-      await until("the bootstrap has resolved on all nodes", async () => {
-        for (const name of all.names) {
-          if (all.hasEnded(name)) throw new Error(`${name} ended: ${(await all.ended(name)).stderr}`);
-        }
-        return all.names.every((name) => existsSync(mark(name))) ? true : null;
-      });
+      all.spawnMissing();
+      await all.reach("the bootstrap has resolved on all nodes", async () =>
+        all.names.every((name) => existsSync(mark(name))) ? true : null,
+      );
       await all.killAll();
       disk.cut(seed === null ? null : new Random(seed));
 
@@ -80,8 +77,7 @@ describe("the catalog, with the power cut right behind its bootstrap (S6)", func
       }
 
       patched = {};
-      for (const name of all.names) all.spawn(name);
-      await all.leader();
+      await all.startAll();
       const client = await connect({ endpoints: all.endpoints, timeoutMs: 30_000 });
       expect((await client.put("first", "v")).revision).to.equal(CATALOG_REVISION + 1);
       await client.close();

@@ -1,15 +1,17 @@
+import { rmSync } from "node:fs";
 import { RaftKvError, connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { NodeFailure, PowerLossNodes } from "./nodes.js";
-import type { HashedStatus } from "./nodes.js";
+import type { NodeStatus } from "@raftkv/node";
+import { metricOf } from "../harness/metric.js";
+import { describeEnd } from "../harness/node-process.js";
+import { NodeFailure, NodeProcesses } from "../harness/node-processes.js";
 import type { Random } from "../harness/random.js";
+import { NodeDisks } from "./node-disks.js";
 import { replayLog } from "./replay/replay.js";
 import { allGenerators } from "./workload/all.js";
 import type { Depth, Load, Reach } from "./workload/generator.js";
 import { Wire } from "./workload/wire.js";
 
-const LOAD_MS_MAX = 1_800;
-const WRITES_MAX = 1_000;
 /** A machine that has much else to do gets less far, but a round stays short. */
 const ACKNOWLEDGED_MS_MAX = 3_000;
 /** How often a cluster is cut off again while it starts, at most. */
@@ -19,6 +21,12 @@ const RECEIVES_MS_MAX = 1_500;
 /** For what a whole cluster must be able to do, on a machine that has much else to do. */
 const CLIENT_TIMEOUT_MS = 60_000;
 
+/** The load of a round goes on for a random part of `loadMs`, and until a random part of `writes` is acknowledged. */
+export interface RoundSize {
+  readonly loadMs: number;
+  readonly writes: number;
+}
+
 export interface LifeOptions {
   readonly dir: string;
   readonly shim: string;
@@ -27,6 +35,7 @@ export interface LifeOptions {
   readonly random: Random;
   /** As of a cut. */
   readonly ordered: boolean;
+  readonly size: RoundSize;
 }
 
 /** What a round showed. */
@@ -44,27 +53,35 @@ export interface Round {
  */
 export class Life {
   readonly #options: LifeOptions;
-  readonly #nodes: PowerLossNodes;
+  readonly #nodes: NodeProcesses;
+  readonly #disks: NodeDisks;
   readonly #generators = allGenerators();
   #client: Client | null = null;
+  /** The node that was killed ahead of the others, while it is down. */
+  #away: string | null = null;
+  /** The load waits for this before each operation. */
+  #held: Promise<unknown> = Promise.resolve();
   #startedMs = { first: performance.now(), last: performance.now() };
 
-  private constructor(options: LifeOptions, nodes: PowerLossNodes) {
+  private constructor(options: LifeOptions, nodes: NodeProcesses, disks: NodeDisks) {
     this.#options = options;
     this.#nodes = nodes;
+    this.#disks = disks;
   }
 
   /** @throws {NodeFailure} it does not come up. */
   static async begin(options: LifeOptions): Promise<Life> {
-    const life = new Life(options, await PowerLossNodes.prepare(options));
+    const { dir, env, shim } = options;
+    const disks = new NodeDisks(shim);
+    const nodes = await NodeProcesses.prepare({ nodes: 3, dir, env, envOf: (name) => disks.env(name) });
     try {
-      life.#nodes.start();
-      await life.#nodes.led();
+      for (const name of nodes.names) disks.add(name, nodes.dataDir(name));
+      await nodes.startAll();
     } catch (error) {
-      await life.#nodes.stop();
+      await nodes.stop();
       throw error;
     }
-    return life;
+    return new Life(options, nodes, disks);
   }
 
   get acknowledged(): number {
@@ -77,27 +94,26 @@ export class Life {
     const wrong: string[] = [];
     let [cuts, snapshots] = [0, 0];
     try {
-      snapshots += await this.#loadUntilKilled(random.below(LOAD_MS_MAX), wrong);
-      this.#nodes.lose(random, { ordered });
+      snapshots += await this.#loadUntilKilled(random.below(this.#options.size.loadMs), wrong);
+      this.#disks.cut(this.#nodes.names, random, { ordered });
       cuts += 1;
       const first = performance.now();
       // Now and then while they start: what an opening writes is lost in turn.
       while (cuts <= STARTS_CUT_MAX && random.chance(0.2)) {
-        this.#nodes.start();
+        this.#nodes.spawnMissing();
         await delay(random.below(1_200));
-        await this.#nodes.kill();
-        this.#nodes.lose(random, { ordered });
+        await this.#killAll();
+        this.#disks.cut(this.#nodes.names, random, { ordered });
         cuts += 1;
       }
       this.#startedMs = { first, last: performance.now() };
-      this.#nodes.start();
-      await this.#nodes.led();
+      await this.#nodes.startAll();
       wrong.push(...(await this.#compare(depth)));
-      snapshots += await this.#nodes.snapshotsInstalled();
+      snapshots += await this.#snapshotsInstalled();
     } catch (error) {
       if (!(error instanceof NodeFailure || error instanceof RaftKvError)) throw error;
       // Clients see no more than that nobody answers.
-      if (error instanceof RaftKvError) wrong.push(...(await this.#nodes.ends()));
+      if (error instanceof RaftKvError) wrong.push(...(await this.#ownEnds()));
       wrong.push(error.message);
     }
     return { cuts, snapshots, wrong };
@@ -106,8 +122,37 @@ export class Life {
   /** Ends its processes. The directories are kept where they are to be looked at. */
   async end({ keep }: { readonly keep: boolean }): Promise<void> {
     await this.#client?.close();
-    if (keep) await this.#nodes.stop();
-    else await this.#nodes.remove();
+    await this.#nodes.stop();
+    if (keep) return;
+    this.#disks.remove();
+    rmSync(this.#options.dir, { recursive: true, force: true });
+  }
+
+  /** Kills all three in the same moment. @throws {NodeFailure} one had ended before. */
+  async #killAll(): Promise<void> {
+    const nodes = this.#nodes;
+    const gone = nodes.names.find((name) => nodes.hasEnded(name) && name !== this.#away);
+    this.#away = null;
+    await nodes.killAll();
+    if (gone !== undefined) throw new NodeFailure(describeEnd(gone, await nodes.ended(gone)));
+  }
+
+  /** Describes the ends of the nodes that nobody killed. */
+  async #ownEnds(): Promise<string[]> {
+    const ends: string[] = [];
+    for (const name of this.#nodes.names.filter((one) => this.#nodes.hasEnded(one))) {
+      const ended = await this.#nodes.ended(name);
+      if (ended.signal !== "SIGKILL") ends.push(describeEnd(name, ended));
+    }
+    return ends;
+  }
+
+  /** Counts the snapshots that the running processes have installed. */
+  async #snapshotsInstalled(): Promise<number> {
+    const counts = this.#nodes.endpoints.map((endpoint) =>
+      metricOf(endpoint, "raftkv_snapshots_received_total").catch(() => 0),
+    );
+    return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0);
   }
 
   async #loadUntilKilled(forMs: number, wrong: string[]): Promise<number> {
@@ -118,17 +163,18 @@ export class Life {
       ...this.#reach(client, wires),
       random: random.fork(),
       stopped: false,
+      goesOn: () => this.#held.then(() => !load.stopped),
       found: (what) => wrong.push(what),
     };
     const running = Promise.all(this.#generators.map((generator) => generator.run(load)));
     // At any moment of the load, but now and then before it has got anywhere. On a slow machine it takes longer to get as far.
-    const writes = random.chance(0.8) ? 1 + random.below(WRITES_MAX) : 0;
+    const writes = random.chance(0.8) ? 1 + random.below(this.#options.size.writes) : 0;
     try {
       const moment = [delay(forMs), this.#acknowledgedMore(writes)];
       const [snapshots] = await Promise.all([this.#fallBehind(forMs), ...moment]);
       return snapshots;
     } finally {
-      const killed = this.#nodes.kill();
+      const killed = this.#killAll();
       load.stopped = true;
       // What is in flight is answered by nobody any more.
       for (const wire of wires) wire.close();
@@ -145,16 +191,29 @@ export class Life {
     const { ordered, random } = this.#options;
     if (!random.chance(0.5)) return 0;
     const name = random.pick(this.#nodes.names);
-    const [awayMs, backMs] = [random.below(forMs + 1), random.below(RECEIVES_MS_MAX)];
-    await this.#nodes.stopOne(name);
-    if (random.chance(0.5)) this.#nodes.loseOne(name, random, { ordered });
+    const [awayMs, backMs] = [
+      random.below(forMs + 1),
+      random.below(Math.min(RECEIVES_MS_MAX, this.#options.size.loadMs)),
+    ];
+    this.#away = name;
+    await this.#nodes.kill(name);
+    if (random.chance(0.5)) this.#disks.cut([name], random, { ordered });
     if (random.chance(0.3)) return 0;
     await delay(awayMs);
-    this.#nodes.start();
+    this.#away = null;
+    this.#nodes.spawnMissing();
     // The cut comes while it starts; or asks, receives, installs, or behind that.
-    if (random.chance(0.7)) await this.#nodes.listens(name);
+    if (random.chance(0.7)) await this.#listens(name);
     await delay(backMs);
-    return this.#nodes.snapshotsInstalled();
+    return this.#snapshotsInstalled();
+  }
+
+  /** On a busy machine a start takes many seconds. The load then waits too, or the round would grow with that time. */
+  async #listens(name: string): Promise<void> {
+    const answers = this.#nodes.reach(`${name} answers`, () => this.#nodes.status(name));
+    await Promise.race([answers, delay(this.#options.size.loadMs)]);
+    this.#held = Promise.allSettled([answers]);
+    await answers;
   }
 
   async #acknowledgedMore(writes: number): Promise<void> {
@@ -177,7 +236,7 @@ export class Life {
       // A check that gave up leaves others behind, which would ask nodes that are gone for ever.
       for (const wire of wires) wire.close();
     }
-    const replicas = await this.#nodes.converged();
+    const replicas = await this.#nodes.converged(this.#nodes.names);
     const shown = new Set(replicas.map(contents));
     if (shown.size !== 1) wrong.push(`the replicas differ: ${replicas.map(describe).join("; ")}`);
     wrong.push(...(await this.#compareWithReplay(replicas)));
@@ -185,13 +244,13 @@ export class Life {
   }
 
   /** The log, from its first entry on, must lead to what all of them show. */
-  async #compareWithReplay(replicas: readonly HashedStatus[]): Promise<string[]> {
+  async #compareWithReplay(replicas: readonly NodeStatus[]): Promise<string[]> {
     const { dir, random } = this.#options;
     const replica = random.pick(replicas);
     const { name, stateHash, stateHashIndex } = replica;
     const names = [name, ...this.#nodes.names.filter((other) => other !== name)];
-    const logs = names.map((one) => this.#nodes.logOf(one));
-    const replayed = await replayLog(logs, stateHashIndex, random.fork(), dir);
+    const logs = names.map((one) => this.#disks.logOf(one));
+    const replayed = await replayLog(logs, stateHashIndex ?? 0, random.fork(), dir);
     if (replayed.hash === stateHash) return [];
     const { contents, revision, state } = replayed;
     return [
@@ -200,7 +259,7 @@ export class Life {
   }
 
   #reach(client: Client, wires: Wire[]): Reach {
-    const { endpoints } = this.#nodes.processes;
+    const { endpoints } = this.#nodes;
     const wire = (): Wire => {
       const made = new Wire(endpoints);
       wires.push(made);
@@ -210,15 +269,15 @@ export class Life {
   }
 
   async #connected(): Promise<Client> {
-    const { endpoints } = this.#nodes.processes;
+    const { endpoints } = this.#nodes;
     this.#client ??= await connect({ endpoints, timeoutMs: CLIENT_TIMEOUT_MS });
     return this.#client;
   }
 }
 
-const contents = ({ stateHash, stateHashIndex }: HashedStatus): string => `${stateHashIndex} ${stateHash}`;
+const contents = ({ stateHash, stateHashIndex }: NodeStatus): string => `${stateHashIndex} ${stateHash}`;
 
-function describe({ hash, hashRevision, name, stateHash, stateHashIndex }: HashedStatus): string {
+function describe({ hash, hashRevision, name, stateHash, stateHashIndex }: NodeStatus): string {
   return `${name} at index ${stateHashIndex} shows revision ${hashRevision}, contents ${hash}, with the state ${stateHash}`;
 }
 

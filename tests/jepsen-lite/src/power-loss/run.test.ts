@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
+import { LIGHT_NODES } from "../harness/node-processes.js";
 import { compileShim } from "./compile.js";
 import type { Control } from "../harness/patches.js";
 import { run } from "./run.js";
@@ -9,8 +10,9 @@ import type { Mode, RoundReport } from "./run.js";
 
 /** `npm run power-loss` goes on for longer. */
 const ROUNDS = 1;
-/** What a control breaks shows itself with high probability in each of these. */
-const CONTROL_ROUNDS = 5;
+const SMALL_ROUND = { loadMs: 500, writes: 400 };
+/** A run stops at the first round that shows what a control breaks, and most rounds do. */
+const CONTROL_ROUNDS = 20;
 
 describe("three node processes that lose power together (S1, S3, W3, W11)", function () {
   this.timeout(300_000);
@@ -38,6 +40,8 @@ describe("three node processes that lose power together (S1, S3, W3, W11)", func
       ordered: true,
       dir: join(dir, `${mode}-${control}`),
       shim,
+      size: SMALL_ROUND,
+      env: LIGHT_NODES,
       onRound: (one) => {
         all.push(one);
         return one.wrong.length === 0;

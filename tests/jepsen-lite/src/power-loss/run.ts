@@ -1,13 +1,15 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { NodeFailure } from "../harness/node-processes.js";
 import { Life } from "./life.js";
-import { NodeFailure } from "./nodes.js";
+import type { RoundSize } from "./life.js";
 import { CONTROLS, MEMTABLE_BYTES, memtablePatch, patchedEnv } from "../harness/patches.js";
 import type { Control, Patch } from "../harness/patches.js";
 import { Random } from "../harness/random.js";
 
 /** After so many cuts a cluster ends, and the next begins with other settings. */
 const ROUNDS_OF_A_LIFE = 20;
+const FULL_ROUND: RoundSize = { loadMs: 1_800, writes: 1_000 };
 
 export type Mode = "sync" | "nosync";
 
@@ -22,6 +24,10 @@ export interface RunOptions {
   /** Where the clusters are kept. */
   readonly dir: string;
   readonly shim: string;
+  /** The default is that of `npm run power-loss`. */
+  readonly size?: RoundSize;
+  /** Settings of the nodes, where the seed draws none. */
+  readonly env?: NodeJS.ProcessEnv;
   /** False: no further round. */
   readonly onRound: (round: RoundReport) => boolean;
 }
@@ -66,13 +72,14 @@ export async function run(options: RunOptions): Promise<RunResult> {
 
 /** One cluster from its beginning to its end, or to the first round that shows something wrong. */
 async function* liveOnce(
-  { control, dir, ordered, shim }: RunOptions,
+  { control, dir, env: given, ordered, shim, size = FULL_ROUND }: RunOptions,
   { mode, rounds, seed }: { readonly mode: Mode; readonly rounds: number; readonly seed: number },
 ): AsyncGenerator<Omit<RoundReport, "round">> {
   const random = new Random(seed);
   const own = join(dir, `seed-${seed}`);
   mkdirSync(own, { recursive: true });
   const env = {
+    ...given,
     FSM_SYNC_MODE: mode,
     ...settings(random),
     ...patchedEnv(patches(control, random), `${own}.patches`),
@@ -80,7 +87,7 @@ async function* liveOnce(
   const report = { seed, mode };
   let life: Life;
   try {
-    life = await Life.begin({ dir: own, shim, env, random, ordered });
+    life = await Life.begin({ dir: own, shim, env, random, ordered, size });
   } catch (error) {
     if (!(error instanceof NodeFailure)) throw error;
     yield {

@@ -1,26 +1,22 @@
-import type { RunningNode } from "@raftkv/node";
+import type { NodeStatus, RunningNode } from "@raftkv/node";
 import { expect } from "chai";
 import { metricOf } from "../harness/metric.js";
-import { until } from "../harness/until.js";
+import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
 import { TODAY } from "./build.js";
 import type { Build } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
-import { MixedCluster, NAMES } from "./mixed/cluster.js";
-import type { Name } from "./mixed/cluster.js";
 import { useCommand, useLibrary } from "./mixed/programs.js";
 import { Writer } from "./mixed/writer.js";
 import { statusOf } from "./stored/contents.js";
 
-const PATIENT = { limitMs: 60_000, everyMs: 50 };
-
 /** The log is cut early, so that a member that is away for a moment needs a snapshot; replicas are compared all the time. */
 const SETTINGS = {
-  logLevel: "silent",
-  walSegmentBytes: "64KiB",
-  checkpointEntries: 200,
-  logKeepEntries: 50,
-  hashCheckIntervalMs: 1_000,
-  hashCheckPercent: 100,
+  ...LIGHT_NODES,
+  RAFTKV_WAL_SEGMENT_BYTES: "16KiB",
+  RAFTKV_CHECKPOINT_ENTRIES: "50",
+  RAFTKV_LOG_KEEP_ENTRIES: "20",
+  RAFTKV_HASH_CHECK_INTERVAL_MS: "1000",
+  RAFTKV_HASH_CHECK_PERCENT: "100",
 };
 
 describe("the released commit, built from git's history, beside today's build", function () {
@@ -53,27 +49,48 @@ describe("the released commit, built from git's history, beside today's build", 
   }
 
   describe("a cluster of three", () => {
-    let cluster: MixedCluster;
+    let cluster: NodeProcesses;
     const writers: Writer[] = [];
+    /** The nodes that must run: one that ends by itself fails the test. */
+    const up = new Set<string>();
 
     before(async () => {
-      cluster = await MixedCluster.prepare(SETTINGS);
+      // Every build gets the same settings, as from a unit file that nobody touches.
+      cluster = await NodeProcesses.prepare({ nodes: 3, env: SETTINGS });
     });
     after(async () => {
       for (const writer of writers) await writer.close();
-      await cluster.close();
+      await cluster.stop();
     });
 
-    /** Waits as `until` does, but gives up at once when a client or a node has failed. */
+    const statuses = (): Promise<NodeStatus[]> =>
+      Promise.all(cluster.runningNames.map((name) => cluster.status(name)));
+
+    async function start(name: string, build: Build): Promise<void> {
+      cluster.spawn(name, build.executable);
+      up.add(name);
+      await cluster.ready(name);
+    }
+
+    async function kill(name: string): Promise<void> {
+      up.delete(name);
+      await cluster.kill(name);
+    }
+
+    async function terminate(name: string): Promise<void> {
+      up.delete(name);
+      const { code, stderr } = await cluster.terminate(name);
+      expect(code, stderr).to.equal(0);
+    }
+
+    /** Waits for a condition, but gives up at once when a client or a node has failed. */
     async function reach(what: string, holds: () => Promise<boolean>): Promise<void> {
       const look = async (): Promise<{ failure: unknown } | null> => {
-        const ofNodes = (await cluster.statuses()).map(
-          (status) => status.failure?.message ?? status.hashAlarm,
-        );
+        const ofNodes = (await statuses()).map((status) => status.failure?.message ?? status.hashAlarm);
         const failure = [...writers.map((writer) => writer.failure), ...ofNodes].find((one) => one !== null);
         return failure !== undefined || (await holds()) ? { failure } : null;
       };
-      const { failure } = await until(what, look, PATIENT);
+      const { failure } = await cluster.reach(what, look, [...up]);
       if (failure !== undefined) throw new Error(`a failure, before ${what}`, { cause: failure });
     }
 
@@ -83,10 +100,10 @@ describe("the released commit, built from git's history, beside today's build", 
       await reach("both clients write", async () =>
         writers.every(({ puts }, at) => puts > (before[at] ?? 0) + 10),
       );
-      const revision = Math.max(...(await cluster.statuses()).map((status) => status.revision));
+      const revision = Math.max(...(await statuses()).map((status) => status.revision));
       let hashes: (string | null)[] = [];
       await reach(`all have revision ${revision}`, async () => {
-        const asked = cluster.running.map((name) =>
+        const asked = cluster.runningNames.map((name) =>
           statusOf(cluster.endpoint(name), `?hash=true&revision=${revision}`),
         );
         hashes = (await Promise.all(asked)).map(({ hash }) => hash);
@@ -95,7 +112,7 @@ describe("the released commit, built from git's history, beside today's build", 
       expect(new Set(hashes), `hashes at revision ${revision}`).to.have.length(1);
     }
 
-    async function lead(name: Name): Promise<void> {
+    async function lead(name: string): Promise<void> {
       await reach(`${name} leads`, async () => {
         if ((await statusOf(cluster.endpoint(name))).role === "leader") return true;
         await writers[0]?.client.members.transferLeadership({ to: name, timeoutMs: 5_000 });
@@ -104,15 +121,15 @@ describe("the released commit, built from git's history, beside today's build", 
     }
 
     /** Starts a node when no log reaches back to it any more. */
-    async function returnBySnapshot(name: Name, build: Build): Promise<void> {
-      const lastIndex = Math.max(...(await cluster.statuses()).map((status) => status.lastIndex));
+    async function returnBySnapshot(name: string, build: Build): Promise<void> {
+      const lastIndex = Math.max(...(await statuses()).map((status) => status.lastIndex));
       await reach(`the logs begin behind ${lastIndex}`, async () => {
-        const firsts = cluster.running.map((other) =>
+        const firsts = cluster.runningNames.map((other) =>
           metricOf(cluster.endpoint(other), "raftkv_raft_first_index"),
         );
         return Math.min(...(await Promise.all(firsts))) > lastIndex + 1;
       });
-      await cluster.start(name, build);
+      await start(name, build);
       await reach(`${name} has installed a snapshot`, async () => {
         return (await metricOf(cluster.endpoint(name), "raftkv_snapshots_received_total")) > 0;
       });
@@ -120,37 +137,37 @@ describe("the released commit, built from git's history, beside today's build", 
 
     /** The leader has its replicas hash themselves, and each finds its own hash to be that of a majority. */
     async function expectCompared(): Promise<void> {
-      const from = Math.max(...(await cluster.statuses()).map((status) => status.lastIndex));
+      const from = Math.max(...(await statuses()).map((status) => status.lastIndex));
       await reach("the replicas are compared", async () => {
-        return (await cluster.statuses()).every(({ hashComparedIndex }) => hashComparedIndex > from);
+        return (await statuses()).every(({ hashComparedIndex }) => hashComparedIndex > from);
       });
     }
 
     it("is upgraded node by node under the writes of both clients, and loses nothing (R23, F1, F3, F6)", async () => {
-      for (const name of NAMES) await cluster.start(name, released);
+      await Promise.all(cluster.names.map((name) => start(name, released)));
       writers.push(await Writer.start(released, cluster.endpoints, "released/"));
       writers.push(await Writer.start(TODAY, cluster.endpoints, "today/"));
       await expectServing();
 
       // A node of today gets its snapshot from a released leader.
-      await cluster.end("n1", "kill");
+      await kill("n1");
       await returnBySnapshot("n1", TODAY);
       await expectServing();
 
       // It leads the released ones, and sends a snapshot to one of them.
       await lead("n1");
-      await cluster.end("n2", "close");
+      await terminate("n2");
       await returnBySnapshot("n2", released);
       await expectServing();
       await expectCompared();
 
       // The last released node leads two of today, and is killed while it does.
-      await cluster.end("n2", "close");
-      await cluster.start("n2", TODAY);
+      await terminate("n2");
+      await start("n2", TODAY);
       await lead("n3");
       await expectServing();
-      await cluster.end("n3", "kill");
-      await cluster.start("n3", TODAY);
+      await kill("n3");
+      await start("n3", TODAY);
       await expectServing();
 
       for (const writer of writers) await writer.stop();
@@ -158,7 +175,9 @@ describe("the released commit, built from git's history, beside today's build", 
       for (const writer of writers) await writer.expectKept();
       let hashes: (string | null)[] = [];
       await reach("all hash their state at one index", async () => {
-        const all = await Promise.all(NAMES.map((name) => statusOf(cluster.endpoint(name), "?hash=true")));
+        const all = await Promise.all(
+          cluster.names.map((name) => statusOf(cluster.endpoint(name), "?hash=true")),
+        );
         hashes = all.map(({ stateHash }) => stateHash);
         return new Set(all.map(({ stateHashIndex }) => stateHashIndex)).size === 1 && !hashes.includes(null);
       });

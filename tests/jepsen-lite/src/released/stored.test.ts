@@ -6,15 +6,15 @@ import type { Client } from "@raftkv/client";
 import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
 import { decodeNodeFrame } from "@raftkv/protocol";
 import { expect } from "chai";
+import type { NodeProcesses } from "../harness/node-processes.js";
 import { TODAY } from "./build.js";
-import { startProcess } from "./node-process.js";
-import type { NodeProcess } from "./node-process.js";
 import { complaintOf, runTool } from "./run-tool.js";
-import { ARCHIVE, NODE_FLAGS } from "./stored/carried.js";
+import { ARCHIVE } from "./stored/carried.js";
 import type { Expected } from "./stored/carried.js";
 import { readContents, statusOf } from "./stored/contents.js";
 import type { Contents } from "./stored/contents.js";
 import { exchange } from "./stored/raw-frames.js";
+import { prepareSingleNode, serving } from "./stored/single-node.js";
 
 async function withClient<T>(endpoint: string, use: (client: Client) => Promise<T>): Promise<T> {
   const client = await connect({ endpoints: [endpoint], timeoutMs: 60_000 });
@@ -66,12 +66,12 @@ describe("what the released commit stored", function () {
   });
 
   describe("a data directory whose node was killed", () => {
-    let node: NodeProcess | null = null;
-    const start = async (): Promise<string> => {
-      node ??= await startProcess(TODAY, { dataDir: join(folder, "n1"), init: false, flags: NODE_FLAGS });
-      return node.endpoint;
-    };
-    after(() => node?.kill());
+    let nodes: NodeProcesses;
+    const start = (): Promise<string> => serving(nodes, TODAY);
+    before(async () => {
+      nodes = await prepareSingleNode(folder, { init: false });
+    });
+    after(() => nodes.stop());
 
     it("opens as the same member, with every key, change, lease and route (S3)", async () => {
       const endpoint = await start();
@@ -113,8 +113,7 @@ describe("what the released commit stored", function () {
         return readContents(client, endpoint);
       });
       expect(written.revision).to.equal(revision + 2);
-      await node?.kill();
-      node = null;
+      await nodes.kill("n1");
       const restarted = await start();
       await expectContents(restarted, written);
       const old = await statusOf(restarted, `?hash=true&revision=${revision}`);

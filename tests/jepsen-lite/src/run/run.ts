@@ -1,10 +1,9 @@
 import { cpSync, mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import type { NodeStatus } from "../harness/cluster.js";
 import { Random } from "../harness/random.js";
 import { until } from "../harness/until.js";
-import { ClusterUnderTest } from "./testbed/testbed.js";
+import { Testbed } from "./testbed/testbed.js";
 import { compileShim } from "../power-loss/compile.js";
 import { mountSmallFileSystem } from "../harness/small-file-system.js";
 import { corrupt, replace } from "./nemeses/corrupt.js";
@@ -85,7 +84,7 @@ export async function record(
   tell(`seed ${seed}, ${nodes} nodes, ${planned.length} faults planned; everything is kept in ${dir}`);
   const originMs = performance.now();
   const limit = new RunLimit(timeMs + LATE_MS_MAX);
-  const starting = ClusterUnderTest.start({
+  const starting = Testbed.start({
     dir: join(dir, NODES),
     disk,
     nodes,
@@ -234,17 +233,12 @@ async function calm(load: Load, broken: AbortSignal, untilMs: number): Promise<v
   await pause(leftMs, undefined, { signal }).catch(() => undefined);
 }
 
-async function compare(
-  cluster: ClusterUnderTest,
-  findings: string[],
-): Promise<Readonly<Record<string, string>>> {
-  const statuses: readonly NodeStatus[] = await cluster.converged();
-  // Sessions, leases and settings too, unless one of them ended between two answers.
-  const ofOneIndex = new Set(statuses.map(({ stateHashIndex }) => stateHashIndex)).size === 1;
+async function compare(cluster: Testbed, findings: string[]): Promise<Readonly<Record<string, string>>> {
+  const statuses = await cluster.processes.converged(cluster.names);
   const hashes = Object.fromEntries(
     statuses.map(({ hash, name, revision, stateHash }) => [
       name,
-      `revision ${revision}, hash ${hash}${ofOneIndex ? `, with all state ${stateHash}` : ""}`,
+      `revision ${revision}, hash ${hash}, with all state ${stateHash}`,
     ]),
   );
   if (new Set(Object.values(hashes)).size !== 1)

@@ -17,7 +17,7 @@ export interface FollowerAwayOptions {
   readonly snapshotBytesPerSecond: number;
   /** Puts a second while the follower comes back, at most: by default half of the best rate. */
   readonly paceMax?: number;
-  /** How long latencies are measured before it goes away, and before it comes back. */
+  /** How long latencies are measured before it goes away, and before it comes back. 0: they are not measured. */
   readonly calmSeconds: number;
   readonly log: (line: string) => void;
   readonly env?: NodeJS.ProcessEnv;
@@ -69,23 +69,27 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
     const atOnce = Math.min(2_048, Math.ceil(puts / 8));
     const perSecond = await load.blast(Math.ceil(puts / 10), atOnce);
     const pace = Math.min(perSecond / 2, options.paceMax ?? Infinity);
-    load.pace(pace);
-    await pause(SETTLE_MS);
-    load.stretch();
-    await pause(calmSeconds * 1000);
-    const before = load.stretch();
+    const measured = async (): Promise<Stretch> => {
+      load.pace(pace);
+      if (calmSeconds > 0) await pause(SETTLE_MS);
+      load.stretch();
+      await pause(calmSeconds * 1000);
+      return load.stretch();
+    };
+    const leaveBehind = async (atLeast: number): Promise<void> => {
+      await load.rest();
+      const { lastIndex } = await nodes.leader();
+      await load.blast(atLeast, atOnce);
+      await untilCut(nodes, away, lastIndex, () => load.blast(logKeepEntries, atOnce));
+    };
+    const before = await measured();
     await load.rest();
     log(
       `${leader} leads, ${Math.round(perSecond)} puts a second at best; ${away} goes away for ${puts} puts`,
     );
     await nodes.kill(away);
-    await load.blast(puts, atOnce);
-    load.pace(pace);
-    await untilNeeded(nodes, away);
-    await pause(SETTLE_MS);
-    load.stretch();
-    await pause(calmSeconds * 1000);
-    const whileAway = load.stretch();
+    await leaveBehind(puts);
+    const whileAway = await measured();
     nodes.spawn(away);
     await untilBack(nodes, away, logKeepEntries);
     const during = load.stretch();
@@ -97,8 +101,8 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
     const killedWhile: Record<string, number> = {};
     if (kills > 0) {
       await nodes.kill(away);
+      await leaveBehind(logKeepEntries);
       load.pace(pace * KILLS_PACE_PART);
-      await untilNeeded(nodes, away);
     }
     for (let kill = 0; kill < kills; kill += 1) {
       const moment = MOMENTS[kill % MOMENTS.length] ?? "receiving";
@@ -108,7 +112,9 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
         `kill ${kill + 1}: ${away} is killed when it is ${was}, ${load.acknowledged} puts are acknowledged`,
       );
       // Installed, or about to be: it stays away until the log has gone past it again.
-      if (was !== "receiving") await untilNeeded(nodes, away);
+      if (was === "receiving") continue;
+      await leaveBehind(logKeepEntries);
+      load.pace(pace * KILLS_PACE_PART);
     }
     if (kills > 0) {
       nodes.spawn(away);
@@ -117,7 +123,10 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
     }
     const installed = await installs(nodes, away);
     log(`hashing the replicas, then reading all puts at ${away}`);
-    const hashes = await converged(nodes);
+    const replicas = await nodes.converged(nodes.names);
+    const hashes = Object.fromEntries(
+      replicas.map(({ hash, name, revision }) => [name, `${revision} ${hash}`]),
+    );
     const missing = await load.missingOn(nodes.endpoint(away));
     return {
       acknowledged: load.acknowledged,
@@ -163,21 +172,27 @@ async function killedAt(nodes: NodeProcesses, name: string, moment: Moment): Pro
   await until(
     `${name} takes in a snapshot`,
     async () => ((await metricOf(endpoint, "raftkv_snapshot_received_bytes_total")) > 0 ? true : null),
-    { limitMs: 120_000, everyMs: 5 },
+    { limitMs: 120_000, everyMs: 20 },
   );
   await nodes.kill(name);
   return "receiving";
 }
 
-/** Waits until no log reaches back to what the one that is away has, so that only a snapshot helps it. */
-async function untilNeeded(nodes: NodeProcesses, away: string): Promise<void> {
+/** Puts more until no log reaches back to `lastIndex`, so that only a snapshot helps the node that is away. */
+async function untilCut(
+  nodes: NodeProcesses,
+  away: string,
+  lastIndex: number,
+  putMore: () => Promise<unknown>,
+): Promise<void> {
   const others = nodes.names.filter((name) => name !== away);
-  const { lastIndex } = await nodes.leader();
   await until(
     `the logs begin behind ${lastIndex}`,
     async () => {
       const firsts = others.map((name) => metricOf(nodes.endpoint(name), "raftkv_raft_first_index"));
-      return Math.min(...(await Promise.all(firsts))) > lastIndex ? true : null;
+      if (Math.min(...(await Promise.all(firsts))) > lastIndex + 1) return true;
+      await putMore();
+      return null;
     },
     { limitMs: 300_000, everyMs: LOOK_EVERY_MS },
   );
@@ -185,21 +200,4 @@ async function untilNeeded(nodes: NodeProcesses, away: string): Promise<void> {
 
 function installs(nodes: NodeProcesses, name: string): Promise<number> {
   return metricOf(nodes.endpoint(name), "raftkv_snapshots_received_total");
-}
-
-async function converged(nodes: NodeProcesses): Promise<Record<string, string>> {
-  await until(
-    "all nodes have applied the same index",
-    async () => {
-      const all = await Promise.all(nodes.names.map((name) => nodes.status(name)));
-      return new Set(all.map((one) => one.appliedIndex)).size === 1 ? true : null;
-    },
-    { limitMs: 120_000 },
-  );
-  const hashes: Record<string, string> = {};
-  for (const name of nodes.names) {
-    const { hash, revision } = await nodes.status(name, true);
-    hashes[name] = `${revision} ${hash}`;
-  }
-  return hashes;
 }

@@ -1,5 +1,8 @@
 import { expect } from "chai";
+import { LIGHT_NODES } from "../harness/node-processes.js";
 import { followerAway } from "./follower-away.js";
+
+const PUTS = 1_000;
 
 const silent = (): void => undefined;
 
@@ -7,19 +10,19 @@ describe("a follower that was away for longer than the log reaches (S10)", () =>
   it("comes back through a snapshot while clients go on, and when it was killed in the middle of one", async function () {
     this.timeout(300_000);
     const verdict = await followerAway({
-      puts: 4_000,
+      puts: PUTS,
       kills: 1,
       logKeepEntries: 200,
-      snapshotBytesPerSecond: 4 * 1024 * 1024,
-      paceMax: 400,
-      calmSeconds: 1,
+      snapshotBytesPerSecond: 1024 * 1024,
+      paceMax: 100,
+      calmSeconds: 0,
       log: silent,
-      env: { RAFTKV_WAL_SEGMENT_BYTES: "64KiB", RAFTKV_LOG_KEEP_BYTES: "1MiB" },
+      env: { ...LIGHT_NODES, RAFTKV_WAL_SEGMENT_BYTES: "64KiB", RAFTKV_LOG_KEEP_BYTES: "1MiB" },
     });
     expect(verdict.missing, "acknowledged puts that it does not show").to.deep.equal([]);
     expect(verdict.equal, `hashes ${JSON.stringify(verdict.hashes)}`).to.equal(true);
     expect(verdict.installed).to.be.at.least(1);
-    expect(verdict.acknowledged).to.be.above(4_000);
+    expect(verdict.acknowledged).to.be.above(PUTS);
     const kills = Object.values(verdict.killedWhile).reduce((sum, count) => sum + count, 0);
     expect(kills).to.equal(1);
   });

@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
-import { TestCluster } from "../harness/cluster.js";
+import { untilAtRest } from "../harness/at-rest.js";
+import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
 import { until } from "../harness/until.js";
 import { isLog, isWrite, syncsWritesToLog } from "./log-file.js";
 import { Strace } from "./strace.js";
@@ -49,11 +50,15 @@ interface Seen {
 /** Watches all nodes of a fresh cluster while one put runs. */
 export async function checkSyncOrder(mode: Mode): Promise<SyncOrder> {
   // What is seen is to belong to the put: the log's idle sealing and checkpoints write too, and a leader that strace holds up is late.
-  const cluster = await TestCluster.start({
-    FSM_SYNC_MODE: mode,
-    RAFTKV_WAL_SEAL_AFTER_MS: "60000",
-    RAFTKV_CHECKPOINT_INTERVAL_MS: "600000",
-    RAFTKV_ELECTION_TIMEOUT_MS: "3000",
+  const cluster = await NodeProcesses.start({
+    nodes: 3,
+    env: {
+      ...LIGHT_NODES,
+      FSM_SYNC_MODE: mode,
+      RAFTKV_WAL_SEAL_AFTER_MS: "60000",
+      RAFTKV_CHECKPOINT_INTERVAL_MS: "600000",
+      RAFTKV_ELECTION_TIMEOUT_MS: "3000",
+    },
   });
   const traces = mkdtempSync(join(tmpdir(), "raftkv-strace-"));
   try {
@@ -64,7 +69,7 @@ export async function checkSyncOrder(mode: Mode): Promise<SyncOrder> {
       silenceTimeoutMs: 60_000,
     });
     await client.put("before", "the connection stands, and everything was used once");
-    await cluster.converged();
+    await untilAtRest(cluster);
     const watched = await Promise.all(
       cluster.names.map(async (name) => {
         const { pid } = await cluster.status(name);
@@ -75,11 +80,15 @@ export async function checkSyncOrder(mode: Mode): Promise<SyncOrder> {
     const { revision } = await client.put("key", "value");
     // A store that syncs is applied as soon as others can read it.
     const isDone = mode === "sync" ? isStoreSync : isStoreWrite;
-    await until("every replica has applied the put, and its store has written it", async () => {
-      const all = await Promise.all(cluster.names.map((name) => cluster.status(name)));
-      const applied = all.every((status) => status.revision >= revision);
-      return applied && watched.every(({ strace }) => strace.calls().some(isDone)) ? true : null;
-    });
+    await until(
+      "every replica has applied the put, and its store has written it",
+      async () => {
+        const all = await Promise.all(cluster.names.map((name) => cluster.status(name)));
+        const applied = all.every((status) => status.revision >= revision);
+        return applied && watched.every(({ strace }) => strace.calls().some(isDone)) ? true : null;
+      },
+      { everyMs: 100 },
+    );
     const seen = new Map<string, Seen>();
     for (const { name, strace, syncsWrites } of watched)
       seen.set(name, { calls: await strace.detach(), syncsWrites });

@@ -1,6 +1,6 @@
 import { connect } from "@raftkv/client";
 import type { Client, Watch } from "@raftkv/client";
-import { NodeProcesses } from "../harness/node-processes.js";
+import type { NodeProcesses } from "../harness/node-processes.js";
 import { until } from "../harness/until.js";
 
 export interface WatchedOptions {
@@ -29,19 +29,18 @@ interface Seen {
 
 const PREFIX = "w/";
 const PUTS_AT_ONCE = 256;
-/** Soon enough for an idle watch to be past what is compacted next. */
-const PROGRESS_MS = 500;
+/** The nodes need this: progress is told soon enough for an idle watch to be past what is compacted next. */
+export const WATCHED_ENV = { RAFTKV_WATCH_PROGRESS_MS: "500" } as const;
 const PATIENT = { limitMs: 240_000 };
 
 /**
  * Every key is put, every second one again while the leader is killed, what they all have seen is compacted, the next leader is
  * killed, and every key is put once more. Each watch must see each event once, in the order of the revisions that the puts were answered with (F6).
  */
-export async function watchOverChanges({ keys, log, readers }: WatchedOptions): Promise<WatchedVerdict> {
-  const nodes = await NodeProcesses.start({
-    nodes: 3,
-    env: { RAFTKV_WATCH_PROGRESS_MS: String(PROGRESS_MS) },
-  });
+export async function watchOverChanges(
+  nodes: NodeProcesses,
+  { keys, log, readers }: WatchedOptions,
+): Promise<WatchedVerdict> {
   const clients: Client[] = [];
   const client = async (): Promise<Client> => {
     const one = await connect({ endpoints: nodes.endpoints, timeoutMs: 120_000, sessionTtlMs: 600_000 });
@@ -59,7 +58,7 @@ export async function watchOverChanges({ keys, log, readers }: WatchedOptions): 
     log(`${seen.length} watches have begun`);
     const expected = new Map<string, number[]>(names.map((name) => [name, []]));
     await putAll(writer, names, expected);
-    const restarted = changeLeader(nodes);
+    const restarted = nodes.changeLeader();
     const half = names.filter((_, i) => i % 2 === 0);
     await Promise.all([putAll(writer, half, expected), restarted]);
     log("the leader was killed while every second key was put again");
@@ -68,7 +67,7 @@ export async function watchOverChanges({ keys, log, readers }: WatchedOptions): 
       seen.every((one) => one.error !== null || one.watch.nextRevision > revision) ? true : null;
     await until(`every watch is past ${revision}`, past, PATIENT);
     const { floor } = await writer.compact(revision);
-    await changeLeader(nodes);
+    await nodes.changeLeader();
     log(`what is below ${floor} was compacted, and the leader killed again`);
     await putAll(writer, names, expected);
     const all = [...expected.values()].flat().sort((a, b) => a - b);
@@ -82,7 +81,6 @@ export async function watchOverChanges({ keys, log, readers }: WatchedOptions): 
     return { puts: all.length, events, floor, wrong };
   } finally {
     await Promise.all(clients.map((one) => one.close()));
-    await nodes.stop();
   }
 }
 
@@ -118,11 +116,4 @@ async function putAll(
     }
   };
   await Promise.all(Array.from({ length: PUTS_AT_ONCE }, put));
-}
-
-async function changeLeader(nodes: NodeProcesses): Promise<void> {
-  const { name, term } = await nodes.leader();
-  await nodes.kill(name);
-  await until("another leads", async () => ((await nodes.leader()).term > term ? true : null), PATIENT);
-  nodes.spawn(name);
 }

@@ -71,7 +71,7 @@ export class ExactlyOnce implements Generator {
 
   async #write(load: Load, wire: Wire, random: Random): Promise<void> {
     const found = (what: string): void => load.found(what);
-    while (!load.stopped) {
+    while (await load.goesOn()) {
       const number = this.#next;
       this.#next += 1;
       const counter = random.below(COUNTERS);

@@ -35,6 +35,8 @@ export interface Generator {
 export interface Load extends Reach {
   readonly random: Random;
   readonly stopped: boolean;
+  /** Waits while the load is held back, and resolves with false once it has stopped. */
+  goesOn(): Promise<boolean>;
   /** Something was seen that must not be, while the cluster ran. */
   found(what: string): void;
 }

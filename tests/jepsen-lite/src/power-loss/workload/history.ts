@@ -28,7 +28,7 @@ export class History implements Generator {
 
   async run(load: Load): Promise<void> {
     const { client, random } = load;
-    while (!load.stopped) {
+    while (await load.goesOn()) {
       const chance = random.below(20);
       if (chance === 0) await this.#compact(client, random);
       else if (chance < 4) {

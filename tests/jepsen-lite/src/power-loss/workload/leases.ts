@@ -96,7 +96,7 @@ export class Leases implements Generator {
 
   async #write(load: Load, wire: Wire, random: Random): Promise<void> {
     const found = (what: string): void => load.found(`${this.name}: ${what}`);
-    while (!load.stopped) {
+    while (await load.goesOn()) {
       const holding = await this.#grant(wire, random);
       if (holding === null) return;
       for (let steps = random.between(2, 12); steps > 0 && !load.stopped && isUsable(holding); steps -= 1) {

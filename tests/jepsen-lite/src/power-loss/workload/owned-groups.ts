@@ -78,7 +78,7 @@ export class OwnedGroups implements Generator {
   }
 
   async #write(load: Load, groups: readonly Group[], random: Random): Promise<void> {
-    while (!load.stopped) {
+    while (await load.goesOn()) {
       const usable = groups.filter(({ unsettled }) => unsettled === null);
       if (usable.length === 0) return;
       const group = random.pick(usable);

@@ -66,7 +66,7 @@ export class OwnedKeys implements Generator {
 
   async #write(load: Load, writer: number, random: Random): Promise<void> {
     const { deletes, reads } = this.#options;
-    while (!load.stopped) {
+    while (await load.goesOn()) {
       const key = this.#pickKey(writer, random);
       if (key === null) return;
       if (random.chance(reads)) await this.#read(load, key);

@@ -1,8 +1,11 @@
+import { setTimeout as pause } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
 import type { Build } from "../build.js";
 
 const TIMEOUT_MS = 120_000;
+/** The writers go on while nodes start, and must leave the processors to them. */
+const PAUSE_MS = 25;
 
 /** A client of one build that writes ever new keys, one after the other, and watches them come. */
 export class Writer {
@@ -70,6 +73,7 @@ export class Writer {
   async #write(): Promise<void> {
     for (let at = 0; !this.#stopped; at += 1) {
       this.#acknowledged.push((await this.client.put(this.#keyOf(at), String(at))).revision);
+      await pause(PAUSE_MS);
     }
   }
 

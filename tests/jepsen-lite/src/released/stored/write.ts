@@ -5,11 +5,10 @@ import type * as Library from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { until } from "../../harness/until.js";
 import type { Build } from "../build.js";
-import { startProcess } from "../node-process.js";
-import { NODE_FLAGS } from "./carried.js";
 import type { Expected, UnconfirmedWrite } from "./carried.js";
 import { readContents, statusOf } from "./contents.js";
 import { exchange } from "./raw-frames.js";
+import { prepareSingleNode, serving } from "./single-node.js";
 
 const YEAR_SECONDS = 365 * 24 * 3600;
 const KEYS = 200;
@@ -23,8 +22,8 @@ const ODD_KEYS = ["", "00", "61", "6100", "61ff", "ff", "ffff", "c328", "80", "8
  */
 export async function writeStored(build: Build, folder: string): Promise<void> {
   const library = await build.load("@raftkv/client");
-  const node = await startProcess(build, { dataDir: join(folder, "n1"), init: true, flags: NODE_FLAGS });
-  const { endpoint } = node;
+  const nodes = await prepareSingleNode(folder, { init: true });
+  const endpoint = await serving(nodes, build);
   const command = async (...args: string[]): Promise<string> => {
     const { exitCode, stdout, stderr } = await build.command(args, { env: { RAFTKV_ENDPOINTS: endpoint } });
     if (exitCode !== 0) throw new Error(`raftkv ${args.join(" ")} ended with ${exitCode}: ${stderr}`);
@@ -65,7 +64,7 @@ export async function writeStored(build: Build, folder: string): Promise<void> {
     const expected: Expected = { directory, snapshot };
     writeFileSync(join(folder, "expected.json"), JSON.stringify(expected, null, 1));
   } finally {
-    await node.kill();
+    await nodes.stop();
     await client.close();
   }
 }

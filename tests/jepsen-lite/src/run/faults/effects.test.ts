@@ -2,9 +2,10 @@ import { assert } from "chai";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { LIGHT_NODES } from "../../harness/node-processes.js";
 import { until } from "../../harness/until.js";
 import { Random } from "../../harness/random.js";
-import { ClusterUnderTest } from "../testbed/testbed.js";
+import { Testbed } from "../testbed/testbed.js";
 import { describeEffects, effectsOf, untested } from "./effects.js";
 import type { StruckFault } from "./effects.js";
 import { partition } from "../nemeses/links.js";
@@ -50,11 +51,11 @@ describe("the effects of faults", () => {
 describe("a fault that strikes", function () {
   this.timeout(180_000);
   let dir: string;
-  let cluster: ClusterUnderTest;
+  let cluster: Testbed;
 
   before(async () => {
     dir = mkdtempSync(join(tmpdir(), "raftkv-effects-"));
-    cluster = await ClusterUnderTest.start({ nodes: 3, dir, env: {}, shim: null, disk: null });
+    cluster = await Testbed.start({ nodes: 3, dir, env: LIGHT_NODES, shim: null, disk: null });
   });
   after(async () => {
     await cluster.close();

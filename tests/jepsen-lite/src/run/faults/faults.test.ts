@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { Random } from "../../harness/random.js";
-import type { ClusterUnderTest } from "../testbed/testbed.js";
+import type { Testbed } from "../testbed/testbed.js";
 import { playFaults } from "./faults.js";
 import { untilOver } from "../nemeses/nemesis.js";
 import type { Nemesis } from "../nemeses/nemesis.js";
@@ -14,7 +14,7 @@ function collectGarbage(): void {
 }
 
 /** None of these touches it. */
-const CLUSTER = {} as ClusterUnderTest;
+const CLUSTER = {} as Testbed;
 
 function play(
   nemesis: Nemesis,

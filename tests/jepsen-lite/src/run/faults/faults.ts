@@ -1,13 +1,13 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
-import type { ClusterUnderTest } from "../testbed/testbed.js";
+import type { Testbed } from "../testbed/testbed.js";
 import type { StruckFault } from "./effects.js";
 import type { PlannedFault } from "./schedule.js";
 
 /** Lets the faults happen at their times, as far as they end in time. Resolves when the last one is over. */
 export async function playFaults(
   planned: readonly PlannedFault[],
-  cluster: ClusterUnderTest,
+  cluster: Testbed,
   {
     nowMs,
     onFault,

@@ -27,7 +27,7 @@ export const diskFull: Nemesis = {
 /** Nodes that show a full disk, as soon as all do that show anything, or when the time is over. */
 async function whoSays({ cluster, signal }: Scene): Promise<string[]> {
   for (;;) {
-    const statuses = await Promise.all(cluster.names.map((name) => cluster.look(name)));
+    const statuses = await Promise.all(cluster.names.map((name) => cluster.processes.look(name)));
     const shown = statuses.filter((status) => status !== null);
     const said = shown.filter(({ diskFull: isFull }) => isFull).map(({ name }) => name);
     if (signal.aborted || (said.length > 0 && said.length === shown.length)) return said;

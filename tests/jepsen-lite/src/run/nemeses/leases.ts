@@ -1,9 +1,9 @@
-import type { ClusterUnderTest } from "../testbed/testbed.js";
+import type { Testbed } from "../testbed/testbed.js";
 import { untilOver } from "./nemesis.js";
 import type { Nemesis } from "./nemesis.js";
 
 /** Clusters that were given leases: in any other there are none to switch off. */
-const withLeases = new WeakSet<ClusterUnderTest>();
+const withLeases = new WeakSet<Testbed>();
 
 /** Leases are switched while reads are under way that they granted; whatever else goes wrong then has them, or has them not (R8, R19). */
 export const leases: Nemesis = {

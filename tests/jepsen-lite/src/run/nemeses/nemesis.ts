@@ -1,9 +1,9 @@
 import type { Random } from "../../harness/random.js";
-import type { ClusterUnderTest } from "../testbed/testbed.js";
+import type { Testbed } from "../testbed/testbed.js";
 
 /** What a nemesis works on. Its random numbers are the fault's own. */
 export interface Scene {
-  readonly cluster: ClusterUnderTest;
+  readonly cluster: Testbed;
   readonly random: Random;
   /** Aborted when the fault's time is over. */
   readonly signal: AbortSignal;

@@ -46,11 +46,11 @@ export const stop: Nemesis = {
     const isLeader = random.chance(0.6);
     const others = shuffled(cluster.names, random).slice(0, random.between(1, cluster.names.length));
     const names = isLeader ? [await leaderOrAny(scene)] : others;
-    const paused = names.filter((name) => cluster.pause(name));
+    const paused = names.filter((name) => cluster.processes.pause(name));
     return {
       label: `pause of ${names.join(" ")}`,
       end() {
-        for (const name of names) cluster.resume(name);
+        for (const name of names) cluster.processes.resume(name);
         return paused.length > 0;
       },
     };
@@ -72,7 +72,7 @@ export const restart: Nemesis = {
         if (await cluster.terminate(name)) hasEnded = true;
         cluster.start(name);
         // The next one only when this one is back, or the time is over.
-        while (!signal.aborted && (await cluster.look(name)) === null) await pause(LOOK_EVERY_MS);
+        while (!signal.aborted && (await cluster.processes.look(name)) === null) await pause(LOOK_EVERY_MS);
         await pause(restMs);
       }
       return hasEnded;

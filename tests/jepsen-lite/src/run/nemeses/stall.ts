@@ -15,14 +15,14 @@ export const stall: Nemesis = {
     const dropHeld = random.chance(0.5);
     const pausedMs = random.between(1_500, 3_000);
     const leader = await leaderOrAny(scene);
-    const wasThere = cluster.pause(leader);
+    const wasThere = cluster.processes.pause(leader);
     for (const other of cluster.names.filter((name) => name !== leader)) {
       network.setPeer(leader, other, { cut: true });
       network.setPeer(other, leader, { cut: true });
     }
     const resumed = pause(pausedMs, undefined, { signal })
       .catch(() => undefined)
-      .then(() => cluster.resume(leader));
+      .then(() => cluster.processes.resume(leader));
     return {
       label: `pause of ${leader} for ${pausedMs} ms, alone from then on`,
       async end() {

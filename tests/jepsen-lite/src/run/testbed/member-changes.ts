@@ -1,7 +1,7 @@
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { until } from "../../harness/until.js";
-import type { ClusterUnderTest } from "./testbed.js";
+import type { Testbed } from "./testbed.js";
 
 const CALL_MS = 5_000;
 const AGAIN_MS = 400;
@@ -20,12 +20,12 @@ export interface Swap {
 
 /** Changes the members as an operator would who keeps at it until it is done, whatever goes wrong meanwhile. */
 export class MemberChanges {
-  readonly #cluster: ClusterUnderTest;
+  readonly #cluster: Testbed;
   readonly #underway = new Set<Promise<void>>();
   #added: number;
   #step = "there was no change";
 
-  constructor(cluster: ClusterUnderTest) {
+  constructor(cluster: Testbed) {
     this.#cluster = cluster;
     this.#added = cluster.names.length;
   }

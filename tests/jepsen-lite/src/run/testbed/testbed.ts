@@ -1,8 +1,8 @@
 import { mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import type { NodeStatus } from "../../harness/cluster.js";
-import { NodeProcesses } from "../../harness/node-processes.js";
-import type { Ended } from "../../harness/node-processes.js";
+import { describeEnd } from "../../harness/node-process.js";
+import type { Ended } from "../../harness/node-process.js";
+import { NodeProcesses, leaderAmong } from "../../harness/node-processes.js";
 import { until } from "../../harness/until.js";
 import { PowerLossDisk } from "../../power-loss/disk.js";
 import type { SmallFileSystem } from "../../harness/small-file-system.js";
@@ -11,7 +11,7 @@ import type { Random } from "../../harness/random.js";
 import { MemberChanges } from "./member-changes.js";
 import { Network } from "../network/network.js";
 
-export interface ClusterOptions {
+export interface TestbedOptions {
   readonly nodes: number;
   /** Data directories and logs. It stays the caller's. */
   readonly dir: string;
@@ -23,16 +23,18 @@ export interface ClusterOptions {
 }
 
 /** Starting on a machine that has much else to do. */
-const START_MS_MAX = 120_000;
+const STARTING = { limitMs: 120_000, everyMs: 100 };
 /** A graceful end writes a checkpoint first. */
 const GRACE_MS = 20_000;
-const LOOK_MS = 1_000;
 /** How a node ends that the cluster has removed. */
 const REMOVED_EXIT = 77;
 const MIB = 1024 * 1024;
 
-/** Real node processes behind a network that can be broken. Whatever ends without being told to is remembered. */
-export class ClusterUnderTest {
+/**
+ * What the nemeses act on: the network and the disks around the `processes`, and the record of which nodes are members and
+ * which may end. A node that ends without being told to is a finding.
+ */
+export class Testbed {
   readonly network = new Network((stranger) => this.find(stranger));
   readonly processes: NodeProcesses;
   readonly changes: MemberChanges;
@@ -48,25 +50,22 @@ export class ClusterUnderTest {
   #switchedOff: readonly string[] = [];
   readonly #broken = new AbortController();
   #closed = false;
-  readonly #paused = new Set<string>();
   readonly #disks = new Map<string, PowerLossDisk>();
   readonly #shim: string | null;
   readonly #small: SmallFileSystem | null;
-  readonly #onExit = (): void => void this.processes.killAll();
 
-  private constructor({ disk, shim }: ClusterOptions, processes: NodeProcesses) {
+  private constructor({ disk, shim }: TestbedOptions, processes: NodeProcesses) {
     this.#shim = shim;
     this.#small = disk;
     this.processes = processes;
     this.#names = processes.names;
     this.changes = new MemberChanges(this);
-    process.on("exit", this.#onExit);
   }
 
-  static async start(options: ClusterOptions): Promise<ClusterUnderTest> {
+  static async start(options: TestbedOptions): Promise<Testbed> {
     const { dir, disk, env, nodes } = options;
-    const later: { cluster: ClusterUnderTest | null } = { cluster: null };
-    const its = (): ClusterUnderTest => {
+    const later: { cluster: Testbed | null } = { cluster: null };
+    const its = (): Testbed => {
       if (later.cluster === null) throw new Error("the network comes before the nodes");
       return later.cluster;
     };
@@ -80,16 +79,12 @@ export class ClusterUnderTest {
       advertised: (name) => its().network.clientAddress(name),
       logOf: (name) => join(dir, `${name}.log`),
     });
-    const cluster = new ClusterUnderTest(options, processes);
+    const cluster = new Testbed(options, processes);
     later.cluster = cluster;
     try {
       for (const name of cluster.names) await cluster.#place(name, null);
       for (const name of cluster.names) cluster.start(name);
-      const gone = cluster.names.map(async (name) => {
-        const { code, stderr } = await processes.ended(name);
-        throw new Error(`${name} ended with ${code} before the run began: ${stderr.trim()}`);
-      });
-      await Promise.race([cluster.serving(), ...gone]);
+      await processes.reach("a leader", () => cluster.leader());
     } catch (error) {
       await cluster.close();
       throw error;
@@ -132,7 +127,7 @@ export class ClusterUnderTest {
 
   /** Starts it if it does not run, and makes it go on if it was paused; not one whose disk is gone. */
   start(name: string): void {
-    this.resume(name);
+    this.processes.resume(name);
     if (this.running(name) || this.#without.has(name) || this.#closed) return;
     this.processes.spawn(name);
     void this.processes.ended(name).then((ended) => this.#note(name, ended));
@@ -144,8 +139,8 @@ export class ClusterUnderTest {
     this.processes.spawn(name);
     await until(
       `${name} ends, or serves`,
-      async () => (!this.running(name) || (await this.look(name)) !== null ? true : null),
-      { limitMs: START_MS_MAX },
+      async () => (!this.running(name) || (await this.processes.look(name)) !== null ? true : null),
+      STARTING,
     );
     return this.running(name) ? null : this.processes.ended(name);
   }
@@ -184,10 +179,8 @@ export class ClusterUnderTest {
     this.start(name);
     await until(
       `${name} answers`,
-      async () => (await this.look(name)) !== null || this.broken.aborted || null,
-      {
-        limitMs: START_MS_MAX,
-      },
+      async () => (await this.processes.look(name)) !== null || this.broken.aborted || null,
+      STARTING,
     );
     if (!this.#names.includes(name)) this.#names = [...this.#names, name];
   }
@@ -218,7 +211,7 @@ export class ClusterUnderTest {
         if (still().length > 0 && !this.broken.aborted) throw new Error(`still there: ${still().join(", ")}`);
         return true;
       },
-      { limitMs: START_MS_MAX },
+      STARTING,
     );
   }
 
@@ -226,7 +219,6 @@ export class ClusterUnderTest {
   async kill(names: readonly string[]): Promise<string[]> {
     const running = names.filter((name) => this.running(name));
     const ends = await Promise.all(running.map((name) => this.processes.kill(name)));
-    for (const name of names) this.#paused.delete(name);
     return running.filter((_, at) => ends[at]?.signal === "SIGKILL");
   }
 
@@ -240,10 +232,7 @@ export class ClusterUnderTest {
   /** Asks it to end, as an operator does; kills it when it does not. False: it did not run. */
   async terminate(name: string): Promise<boolean> {
     if (!this.running(name)) return false;
-    this.resume(name);
-    const limit = setTimeout(() => this.processes.signal(name, "SIGKILL"), GRACE_MS);
-    await this.processes.kill(name, "SIGTERM");
-    clearTimeout(limit);
+    await this.processes.terminate(name, GRACE_MS);
     return true;
   }
 
@@ -256,33 +245,10 @@ export class ClusterUnderTest {
     this.#small?.empty();
   }
 
-  /** False: there is no process to pause. */
-  pause(name: string): boolean {
-    this.#paused.add(name);
-    return this.processes.signal(name, "SIGSTOP");
-  }
-
-  resume(name: string): void {
-    if (this.#paused.delete(name)) this.processes.signal(name, "SIGCONT");
-  }
-
   /** Who leads in the highest term, as far as somebody says so at once; the network of the clients is passed by. */
   async leader(): Promise<string | null> {
-    const statuses = await Promise.all(this.names.map((name) => this.look(name)));
-    const leading = statuses.flatMap((status) => (status?.role === "leader" ? [status] : []));
-    return leading.sort((a, b) => b.term - a.term)[0]?.name ?? null;
-  }
-
-  /** `null`: it says nothing. */
-  async look(name: string): Promise<NodeStatus | null> {
-    if (!this.running(name) || this.#paused.has(name)) return null;
-    try {
-      const signal = AbortSignal.timeout(LOOK_MS);
-      const response = await fetch(`http://${this.processes.endpoint(name)}/v1/status`, { signal });
-      return (await response.json()) as NodeStatus;
-    } catch {
-      return null;
-    }
+    const statuses = await Promise.all(this.names.map((name) => this.processes.look(name)));
+    return leaderAmong(statuses)?.name ?? null;
   }
 
   /** Everything runs and passes again. Resolves with when it is so, not when the cluster serves. */
@@ -291,37 +257,12 @@ export class ClusterUnderTest {
     for (const name of this.names) this.start(name);
   }
 
-  async serving(): Promise<void> {
-    await until("a leader", async () => ((await this.leader()) === null ? null : true), {
-      limitMs: START_MS_MAX,
-    });
-  }
-
-  /** What each shows once all have applied the same entries, and nothing was applied while that was hashed. */
-  converged(): Promise<NodeStatus[]> {
-    const statuses = (withHash: boolean): Promise<NodeStatus[]> =>
-      Promise.all(this.names.map((name) => this.processes.status(name, withHash)));
-    return until(
-      "all replicas have applied the same index",
-      async () => {
-        const before = await statuses(false);
-        if (new Set(before.map(({ appliedIndex }) => appliedIndex)).size !== 1) return null;
-        const hashed = await statuses(true);
-        const index = before[0]?.appliedIndex;
-        return hashed.every(({ appliedIndex }) => appliedIndex === index) ? hashed : null;
-      },
-      { limitMs: START_MS_MAX },
-    );
-  }
-
   async close(): Promise<void> {
     // A fault that was given up may still be about to start one.
     this.#closed = true;
     // Whoever still waits for something gives it up.
     this.#broken.abort();
-    for (const name of this.#paused) this.resume(name);
-    await this.processes.killAll();
-    process.off("exit", this.#onExit);
+    await this.processes.stop();
     await this.network.close();
   }
 
@@ -333,11 +274,11 @@ export class ClusterUnderTest {
     await this.network.add(name, place, beside);
   }
 
-  #note(name: string, { code, signal, stderr }: Ended): void {
-    this.#paused.delete(name);
+  #note(name: string, ended: Ended): void {
+    const { code, signal } = ended;
     if (code === REMOVED_EXIT && this.#leaving.has(name)) return;
     // Neither by a signal of ours, nor as it was asked to: SIGTERM ends one by itself that has only begun to start.
     if (signal === "SIGKILL" || signal === "SIGTERM" || code === 0) return;
-    this.find(`${name} ended with ${code ?? signal}: ${stderr.trim()}`);
+    this.find(describeEnd(name, ended));
   }
 }

@@ -1,0 +1,28 @@
+const INTERRUPTS = ["SIGINT", "SIGTERM"] as const;
+const tasks = new Set<() => void>();
+
+/** Runs `task` when this process exits or is interrupted. Returns the function that takes it back. */
+export function atExit(task: () => void): () => void {
+  if (tasks.size === 0) listen("on");
+  tasks.add(task);
+  return () => {
+    if (tasks.delete(task) && tasks.size === 0) listen("off");
+  };
+}
+
+function listen(how: "on" | "off"): void {
+  process[how]("exit", runTasks);
+  for (const signal of INTERRUPTS) process[how](signal, interrupted);
+}
+
+function runTasks(): void {
+  listen("off");
+  for (const task of tasks) task();
+  tasks.clear();
+}
+
+/** A signal ends a process without an `exit` event. It is raised again, so that the process still ends by it. */
+function interrupted(signal: NodeJS.Signals): void {
+  runTasks();
+  process.kill(process.pid, signal);
+}

@@ -1,0 +1,44 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { expect } from "chai";
+import { httpGet } from "./http.js";
+import { NodeFailure, NodeProcesses } from "./node-processes.js";
+import { until } from "./until.js";
+
+/** Starts a node, tells where it is, and goes on until it is ended. */
+const CHECK = `
+import { LIGHT_NODES, NodeProcesses } from ${JSON.stringify(new URL("node-processes.js", import.meta.url))};
+const { dir, endpoints } = await NodeProcesses.start({ nodes: 1, env: LIGHT_NODES });
+process.stdout.write(JSON.stringify([dir, ...endpoints]));
+`;
+
+describe("the node processes of a check", function () {
+  this.timeout(180_000);
+
+  it("end when the check alone is interrupted, and their directory is removed", async () => {
+    const check = spawn(process.execPath, ["--input-type=module", "--eval", CHECK], {
+      stdio: ["ignore", "pipe", "inherit"],
+    });
+    const [told] = (await once(check.stdout, "data")) as [Buffer];
+    check.kill("SIGINT");
+    const [, signal] = (await once(check, "close")) as [number | null, NodeJS.Signals | null];
+    expect(signal).to.equal("SIGINT");
+    const [dir, endpoint] = JSON.parse(told.toString()) as [string, string];
+    await until("nobody listens any more", () =>
+      httpGet(endpoint, "/v1/status").then(
+        () => null,
+        ({ code }: NodeJS.ErrnoException) => code === "ECONNREFUSED" || null,
+      ),
+    );
+    expect(existsSync(dir)).to.equal(false);
+  });
+
+  it("are not waited for when one refuses to start: the error has its last words", async () => {
+    const error = await NodeProcesses.start({ nodes: 1, flags: ["--tick-ms=0"] }).catch(
+      (why: unknown) => why,
+    );
+    expect(error).to.be.instanceOf(NodeFailure);
+    expect((error as Error).message).to.match(/^n1 ended with 2: .*--tick-ms/);
+  });
+});
