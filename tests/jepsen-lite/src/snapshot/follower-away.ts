@@ -111,8 +111,7 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
       log(
         `kill ${kill + 1}: ${away} is killed when it is ${was}, ${load.acknowledged} puts are acknowledged`,
       );
-      // Installed, or about to be: it stays away until the log has gone past it again.
-      if (was === "receiving") continue;
+      // A kill can come late, behind the installation: so it stays away until the log has gone past it again.
       await leaveBehind(logKeepEntries);
       load.pace(pace * KILLS_PACE_PART);
     }

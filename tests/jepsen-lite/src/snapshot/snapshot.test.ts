@@ -13,7 +13,7 @@ describe("a follower that was away for longer than the log reaches (S10)", () =>
       puts: PUTS,
       kills: 1,
       logKeepEntries: 200,
-      snapshotBytesPerSecond: 1024 * 1024,
+      snapshotBytesPerSecond: 512 * 1024,
       paceMax: 100,
       calmSeconds: 0,
       log: silent,
