@@ -6,7 +6,7 @@ import { TODAY } from "./build.js";
 import type { Build } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
 import { useCommand, useLibrary } from "./mixed/programs.js";
-import { Writer } from "./mixed/writer.js";
+import { PAUSE_MS, Writer } from "./mixed/writer.js";
 import { statusOf } from "./stored/contents.js";
 
 /** The log is cut early, so that a member that is away for a moment needs a snapshot; replicas are compared all the time. */
@@ -69,7 +69,9 @@ describe("the released commit, built from git's history, beside today's build", 
     async function start(name: string, build: Build): Promise<void> {
       cluster.spawn(name, build.executable);
       up.add(name);
+      for (const writer of writers) writer.pauseMs = PAUSE_MS.whileStarting;
       await cluster.ready(name);
+      for (const writer of writers) writer.pauseMs = PAUSE_MS.usual;
     }
 
     async function kill(name: string): Promise<void> {

@@ -80,7 +80,7 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
       await load.rest();
       const { lastIndex } = await nodes.leader();
       await load.blast(atLeast, atOnce);
-      await untilCut(nodes, away, lastIndex, () => load.blast(logKeepEntries, atOnce));
+      await untilCut(nodes, away, lastIndex, () => load.blast(Math.ceil(logKeepEntries / 4), atOnce));
     };
     const before = await measured();
     await load.rest();

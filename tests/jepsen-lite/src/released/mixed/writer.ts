@@ -4,8 +4,8 @@ import { expect } from "chai";
 import type { Build } from "../build.js";
 
 const TIMEOUT_MS = 120_000;
-/** The writers go on while nodes start, and must leave the processors to them. */
-const PAUSE_MS = 25;
+/** The writers go on while a node starts, but leave the processors to it. */
+export const PAUSE_MS = { usual: 25, whileStarting: 400 };
 
 /** A client of one build that writes ever new keys, one after the other, and watches them come. */
 export class Writer {
@@ -19,6 +19,8 @@ export class Writer {
   #stopped = false;
   /** Why a put or the watch has failed; null while none has. */
   failure: unknown = null;
+  /** It waits so long between two puts. */
+  pauseMs = PAUSE_MS.usual;
 
   private constructor(client: Client, prefix: string) {
     this.client = client;
@@ -73,7 +75,7 @@ export class Writer {
   async #write(): Promise<void> {
     for (let at = 0; !this.#stopped; at += 1) {
       this.#acknowledged.push((await this.client.put(this.#keyOf(at), String(at))).revision);
-      await pause(PAUSE_MS);
+      await pause(this.pauseMs);
     }
   }
 
