@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { killAt } from "./kill-at.js";
+import { generation, killAt, momentSince } from "./kill-at.js";
 import type { Moment } from "./kill-at.js";
 import { metricOf } from "../harness/metric.js";
 import { NodeProcesses } from "../harness/node-processes.js";
@@ -111,7 +111,8 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
       log(
         `kill ${kill + 1}: ${away} is killed when it is ${was}, ${load.acknowledged} puts are acknowledged`,
       );
-      // A kill can come late, behind the installation: so it stays away until the log has gone past it again.
+      if (was === "receiving") continue;
+      // The snapshot is installed, or about to be: it stays away until the log has gone past it again.
       await leaveBehind(logKeepEntries);
       load.pace(pace * KILLS_PACE_PART);
     }
@@ -162,9 +163,11 @@ async function untilBack(nodes: NodeProcesses, away: string, logKeepEntries: num
 /** Starts the follower, and kills it when the moment has come. Returns the one that it was. */
 async function killedAt(nodes: NodeProcesses, name: string, moment: Moment): Promise<Moment> {
   const endpoint = nodes.endpoint(name);
+  const directory = join(nodes.dataDir(name), "groups", "1");
+  const before = generation(directory);
   const pid = nodes.spawn(name);
   if (moment !== "receiving") {
-    const was = await killAt(moment, pid, join(nodes.dataDir(name), "groups", "1"));
+    const was = await killAt(moment, pid, directory);
     await nodes.ended(name);
     return was;
   }
@@ -174,7 +177,8 @@ async function killedAt(nodes: NodeProcesses, name: string, moment: Moment): Pro
     { limitMs: 120_000, everyMs: 20 },
   );
   await nodes.kill(name);
-  return "receiving";
+  // On a busy machine the kill can come late.
+  return momentSince(before, directory);
 }
 
 /** Puts more until no log reaches back to `lastIndex`, so that only a snapshot helps the node that is away. */

@@ -29,7 +29,13 @@ export function killAt(moment: Moment, pid: number, directory: string): Promise<
 const LIMIT_MS = 600_000;
 const LOOK_EVERY_MS = 0.2;
 
-function generation(directory: string): number {
+/** How far a follower that is down has come with a snapshot, since its store was of the generation `before`. */
+export function momentSince(before: number, directory: string): Moment {
+  if (existsSync(join(directory, "checkpoint.incoming"))) return "whole";
+  return generation(directory) === before ? "receiving" : "installed";
+}
+
+export function generation(directory: string): number {
   return Number(/"generation":(\d+)/.exec(readFileSync(join(directory, "checkpoint"), "latin1"))?.[1]);
 }
 
