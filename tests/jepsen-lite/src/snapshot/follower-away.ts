@@ -111,10 +111,8 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
       log(
         `kill ${kill + 1}: ${away} is killed when it is ${was}, ${load.acknowledged} puts are acknowledged`,
       );
-      if (was === "receiving") continue;
-      // The snapshot is installed, or about to be: it stays away until the log has gone past it again.
-      await leaveBehind(logKeepEntries);
-      load.pace(pace * KILLS_PACE_PART);
+      // The snapshot is installed, or about to be: it stays away until the paced load has taken the log past it again.
+      if (was !== "receiving") await untilCut(nodes, away, (await nodes.leader()).lastIndex);
     }
     if (kills > 0) {
       nodes.spawn(away);
@@ -181,12 +179,12 @@ async function killedAt(nodes: NodeProcesses, name: string, moment: Moment): Pro
   return momentSince(before, directory);
 }
 
-/** Puts more until no log reaches back to `lastIndex`, so that only a snapshot helps the node that is away. */
+/** Waits until no log reaches back to `lastIndex`, so that only a snapshot helps the node that is away. */
 async function untilCut(
   nodes: NodeProcesses,
   away: string,
   lastIndex: number,
-  putMore: () => Promise<unknown>,
+  putMore?: () => Promise<unknown>,
 ): Promise<void> {
   const others = nodes.names.filter((name) => name !== away);
   await until(
@@ -194,7 +192,7 @@ async function untilCut(
     async () => {
       const firsts = others.map((name) => metricOf(nodes.endpoint(name), "raftkv_raft_first_index"));
       if (Math.min(...(await Promise.all(firsts))) > lastIndex + 1) return true;
-      await putMore();
+      await putMore?.();
       return null;
     },
     { limitMs: 300_000, everyMs: LOOK_EVERY_MS },
