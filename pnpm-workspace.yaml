@@ -5,7 +5,6 @@ packages:
   - packages/*
   - tests/*
   - bench
-  - examples
 
 # Both carry prebuilt binaries, so their install scripts need not run; pnpm wants to be told.
 allowBuilds:

@@ -2,6 +2,9 @@ import { existsSync, readdirSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
 import { run } from "./child.mjs";
 import { packageFolders } from "./install.mjs";
+import { withProgress } from "./progress.mjs";
+
+export const TSC = join("node_modules", "typescript", "bin", "tsc");
 
 /** Where a package's sources are, and where what is compiled from them goes. */
 const OUTPUTS = [
@@ -33,6 +36,6 @@ export function pruneOutputs(folder) {
 
 /** Resolves with the compiler's exit code; 0 when everything is compiled. */
 export function build() {
-  for (const folder of packageFolders()) pruneOutputs(folder);
-  return run(process.execPath, [join("node_modules", "typescript", "bin", "tsc"), "-b"]);
+  for (const folder of [...packageFolders(), "examples"]) pruneOutputs(folder);
+  return withProgress("compiling", () => run(process.execPath, [TSC, "-b"]));
 }

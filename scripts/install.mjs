@@ -1,13 +1,24 @@
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { run } from "./child.mjs";
+import { withProgress } from "./progress.mjs";
 
 const STAMP = join("node_modules", ".raftkv-install");
+/** What npm and yarn leave in a modules folder that they have changed. */
+const FOREIGN_MARKS = [".package-lock.json", ".yarn-integrity"].map((name) => join("node_modules", name));
 /** Folders whose children are packages, and folders that are one (pnpm-workspace.yaml says the same to pnpm). */
 const PACKAGE_PARENTS = ["packages", "tests"];
-const PACKAGES = [".", "bench", "examples"];
+const PACKAGES = [".", "bench"];
 
 /** No warnings about settings of the user's own, and no minute of waiting for a registry that cannot be reached. */
 const NPM_SETTINGS = {
@@ -60,10 +71,31 @@ export function pinnedPnpm() {
   return /^pnpm@([^+]+)/.exec(manifestOf(".").packageManager ?? "")?.[1] ?? null;
 }
 
+/** Another package manager puts its own versions over pnpm's links, and pnpm does not notice. So all of it goes. */
+export function removeForeignInstall(root = ".", folders = packageFolders()) {
+  if (!FOREIGN_MARKS.some((mark) => existsSync(join(root, mark)))) return;
+  for (const folder of folders) rmSync(join(root, folder, "node_modules"), { recursive: true, force: true });
+}
+
+/** pnpm links the commands of dependencies only, and `raftkv` is the root's own. */
+function linkCommand() {
+  const link = join("node_modules", ".bin", "raftkv");
+  if (existsSync(link)) return;
+  mkdirSync(join(link, ".."), { recursive: true });
+  rmSync(link, { force: true });
+  symlinkSync(join("..", "..", manifestOf(".").bin.raftkv), link);
+}
+
 /** Resolves with an exit code: 0 when everything that the lockfile names is there. */
 export async function install() {
+  removeForeignInstall();
   const wanted = fingerprint();
-  if (isInstalled(wanted)) return 0;
+  const code = isInstalled(wanted) ? 0 : await installWithPnpm(wanted);
+  if (code === 0) linkCommand();
+  return code;
+}
+
+async function installWithPnpm(wanted) {
   const version = pinnedPnpm();
   if (version === null) {
     console.error('error: package.json must pin pnpm, as in "packageManager": "pnpm@X.Y.Z"');
@@ -73,9 +105,13 @@ export async function install() {
   const [program, ...before] = pnpmCommand(version);
   // A modules folder that another pnpm or another setting made is replaced without a question that nobody answers.
   const args = [...before, "install", "--frozen-lockfile", "--config.confirmModulesPurge=false"];
+  // The root's `prepare` is for those who install raftkv from git; here the build follows anyway.
+  args.push("--ignore-scripts");
   const output = [];
   const env = { ...process.env, ...NPM_SETTINGS };
-  const code = await run(program, args, { env, onOutput: (chunk) => output.push(chunk) });
+  const code = await withProgress("installing", () =>
+    run(program, args, { env, onOutput: (chunk) => output.push(chunk) }),
+  );
   if (code !== 0) {
     process.stderr.write(Buffer.concat(output));
     console.error(

@@ -51,8 +51,9 @@ const TASKS = {
   "check:group-commit": (args) => compiled("tests/jepsen-lite/dist/group-commit/main.js", args),
   "power-loss": (args) => compiled("tests/jepsen-lite/dist/power-loss/main.js", args),
   "power-loss:disk": (args) => compiled("tests/jepsen-lite/dist/power-loss/disk-main.js", args),
-  "check:packages": async () => (await import("./check-packages.mjs")).checkPackages(),
-  pack: async (args) => (await import("./check-packages.mjs")).packPackages(args),
+  "check:packages": async (args) => (await import("./package/check.mjs")).checkPackages(args),
+  "check:node-versions": async (args) => (await import("./package/node-versions.mjs")).checkVersions(args),
+  pack: async (args) => (await import("./package/pack.mjs")).packPackages(args),
   test: async (args) => (await import("./test.mjs")).test(args),
   "test:tools": async (args) => (await import("./test.mjs")).testTools(args),
   lint: async () => (await import("./lint.mjs")).lint(),
@@ -74,6 +75,5 @@ if (!Object.hasOwn(TASKS, task)) {
   console.error(`error: no task "${task}"; there are ${Object.keys(TASKS).join(", ")}`);
   process.exit(2);
 }
-// The first time it takes a while without a word.
-if (!existsSync("packages/cli/dist")) console.error("building …");
+if (!existsSync("packages/cli/dist")) console.error("building, which takes a minute the first time …");
 process.exitCode = (await install()) || (await build()) || (await TASKS[task](args));

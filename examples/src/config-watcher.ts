@@ -2,8 +2,8 @@
 // cluster:
 //
 //     node examples/dist/config-watcher.js 127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
-import { RaftKvError, connect } from "@raftkv/client";
-import type { Client } from "@raftkv/client";
+import { RaftKvError, connect } from "raftkv";
+import type { Client } from "raftkv";
 
 const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(",");
 const PREFIX = "config/app/";

@@ -3,9 +3,9 @@
 //     node --test examples/dist/counter.test.js
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { connect } from "@raftkv/client";
-import type { Client } from "@raftkv/client";
-import { startTestCluster } from "@raftkv/node";
+import { connect } from "raftkv";
+import type { Client } from "raftkv";
+import { startTestCluster } from "raftkv/testing";
 
 /** What is tested: a counter that many may raise at once. Whoever comes second begins anew, for which there must be time. */
 function raise(client: Client, key: string): Promise<number> {

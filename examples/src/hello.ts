@@ -2,7 +2,7 @@
 //
 //     node examples/dist/hello.js                                    # the cluster of `npm start`
 //     node examples/dist/hello.js 127.0.0.1:7401,127.0.0.1:7402      # or any other, by some of its nodes
-import { connect } from "@raftkv/client";
+import { connect } from "raftkv";
 
 const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(",");
 

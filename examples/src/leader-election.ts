@@ -2,8 +2,8 @@
 // process of its own, on a machine of its own. Run it against a cluster:
 //
 //     node examples/dist/leader-election.js 127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
-import { compare, connect, put } from "@raftkv/client";
-import type { Client, Leadership } from "@raftkv/client";
+import { compare, connect, put } from "raftkv";
+import type { Client, Leadership } from "raftkv";
 
 const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(",");
 const STEPS = 3;

@@ -1,8 +1,8 @@
 // What to do when a write's outcome is unknown. Run it as hello.ts, and kill the leader meanwhile if you like:
 //
 //     node examples/dist/retry.js 127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
-import { RaftKvError, connect } from "@raftkv/client";
-import type { Client } from "@raftkv/client";
+import { RaftKvError, connect } from "raftkv";
+import type { Client } from "raftkv";
 
 const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(",");
 const ATTEMPTS = 5;

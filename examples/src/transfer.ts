@@ -2,7 +2,7 @@
 // meanwhile. Run it against a cluster:
 //
 //     node examples/dist/transfer.js 127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
-import { compare, connect, put } from "@raftkv/client";
+import { compare, connect, put } from "raftkv";
 
 const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(",");
 const ACCOUNTS = ["alice", "bob", "carol"];

@@ -2,8 +2,8 @@
 // Run it against a cluster:
 //
 //     node examples/dist/work-queue.js 127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
-import { compare, connect, del, put } from "@raftkv/client";
-import type { Client, Lease } from "@raftkv/client";
+import { compare, connect, del, put } from "raftkv";
+import type { Client, Lease } from "raftkv";
 
 const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(",");
 const JOBS = 30;

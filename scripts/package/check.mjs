@@ -1,0 +1,136 @@
+// `npm run check:packages -- [WAY…]`: installs raftkv in every way that the docs promise, each in an empty folder, and uses it.
+import { cpSync, existsSync, mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { manifestOf } from "../install.mjs";
+import { packAll } from "./pack.mjs";
+import { attempt, exitCodeOf, fetchTool, inTemporaryFolder, installStep, step } from "./steps.mjs";
+import { newProject, runUserProgram, tryCommand, tryProject } from "./trial.mjs";
+import { tryReleasedPrograms, tryTypes } from "./typed.mjs";
+
+async function fromGit(shell, { url }) {
+  await installStep(["npm", "install", url], shell);
+  await tryProject(shell);
+}
+
+async function globally(shell, specs) {
+  const prefix = join(shell.cwd, "global");
+  await installStep(["npm", "install", "--global", "--prefix", prefix, ...specs], shell);
+  return [join(prefix, "bin", "raftkv")];
+}
+
+const globallyFromGit = async (shell, { url }) => tryCommand(shell, await globally(shell, [url]));
+
+/** `tool` is the package manager to fetch; without one it is the npm of this machine. */
+const WAYS = {
+  npm: {
+    title: "the tarball by npm; the examples, as TypeScript for Node.js and for a bundler",
+    async check(shell, { tarballs }) {
+      await installStep(["npm", "install", tarballs[0]], shell);
+      await tryProject(shell);
+      await tryTypes(shell);
+    },
+  },
+  pnpm: {
+    title: "the tarball by pnpm 10",
+    tool: "pnpm@10",
+    async check(shell, { tarballs }) {
+      await installStep(["pnpm", "add", tarballs[0]], shell);
+      await tryProject(shell);
+    },
+  },
+  yarn: {
+    title: "the tarball by yarn 1",
+    tool: "yarn@1",
+    async check(shell, { tarballs }) {
+      // yarn has a registry of its own, and its cache would keep this tarball for ever.
+      const registry = (await step(["npm", "config", "get", "registry"], shell)).trim();
+      const env = { ...shell.env, YARN_REGISTRY: registry, YARN_CACHE_FOLDER: `${shell.cwd}-cache` };
+      await installStep(["yarn", "add", tarballs[0]], { ...shell, env });
+      await tryProject(shell);
+    },
+  },
+  released: {
+    title: "the tarballs of @raftkv/* by npm; the examples of dab73c1 and their test",
+    async check(shell, { tarballs }) {
+      await installStep(["npm", "install", ...tarballs.slice(1)], shell);
+      await tryReleasedPrograms(shell);
+    },
+  },
+  "side-by-side": {
+    title: "all tarballs by npm; raftkv and @raftkv/client in one program",
+    async check(shell, { tarballs }) {
+      await installStep(["npm", "install", ...tarballs], shell);
+      await runUserProgram(shell, "side-by-side.mjs");
+    },
+  },
+  global: {
+    title: "all tarballs by npm install --global: raftkv added to @raftkv/*, then all once more",
+    async check(shell, { tarballs }) {
+      // Two of them have the command, and `npm install --global DIR/*.tgz` is how a machine is upgraded.
+      await globally(shell, tarballs.slice(1));
+      await globally(shell, tarballs);
+      await tryCommand(shell, await globally(shell, tarballs));
+    },
+  },
+  "git-10": { title: "the git URL by npm 10", tool: "npm@10", check: fromGit },
+  "git-11": { title: "the git URL by npm 11", tool: "npm@11", check: fromGit },
+  "git-global-10": { title: "the git URL by npm 10, --global", tool: "npm@10", check: globallyFromGit },
+  "git-global-11": { title: "the git URL by npm 11, --global", tool: "npm@11", check: globallyFromGit },
+  "git-npx": {
+    title: "the git URL by npx",
+    tool: "npm@11",
+    async check(shell, { url }) {
+      // npx keeps what it installs in npm's cache, so this one gets a cache that is thrown away.
+      const own = { ...shell, env: { ...shell.env, npm_config_cache: `${shell.cwd}-cache` } };
+      const expected = new RegExp(`^${manifestOf(".").version}$`, "m");
+      await installStep(["npx", "--yes", url, "--version"], { ...own, expected });
+      await tryCommand(own, ["npx", "--yes", url]);
+    },
+  },
+};
+
+/** A repository of the checkout as it is now, with the changes that are not committed. Resolves with its URL for npm. */
+async function repositoryIn(cwd) {
+  const listed = await step(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
+  for (const file of listed.split("\0").filter(existsSync)) cpSync(file, join(cwd, file));
+  const git = ["git", "-c", "user.name=check", "-c", "user.email=check@localhost"];
+  await step([...git, "init"], { cwd });
+  await step([...git, "add", "--all"], { cwd });
+  await step([...git, "commit", "--no-gpg-sign", "--no-verify", "--message", "As checked"], { cwd });
+  return `git+${pathToFileURL(cwd).href}`;
+}
+
+/** Resolves with 0, with 1 when something is wrong, with 2 for an unknown way, with 77 when the registry cannot be reached. */
+export async function checkPackages(args) {
+  const unknown = args.find((name) => !Object.hasOwn(WAYS, name));
+  if (unknown !== undefined) {
+    console.error(`error: no way "${unknown}"; there are ${Object.keys(WAYS).join(", ")}`);
+    return 2;
+  }
+  const names = args.length > 0 ? [...new Set(args)] : Object.keys(WAYS);
+  return inTemporaryFolder(async (folder) => {
+    const sources = { tarballs: [], url: "" };
+    const unpacked = await attempt("packing", async () => {
+      mkdirSync(join(folder, "packed"));
+      if (names.some((name) => !name.startsWith("git-")))
+        sources.tarballs = await packAll(join(folder, "packed"));
+      if (names.some((name) => name.startsWith("git-")))
+        sources.url = await repositoryIn(join(folder, "raftkv"));
+    });
+    if (unpacked !== null) return 1;
+    const failures = [];
+    for (const [index, name] of names.entries()) {
+      const { title, tool, check } = WAYS[name];
+      const failure = await attempt(`[${index + 1}/${names.length}] ${name}: ${title}`, async () => {
+        const tools = tool === undefined ? [] : [await fetchTool(tool, folder)];
+        await check(newProject(join(folder, name), tools), sources);
+      });
+      failures.push(failure);
+    }
+    const left = names.filter((_, index) => failures[index] !== null);
+    console.log(`${names.length - left.length} of ${names.length} ways work`);
+    if (left.length > 0) console.log(`again: npm run check:packages -- ${left.join(" ")}`);
+    return exitCodeOf(failures);
+  });
+}

@@ -1,0 +1,93 @@
+// `npm run pack -- DIR`: the tarball of `raftkv`, and one of each package that it is made of.
+import { cpSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { basename, join, relative, resolve } from "node:path";
+import { manifestOf, pinnedPnpm, pnpmCommand } from "../install.mjs";
+import { withProgress } from "../progress.mjs";
+import { codeFiles, makeImportsRelative, packagesIn, partsIn } from "./parts.mjs";
+import { Failure, inTemporaryFolder, step, userEnvironment } from "./steps.mjs";
+
+/** These fields serve the checkout and the install from git. */
+const NOT_PACKED = ["scripts", "devDependencies", "bundleDependencies", "packageManager"];
+
+/** `@raftkv/cli` -> `raftkv-cli-0.1.0.tgz`, as npm and pnpm name it. */
+export function tarballName({ name, version }) {
+  return `${name.replace("@", "").replace("/", "-")}-${version}.tgz`;
+}
+
+/** What is wrong with the files in the tarball of a package, a line each. */
+export function tarballProblems(manifest, files) {
+  const name = tarballName(manifest);
+  const entries = Object.values(manifest.exports).flatMap((to) =>
+    typeof to === "string" ? to : Object.values(to),
+  );
+  const wanted = ["README.md", "LICENSE", ...entries, ...Object.values(manifest.bin ?? {})];
+  const missing = wanted.map((path) => join(path)).filter((path) => !files.includes(path));
+  const unwanted = files.filter((file) =>
+    /\.map$|\.tsbuildinfo$|^(?:packages\/[^/]+\/)?(?:src|test|dist-test|node_modules)\/|\.test\./.test(file),
+  );
+  return [
+    ...missing.map((path) => `${name} has no ${path}`),
+    ...unwanted.map((path) => `${name} has ${path}`),
+  ];
+}
+
+/** Lays out the package `raftkv` in the folder `to`, from the compiled checkout in `root`. */
+export function layOut(root, to) {
+  const files = partsIn(root).flatMap((part) => [join(part.folder, "package.json"), ...codeFiles(part)]);
+  for (const file of [...files, join(root, "README.md"), join(root, "LICENSE")])
+    cpSync(file, join(to, relative(root, file)));
+  const fields = Object.entries(manifestOf(root)).filter(([field]) => !NOT_PACKED.includes(field));
+  writeFileSync(join(to, "package.json"), `${JSON.stringify(Object.fromEntries(fields), null, 2)}\n`);
+  makeImportsRelative(to);
+}
+
+async function lookInto(manifest, folder) {
+  const tarball = join(folder, tarballName(manifest));
+  const listed = (await step(["tar", "--list", "--gzip", "--file", tarball])).trim().split("\n");
+  const problems = tarballProblems(
+    manifest,
+    listed.map((file) => file.replace(/^package\//, "")),
+  );
+  if (problems.length > 0) throw new Failure(problems.join("\n"));
+  return tarball;
+}
+
+/** Resolves with the path of `raftkv-VERSION.tgz` in the folder `to`. */
+export async function packRaftkv(to) {
+  await inTemporaryFolder(async (cwd) => {
+    layOut(".", cwd);
+    await step(["npm", "pack", "--silent", "--pack-destination", to], { cwd, env: userEnvironment() });
+  });
+  return lookInto(manifestOf("."), to);
+}
+
+/** Resolves with the paths of all tarballs, that of `raftkv` first. */
+export async function packAll(to) {
+  const version = pinnedPnpm();
+  if (version === null) throw new Failure("package.json pins no pnpm");
+  const published = packagesIn(".").filter(({ manifest }) => manifest.private !== true);
+  const filters = published.flatMap(({ folder }) => ["--filter", `./packages/${basename(folder)}`]);
+  await step([...pnpmCommand(version), "--recursive", ...filters, "pack", "--pack-destination", to]);
+  const tarballs = [await packRaftkv(to)];
+  for (const { manifest } of published) tarballs.push(await lookInto(manifest, to));
+  return tarballs;
+}
+
+/** Resolves with an exit code. */
+export async function packPackages([to]) {
+  if (to === undefined) {
+    console.error("error: say where to: npm run pack -- DIR");
+    return 2;
+  }
+  try {
+    const empty = resolve(process.env.INIT_CWD ?? ".", to);
+    mkdirSync(empty, { recursive: true });
+    if (readdirSync(empty).length > 0) throw new Failure(`error: ${empty} is not empty`);
+    for (const tarball of await withProgress("packing", () => packAll(empty))) console.log(tarball);
+    return 0;
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    console.error(error.message);
+    return 1;
+  }
+}

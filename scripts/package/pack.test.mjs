@@ -1,0 +1,58 @@
+import { existsSync, readFileSync, symlinkSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { expect } from "chai";
+import { layOut, tarballProblems } from "./pack.mjs";
+import { inTemporaryFolder, step } from "./steps.mjs";
+import { codeFiles, importsOf, packageNameOf, partsIn } from "./parts.mjs";
+
+describe("a tarball", () => {
+  const exports = { ".": { types: "./dist/index.d.ts", default: "./dist/index.js" } };
+
+  it("is looked into: what is missing and what is too much is named", () => {
+    const files = ["LICENSE", "dist/index.js", "dist/index.d.ts", "dist/.tsbuildinfo", "src/index.ts"];
+    expect(tarballProblems({ name: "@x/y", version: "1.0.0", exports }, files)).to.deep.equal([
+      "x-y-1.0.0.tgz has no README.md",
+      "x-y-1.0.0.tgz has dist/.tsbuildinfo",
+      "x-y-1.0.0.tgz has src/index.ts",
+    ]);
+  });
+
+  it("must have every entry point and the command", () => {
+    const manifest = { name: "x", version: "1.0.0", exports, bin: { x: "bin/x.cjs" } };
+    const files = ["README.md", "LICENSE", "dist/index.js", "packages/a/test/help.js"];
+    expect(tarballProblems(manifest, files)).to.deep.equal([
+      "x-1.0.0.tgz has no dist/index.d.ts",
+      "x-1.0.0.tgz has no bin/x.cjs",
+      "x-1.0.0.tgz has packages/a/test/help.js",
+    ]);
+  });
+});
+
+describe("the package raftkv, laid out", function () {
+  this.timeout(120_000);
+
+  it("finds every import within itself or among its dependencies, and its command runs", () =>
+    inTemporaryFolder(async (folder) => {
+      layOut(".", folder);
+      const manifest = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+      expect(manifest).to.not.have.any.keys("scripts", "bundleDependencies");
+      const libraries = Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies });
+      const isFound = (file, specifier) =>
+        specifier.startsWith(".")
+          ? existsSync(join(file, "..", specifier))
+          : specifier.startsWith("node:") || libraries.includes(packageNameOf(specifier));
+      const lost = partsIn(folder)
+        .flatMap(codeFiles)
+        .flatMap((file) =>
+          importsOf(readFileSync(file, "utf8"))
+            .filter((specifier) => !isFound(file, specifier))
+            .map((specifier) => `${file}: ${specifier}`),
+        );
+      expect(lost).to.deep.equal([]);
+
+      // The root's modules folder has the libraries, and none of our packages.
+      symlinkSync(resolve("node_modules"), join(folder, "node_modules"));
+      const printed = await step([process.execPath, manifest.bin.raftkv, "--version"], { cwd: folder });
+      expect(printed.trim()).to.equal(manifest.version);
+    }));
+});

@@ -1,0 +1,76 @@
+// The package `raftkv` is the compiled packages of this workspace, in the folders that they have here. So whatever they find by
+// a relative path is where they expect it. Only their imports of each other change: an installed `raftkv` has no links for those.
+import { readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { manifestOf } from "../install.mjs";
+
+/** A comment line, which stays as it is, or the name in an import or export, in `import()` or `require()`, or in their `resolve()`. */
+const IMPORT =
+  /^[ \t]*(?:\/\/|\/\*\*|\* ).*$|(?<=(?:[}*]|\b(?:import|as|type) \S+) from |^import |\b(?:import|require|(?:meta|require)\.resolve)\(\s*)(["'])([\w@./:-]+)\1/gm;
+const CODE_FILE = /\.(?:[cm]?js|d\.ts)$/;
+
+/** Every package in `root/packages`, as `{ folder, manifest }`. */
+export function packagesIn(root) {
+  return readdirSync(join(root, "packages"), { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map(({ name }) => join(root, "packages", name))
+    .map((folder) => ({ folder, manifest: manifestOf(folder) }));
+}
+
+/** The packages that `raftkv` is made of: the command, and all that it depends on. */
+export function partsIn(root) {
+  const all = packagesIn(root);
+  const names = new Set(["@raftkv/cli"]);
+  for (const name of names) {
+    const { dependencies = {} } = all.find(({ manifest }) => manifest.name === name)?.manifest ?? {};
+    for (const dependency of Object.keys(dependencies)) names.add(dependency);
+  }
+  return all.filter(({ manifest }) => names.has(manifest.name));
+}
+
+/** The files of a part that are shipped, but for its package.json. */
+export function codeFiles({ folder, manifest }) {
+  return manifest.files
+    .filter((name) => !name.startsWith("!"))
+    .flatMap((name) => readdirSync(join(folder, name), { recursive: true, withFileTypes: true }))
+    .filter((entry) => entry.isFile() && CODE_FILE.test(entry.name))
+    .map((entry) => join(entry.parentPath, entry.name));
+}
+
+/** `@raftkv/node/files` -> `@raftkv/node` */
+export function packageNameOf(specifier) {
+  return specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
+}
+
+/** What a compiled file imports. */
+export function importsOf(text) {
+  return [...text.matchAll(IMPORT)].flatMap(([, , specifier]) => specifier ?? []);
+}
+
+/**
+ * The text of `file`, with a relative path wherever it imports one of the parts by name.
+ * @throws {Error} it imports a path that the part does not export.
+ */
+export function withRelativeImports(text, file, parts) {
+  return text.replace(IMPORT, (whole, quote, specifier = "") => {
+    const name = packageNameOf(specifier);
+    const part = parts.find(({ manifest }) => manifest.name === name);
+    if (part === undefined) return whole;
+    const exported = part.manifest.exports[`.${specifier.slice(name.length)}`];
+    if (exported === undefined)
+      throw new Error(`${file} imports ${specifier}, which ${name} does not export`);
+    // The compiler looks for a declaration beside the code, so one path serves both.
+    const path = relative(dirname(file), join(part.folder, exported.default ?? exported));
+    return `${quote}${path.startsWith("../") ? "" : "./"}${path}${quote}`;
+  });
+}
+
+/** Rewrites the compiled files under `root` in place. A second call changes nothing. */
+export function makeImportsRelative(root) {
+  const parts = partsIn(root);
+  for (const file of parts.flatMap(codeFiles)) {
+    const text = readFileSync(file, "utf8");
+    const changed = withRelativeImports(text, file, parts);
+    if (changed !== text) writeFileSync(file, changed);
+  }
+}
