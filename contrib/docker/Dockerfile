@@ -6,7 +6,7 @@ RUN npm run pack -- /packed
 
 FROM node:22-bookworm-slim
 COPY --from=build /packed /packed
-RUN npm install --global --no-audit --no-fund /packed/*.tgz \
+RUN npm install --global --no-audit --no-fund /packed/raftkv-[0-9]*.tgz \
     && rm -rf /packed /root/.npm \
     && install --directory --owner=node --group=node --mode=0700 /var/lib/raftkv
 USER node
