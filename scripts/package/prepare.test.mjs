@@ -44,7 +44,11 @@ describe("prepare", function () {
   this.timeout(120_000);
 
   const prepare = (root, env = process.env) =>
-    spawnSync(process.execPath, [join(root, "scripts/package/prepare.mjs")], { encoding: "utf8", env });
+    spawnSync(process.execPath, [join(root, "scripts/package/prepare.mjs")], {
+      encoding: "utf8",
+      env,
+      timeout: 100_000,
+    });
 
   it("compiles a clone, leaves no link and no record of the build, and does nothing the second time", () =>
     inTemporaryFolder((root) => {
