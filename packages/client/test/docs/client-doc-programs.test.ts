@@ -24,7 +24,7 @@ function programOf(texts: readonly string[]): string {
   const bodies = texts
     .flatMap((text) => [...text.matchAll(/^```ts\n(.*?)^```$/gms)].map((found) => found[1] ?? ""))
     .map((program) =>
-      program.replace(/^import \{ (.*) \} from "@raftkv\/client";$/gm, (_line, names: string) => {
+      program.replace(/^import \{ (.*) \} from "(?:raftkv|@raftkv\/client)";$/gm, (_line, names: string) => {
         for (const name of names.split(", ")) imports.add(name);
         return "";
       }),

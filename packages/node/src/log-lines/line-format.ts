@@ -32,9 +32,16 @@ export function lineFormat(style: LogStyle, { isTerminal, env }: LineReader): Li
 }
 
 function forTerminal({ colorize }: { readonly colorize: boolean }): LineFormat {
-  // It is loaded only here, because that takes 35 ms.
-  const { prettyFactory } = require("pino-pretty") as typeof PinoPretty;
-  return prettyFactory({
+  let pretty: typeof PinoPretty;
+  try {
+    // It is loaded only here, because that takes 35 ms.
+    pretty = require("pino-pretty") as typeof PinoPretty;
+  } catch (error) {
+    // The package `raftkv` has it as an optional dependency, which `npm install --omit=optional` leaves out.
+    if ((error as NodeJS.ErrnoException).code === "MODULE_NOT_FOUND") return plainLine;
+    throw error;
+  }
+  return pretty.prettyFactory({
     colorize,
     ignore: "pid,hostname,node,group,term",
     messageFormat: "{node} group {group} term {term}: {msg}",

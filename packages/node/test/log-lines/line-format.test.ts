@@ -1,3 +1,5 @@
+import { Module } from "node:module";
+import { mock } from "node:test";
 import { expect } from "chai";
 import { lineFormat } from "../../dist/log-lines/line-format.js";
 
@@ -35,6 +37,19 @@ describe("the style of log lines", () => {
       }
     });
   }
+
+  it("is plain text on a terminal where pino-pretty is not installed", () => {
+    const missing = mock.method(Module.prototype, "require", () => {
+      throw Object.assign(new Error("Cannot find module"), { code: "MODULE_NOT_FOUND" });
+    });
+    try {
+      expect(lineFormat("auto", { isTerminal: true, env: {} })(line)).to.equal(
+        '2026-01-31T12:00:00.000Z INFO  n1 group 1 term 3: elected\trole="leader"\n',
+      );
+    } finally {
+      missing.mock.restore();
+    }
+  });
 
   describe("text, in a file,", () => {
     const text = (fields: object): string =>
