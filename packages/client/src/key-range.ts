@@ -5,6 +5,7 @@ import type { Bytes } from "./bytes.js";
 import { nearestName } from "./options/nearest-name.js";
 import { RANGE_FIELDS } from "./options/option-names.js";
 import type { OptionNames } from "./options/option-names.js";
+import { refuseOption } from "./options/refusal.js";
 
 /**
  * Several keys: those that begin with `prefix`, or those in [start, end) in byte order; without an `end`, all from
@@ -67,7 +68,7 @@ export function checkKeysAndOptions<Options extends object>(
     } else if (value !== undefined && Reflect.get(Object(options), field) !== value) {
       // An option in the range does nothing, unless one object describes the query and is given as both.
       const message = `a range has no field "${field}": it belongs in the options of ${call}(), behind the range`;
-      throw new RaftKvError("INVALID_ARGUMENT", message);
+      refuseOption(message);
     }
   }
 }
@@ -92,7 +93,7 @@ function checkField(range: Range, field: string): void {
   if (isWhole && field !== "limit") return;
   const nearest = nearestName(field, RANGE_FIELDS);
   const advice = nearest === null ? "it is { prefix }, or { start, end }" : `did you mean "${nearest}"?`;
-  throw new RaftKvError("INVALID_ARGUMENT", `a range has no field "${field}": ${advice}`);
+  refuseOption(`a range has no field "${field}": ${advice}`);
 }
 
 /** Refuses a key where a range is wanted: `range("user/")` would find one key, not those below it. */
@@ -100,5 +101,5 @@ export function refuseSingleKey(call: string, keys: Bytes | Range): void {
   if (!isBytes(keys)) return;
   const prefix = typeof keys === "string" ? `{ prefix: ${JSON.stringify(keys.slice(0, 60))} }` : "{ prefix }";
   const message = `${call}() takes a range, not a key: did you mean ${prefix}? get() reads one key`;
-  throw new RaftKvError("INVALID_ARGUMENT", message);
+  refuseOption(message);
 }

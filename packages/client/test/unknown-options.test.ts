@@ -175,6 +175,33 @@ describe("the names of options", () => {
     expect(cluster.state.leases.size).to.equal(0);
   });
 
+  it("a switch of another call passes when it is off, and only then", async () => {
+    expect((await client.getRange(USERS, js({ countOnly: false }))).entries).to.have.length(2);
+    await client.put("k", "v", js({ keysOnly: false, force: false }));
+    await failure(client.getRange(USERS, js({ countOnly: true })), "INVALID_ARGUMENT");
+    await failure(client.put("k", "v", js({ sync: false })), "INVALID_ARGUMENT");
+  });
+
+  it("RAFTKV_UNKNOWN_OPTIONS=warn lets the call go on, and warns once of each mistake", async () => {
+    const warnings: string[] = [];
+    const listeners = process.listeners("warning");
+    process.removeAllListeners("warning").on("warning", ({ message }) => warnings.push(message));
+    process.env["RAFTKV_UNKNOWN_OPTIONS"] = "warn";
+    try {
+      await client.put("k", "1", js({ author: "me" }));
+      await client.put("k", "2", js({ author: "you" }));
+      expect((await client.getRange(js("k"))).entries.map((kv) => kv.text())).to.deep.equal(["2"]);
+    } finally {
+      delete process.env["RAFTKV_UNKNOWN_OPTIONS"];
+      process.removeAllListeners("warning");
+      for (const listener of listeners) process.on("warning", listener);
+    }
+    expect(warnings).to.have.length(2);
+    expect(warnings[0]).to.include('put() has no option "author"');
+    expect(warnings[1]).to.include("getRange() takes a range, not a key");
+    await failure(client.put("k", "3", js({ author: "me" })), "INVALID_ARGUMENT");
+  });
+
   it("options without a value pass, and so do the index of map() and the fields of a record", async () => {
     await client.put("k", "v", js({ ttl: undefined, colour: null }));
     await client.put("k", "v", js(false));

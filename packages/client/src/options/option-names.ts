@@ -1,5 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { mistakenName, nearestName } from "./nearest-name.js";
+import { refuseOption } from "./refusal.js";
 
 /** The default of every `options` parameter. A call that has it skips the check. */
 export const NO_OPTIONS = {};
@@ -9,6 +10,9 @@ export type NamesOf<Options> = { readonly [Name in keyof Options]-?: true };
 
 /** Programs give one object with these to many calls. A call that has no use for them lets them pass. */
 const SHARED_BY_ALL = ["timeoutMs", "signal", "consistency"];
+
+/** These switches of other calls are off by default. One that is given as `false` asks for what the call does anyway. */
+const SWITCHES = ["countOnly", "keysOnly", "previous", "noPut", "noDelete", "witness", "learner", "force"];
 
 /** The fields of a `Range`. */
 export const RANGE_FIELDS = ["prefix", "start", "end"];
@@ -59,18 +63,21 @@ export class OptionNames<Options extends object> {
     if (options !== null && (this.#mayBeCallback || !options)) return;
     const kind = options === null ? "null" : `a ${typeof options}`;
     const message = `the options of ${call}() are ${kind}: an object is wanted, with ${this.names.join(", ")}`;
-    throw new RaftKvError("INVALID_ARGUMENT", message);
+    // Null has no fields to read, so the call could not go on.
+    if (options === null) throw new RaftKvError("INVALID_ARGUMENT", message);
+    refuseOption(message);
   }
 
   #checkUnknown(call: string, options: object, name: string, subject: unknown): void {
     const value: unknown = Reflect.get(options, name);
     if (value === undefined || value === null || name in Object.prototype) return;
+    if (value === false && SWITCHES.includes(name)) return;
     // The range may have been taken from the options: `getRange({ prefix: query.prefix }, query)`.
     if (RANGE_FIELDS.includes(name) && Reflect.get(Object(subject), name) === value) return;
     // Users of etcdctl write `get("user/", { prefix: true })`.
     const mayBeOwnField = name !== "prefix" && this.#isRecord(options, subject);
     if (mayBeOwnField && mistakenName(name, this.names) === null) return;
-    throw new RaftKvError("INVALID_ARGUMENT", `${call}() has no option "${name}": ${this.#advice(name)}`);
+    refuseOption(`${call}() has no option "${name}": ${this.#advice(name)}`);
   }
 
   /**
