@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import type { Argv } from "yargs";
 import { recoverBytes, shieldPositionals, unescapeText } from "./input/arguments.js";
+import { refuseSplitEndpoints } from "./connect/split-endpoints.js";
 import { COMMANDS, loadNamed } from "./commands.js";
 import type { Chosen, Context } from "./context.js";
 import { reportOf, usageError } from "./errors.js";
@@ -203,6 +204,7 @@ class Understood extends Error implements Chosen {
 function shielding(typed: readonly string[], dashes: number): readonly string[] {
   // The words of a line that is being typed: they may end with `--`.
   if (typed[0] === "--get-yargs-completions") return typed;
+  refuseSplitEndpoints(typed);
   const command = typed.find((word) => Object.hasOwn(COMMANDS, word));
   return shieldPositionals(hideKeyOption(command === "lock" ? typed.slice(0, dashes) : typed));
 }

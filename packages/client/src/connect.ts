@@ -3,7 +3,7 @@ import type { Immediate, Timer } from "@raftkv/protocol/timers";
 import { Channel } from "./transport/channel.js";
 import { Client } from "./client.js";
 import { toSettings } from "./options/options.js";
-import type { ConnectOptions } from "./options/options.js";
+import type { GivenConnectOptions } from "./options/options.js";
 import { unavailable } from "./requests/outcome.js";
 
 /**
@@ -14,7 +14,7 @@ import { unavailable } from "./requests/outcome.js";
  *   WRONG_CLUSTER, UNSUPPORTED_VERSION, TLS_FAILED: every endpoint refused for good; MIXED_CLUSTERS: they are of
  *   several clusters, and there is no `clusterId`. Or the signal's reason.
  */
-export async function connect(options: ConnectOptions): Promise<Client> {
+export async function connect(options: GivenConnectOptions): Promise<Client> {
   const settings = toSettings(options);
   const { signal } = options;
   signal?.throwIfAborted();

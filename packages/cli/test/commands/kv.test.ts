@@ -22,6 +22,27 @@ describe("raftkv kv", function () {
     });
   }
 
+  it("refuses endpoints that the shell has split at a comma, and takes no part of them for a key", async () => {
+    const endpoint = env()["RAFTKV_ENDPOINTS"] ?? "";
+    await must("kv put split-a 1");
+    for (const list of [
+      ["--endpoints", `${endpoint},`, endpoint],
+      [`--endpoints=${endpoint},`, `http://${endpoint}/`],
+      ["--endpoints", endpoint, `,${endpoint}`],
+    ]) {
+      for (const line of [
+        ["kv", "del", ...list, "split-z"],
+        ["kv", "put", "split-a", ...list],
+      ]) {
+        const { code, err } = await run(line);
+        expect([code, err.includes("put the list in quotes")], line.join(" ")).to.deep.equal([2, true]);
+      }
+    }
+    for (const list of [`${endpoint},`, `${endpoint}, ${endpoint}`])
+      expect((await run(["kv", "get", "--endpoints", list, "split-a"])).out.toString()).to.equal("1");
+    expect((await run(["kv", "put", "--endpoints", endpoint, "user:1", "v"])).code).to.equal(0);
+  });
+
   it("gives every byte back that came in by standard input", async () => {
     const bytes = Buffer.from(Array.from({ length: 1024 }, (_, index) => index % 256));
     await must("kv put bytes -", { input: bytes });

@@ -71,7 +71,7 @@ export interface DeleteOptions extends RequestOptions {
   readonly previous?: boolean;
 }
 
-const CONNECT_OPTIONS = new OptionNames<ConnectOptions>({
+const CONNECT_OPTIONS = new OptionNames<GivenConnectOptions>({
   endpoints: true,
   tls: true,
   timeoutMs: true,
@@ -123,12 +123,17 @@ export interface Settings {
   readonly sessionTtlMs: number;
 }
 
+/** `connect` also takes the endpoints as one string, the way a variable holds them. */
+export type GivenConnectOptions = Omit<ConnectOptions, "endpoints"> & {
+  readonly endpoints: ConnectOptions["endpoints"] | string;
+};
+
 /** @throws {RaftKvError} INVALID_ARGUMENT, saying what is wrong and what is allowed. */
-export function toSettings(options: ConnectOptions): Settings {
+export function toSettings(options: GivenConnectOptions): Settings {
   // JavaScript can call `connect()`, `connect("host:port")` or `connect([…])`. They get the message about endpoints.
   if (typeof options === "object" && options !== null && !Array.isArray(options))
     CONNECT_OPTIONS.check("connect", options);
-  const given = options as ConnectOptions | null | undefined;
+  const given = options as GivenConnectOptions | null | undefined;
   const dial = toDialSettings(given?.endpoints, given?.tls ?? null);
   const { clusterId = null, clientName = `raftkv-client-${process.pid}` } = options;
   return {

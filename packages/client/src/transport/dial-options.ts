@@ -11,7 +11,11 @@ export function toDialSettings(
   endpoints: unknown,
   tls: TlsOptions | (() => TlsOptions) | null,
 ): { readonly endpoints: readonly string[]; readonly secureDial: (() => SecureDial) | null } {
-  const entries: readonly unknown[] = Array.isArray(endpoints) ? endpoints : [];
+  const entries: readonly unknown[] = Array.isArray(endpoints)
+    ? endpoints
+    : typeof endpoints === "string"
+      ? [endpoints]
+      : [];
   for (const entry of entries) if (typeof entry !== "string") throw noEndpoint(entry);
   const { addresses, wrong, saysTls, saysPlain } = parseEndpointList(entries.join(","));
   if (wrong !== null) throw noEndpoint(wrong);

@@ -16,6 +16,8 @@ describe("the endpoints of connect", () => {
   for (const [endpoints, isSecure] of [
     [["http://a:1", "HTTP://B:2/"], false],
     [["a:1,b:2,"], false],
+    ["a:1, http://b:2/,", false],
+    ["https://a:1 b:2", true],
     [[" a:1 ", "", "\tb:2\r\n"], false],
     [["a:1 b:2", "ws://a:01"], false],
     [['"a:1, b:2"'], false],
