@@ -121,7 +121,8 @@ describe("requests", () => {
     ["a b:1"],
     ["10.0.0.256:7401"],
     ["ftp://host:1"],
-    "host:1",
+    "host",
+    7401,
   ]) {
     it(`connect refuses the endpoints ${JSON.stringify(endpoints)}`, async () => {
       await failure(connect({ endpoints: endpoints as string[] }), "INVALID_ARGUMENT");
