@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { run } from "./child.mjs";
 import { MOCHA } from "./suite/batch.mjs";
+import { engineFlags } from "./suite/engine-flags.mjs";
 import {
   TOOL_RUNS,
   batchesOf,
@@ -15,7 +16,7 @@ import {
 import { runPool } from "./suite/pool.mjs";
 
 /** Half of the tests wait for nodes and timers, so a processor has room for more than one process. */
-const WORKERS_PER_PROCESSOR = 2;
+const WORKERS_PER_PROCESSOR = 2.5;
 /** Each process, and some that it starts, takes one of the 24 blocks of ports that `freePorts` has. */
 const WORKERS_MAX = 8;
 /** Above the longest time that mocha gives one of our tests. */
@@ -61,7 +62,7 @@ function wholeNumber(env, name, otherwise) {
 
 /** How all tests are run, by the variables that docs/testing.md lists. */
 export function poolSettings(env) {
-  const workers = Math.min(WORKERS_MAX, availableParallelism() * WORKERS_PER_PROCESSOR);
+  const workers = Math.min(WORKERS_MAX, Math.ceil(availableParallelism() * WORKERS_PER_PROCESSOR));
   return {
     workers: wholeNumber(env, "RAFTKV_TEST_WORKERS", workers),
     silenceMs: 1000 * wholeNumber(env, "RAFTKV_TEST_SILENCE_SECONDS", SILENCE_SECONDS),
@@ -73,6 +74,7 @@ export async function runFiles(files, settings = poolSettings(process.env)) {
   console.log(`${files.length} test files, in ${settings.workers} processes at a time`);
   const totals = await runPool(batchesOf(files, recordedTimes()), {
     ...settings,
+    nodeArgs: engineFlags(),
     args: ["--forbid-only"],
     // Node.js 20 reads that file at each start, for 0.1 s, and no test goes to a registry.
     env: { ...process.env, NODE_EXTRA_CA_CERTS: "" },

@@ -15,14 +15,14 @@ const GRACE_MS = 5_000;
  * Resolves with `{ passed, skipped, failed: [{ title, error }], seconds: { file: n }, output }`. A process that ends badly
  * although no test failed is one failure; so is one in which no test began or ended for `silenceMs`, or that `signal` ends.
  */
-export async function runBatch(files, { args = [], env = process.env, silenceMs, signal }) {
+export async function runBatch(files, { nodeArgs = [], args = [], env = process.env, silenceMs, signal }) {
   const folder = mkdtempSync(join(tmpdir(), "raftkv-tests-"));
   const [eventsPath, outputPath] = [join(folder, "events"), join(folder, "output")];
   try {
     writeFileSync(eventsPath, "");
     // A file and no pipe, which a process that a test left behind would keep open.
     const output = openSync(outputPath, "a");
-    const child = spawn(process.execPath, [MOCHA, ...args, ...files], {
+    const child = spawn(process.execPath, [...nodeArgs, MOCHA, ...args, ...files], {
       env: { ...env, RAFTKV_TEST_EVENTS: eventsPath },
       stdio: ["ignore", output, output],
       // A process group of its own, so that what the tests started ends with them.
