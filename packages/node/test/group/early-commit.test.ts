@@ -49,6 +49,8 @@ describe("whose sync counts for a commit (§10.2.1, C8)", function () {
     const client = await RawClient.greeted(nodes.endpoint(leader));
     const reply = (await client.ask([putRequest(1, 0, key, Buffer.from("v"))])).get(1);
     expect(reply).to.deep.include({ op: 1, revision: base + 1 });
+    // The followers may be done before the leader's write has returned, which its sync follows.
+    await until("the leader asks for its sync", () => (disk(leader).held > 0 ? true : null));
     expect(disk(leader).held, "the leader's sync was asked for, and has not begun").to.equal(1);
     expect(disk(leader).synced).to.equal(before);
     const read = (await client.ask([getRequest(2, 0, key, true)])).get(2);
