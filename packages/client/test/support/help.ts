@@ -63,14 +63,24 @@ export function standStill(ms: number): void {
   while (performance.now() < end);
 }
 
-/** An address at which nobody listens: connections are refused at once. */
+/**
+ * An address at which nobody listens: connections are refused at once. One connection to it stays open until the test is
+ * over, so that the system gives its port to nobody who asks for a free one.
+ */
 export async function deadAddress(): Promise<string> {
   const server = createServer();
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;
+  const near = createConnection({ host: "127.0.0.1", port }).on("error", () => {});
+  const [far] = (await once(server, "connection")) as [Socket];
+  far.on("error", () => {});
   server.close();
-  await once(server, "close");
+  cleanups.push(async () => {
+    const closed = once(server, "close");
+    for (const socket of [near, far]) socket.destroy();
+    await closed;
+  });
   return `127.0.0.1:${port}`;
 }
 

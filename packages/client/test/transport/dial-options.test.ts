@@ -61,7 +61,10 @@ describe("the endpoints of connect", () => {
 });
 
 describe("a name with several addresses that all fail", () => {
-  afterEach(() => mock.restoreAll());
+  afterEach(async () => {
+    mock.restoreAll();
+    await cleanUp();
+  });
 
   it("is reported with the reason of each", async () => {
     const port = (await deadAddress()).split(":")[1];

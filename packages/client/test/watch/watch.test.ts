@@ -333,11 +333,13 @@ describe("watch (F6)", () => {
     state.lead(other);
     await until("it has moved", () => state.watchers.some(({ node }) => node === other));
     expect(told).to.deep.equal([]);
-    const { port } = other;
-    await Promise.all(nodes.map((node) => node.stop()));
+    for (const node of nodes) {
+      node.isDown = true;
+      node.cut();
+    }
     await until("it is told", () => told.length === 1);
-    const back = await FakeNode.start({ name: "n2", port });
-    state.lead(back);
+    other.isDown = false;
+    state.lead(other);
     await until("that is told as well", () => told.length === 2);
     expect(told).to.deep.equal(["UNAVAILABLE", "connected"]);
     state.put("k", "1");
