@@ -4,6 +4,7 @@ import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import { cleanUp, failure, until } from "./support/help.js";
+import { hidePauses } from "./support/steady-clock.js";
 
 const TTL_SECONDS = 2;
 
@@ -57,6 +58,7 @@ describe("the margin of a lease", function () {
   });
 
   it("the widest one leaves time to keep the lease alive", async () => {
+    hidePauses();
     const { leader, connect } = await fakeCluster();
     const lock = await (await connect()).lock("job", { ttlSeconds: 5, marginPercent: 50 });
     await until(

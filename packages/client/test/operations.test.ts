@@ -5,6 +5,7 @@ import { fakeCluster } from "./support/fake-cluster.js";
 import { FakeNode, refusal } from "./support/fake-node.js";
 import { FakeState } from "./support/fake-state.js";
 import { cleanUp, connected, failure, surfacing, until } from "./support/help.js";
+import { hidePauses } from "./support/steady-clock.js";
 
 describe("ranges", () => {
   afterEach(cleanUp);
@@ -273,6 +274,7 @@ describe("transactions in transactions", () => {
 });
 
 describe("leases and locks", () => {
+  beforeEach(hidePauses);
   afterEach(cleanUp);
 
   it("a lease keeps itself alive, until it is revoked, and its keys go with it", async () => {

@@ -4,6 +4,7 @@ import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import { followingScript, refusal } from "./support/fake-node.js";
 import { cleanUp, connected, failure, until } from "./support/help.js";
+import { hidePauses } from "./support/steady-clock.js";
 
 describe("transactions that write nothing", () => {
   afterEach(cleanUp);
@@ -41,6 +42,7 @@ describe("transactions that write nothing", () => {
   });
 
   it("are asked again when their answer is lost, and have no unknown outcome (C1)", async () => {
+    hidePauses();
     const { leader, state, connect } = await fakeCluster();
     const client = await connect({ sessions: false });
     const serve = state.script();

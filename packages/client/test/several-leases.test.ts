@@ -6,6 +6,7 @@ import type { FakeCluster } from "./support/fake-cluster.js";
 import { refusal } from "./support/fake-node.js";
 import { holdBack } from "./support/held-requests.js";
 import { cleanUp, standStill, until } from "./support/help.js";
+import { hidePauses } from "./support/steady-clock.js";
 
 const TTL_MS = 3_000;
 const WAY_BACK_MS = 50;
@@ -56,6 +57,7 @@ describe("a lease is reckoned from the request, since the cluster may have count
 });
 
 describe("leases that are kept alive in one request", () => {
+  beforeEach(hidePauses);
   afterEach(cleanUp);
 
   /** Three leases that fall due in one turn of the event loop. */

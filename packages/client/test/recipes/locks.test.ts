@@ -7,6 +7,7 @@ import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeCluster } from "../support/fake-cluster.js";
 import { refusal } from "../support/fake-node.js";
 import { cleanUp, failure, until } from "../support/help.js";
+import { hidePauses, skipTime } from "../support/steady-clock.js";
 
 /** No node serves until the returned function is called: it leads again then, in another term. */
 function outage({ leader, state }: FakeCluster): () => void {
@@ -19,9 +20,10 @@ async function timedOut(client: Client): Promise<void> {
   await failure(client.put("k", "v"), "UNAVAILABLE");
 }
 
-/** Nothing happens in this process for so long, as when it is stopped. */
+/** Nothing happens in this process for so long, as when it is stopped. The clock of `hidePauses` counts it. */
 function standStill(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+  skipTime(ms);
 }
 
 /** Signals that Node.js has noted at another one, since `AbortSignal.any` made them of it. */
@@ -46,6 +48,7 @@ describe("waiting for a lock", () => {
   });
 
   it("keeps its place over an outage that its lease does not outlast", async () => {
+    hidePauses();
     const cluster = await fakeCluster();
     const { state } = cluster;
     const [holder, client] = [await cluster.connect(), await cluster.connect({ timeoutMs: 1_000 })];
@@ -65,6 +68,7 @@ describe("waiting for a lock", () => {
   });
 
   it("takes a place anew when its lease was revoked", async () => {
+    hidePauses();
     const { state, connect } = await fakeCluster();
     const client = await connect();
     const held = await client.lock("job");
@@ -113,6 +117,7 @@ describe("waiting for a lock", () => {
   });
 
   it("does not end with a lock whose time passed while this process stood still", async () => {
+    hidePauses();
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     const serve = state.script();

@@ -7,6 +7,7 @@ import type { FakeCluster } from "../support/fake-cluster.js";
 import { holdBack } from "../support/held-requests.js";
 import type { HeldRequests } from "../support/held-requests.js";
 import { cleanUp, failure, until } from "../support/help.js";
+import { hidePauses, skipTime } from "../support/steady-clock.js";
 
 /** No test waits for this to pass. */
 const PATIENT = { timeoutMs: 600_000 };
@@ -182,9 +183,15 @@ describe("client.stm under contention", () => {
   });
 
   describe("behind a turn whose commit gets no answer", () => {
+    const { random } = Math;
     let holder: Promise<void>;
 
+    afterEach(() => void (Math.random = random));
     beforeEach(async () => {
+      hidePauses();
+      // A body keeps its turn four times as long as its last run took. So that a pause of the process cannot take the
+      // holder's turn, its first run seems to take seconds, and the random pause behind that run is none.
+      Math.random = () => 0;
       const serve = cluster.state.script();
       let isCommitLost = false;
       holder = withTurn("k", async () => {
@@ -194,6 +201,7 @@ describe("client.stm under contention", () => {
           return null;
         };
       });
+      skipTime(2_000);
       holder.catch(() => {});
       await until("the commit is lost", () => isCommitLost);
     });
@@ -229,6 +237,7 @@ describe("client.stm under contention", () => {
   });
 
   describe("at its deadline (C1)", () => {
+    beforeEach(hidePauses);
     /** Answers the commit only when the deadline has passed. A machine too busy to read in time gets more of it. */
     async function answeredLate(isBeaten: boolean, timeoutMs = 100): Promise<void> {
       await client.put("session", "is open");

@@ -6,6 +6,7 @@ import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeCluster } from "../support/fake-cluster.js";
 import { refusal } from "../support/fake-node.js";
 import { cleanUp, failure, until } from "../support/help.js";
+import { hidePauses } from "../support/steady-clock.js";
 
 describe("client.stm", () => {
   let cluster: FakeCluster;
@@ -131,6 +132,7 @@ describe("client.stm", () => {
   });
 
   it("gives up with TIMEOUT when others are faster each time, and has written nothing", async () => {
+    hidePauses();
     let runs = 0;
     const beaten = client.stm(
       async (tx) => {

@@ -13,6 +13,7 @@ import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeNode } from "../support/fake-node.js";
 import { keyOf } from "../support/fake-node.js";
 import { cleanUp, until } from "../support/help.js";
+import { hidePauses } from "../support/steady-clock.js";
 
 const MIB = new Uint8Array(1024 * 1024);
 /** Together more than the system takes for a node that does not read. */
@@ -84,6 +85,7 @@ describe("more than the connection takes at once", () => {
   });
 
   it("a deadline that passes while a write waits: TIMEOUT, and it is never sent (C1)", async () => {
+    hidePauses();
     const { leader, client } = await frozen();
     const ended = await codes(bulk(client, { timeoutMs: 300 }));
     expect([ended.at(0), ended.at(-1)]).to.deep.equal(["OUTCOME_UNKNOWN", "TIMEOUT"]);

@@ -3,6 +3,7 @@ import { expect } from "chai";
 import { FakeNode, keyOf, refusal, servingScript } from "../support/fake-node.js";
 import type { Script } from "../support/fake-node.js";
 import { cleanUp, connected, failure, standStill, until } from "../support/help.js";
+import { hidePauses } from "../support/steady-clock.js";
 
 async function leader(script: Script): Promise<FakeNode> {
   const node = await FakeNode.start({ script });
@@ -22,6 +23,7 @@ function refusingFirst(times: number, code: Parameters<typeof refusal>[1], facts
 }
 
 describe("what becomes of a request (C1)", () => {
+  beforeEach(hidePauses);
   afterEach(cleanUp);
 
   for (const operation of ["put", "delete"] as const) {

@@ -3,6 +3,7 @@ import { Op, encodeReplies, memberChangeReply, memberListReply } from "@raftkv/p
 import { expect } from "chai";
 import { FakeNode, keyOf, servingScript } from "../support/fake-node.js";
 import { cleanUp, connected, failure, until } from "../support/help.js";
+import { hidePauses } from "../support/steady-clock.js";
 
 async function leader(limits = {}): Promise<FakeNode> {
   const node = await FakeNode.start({ script: servingScript(), limits });
@@ -165,6 +166,7 @@ describe("requests", () => {
   });
 
   it("the node is told how long the client will wait, less what its last word takes, and how it reads (C1)", async () => {
+    hidePauses();
     const node = await leader();
     const client = await connected({ endpoints: [node.address], timeoutMs: 3000, clientName: "tester" });
     await Promise.all([
@@ -198,6 +200,7 @@ describe("requests", () => {
   });
 
   it("a write stuck behind a full socket was not sent: TIMEOUT (C1)", async () => {
+    hidePauses();
     const node = await leader();
     const client = await connected({ endpoints: [node.address], maxBufferedBytes: 1000 });
     node.freeze();

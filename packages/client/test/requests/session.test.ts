@@ -6,6 +6,7 @@ import { Session } from "../../dist/requests/session.js";
 import { fakeCluster } from "../support/fake-cluster.js";
 import { refusal } from "../support/fake-node.js";
 import { cleanUp, failure, standStill, until } from "../support/help.js";
+import { hidePauses } from "../support/steady-clock.js";
 
 /** Operations in the order in which they came, without those that keep things alive. */
 function ops(requests: readonly { readonly op: number }[]): number[] {
@@ -13,6 +14,7 @@ function ops(requests: readonly { readonly op: number }[]): number[] {
 }
 
 describe("sessions (F3)", () => {
+  beforeEach(hidePauses);
   afterEach(cleanUp);
 
   it("the first write opens one; reads need none", async () => {

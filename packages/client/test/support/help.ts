@@ -6,6 +6,7 @@ import type { Client, ConnectOptions, ErrorCode } from "@raftkv/client";
 import { RaftKvError } from "@raftkv/client";
 import { expect } from "chai";
 import { stopFakeNodes } from "./fake-node.js";
+import { showPauses } from "./steady-clock.js";
 
 const cleanups: (() => Promise<void>)[] = [];
 
@@ -20,6 +21,7 @@ export async function connected(options: ConnectOptions): Promise<Client> {
 export async function cleanUp(): Promise<void> {
   for (const cleanup of cleanups.splice(0)) await cleanup();
   await stopFakeNodes();
+  showPauses();
 }
 
 /** The error with which a promise ends; its code is checked, and that it is ours. */

@@ -12,7 +12,9 @@ import {
   slowLink,
   standStill,
   until,
+  withEnoughTime,
 } from "../support/help.js";
+import { hidePauses } from "../support/steady-clock.js";
 
 async function lone(options: { name?: string; clusterId?: string } = {}): Promise<FakeNode> {
   const node = await FakeNode.start({ ...options, script: servingScript() });
@@ -91,6 +93,7 @@ describe("endpoints", () => {
   });
 
   it("connect succeeds without a leader, and serializable gets are served; others end UNAVAILABLE", async () => {
+    hidePauses();
     const serve = servingScript();
     const script: Script = (request, self, origin) =>
       request.op === Op.get
@@ -145,8 +148,9 @@ describe("endpoints", () => {
   });
 
   it("an idle connection is kept alive by pings", async () => {
+    hidePauses();
     const node = await lone();
-    const client = await connected({ endpoints: [node.address], silenceTimeoutMs: 40 });
+    const client = await connected({ endpoints: [node.address], silenceTimeoutMs: 160 });
     await until("several silence timeouts went by", () => node.pings >= 8);
     expect(node.dialled).to.equal(1);
     await client.put("k", "v");

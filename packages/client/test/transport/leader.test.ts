@@ -2,6 +2,7 @@ import { Op, rangeReply } from "@raftkv/protocol";
 import { expect } from "chai";
 import { FakeNode, followingScript, refusal, servingScript } from "../support/fake-node.js";
 import { cleanUp, connected, deadAddress, failure, until } from "../support/help.js";
+import { hidePauses } from "../support/steady-clock.js";
 
 /** A leader n1 and followers, which know it. */
 async function cluster(followers: number): Promise<{ leader: FakeNode; followers: FakeNode[] }> {
@@ -181,6 +182,7 @@ describe("finding the leader", () => {
 
   for (const sessions of [false, true])
     it(`a transfer of leadership to nobody in particular is not asked for again at the next leader, which would hand it on (${sessions ? "with" : "without"} sessions)`, async () => {
+      hidePauses();
       const { leader, followers } = await cluster(1);
       const [next] = followers;
       const client = await connected({ endpoints: [leader.address, next!.address], sessions });
@@ -254,6 +256,7 @@ describe("finding the leader", () => {
   });
 
   it("a leader whose address cannot be reached: UNAVAILABLE, naming it", async () => {
+    hidePauses();
     const address = await deadAddress();
     const follower = await FakeNode.start({
       name: "n2",
