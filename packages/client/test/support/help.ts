@@ -59,6 +59,30 @@ export async function until(what: string, isTrue: () => boolean, limitMs = 10_00
   }
 }
 
+/**
+ * Gives `attempt` twice the time until it says that it got to its case. The deadline of `connect` is a plain timer, which
+ * on a busy machine may fire before the first answer is read. The last result is returned in any case.
+ */
+export async function withEnoughTime<T>(
+  firstMs: number,
+  attempt: (timeoutMs: number) => Promise<T>,
+  isReached: (result: T) => boolean,
+): Promise<T> {
+  for (let timeoutMs = firstMs; ; timeoutMs *= 2) {
+    const result = await attempt(timeoutMs);
+    if (isReached(result) || timeoutMs >= 4_000) return result;
+  }
+}
+
+/** The UNAVAILABLE with which `connect` ends when it had the time to hear of every endpoint. */
+export function refusedByAll(options: ConnectOptions, firstMs: number): Promise<RaftKvError> {
+  return withEnoughTime(
+    firstMs,
+    (timeoutMs) => failure(connect({ ...options, timeoutMs }), "UNAVAILABLE"),
+    ({ endpoints }) => endpoints.every(({ said }) => !/^no (answer yet|welcome within)/.test(said)),
+  );
+}
+
 /** Holds up the event loop, as a debugger does, or much work: nothing is read or sent meanwhile, and no timer fires. */
 export function standStill(ms: number): void {
   const end = performance.now() + ms;

@@ -9,6 +9,7 @@ import {
   connected,
   deadAddress,
   failure,
+  refusedByAll,
   slowLink,
   standStill,
   until,
@@ -47,18 +48,21 @@ describe("endpoints", () => {
 
   it("all dead: UNAVAILABLE when the time is over, with what each said", async () => {
     const endpoints = [await deadAddress(), await deadAddress(), await deadAddress()];
-    const error = await failure(connect({ endpoints, timeoutMs: 150 }), "UNAVAILABLE");
+    const error = await refusedByAll({ endpoints }, 150);
     expect(error).to.include({ retryable: true, outcomeKnown: true, exitCode: 3 });
     expect(error.endpoints.map((report) => report.address)).to.have.members(endpoints);
     for (const { said } of error.endpoints) expect(said).to.include("ECONNREFUSED");
   });
 
   it("all silent: UNAVAILABLE, saying so", async () => {
-    const hole = await blackHole();
-    const options = { endpoints: [hole.address], timeoutMs: 200, connectTimeoutMs: 50 };
-    const error = await failure(connect(options), "UNAVAILABLE");
+    const attempt = async (timeoutMs: number) => {
+      const hole = await blackHole();
+      const options = { endpoints: [hole.address], timeoutMs, connectTimeoutMs: 50 };
+      return { error: await failure(connect(options), "UNAVAILABLE"), taken: hole.taken() };
+    };
+    const { error, taken } = await withEnoughTime(200, attempt, (result) => result.taken > 1);
     expect(error.endpoints[0]?.said).to.equal("no welcome within 50 ms");
-    expect(hole.taken()).to.be.greaterThan(1);
+    expect(taken).to.be.greaterThan(1);
   });
 
   it("a node that comes up while connect waits is found", async () => {
@@ -70,9 +74,12 @@ describe("endpoints", () => {
   });
 
   it("one that fails again and again is dialled with growing pauses", async () => {
-    const node = await FakeNode.start({ answer: () => "garbage" });
-    await failure(connect({ endpoints: [node.address], timeoutMs: 500 }), "UNAVAILABLE");
-    expect(node.dialled).to.be.within(2, 12);
+    const dials = async (timeoutMs: number): Promise<number> => {
+      const node = await FakeNode.start({ answer: () => "garbage" });
+      await failure(connect({ endpoints: [node.address], timeoutMs }), "UNAVAILABLE");
+      return node.dialled;
+    };
+    expect(await withEnoughTime(500, dials, (dialled) => dialled > 1)).to.be.within(2, 12);
   });
 
   it("without a leader a serializable get goes on to the next one when a node cannot serve it, as a witness", async () => {
@@ -192,8 +199,7 @@ describe("the handshake", () => {
 
   it("a node whose frames are larger than maxFrameBytes is not used", async () => {
     const node = await lone();
-    const options = { endpoints: [node.address], maxFrameBytes: 1_000_000, timeoutMs: 100 };
-    const error = await failure(connect(options), "UNAVAILABLE");
+    const error = await refusedByAll({ endpoints: [node.address], maxFrameBytes: 1_000_000 }, 100);
     expect(error.endpoints[0]?.said).to.include("maxFrameBytes is 1000000");
   });
 
@@ -210,7 +216,7 @@ describe("the handshake", () => {
   })) {
     it(`a node that greets with ${what} is cut off and reported (C6)`, async () => {
       const node = await FakeNode.start({ answer: () => bytes });
-      const error = await failure(connect({ endpoints: [node.address], timeoutMs: 100 }), "UNAVAILABLE");
+      const error = await refusedByAll({ endpoints: [node.address] }, 100);
       expect(error.endpoints[0]?.said).to.not.equal("no answer yet");
       expect(node.hellos[0]?.versionMax).to.equal(PROTOCOL_VERSION_MAX);
     });

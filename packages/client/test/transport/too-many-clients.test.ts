@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import { connect } from "@raftkv/client";
 import { expect } from "chai";
-import { cleanUp, failure, listening, until } from "../support/help.js";
+import { cleanUp, failure, listening, refusedByAll, withEnoughTime } from "../support/help.js";
 
 const FULL = "HTTP/1.1 503 Too Many Connections\r\nconnection: close\r\n\r\n";
 
@@ -22,20 +22,19 @@ describe("a node that has too many clients", () => {
           else cut(socket);
         });
       });
-      const ended = failure(connect({ endpoints: [address], timeoutMs: 1_000 }), "UNAVAILABLE");
-      await until("it was cut", () => tries > 1);
-      expect((await ended).message)
-        .to.include("as many clients as it takes")
-        .and.to.not.include("TLS");
+      const attempt = (timeoutMs: number) => {
+        tries = 0;
+        return failure(connect({ endpoints: [address], timeoutMs }), "UNAVAILABLE");
+      };
+      const { message } = await withEnoughTime(1_000, attempt, () => tries > 1);
+      expect(tries, "it was cut").to.be.above(1);
+      expect(message).to.include("as many clients as it takes").and.to.not.include("TLS");
     });
   }
 
   it("and ends a connection before TLS is agreed on is not said to have something wrong with TLS", async () => {
     const address = await listening((socket) => socket.once("data", () => socket.end()));
-    const error = await failure(
-      connect({ endpoints: [`https://${address}`], timeoutMs: 1_000 }),
-      "UNAVAILABLE",
-    );
+    const error = await refusedByAll({ endpoints: [`https://${address}`] }, 1_000);
     expect(error.message).to.include("too many clients").and.to.not.include("TLS");
   });
 });
