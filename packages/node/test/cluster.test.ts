@@ -113,7 +113,7 @@ describe("a cluster of three nodes", function () {
     const leader = await nodes.leader();
     for (const { name } of nodes.options) if (name !== leader.name) await nodes.stop(name);
     const client = await RawClient.greeted(nodes.endpoint(leader.name));
-    const write = only(await client.ask([putRequest(1, 300, key, bytes("v"))]));
+    const write = await client.briefly(putRequest(1, 300, key, bytes("v")));
     expect(write.op).to.equal(0);
     // Appended while it still believed that it leads: nobody knows. Asked after it stepped down: refused.
     expect((write as { code: string }).code).to.be.oneOf(["OUTCOME_UNKNOWN", "UNAVAILABLE", "NOT_LEADER"]);

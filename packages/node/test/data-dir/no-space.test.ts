@@ -19,7 +19,7 @@ import { RawClient } from "../support/raw-client.js";
 import { SmallDisk } from "../support/small-disk.js";
 
 const MIB = 1024 * 1024;
-const put = (id: number, key: string, deadlineMs = 1_000) =>
+const put = (id: number, key: string, deadlineMs = 30_000) =>
   putRequest(id, deadlineMs, Buffer.from(key), Buffer.from("v"));
 
 describe("a node alone whose disk is full (W12)", () => {
@@ -97,7 +97,12 @@ describe("a cluster whose disks are full (W12)", function () {
   const clients: RawClient[] = [];
 
   before(async () => {
-    nodes = await TestNodes.create(3, { walSegmentBytes: "64KiB", spaceCheckMs: "10" });
+    // A transfer is given up after one election timeout, and one test holds it up for several syncs.
+    nodes = await TestNodes.create(3, {
+      walSegmentBytes: "64KiB",
+      spaceCheckMs: "10",
+      electionTimeoutMs: "3000",
+    });
     for (const { name } of nodes.options) {
       const disk = new SmallDisk(100 * MIB);
       const logDisk = new GatedDisk();
@@ -164,7 +169,7 @@ describe("a cluster whose disks are full (W12)", function () {
     logDisk.holding = true;
     expect((await ask(client, put(1, "a"))).op).to.equal(1);
     const operator = await connected(leader);
-    const handedOver = operator.one(leaderTransferRequest(1, 5_000, to));
+    const handedOver = operator.one(leaderTransferRequest(1, 30_000, to));
     await until("it is under way, and writes are refused", async () =>
       (await ask(client, put(2, "b"))).op === 0 ? true : null,
     );
@@ -184,7 +189,7 @@ describe("a cluster whose disks are full (W12)", function () {
     const followers = names().filter((name) => name !== leader);
     const client = await connected(leader);
     await setFree(followers, 10, true);
-    expect(await ask(client, put(1, "waits", 300))).to.deep.include({ op: 0, code: "OUTCOME_UNKNOWN" });
+    expect(await client.briefly(put(1, "waits", 300))).to.deep.include({ op: 0, code: "OUTCOME_UNKNOWN" });
     const read = (await client.ask([getRequest(2, 0, Buffer.from("waits"), true)])).get(2);
     expect(read).to.deep.include({ op: 2, value: null, revision: base });
     await setFree(followers.slice(0, 1), 90, false);

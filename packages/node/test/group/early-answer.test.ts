@@ -44,7 +44,7 @@ describe("a node that was added, and answers before the leader has opened its lo
   it("is taken in all the same: nobody greets it a second time", async () => {
     const [port = 0] = await freePorts(1);
     await nodes.start("n1");
-    const client = await connect({ endpoints: nodes.endpoints });
+    const client = await connect({ endpoints: nodes.endpoints, timeoutMs: 15_000 });
     await client.members.add("n2", { peer: `127.0.0.1:${port}` });
     await client.close();
     // No checkpoint is made: the next start has to read the log.

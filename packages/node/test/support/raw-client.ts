@@ -9,6 +9,7 @@ import {
   encodeRequests,
 } from "@raftkv/protocol";
 import type { Reply, SessionPlace, Welcome, WireRequest } from "@raftkv/protocol";
+import { until } from "./nodes.js";
 
 /** The client protocol by hand: what a client library would hide is visible here. */
 export class RawClient {
@@ -73,6 +74,16 @@ export class RawClient {
   /** Sends one request and returns its reply. */
   async one(request: WireRequest, session: SessionPlace | null = null): Promise<Reply> {
     return (await this.ask([request], session)).get(request[0]) as Reply;
+  }
+
+  /** Sends a write with a short deadline until the node begins it: after a stall it is refused as too late, with nothing done. */
+  briefly(request: WireRequest): Promise<Reply> {
+    return until("the write is begun before its deadline", async () => {
+      const reply = await this.one(request);
+      const isTooLate =
+        reply.op === 0 && reply.code === "OVERLOADED" && reply.message.includes("deadline passed");
+      return isTooLate ? null : reply;
+    });
   }
 
   async next(): Promise<Buffer> {

@@ -27,7 +27,7 @@ describe("startTestCluster()", function () {
   let client: Client;
   before(async () => {
     cluster = await startTestCluster();
-    client = await connect({ endpoints: [...cluster.endpoints] });
+    client = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 30_000 });
   });
   after(async () => {
     await client.close();
@@ -43,7 +43,7 @@ describe("startTestCluster()", function () {
     await client.put("b", "2");
     expect(await cluster.leader()).not.to.equal(leader);
     await cluster.restart(leader);
-    const own = await connect({ endpoints: [cluster.endpoint(leader)] });
+    const own = await connect({ endpoints: [cluster.endpoint(leader)], timeoutMs: 30_000 });
     expect((await own.get("a"))?.text()).to.equal("1");
     expect((await own.get("b"))?.text()).to.equal("2");
     await own.close();

@@ -4,7 +4,8 @@ import { logIndex } from "raft-ts";
 import { Checkpointer } from "../../../dist/group/replica/checkpointer.js";
 import { createLogger } from "../../../dist/log-lines/logger.js";
 
-const INTERVAL_MS = 1_000;
+/** Longer than any test takes. */
+const INTERVAL_MS = 1_000_000;
 
 function checkpointer(hasSpare: () => boolean, checkpoint = () => Promise.resolve(logIndex(7))) {
   const made: number[] = [];

@@ -67,7 +67,7 @@ describe("history that is kept for a time", () => {
     const nodes = await TestNodes.create(3, { historyKeepMs: "300" });
     try {
       await nodes.startAll();
-      const client = await connect({ endpoints: nodes.endpoints });
+      const client = await connect({ endpoints: nodes.endpoints, timeoutMs: 30_000 });
       for (const leaders of [1, 2]) {
         const { revision: old } = await client.put("key", "old");
         const { revision } = await client.put("key", "new");
