@@ -83,8 +83,15 @@ describe("a log whose sync failed (W1)", () => {
   it("ends the node also when nobody waits for the batch that failed, as with the one that seals (W3)", async () => {
     const leader = await start(1, { walSealAfterMs: "300" });
     const client = await RawClient.greeted(nodes.endpoint(leader));
-    await client.ask([putRequest(1, 0, KEY, Buffer.from("v"))]);
-    breakDisk(leader);
+    const disk = disks.get(leader) as GatedDisk;
+    const value = Buffer.from("the last that is synced");
+    // The disk breaks at the first write behind the put's sync. By the time of the answer, the log may be sealed already.
+    let syncedBefore = Infinity;
+    disk.onWrite = (buffers) => {
+      if (disk.synced > syncedBefore) breakDisk(leader);
+      else if (Buffer.concat(buffers).includes(value)) syncedBefore = disk.synced;
+    };
+    await client.ask([putRequest(1, 0, KEY, value)]);
     expect(exitCodeOf(await endOf(leader))).to.equal(74);
     const read = (await client.ask([getRequest(2, 0, KEY, false)])).get(2);
     expect(read).to.deep.include({ op: 0, code: "UNAVAILABLE" });

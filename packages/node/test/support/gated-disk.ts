@@ -9,6 +9,8 @@ export class GatedDisk {
   failure: Error | null = null;
   /** Syncs of batches that are done. */
   synced = 0;
+  /** Is told what is written, before the write begins. */
+  onWrite: ((buffers: readonly Uint8Array[]) => void) | null = null;
   #held: (() => void)[] = [];
   readonly fileSystem: FileSystem = {
     ...nodeFileSystem,
@@ -26,7 +28,10 @@ export class GatedDisk {
 
   #gated(file: LogFile): LogFile {
     return {
-      writev: (buffers, position, done) => file.writev(buffers, position, done),
+      writev: (buffers, position, done) => {
+        this.onWrite?.(buffers);
+        file.writev(buffers, position, done);
+      },
       datasync: (done) => this.#datasync(file, done),
       sync: () => file.sync(),
       read: (target, position) => file.read(target, position),
