@@ -134,8 +134,16 @@ describe("snapshots that are saved (C7)", function () {
       expect((await client.one(putRequest(1, 0, Buffer.from("k"), value, 0, false))).op).to.equal(1);
       client.close();
       const url = `http://${endpoint}/v1/snapshot`;
-      expect((await fetch(url, { signal: first.signal })).status).to.equal(200);
-      const refused = await fetch(url);
+      // A save takes two seconds. After a stall as long it is over, and the case needs a new pair.
+      const refused = await until("one is asked for during another", async () => {
+        const begun = await fetch(url, { signal: first.signal });
+        // The place of the pair before is free a moment after its last byte.
+        if (begun.status !== 200) return null;
+        const next = await fetch(url);
+        if (next.status !== 200) return next;
+        await Promise.all([begun.arrayBuffer(), next.arrayBuffer()]);
+        return null;
+      });
       expect(refused.status).to.equal(503);
       expect(await refused.text()).to.contain("as many snapshots as it may");
       first.abort();

@@ -77,8 +77,8 @@ class Link {
 
   #store: Store | null = null;
 
-  /** From now on the leader gives up a follower that is silent for `IDLE_MS`. */
-  readonly losesPatience: () => void;
+  /** From now on the leader gives up a follower that is silent for so long. */
+  readonly givesUpAfter: (idleMs: number) => void;
 
   private constructor() {
     const options = {
@@ -94,7 +94,7 @@ class Link {
       reported: (peer, ok) => this.reports.push({ peer, ok }),
       logger: createLogger("silent", "n1", () => ({ group: 1, term: 1 })),
     } satisfies SnapshotSenderOptions;
-    this.losesPatience = () => void (options.idleMs = IDLE_MS);
+    this.givesUpAfter = (idleMs) => void (options.idleMs = idleMs);
     this.sender = new SnapshotSender(options);
     this.receiver = this.newReceiver();
   }
@@ -152,13 +152,27 @@ class Link {
 
   /** Time passes for both ends until `done`. */
   async passes(what: string, done: () => boolean): Promise<void> {
-    await until(what, () => {
+    const look = (): true | null => {
       if (done()) return true;
-      this.nowMs += 250;
-      this.sender.tick(this.nowMs);
-      this.receiver.tick(this.nowMs);
+      this.#tick();
       return null;
-    });
+    };
+    // A second here takes four looks, so a slow link needs ten seconds of real time on any machine.
+    await until(what, look, 50_000);
+  }
+
+  /** So much time passes at once, while nothing waits for a disk. */
+  async skip(ms: number): Promise<void> {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
+      this.#tick();
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+  }
+
+  #tick(): void {
+    this.nowMs += 250;
+    this.sender.tick(this.nowMs);
+    this.receiver.tick(this.nowMs);
   }
 
   async installs(): Promise<void> {
@@ -226,6 +240,8 @@ describe("a snapshot on its way (S10, R23)", function () {
       const count = (seen.get(name) ?? 0) + 1;
       seen.set(name, count);
       if (message.kind === "begin" || message.kind === "done") return message;
+      // A further question for a new stream could cross its beginning, which would be told twice then.
+      if (message.kind === "fetch" && message.transfer === 0 && count > 3) return null;
       return count <= 2 && (message.kind === "chunk" || message.kind === "fetch") ? null : message;
     };
     link.announce();
@@ -265,9 +281,9 @@ describe("a snapshot on its way (S10, R23)", function () {
     link.hasRoom = hasRoom;
     link.onWay = ({ message }) => message;
     const before = link.kinds().get("fetch");
-    const atMs = link.nowMs;
-    await link.passes("half a minute went by", () => link.nowMs > atMs + 30_000);
+    await link.skip(30_250);
     expect(link.kinds().get("fetch"), "each try fills what room there is").to.equal(before);
+    await link.skip(29_000);
     await link.installs();
   });
 
@@ -338,13 +354,14 @@ describe("a snapshot on its way (S10, R23)", function () {
     link.onWay = ({ to, message }) => (to === LEADER && message.kind !== "fetch" ? null : message);
     link.announce();
     await link.passes("chunks arrive", () => link.receiver.receivedBytes > 0);
-    link.losesPatience();
+    link.givesUpAfter(IDLE_MS);
     link.onWay = () => null;
     await link.passes("it is announced again", () => link.announcements.length > 2);
     expect(link.reports).to.deep.equal([]);
     await link.passes("it is given up", () => link.reports.length > 0);
     expect(link.reports).to.deep.equal([{ peer: FOLLOWER, ok: false }]);
-    // Announced anew, it comes through.
+    // Announced anew, it comes through, however long the follower's disk takes.
+    link.givesUpAfter(NEVER_IDLE_MS);
     link.onWay = ({ message }) => message;
     link.announce();
     await link.installs();
@@ -424,13 +441,17 @@ describe("a snapshot on its way (S10, R23)", function () {
 
   it("is throttled less the longer it takes", async () => {
     await link.apply(2_000);
+    // How many are sent twice depends on the machine, so each counts once.
+    const numbers = new Set<number>();
     link.onWay = ({ message }) => {
-      if (message.kind === "chunk") link.nowMs += 400;
+      if (message.kind !== "chunk" || numbers.has(message.number)) return message;
+      numbers.add(message.number);
+      link.nowMs += 400;
       return message;
     };
     link.announce();
     await link.installs();
-    const chunks = link.kinds().get("chunk") ?? 0;
+    const chunks = numbers.size;
     expect(chunks).to.be.above(60);
     expect(link.cpuThrottle.hurried)
       .to.be.at.least(Math.floor(chunks / 25) - 1)
