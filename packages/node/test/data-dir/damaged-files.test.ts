@@ -5,7 +5,7 @@ import type { NodeStatus, RunningNode } from "@raftkv/node";
 import { getRequest, putRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { ask } from "../support/http.js";
-import { CALM, TestNodes, until } from "../support/nodes.js";
+import { CALM, TestNodes, atRest, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const DAMAGED = 76;
@@ -57,7 +57,7 @@ describe("a data directory that is not what its node left", function () {
 
   it("is refused when an older copy took its place, which lacks what it acknowledged (R1, R25)", async () => {
     nodes = await TestNodes.create(3, CALM);
-    await nodes.startAll();
+    await atRest(nodes);
     const leader = await nodes.leader();
     const away = leader.name === "n1" ? "n2" : "n1";
     const { dataDir } = nodes.option(away);
@@ -70,6 +70,11 @@ describe("a data directory that is not what its node left", function () {
       const indexes = (await nodes.statuses()).map(({ appliedIndex }: NodeStatus) => appliedIndex);
       return Math.min(...indexes) > leader.lastIndex + 4 ? true : null;
     });
+    // A follower can apply an entry before its own sync of it is done, and acknowledges it only then.
+    const lacksNothing = new RegExp(`^raftkv_follower_lag_entries\\{[^}]*"${away}"[^}]*\\} 0$`, "m");
+    await until("the leader has its acknowledgement", async () =>
+      lacksNothing.test((await ask(nodes.endpoint(leader.name), "/metrics")).text) ? true : null,
+    );
     await nodes.stop(away);
     rmSync(dataDir, { recursive: true });
     cpSync(older, dataDir, { recursive: true });

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { exitCodeOf, freePorts, startNode } from "@raftkv/node";
 import { getRequest, putRequest } from "@raftkv/protocol";
-import { CALM, TestNodes, until } from "../support/nodes.js";
+import { CALM, TestNodes, atRest, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 async function failure(start: Promise<unknown>): Promise<Error & { readonly code: string }> {
@@ -186,7 +186,8 @@ describe("who a node is (R25)", function () {
     });
     expect((await nodes.statuses()).map((status) => status.role)).to.deep.equal(["forming", "forming"]);
     await nodes.start("n3");
-    await nodes.leader();
+    // Two can elect a leader before the third has heard that the cluster is formed.
+    await atRest(nodes);
     const ids = (await nodes.statuses()).map((status) => status.clusterId);
     expect(new Set(ids).size).to.equal(1);
     expect(ids[0]).to.match(/^[0-9a-f]{32}$/);
@@ -194,7 +195,7 @@ describe("who a node is (R25)", function () {
 
   it("a member whose directory was wiped is refused by all: it cannot come back under its old name", async () => {
     nodes = await TestNodes.create(3, CALM);
-    await nodes.startAll();
+    await atRest(nodes);
     const before = await nodes.leader();
     const victim = before.name === "n1" ? "n2" : "n1";
     await nodes.stop(victim);

@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { LOG_FORMAT } from "@raftkv/fsm";
 import { getRequest, putRequest } from "@raftkv/protocol";
 import type { Reply } from "@raftkv/protocol";
 import { GatedDisk } from "../support/gated-disk.js";
@@ -24,6 +25,10 @@ describe("whose sync counts for a commit (§10.2.1, C8)", function () {
       disks.set(name, new GatedDisk());
       nodes.parts.set(name, { fileSystem: disk(name).fileSystem });
     }
+    await nodes.startAll();
+    await until("the leader has no entry of its own left to propose", async () =>
+      (await nodes.leader()).logFormat === LOG_FORMAT ? true : null,
+    );
   });
   beforeEach(async () => {
     ({ name: leader, revision: base } = await atRest(nodes));

@@ -98,7 +98,8 @@ describe("a witness (R24)", function () {
     await nodes.start("n3");
     await nodes.start(behind);
     await untilShown(behind, "newest");
-    expect((await nodes.leader()).name).to.equal(behind);
+    // The witness grants reads while it still leads.
+    await until(`${behind} leads`, async () => ((await nodes.leader()).name === behind ? true : null));
     await put("and on");
     await untilShown(behind, "and on");
   });

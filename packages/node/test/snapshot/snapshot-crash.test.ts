@@ -9,7 +9,7 @@ import { LogWriter, groupId } from "raft-ts";
 import type { LogBase } from "raft-ts";
 import { GatedDisk } from "../support/gated-disk.js";
 import { metric } from "../support/metric.js";
-import { CALM, TestNodes, until, untilEqual } from "../support/nodes.js";
+import { CALM, TestNodes, atRest, until, untilEqual } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 import { SmallDisk } from "../support/small-disk.js";
 
@@ -45,8 +45,8 @@ describe("a node that was killed while a snapshot was being installed (S10)", fu
       // Nobody looks at a disk but for a reason.
       spaceCheckMs: "60000",
     });
-    await nodes.startAll();
-    leader = (await nodes.leader()).name;
+    // Two can elect a leader and commit before the third has any log.
+    leader = (await atRest(nodes)).name;
     away = nodes.options.find(({ name }) => name !== leader)?.name ?? "";
     puts = 0;
     await put(50);

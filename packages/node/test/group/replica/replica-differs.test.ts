@@ -122,7 +122,8 @@ describe("replicas are compared in the background (promise 4)", function () {
     for (const name of good) {
       const status = await until(`${name} knows of it`, async () => {
         const now = await statusOf(nodes.endpoint(name));
-        return now.hashAlarm === null ? null : now;
+        // Who hears of the wrong hash before the other right one has a tie at first.
+        return now.hashAlarm === null || now.hashAlarm.includes("no majority says yet") ? null : now;
       });
       expect(status).to.include({ hashAlarm: `${bad} differs from the majority`, failure: null });
       expect(await metric(nodes.endpoint(name), "raftkv_hash_differs")).to.equal(1);
