@@ -73,11 +73,11 @@ class Receiver {
   async drained(): Promise<void> {
     // A large value is a single write, which may take much longer than that, and goes on its way all the time.
     const progress = new LinkProgress();
-    let movedMs = performance.now();
+    // Looks are counted, not time: while the node itself stands still it sends nothing, and the receiver is not to blame.
+    let idleLooks = 0;
     const looker = setInterval(() => {
-      const nowMs = performance.now();
-      if (progress.hasMoved(this.#connection)) movedMs = nowMs;
-      if (nowMs - movedMs < this.#idleMs) return;
+      idleLooks = progress.hasMoved(this.#connection) ? 0 : idleLooks + 1;
+      if (idleLooks < LOOKS) return;
       this.#leave();
       this.#response.destroy();
     }, this.#idleMs / LOOKS);
