@@ -30,7 +30,6 @@ const HOLDERS: readonly (readonly [string, number, Take])[] = [
 ];
 
 describe("the margin of a lease", function () {
-  this.timeout(30_000);
   afterEach(cleanUp);
 
   it("whoever cannot keep a lease alive is told before its time is over", async () => {

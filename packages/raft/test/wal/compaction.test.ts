@@ -316,8 +316,6 @@ describe("compaction (W5)", () => {
 });
 
 describe("a crash at any step of a compaction (W5, W10)", function () {
-  this.timeout(20_000);
-
   const plans: readonly (readonly [string, CrashPlan | null])[] = [
     ["killed", null],
     ["power lost, all that was pending", LOSE_ALL],

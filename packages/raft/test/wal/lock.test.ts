@@ -20,7 +20,6 @@ for (let index = 1; ; index += 1) {
 }`;
 
 describe("the directory's lock (W6)", function () {
-  this.timeout(20_000);
   let dir = "";
   let holder: ChildProcess | null = null;
 
@@ -91,8 +90,6 @@ describe("the directory's lock (W6)", function () {
 });
 
 describe("the log on the real file system", function () {
-  this.timeout(20_000);
-
   it("makes its directory, rotates, survives a restart, and reads everything back", async () => {
     const parent = await mkdtemp(`${tmpdir()}/raft-wal-`);
     const dir = `${parent}/a/b/wal`;

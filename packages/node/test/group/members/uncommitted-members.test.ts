@@ -55,7 +55,13 @@ describe("a change of the members that is not committed, and may yet be truncate
       (await nodes.leader()).lastIndex > before.lastIndex ? true : null,
     );
     const undecided = ["TIMEOUT", "UNAVAILABLE", "OUTCOME_UNKNOWN"];
-    const lists = [client.members.list(SHORT), client.members.list(SHORT)].map(outcomeOf);
+    // After a stall the node refuses a list whose short deadline has passed, without beginning it.
+    const lists = [1, 2].map(() =>
+      until("a list is begun", async () => {
+        const outcome = await outcomeOf(client.members.list(SHORT));
+        return outcome === "OVERLOADED" ? null : outcome;
+      }),
+    );
     for (const outcome of await Promise.all(lists)) expect(outcome, "a list").to.be.oneOf(undecided);
     const waiting = [client.members.list(), client.members.list()] as const;
     for (const disk of held) disk.release();
