@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
+import { freePorts } from "@raftkv/node";
 import { expect } from "chai";
 import {
   findCluster,
@@ -213,8 +214,9 @@ describe("pids", () => {
 describe("ports", () => {
   it("that are in use are named with their holder", async function () {
     const server = createServer();
-    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-    const parts = { host: "127.0.0.1", port: (server.address() as { port: number }).port };
+    const [port = 0] = await freePorts(1);
+    await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
+    const parts = { host: "127.0.0.1", port };
     const address = `127.0.0.1:${parts.port}`;
     try {
       expect(await listenFault(parts)).to.equal("EADDRINUSE");

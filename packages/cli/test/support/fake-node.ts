@@ -1,6 +1,7 @@
 import { createServer } from "node:http";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { freePorts } from "@raftkv/node";
 
 /** Something that listens on a free port of this machine and answers HTTP as it is told to. */
 export interface FakeNode {
@@ -53,9 +54,8 @@ export function answerJson(response: ServerResponse, status: number, value: unkn
   response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(value));
 }
 
-/** An address where nothing listens: it was free a moment ago. */
+/** An address where nothing listens: its port is given to nobody else, nor to whoever listens on port 0. */
 export async function deadEndpoint(): Promise<string> {
-  const node = await fakeNode(() => undefined);
-  await node.close();
-  return node.endpoint;
+  const [port = 0] = await freePorts(1);
+  return `127.0.0.1:${port}`;
 }
