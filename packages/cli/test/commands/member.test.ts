@@ -93,8 +93,8 @@ describe("raftkv member add --witness, with processes (R21, R24)", function () {
     return said;
   }
 
-  /** The row of a member, once it is of this kind. */
-  async function row(name: string, kind: string): Promise<string> {
+  /** The row of a member, once it is of this kind and matches `more`. */
+  async function row(name: string, kind: string, more = /^/): Promise<string> {
     let last = "";
     return eventually(
       `${name} is ${kind}`,
@@ -106,7 +106,7 @@ describe("raftkv member add --witness, with processes (R21, R24)", function () {
             .split("\n")
             .find((line) => line.startsWith(`${name} `)) ?? "";
         last = out.toString();
-        return found.includes(` ${kind} `) ? found : null;
+        return found.includes(` ${kind} `) && more.test(found) ? found : null;
       },
       60_000,
     ).catch((error: unknown) => {
@@ -127,7 +127,8 @@ describe("raftkv member add --witness, with processes (R21, R24)", function () {
 
   it("is a learner until it may vote, and then the cluster outlives the loss of a member with data", async () => {
     expect(await added("w1", "--witness")).to.contain("it votes once 1 more member with data does");
-    expect(await row("w1", "learner (witness, votes once 1 more with data does)")).to.match(/ yes +\d+$/);
+    // It is a learner as soon as it was met, and counts as silent if it then takes long to open its log.
+    await row("w1", "learner (witness, votes once 1 more with data does)", / yes +\d+$/);
     expect(await added("n2")).to.contain("it votes as soon as it is caught up");
     await row("n2", "voter");
     await row("w1", "voter (witness)");

@@ -59,7 +59,8 @@ describe("raftkv lock", function () {
     waiting.child.kill("SIGINT");
     await waiting.ended();
     expect(waiting.child.signalCode).to.equal("SIGINT");
-    expect(await places()).to.equal(1);
+    // It waits only half a second for the answer to its goodbye, and a sync can take longer.
+    await until("its place is gone", async () => ((await places()) === 1 ? true : null), 40_000);
     await held.release();
   });
 

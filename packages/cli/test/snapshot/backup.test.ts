@@ -195,7 +195,7 @@ describe("a backup of a cluster (R23, S10)", function () {
     expect(n1).to.include({ role: "forming", clusterId: null });
     await made.stop("n3");
     await made.start("n3");
-    await made.leader();
+    await made.leader({ knownBy: 3 });
     expect((await made.statuses())[0]?.clusterId).to.be.a("string");
     const { clusterId } = await nodes.leader();
     const stranger = connect({ endpoints: made.endpoints, clusterId: clusterId ?? "" });

@@ -12,7 +12,8 @@ import {
   putRequest,
 } from "@raftkv/protocol";
 import { WebSocket } from "ws";
-import { TestNodes } from "../support/nodes.js";
+import { metric } from "../support/metric.js";
+import { TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 describe("the client address (C6, C7)", () => {
@@ -32,6 +33,12 @@ describe("the client address (C6, C7)", () => {
     endpoint = nodes.endpoint("n1");
   });
   after(() => nodes.close());
+  // The node learns later than a client that their connection has ended, and it has room for three only.
+  afterEach(() =>
+    until("all clients are gone", async () =>
+      (await metric(endpoint, "raftkv_client_connections")) === 0 ? true : null,
+    ),
+  );
 
   it("cuts a connection that begins with garbage, and serves the next one", async () => {
     const client = await RawClient.open(endpoint);

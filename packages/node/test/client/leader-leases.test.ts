@@ -8,7 +8,7 @@ import {
 } from "@raftkv/protocol";
 import type { LeaderLeases, Reply, WireRequest } from "@raftkv/protocol";
 import { metric } from "../support/metric.js";
-import { STEADY, TestNodes, until as untilWithin } from "../support/nodes.js";
+import { STEADY, TestNodes, atRest, until as untilWithin } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const KEY = Buffer.from("k");
@@ -152,6 +152,8 @@ describe("leader leases in the nodes (R19)", function () {
     for (const node of ["n1", "n2", "n3"]) await nodes.stop(node);
     await nodes.startAll();
     await leaseBegins();
+    // A lease needs a majority only, and the third node may still be opening its store.
+    await atRest(nodes);
     for (const { leaderLeases } of await nodes.statuses()) expect(leaderLeases).to.deep.equal(SETTINGS);
   });
 

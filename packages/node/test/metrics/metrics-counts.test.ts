@@ -94,6 +94,13 @@ describe("/metrics after a run with known counts", function () {
 
   before(async () => {
     cluster = await startTestCluster();
+    // A node that knows no leader yet would refuse a request, and count that.
+    await until("every node knows the leader", async () => {
+      const all = await Promise.all(
+        cluster.names.map(async (name) => cluster.node(name)?.status({ hash: false })),
+      );
+      return all.every((status) => typeof status?.leader === "string") ? true : null;
+    });
     client = await connect({ endpoints: [...cluster.endpoints] });
     await run();
     const { revision } = await client.put("last", "one");

@@ -31,7 +31,7 @@ describe("watches (F6)", function () {
   async function start(count: number, settings: Readonly<Record<string, string>> = {}): Promise<void> {
     nodes = await TestNodes.create(count, { ...CALM, ...settings });
     await nodes.startAll();
-    await nodes.leader();
+    await nodes.leader({ knownBy: count });
   }
   async function watching(name: string): Promise<WatchingClient> {
     const client = await WatchingClient.open(nodes.endpoint(name));
@@ -93,12 +93,12 @@ describe("watches (F6)", function () {
       );
     };
     // A watch that has not looked at a revision yet when that is compacted would end.
-    const whenNoneIsBehind = (): Promise<true> =>
-      until(
-        "none is behind",
-        async () => ((await metric(nodes.endpoint(other), "raftkv_watches_behind")) === 0 ? true : null),
-        LONG_MS,
-      );
+    const whenNoneIsBehind = async (): Promise<void> => {
+      for (const name of [follower, other]) {
+        const behind = (): Promise<number> => metric(nodes.endpoint(name), "raftkv_watches_behind");
+        await until(`none is behind at ${name}`, async () => ((await behind()) === 0 ? true : null), LONG_MS);
+      }
+    };
     await round();
     // Whatever of it is still on the way.
     await nodes.stop(leader);
