@@ -33,7 +33,8 @@ describe("a cluster in the foreground", function () {
   });
 
   it("is stopped where it is not up yet, and then does not end as if it were", async () => {
-    const command = start("--detach");
+    // It elects no leader, however late the signal comes.
+    const command = start("--detach", { RAFTKV_ELECTION_TIMEOUT_MS: "600000" });
     await command.printed(/starting 3 nodes/);
     command.child.kill("SIGTERM");
     expect(await command.ended()).to.equal(143);

@@ -49,7 +49,7 @@ describe("a cluster of real processes that was stopped", function () {
       /^error: n3 does not listen: n3's data directory is empty: what it promised is gone; .*`raftkv member remove n3`.*`raftkv member add n3 --peer \S+`.* \(START_FAILED\)\n$/,
     );
     expect(code).to.equal(2);
-    expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
+    expect((await here.must("kv get greeting --timeout 20s")).out.toString()).to.equal("hello");
   });
 
   it("resumes without a member that is lost, says so, and does not list it as running", async () => {

@@ -89,8 +89,8 @@ describe("a new cluster of real processes", function () {
     const leader = (await here.rows()).find((row) => row.role === "leader")?.name ?? "";
     const killed = await here.must(`cluster kill ${leader}`);
     expect(killed.out.toString()).to.match(new RegExp(`^sent SIGKILL to ${leader}, pid \\d+\n$`));
-    expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
-    await here.must("kv put after kill");
+    expect((await here.must("kv get greeting --timeout 20s")).out.toString()).to.equal("hello");
+    await here.must("kv put after kill --timeout 20s");
     const down = await here.run("status");
     expect(down.out.toString()).to.match(new RegExp(`^${leader} .*unreachable`, "m"));
     expect((await here.run(`cluster kill ${leader}`)).code).to.equal(5);

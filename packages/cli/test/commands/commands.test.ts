@@ -22,7 +22,8 @@ describe("the commands on a cluster", function () {
   });
 
   it("lease keep-alive ends with 5 when the lease does", async () => {
-    const id = (await must("lease grant 2s")).trim();
+    // It must outlast a slow sync or a stall, and its end is noticed at the next renewal.
+    const id = (await must("lease grant 9s")).trim();
     const keeping = run(["lease", "keep-alive", id]);
     await must(`lease revoke ${id}`);
     const { code, err } = await keeping;

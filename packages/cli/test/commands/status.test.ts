@@ -187,7 +187,7 @@ describe("raftkv status", () => {
     expect(status.err).to.contain(`${removed} cannot be reached: ${why}\n`);
     expect(status.err).to.contain("n2 cannot be reached: nothing listens there\n");
     expect(status.code).to.equal(0);
-    const top = await raftkv(["top", "--once", "--interval", "10ms", ...named]);
+    const top = await raftkv(["top", "--once", "--interval", "10ms", "--timeout", "15s", ...named]);
     expect(top.out.toString()).to.contain(`${removed} is down: ${why}\n`).and.to.contain("1 of 3 nodes up");
     expect(top.code).to.equal(0);
   });

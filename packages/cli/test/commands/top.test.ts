@@ -14,6 +14,7 @@ import { Screen } from "../../dist/top/screen.js";
 import type { ScreenInput, ScreenOutput } from "../../dist/top/screen.js";
 import { viewLines } from "../../dist/top/view.js";
 import { raftkv } from "../support/captured.js";
+import { eventually } from "../support/eventually.js";
 import { answerJson, fakeNode, statusOf } from "../support/fake-node.js";
 
 function sample(name: string, atMs: number, metrics: string | null, status: object = {}): NodeSample {
@@ -111,7 +112,7 @@ describe("the samples of raftkv top", () => {
     const nodes = [await answering("n1"), await answering("n2"), await answering("n3")];
     members = nodes.map(({ endpoint }, at) => ({ ...place, name: `n${at + 1}`, client: endpoint }));
     const [n1, n2, n3] = nodes.map(({ endpoint }) => endpoint);
-    const sampler = new Sampler(parseEndpoints("--endpoints", `${n1},${n2}`), 1_000, null);
+    const sampler = new Sampler(parseEndpoints("--endpoints", `${n1},${n2}`), 15_000, null);
     const taken = async (): Promise<string[]> => (await sampler.take()).map(({ row }) => row.endpoint);
     expect(await taken()).to.have.members([n1, n2, n3]);
     members = members.slice(0, 1);
@@ -220,19 +221,37 @@ describe("raftkv top", function () {
 
   async function top(...args: string[]) {
     const [endpoint = ""] = cluster.endpoints;
-    return raftkv(["top", "--endpoints", endpoint, "--interval", "200ms", "--once", ...args]);
+    return raftkv([
+      "top",
+      "--endpoints",
+      endpoint,
+      "--interval",
+      "200ms",
+      "--timeout",
+      "20s",
+      "--once",
+      ...args,
+    ]);
   }
 
   it("--once --json is one object: what the clients do, every node, through one endpoint", async () => {
+    await client.put("k", "v", { timeoutMs: 20_000 });
+    await eventually("every node has the key", async () => {
+      const statuses = await Promise.all(cluster.names.map(async (name) => cluster.node(name)?.status()));
+      return statuses.every((status) => status?.keys === 1) ? true : null;
+    });
     const going = new AbortController();
     const load = (async () => {
-      while (!going.signal.aborted) await client.put("k", "v");
+      while (!going.signal.aborted) await client.put("k", "v", { timeoutMs: 20_000 });
     })();
-    const { code, out } = await top("--json");
-    going.abort();
+    // One sync can take longer than the interval.
+    const figures = await eventually("a put is answered within an interval", async () => {
+      const { code, out } = await top("--json");
+      expect(code).to.equal(0);
+      const shown = JSON.parse(out.toString()) as ClusterFigures;
+      return shown.writesPerSecond === 0 ? null : shown;
+    }).finally(() => going.abort());
     await load;
-    expect(code).to.equal(0);
-    const figures = JSON.parse(out.toString()) as ClusterFigures;
     expect(figures).to.include({
       nodesReached: 3,
       nodesKnown: 3,

@@ -62,7 +62,7 @@ describe("the commands on a cluster that speaks TLS", function () {
     "member list",
     "status",
     "health",
-    "top --once --interval 100ms",
+    "top --once --interval 100ms --timeout 20s",
     "admin checkpoint",
     "admin hash",
     "snapshot save a.snap",

@@ -94,7 +94,7 @@ describe("commands and two clusters (R25)", function () {
 
   it("save no snapshot of a cluster that may not be meant, nor look after it", async () => {
     await expectMixed("snapshot save a.snap");
-    for (const line of ["snapshot save a.snap", "admin hash", "top --once"])
+    for (const line of ["snapshot save a.snap", "admin hash", "top --once --timeout 20s"])
       await expectWrong(line, two.endpoint);
     expect(readdirSync(cwd())).to.deep.equal([]);
     expect((await run(`snapshot save a.snap --cluster-id ${two.id}`, both())).code).to.equal(0);

@@ -166,7 +166,7 @@ describe("what strangers may take of a node (C7)", () => {
     // As many as in months.
     let taken = 0;
     for (let at = 0; at < 100_000; at += 1) {
-      keepAlive.silence(performance.now() + 600, false, 1_000);
+      keepAlive.silence(performance.now() + 600_000, false, 1_000_000);
       socket.bytesRead += 6 + 100;
       if (keepAlive.heardPong(Buffer.alloc(100))) taken += 1;
     }

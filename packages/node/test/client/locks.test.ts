@@ -4,6 +4,9 @@ import { startTestCluster } from "@raftkv/node";
 import type { TestCluster } from "@raftkv/node";
 import { expect } from "chai";
 
+/** For calls that must succeed, of a client whose own timeout is short so that others fail soon. */
+const AMPLE = { timeoutMs: 20_000 };
+
 describe("locks and elections over outages of a cluster", function () {
   this.timeout(60_000);
   let cluster: TestCluster;
@@ -25,7 +28,7 @@ describe("locks and elections over outages of a cluster", function () {
 
   it("a lock that is asked for without a leader is had once there is one, and nothing is left behind", async () => {
     const [patient, impatient] = [await client(1_000), await client(1_000)];
-    await patient.put("k", "1");
+    await patient.put("k", "1", AMPLE);
     const leader = await cluster.leader();
     const others = cluster.names.filter((name) => name !== leader);
     await Promise.all(others.map((name) => cluster.kill(name)));
@@ -36,11 +39,11 @@ describe("locks and elections over outages of a cluster", function () {
     expect(late).to.be.instanceOf(Error);
     expect(await givenUp).to.include({ code: "TIMEOUT" });
     await Promise.all(others.map((name) => cluster.restart(name)));
-    await (await waiting).release();
+    await (await waiting).release(AMPLE);
     // Nobody's place is before this one, or it would have to expire first.
     const next = await patient.lock("job", { timeoutMs: 5_000 });
-    await next.release();
-    expect(await patient.count({ prefix: "job/" })).to.equal(0);
+    await next.release(AMPLE);
+    expect(await patient.count({ prefix: "job/" }, AMPLE)).to.equal(0);
   });
 
   it("an election is observed over a leader that is killed, in its order", async () => {

@@ -14,6 +14,9 @@ async function until(what: string, isSo: () => boolean): Promise<void> {
   }
 }
 
+/** Others count as there for 100 ms after a request. With this time they stay, also when the process stands still. */
+const ALWAYS = Infinity;
+
 /** A connection that has more to send than it may. */
 class Sender {
   begun = 0;
@@ -72,17 +75,13 @@ describe("those who send more than their share (C5, C7)", () => {
   it("come in slices beside others, all together, and each slice waits for the one before to be answered", async () => {
     const throttle = new RequestThrottle();
     const [one, two] = [new Sender(throttle), new Sender(throttle)];
-    throttle.otherBegan(other, performance.now());
+    throttle.otherBegan(other, ALWAYS);
     one.goOn();
     two.goOn();
     expect([one.begun, two.begun]).to.deep.equal([64, 0]);
-    throttle.otherBegan(other, performance.now());
     throttle.ended(64);
     expect(two.begun, "it pauses first").to.equal(0);
-    await until("the next slice", () => {
-      throttle.otherBegan(other, performance.now());
-      return one.begun + two.begun > 64;
-    });
+    await until("the next slice", () => one.begun + two.begun > 64);
     expect(one.begun + two.begun).to.equal(128);
   });
 
@@ -100,7 +99,7 @@ describe("those who send more than their share (C5, C7)", () => {
 
   it("are told by bytes as well: one large request is a slice", () => {
     const throttle = new RequestThrottle();
-    throttle.otherBegan(other, performance.now());
+    throttle.otherBegan(other, ALWAYS);
     throttle.began(1024 * 1024, 1);
     expect(throttle.isOpen).to.equal(false);
   });
@@ -114,7 +113,7 @@ describe("those who send more than their share (C5, C7)", () => {
     window.more(owner);
     expect(scheduler.throttle.othersAreThere).to.equal(false);
     const modest = scheduler.window();
-    modest.began(100, performance.now(), 1);
+    modest.began(100, ALWAYS, 1);
     expect(scheduler.throttle.othersAreThere).to.equal(true);
     window.ended(100);
     for (let i = 0; i < 64 && window.hasRoom; i += 1) window.began(100, performance.now(), 1);
