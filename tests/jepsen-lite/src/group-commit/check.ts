@@ -6,7 +6,6 @@ import type { Client } from "@raftkv/client";
 import { untilAtRest } from "../harness/at-rest.js";
 import { metricOf } from "../harness/metric.js";
 import { NodeProcesses } from "../harness/node-processes.js";
-import { until } from "../harness/until.js";
 import { isLog, isWrite, syncsWritesToLog } from "../sync-order/log-file.js";
 import { Strace, straceMissing } from "../sync-order/strace.js";
 import type { SystemCall } from "../sync-order/strace.js";
@@ -58,7 +57,9 @@ export async function checkGroupCommit(options: GroupCommitOptions): Promise<Gro
   try {
     const leader = await cluster.leader();
     const endpoints = [cluster.endpoint(leader.name)];
-    const clients = await Promise.all(Array.from({ length: CONNECTIONS }, () => connect({ endpoints })));
+    const clients = await Promise.all(
+      Array.from({ length: CONNECTIONS }, () => connect({ endpoints, timeoutMs: 60_000 })),
+    );
     await Promise.all(clients.map((client) => client.put("before", "the connection stands")));
     await untilAtRest(cluster);
     const load = await measure(cluster, leader.name, clients, options.proposers, options.puts);
@@ -99,13 +100,9 @@ async function measure(
     }),
   );
   const seconds = (performance.now() - startMs) / 1_000;
-  // The leader's own sync of the last entries may come after their answer: nothing is under way once all are equal.
-  await cluster.converged();
-  const syncs = await until("the leader's log is at rest", async () => {
-    const first = await count("raftkv_wal_fsyncs_total");
-    const again = await count("raftkv_wal_fsyncs_total");
-    return first === again ? again : null;
-  });
+  // The leader's own sync of the last entries may come after their answer.
+  await untilAtRest(cluster);
+  const syncs = await count("raftkv_wal_fsyncs_total");
   return {
     acknowledged: proposers * puts,
     committed: (await count("raftkv_proposals_committed_total")) - committedBefore,

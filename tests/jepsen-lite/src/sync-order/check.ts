@@ -37,6 +37,8 @@ const SENDS = new Set(["write", "writev", "sendto", "sendmsg"]);
 const isStoreLog = (call: SystemCall): boolean =>
   /\/groups\/1\/store-\d+\/(latest\/)?\d+\.log$/.test(call.target);
 
+const isLogWrite = (call: SystemCall): boolean => isWrite(call) && isLog(call.target);
+
 const isStoreWrite = (call: SystemCall): boolean => isWrite(call) && isStoreLog(call);
 
 const isStoreSync = (call: SystemCall): boolean => SYNCS.has(call.name) && isStoreLog(call);
@@ -45,6 +47,14 @@ const isStoreSync = (call: SystemCall): boolean => SYNCS.has(call.name) && isSto
 interface Seen {
   readonly calls: readonly SystemCall[];
   readonly syncsWrites: boolean;
+}
+
+/** Where and when the put was asked for. */
+interface Put {
+  readonly leader: string;
+  readonly endpoint: string;
+  /** Seconds since the epoch, as strace has them. */
+  readonly askedAt: number;
 }
 
 /** Watches all nodes of a fresh cluster while one put runs. */
@@ -67,6 +77,7 @@ export async function checkSyncOrder(mode: Mode): Promise<SyncOrder> {
       endpoints: [cluster.endpoint(leader.name)],
       // The answer to a ping would pass for that to the put.
       silenceTimeoutMs: 60_000,
+      timeoutMs: 60_000,
     });
     await client.put("before", "the connection stands, and everything was used once");
     await untilAtRest(cluster);
@@ -77,15 +88,17 @@ export async function checkSyncOrder(mode: Mode): Promise<SyncOrder> {
         return { name, strace, syncsWrites: syncsWritesToLog(pid) };
       }),
     );
+    const askedAt = Date.now() / 1_000;
     const { revision } = await client.put("key", "value");
     // A store that syncs is applied as soon as others can read it.
     const isDone = mode === "sync" ? isStoreSync : isStoreWrite;
     await until(
-      "every replica has applied the put, and its store has written it",
+      "every replica has applied the put, and its log and its store have written it",
       async () => {
         const all = await Promise.all(cluster.names.map((name) => cluster.status(name)));
         const applied = all.every((status) => status.revision >= revision);
-        return applied && watched.every(({ strace }) => strace.calls().some(isDone)) ? true : null;
+        const traced = watched.map(({ strace }) => strace.calls());
+        return applied && traced.every((calls) => calls.some(isLogWrite) && calls.some(isDone)) ? true : null;
       },
       { everyMs: 100 },
     );
@@ -93,20 +106,19 @@ export async function checkSyncOrder(mode: Mode): Promise<SyncOrder> {
     for (const { name, strace, syncsWrites } of watched)
       seen.set(name, { calls: await strace.detach(), syncsWrites });
     await client.close();
-    return judge(mode, leader.name, cluster.endpoint(leader.name), seen);
+    return judge(mode, { leader: leader.name, endpoint: cluster.endpoint(leader.name), askedAt }, seen);
   } finally {
     await cluster.stop();
     rmSync(traces, { recursive: true, force: true });
   }
 }
 
-function judge(mode: Mode, leader: string, endpoint: string, seen: ReadonlyMap<string, Seen>): SyncOrder {
+function judge(mode: Mode, { leader, endpoint, askedAt }: Put, seen: ReadonlyMap<string, Seen>): SyncOrder {
   const led = seen.get(leader)?.calls ?? [];
-  const began = led.find((call) => isWrite(call) && isLog(call.target));
-  if (began === undefined) throw new Error("the leader was not seen to write its log");
+  if (!led.some(isLogWrite)) throw new Error("the leader was not seen to write its log");
+  // The followers can be so quick that the reply leaves before the leader's own write begins.
   const reply = led.find(
-    (call) =>
-      SENDS.has(call.name) && call.target.includes(`[${endpoint}->`) && call.startedAt > began.startedAt,
+    (call) => SENDS.has(call.name) && call.target.includes(`[${endpoint}->`) && call.startedAt >= askedAt,
   );
   if (reply === undefined) throw new Error("the leader was not seen to answer");
   const nodes = [...seen].map(([name, own]) => orderOf(name, name === leader, own, reply.startedAt));
@@ -122,7 +134,7 @@ function judge(mode: Mode, leader: string, endpoint: string, seen: ReadonlyMap<s
 }
 
 function orderOf(name: string, leads: boolean, { calls, syncsWrites }: Seen, replyAt: number): NodeOrder {
-  const write = calls.find((call) => isWrite(call) && isLog(call.target) && call.result > 0);
+  const write = calls.find((call) => isLogWrite(call) && call.result > 0);
   const called = calls.find(
     (call) =>
       SYNCS.has(call.name) &&
