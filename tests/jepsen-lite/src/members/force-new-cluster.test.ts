@@ -7,14 +7,14 @@ import { until } from "../harness/until.js";
 import { joiner, member, startAlone } from "./live-nodes.js";
 
 describe("a cluster that lost its majority for good (R21, R23, R25)", function () {
-  this.timeout(60_000);
+  this.timeout(120_000);
   let nodes: TestNodes;
 
   afterEach(() => nodes.close());
 
   it("goes on as a cluster of one from what a survivor has, which no old member can join, and grows again", async () => {
     nodes = await startAlone();
-    const before = await connect({ endpoints: [nodes.endpoint("n1")] });
+    const before = await connect({ endpoints: [nodes.endpoint("n1")], timeoutMs: 60_000 });
     for (const name of ["n2", "n3"]) {
       await before.members.add(name, { peer: await joiner(nodes, name) });
       await nodes.start(name);
@@ -29,6 +29,11 @@ describe("a cluster that lost its majority for good (R21, R23, R25)", function (
     );
     const { clusterId } = await nodes.leader();
     const { settings } = await before.leaderLeases.on({ marginPercent: 30 });
+    // The other two are a majority without it.
+    await until(
+      "n3 knows of the leases",
+      async () => (await nodes.running.get("n3")?.status())?.leaderLeases ?? null,
+    );
     await before.close();
 
     const { dataDir } = nodes.option("n3");
@@ -49,7 +54,7 @@ describe("a cluster that lost its majority for good (R21, R23, R25)", function (
       .and.not.equal(clusterId);
 
     await nodes.start("n3");
-    const client = await connect({ endpoints: [nodes.endpoint("n3")] });
+    const client = await connect({ endpoints: [nodes.endpoint("n3")], timeoutMs: 60_000 });
     try {
       expect((await client.get("last"))?.text()).to.equal("v");
       expect((await client.put("after", "v")).revision).to.be.above(revision);

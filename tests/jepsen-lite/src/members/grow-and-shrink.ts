@@ -1,6 +1,5 @@
-import { RaftKvError } from "@raftkv/client";
-import type { ErrorCode } from "@raftkv/client";
 import { until } from "../harness/until.js";
+import { untilNot } from "./live-nodes.js";
 import type { Scene } from "./show.js";
 
 const REMOVED = 77;
@@ -65,16 +64,4 @@ async function moveLeadership({ nodes, operator, random, step }: Scene): Promise
   // On a busy machine one can take longer than an election timeout, and the leader leads on.
   await untilNot("TRANSFER_FAILED", () => operator.members.transferLeadership({ to }));
   step(`${to} leads, ${name} did`);
-}
-
-/** Asks again while it is refused for what passes: nothing was done then. */
-async function untilNot(passing: ErrorCode, ask: () => Promise<unknown>): Promise<void> {
-  const { failure } = await until(`it is not refused with ${passing}`, () =>
-    ask().then(
-      () => ({ failure: null }),
-      (error: unknown) =>
-        error instanceof RaftKvError && error.code === passing ? null : { failure: error },
-    ),
-  );
-  if (failure !== null) throw failure;
 }

@@ -1,9 +1,13 @@
 // What the tests of a cluster whose members change do with its nodes.
-import type { MemberInfo } from "@raftkv/client";
+import { RaftKvError } from "@raftkv/client";
+import type { ErrorCode, MemberInfo } from "@raftkv/client";
 import { TestNodes, formatHostPort, freePorts } from "@raftkv/node";
 import type { RawNodeOptions } from "@raftkv/node";
+import { until } from "../harness/until.js";
 
 const QUICK = { heartbeatMs: "20", electionTimeoutMs: "200" };
+/** For tests in which no leader may step down, and no member count as gone, because the process stood still. */
+export const STEADY = { heartbeatMs: "100", electionTimeoutMs: "4000" };
 
 /** Starts a cluster of one, n1, and waits until it leads. */
 export async function startAlone(settings: RawNodeOptions = {}): Promise<TestNodes> {
@@ -43,4 +47,16 @@ export function codeOf(promise: Promise<unknown>): Promise<string> {
     () => "done",
     (error: unknown) => (error as { readonly code: string }).code,
   );
+}
+
+/** Asks again while it is refused for what passes: nothing was done then. */
+export async function untilNot(passing: ErrorCode, ask: () => Promise<unknown>): Promise<void> {
+  const { failure } = await until(`it is not refused with ${passing}`, () =>
+    ask().then(
+      () => ({ failure: null }),
+      (error: unknown) =>
+        error instanceof RaftKvError && error.code === passing ? null : { failure: error },
+    ),
+  );
+  if (failure !== null) throw failure;
 }

@@ -1,24 +1,33 @@
 import { connect } from "@raftkv/client";
 import type { Client, MemberInfo } from "@raftkv/client";
 import { exitCodeOf, startNode } from "@raftkv/node";
-import type { TestNodes } from "@raftkv/node";
+import type { RawNodeOptions, TestNodes } from "@raftkv/node";
 import { expect } from "chai";
 import { until } from "../harness/until.js";
-import { codeOf, failureOf, joiner, member, newAddress, startAlone } from "./live-nodes.js";
+import { STEADY, codeOf, failureOf, joiner, member, newAddress, startAlone, untilNot } from "./live-nodes.js";
 
 describe("the members of a live cluster (§4)", function () {
-  this.timeout(60_000);
+  this.timeout(120_000);
   let nodes: TestNodes;
   let client: Client;
 
-  beforeEach(async () => {
-    nodes = await startAlone();
-    client = await connect({ endpoints: [nodes.endpoint("n1")] });
-  });
-  afterEach(async () => {
+  async function begin(settings: RawNodeOptions = {}): Promise<void> {
+    nodes = await startAlone(settings);
+    client = await connect({ endpoints: [nodes.endpoint("n1")], timeoutMs: 60_000 });
+  }
+
+  async function end(): Promise<void> {
     await client.close();
     await nodes.close();
-  });
+  }
+
+  beforeEach(() => begin());
+  afterEach(end);
+
+  /** A voter that was busy for an election timeout does not count as alive, until it is heard again. */
+  function remove(name: string): Promise<void> {
+    return untilNot("QUORUM_AT_RISK", () => client.members.remove(name));
+  }
 
   function voter(name: string): Promise<MemberInfo> {
     return until(`${name} votes`, async () => {
@@ -28,8 +37,8 @@ describe("the members of a live cluster (§4)", function () {
   }
 
   /** Adds a node, starts it, and waits until it votes. */
-  async function grow(name: string): Promise<void> {
-    const peer = await joiner(nodes, name);
+  async function grow(name: string, settings: RawNodeOptions = {}): Promise<void> {
+    const peer = await joiner(nodes, name, settings);
     await client.members.add(name, { peer });
     await nodes.start(name);
     await voter(name);
@@ -71,7 +80,7 @@ describe("the members of a live cluster (§4)", function () {
   it("a removed member ends, says why, and does not start again; its name can be given to another (R25)", async () => {
     await grow("n2");
     await grow("n3");
-    await client.members.remove("n3");
+    await remove("n3");
     const error = await failureOf(nodes, "n3");
     expect(error?.message).to.contain("n3 was removed");
     expect(exitCodeOf(error)).to.equal(77);
@@ -87,7 +96,7 @@ describe("the members of a live cluster (§4)", function () {
     await grow("n2");
     await grow("n3");
     await nodes.stop("n3");
-    await client.members.remove("n3");
+    await remove("n3");
     await nodes.start("n3");
     expect(exitCodeOf(await failureOf(nodes, "n3"))).to.equal(77);
   });
@@ -96,7 +105,7 @@ describe("the members of a live cluster (§4)", function () {
     await grow("n2");
     await grow("n3");
     const { name } = await nodes.leader();
-    await client.members.remove(name);
+    await remove(name);
     expect(exitCodeOf(await failureOf(nodes, name))).to.equal(77);
     expect((await client.put("after", "v")).revision).to.be.above(0);
   });
@@ -112,7 +121,9 @@ describe("the members of a live cluster (§4)", function () {
         return asked.then(
           async (leader) => {
             // Without a name it may be the second in a row: one that was given up before came late.
-            const isNext = to !== undefined || (await nodes.leader()).term === term + 1;
+            // With a name, another one may win the next election when the named one is slow to sync its vote.
+            const elections = (await nodes.leader()).term - term;
+            const isNext = to === undefined ? elections === 1 : leader.name === to || elections <= 1;
             return isNext ? { from, to: leader.name } : null;
           },
           (error: unknown) => {
@@ -131,10 +142,13 @@ describe("the members of a live cluster (§4)", function () {
   });
 
   it("refuses what would leave no living majority, unless it is forced, and what leaves no voter with data at all", async () => {
+    // A new leader takes every member for alive at first, and would allow what must be refused here.
+    await end();
+    await begin(STEADY);
     expect(await codeOf(client.members.remove("n1"))).to.equal("QUORUM_AT_RISK");
     expect(await codeOf(client.members.remove("n1", { force: true }))).to.equal("QUORUM_AT_RISK");
-    await grow("n2");
-    await grow("n3");
+    await grow("n2", STEADY);
+    await grow("n3", STEADY);
     const follower = (await nodes.leader()).name === "n3" ? "n2" : "n3";
     await nodes.stop(follower);
     await until("it counts as gone", async () =>

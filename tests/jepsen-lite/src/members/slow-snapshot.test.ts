@@ -4,12 +4,14 @@ import type { TestNodes } from "@raftkv/node";
 import { expect } from "chai";
 import { metricOf } from "../harness/metric.js";
 import { until } from "../harness/until.js";
-import { joiner, member, startAlone } from "./live-nodes.js";
+import { STEADY, joiner, member, startAlone } from "./live-nodes.js";
 
 const KEYS = 200;
 const VALUE = "v".repeat(1_000);
 /** Cut after every hundred entries, down to nothing; a snapshot of all keys takes seconds. */
 const SETTINGS = {
+  // The log keeps nothing for a member that was not heard for an election timeout.
+  ...STEADY,
   walSegmentBytes: "16KiB",
   checkpointEntries: "100",
   logKeepEntries: "0",
@@ -25,7 +27,7 @@ describe("a log that is cut faster than a snapshot is sent (R23)", function () {
 
   beforeEach(async () => {
     nodes = await startAlone(SETTINGS);
-    client = await connect({ endpoints: [nodes.endpoint("n1")] });
+    client = await connect({ endpoints: [nodes.endpoint("n1")], timeoutMs: 60_000 });
   });
   afterEach(async () => {
     await client.close();
