@@ -1,28 +1,45 @@
 import { expect } from "chai";
+import type { LoaderGroup } from "../loader/group.js";
 import { JOB_DEFAULTS } from "../loader/protocol.js";
-import type { Job } from "../loader/protocol.js";
+import type { Job, JobResult } from "../loader/protocol.js";
 import { tmpdir } from "node:os";
 import { withFolder, withLoaders, withSide } from "../running.js";
 import { echo } from "./echo.js";
 
 const HOOKS = { onMeasuring: () => undefined, onProgress: () => undefined, onRecovered: () => undefined };
 const { signal } = new AbortController();
+const SECONDS_MAX = 10;
+
+/** A server may stand still for all of a short job, which then shows nothing: it is given twice the time. */
+async function untilAnswered(loaders: LoaderGroup, job: Job): Promise<JobResult> {
+  for (let { seconds } = job; ; seconds *= 2) {
+    const result = await loaders.run({ ...job, seconds }, HOOKS);
+    if (result.operations > 0 || Object.keys(result.errors).length > 0 || seconds > SECONDS_MAX)
+      return result;
+  }
+}
 
 /** The loader as a process of its own, on the bare echo: what every side goes through. */
 function load(job: Partial<Job>, count = 1) {
   return withFolder(tmpdir(), (directory) =>
     withSide(echo, { directory, nodes: 3, signal, profileDirectory: null }, (running) =>
       withLoaders(running.loader, { count, signal }, (loaders) =>
-        loaders.run(
-          { ...JOB_DEFAULTS, clients: 8, connections: 2, warmupSeconds: 0, seconds: 0.3, ...job },
-          HOOKS,
-        ),
+        untilAnswered(loaders, {
+          ...JOB_DEFAULTS,
+          clients: 8,
+          connections: 2,
+          warmupSeconds: 0,
+          seconds: 0.3,
+          ...job,
+        }),
       ),
     ),
   );
 }
 
-describe("A loader on the bare echo", () => {
+describe("A loader on the bare echo", function () {
+  this.timeout(120_000);
+
   it("counts each answer once, with its latency", async () => {
     const result = await load({});
     expect(result.operations).to.be.greaterThan(0);

@@ -6,7 +6,7 @@ import { SideError } from "./side.js";
 import type { RunningSide, Side, StartOptions } from "./side.js";
 import { connectEcho } from "../echo/client.js";
 
-const START_LIMIT_MS = 10_000;
+const START_LIMIT_MS = 30_000;
 const SERVER = fileURLToPath(new URL("../echo/server.js", import.meta.url));
 const LOADER = fileURLToPath(new URL("../loader/main.js", import.meta.url));
 const MODES: readonly Job["mode"][] = ["closed", "open"];

@@ -183,7 +183,9 @@ async function makeLeader(nodes: NodeProcesses, wanted: string): Promise<void> {
   if (leader === wanted) return;
   const third = nodes.names.find((name) => name !== wanted && name !== leader) ?? "";
   await nodes.kill(third);
-  await withLeader(nodes, (client) => client.put("newest", ""));
+  // Without the third the leader may step down, and `wanted` win: this client would reach it through a link that swallows answers.
+  const putNewest = () => withLeader(nodes, (client) => client.put("newest", ""), LOAD_TIMEOUT_MS);
+  await until("the two have an entry that the third lacks", putNewest, PATIENT);
   await nodes.kill(leader);
   nodes.spawn(third);
   await nodes.leader(({ name }) => name === wanted);

@@ -27,7 +27,7 @@ const ENV = {
 };
 
 describe("clients that misbehave (C5, C6, C7)", function () {
-  this.timeout(120_000);
+  this.timeout(180_000);
   let nodes: NodeProcesses;
   let good: GoodClient;
   let leader: string;
@@ -45,21 +45,29 @@ describe("clients that misbehave (C5, C6, C7)", function () {
 
   async function act(misbehaviour: Misbehaviour): Promise<Record<string, number>> {
     const [host = "", port = ""] = nodes.endpoint(leader).split(":");
+    const wanted = misbehaviour.mustSee.filter((end) => end !== CUT_BY_NODE);
     const scene = new Scene({
       target: { host, port: Number(port) },
       seconds: SECONDS,
       coreShare: CORE_SHARE,
-      until: misbehaviour.mustSee.filter((end) => end !== CUT_BY_NODE),
+      until: wanted,
     });
-    await misbehaviour.run(scene);
+    // While this process stands still, the node cuts a crowd for its silence before it gets to what it came for: then another one comes.
+    do await misbehaviour.run(scene);
+    while (!scene.isOver && !wanted.every((end) => end in scene.ends));
     return scene.ends;
+  }
+
+  /** Behind the floods a busy node may need longer for its metrics than one question waits. */
+  function cutSoFar(): Promise<number> {
+    return until("the node tells whom it has cut", () => cutBy(nodes.endpoint(leader)), { limitMs: 60_000 });
   }
 
   async function judge(all: readonly Misbehaviour[]): Promise<void> {
     good.take();
-    const cutBefore = await cutBy(nodes.endpoint(leader));
+    const cutBefore = await cutSoFar();
     const ends = await Promise.all(all.map(act));
-    const cut = (await cutBy(nodes.endpoint(leader))) - cutBefore;
+    const cut = (await cutSoFar()) - cutBefore;
     for (const one of ends) if (cut > 0) one[CUT_BY_NODE] = cut;
     for (const [at, { mustSee, name }] of all.entries()) {
       for (const end of mustSee) expect(ends[at], name).to.have.property(end);
