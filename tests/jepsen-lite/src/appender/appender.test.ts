@@ -37,7 +37,7 @@ describe("an appender at a real cluster (C3, C4)", function () {
 
   before(async () => {
     cluster = await NodeProcesses.start({ nodes: 3, env: LIGHT_NODES });
-    client = await connect({ endpoints: cluster.endpoints });
+    client = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
   });
   after(async () => {
     await client?.close();
@@ -142,7 +142,7 @@ describe("an appender at a real cluster (C3, C4)", function () {
 
   it("a pipeline of 8 has 8 batches under way, over a connection on which nothing comes back for a while", async () => {
     const link = await SlowLink.to(cluster.endpoint((await cluster.leader()).name), 5);
-    const slow = await connect({ endpoints: [link.address], silenceTimeoutMs: 60_000 });
+    const slow = await connect({ endpoints: [link.address], silenceTimeoutMs: 60_000, timeoutMs: 60_000 });
     try {
       const appender: Appender = slow.appender({ pipelineSize: 8 });
       await appender.append([put("pipeline", "0")]);

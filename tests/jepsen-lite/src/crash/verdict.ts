@@ -69,7 +69,7 @@ async function missingOn(
   name: string,
   acknowledged: ReadonlyMap<string, string>,
 ): Promise<string[]> {
-  const client = await connect({ endpoints: [nodes.endpoint(name)] });
+  const client = await connect({ endpoints: [nodes.endpoint(name)], timeoutMs: 60_000 });
   const missing: string[] = [];
   try {
     const entries = [...acknowledged];

@@ -78,7 +78,9 @@ describe("three node processes on a file system of a few MiB (W12)", () => {
       env: { ...LIGHT_NODES, RAFTKV_WAL_SEGMENT_BYTES: "64KiB" },
     });
     nodes = cluster;
-    const client = await connect({ endpoints: cluster.endpoints });
+    // Two elect a leader while the third still makes its store, for which there must be room.
+    await cluster.converged();
+    const client = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
     const filled: Filled = { kept: new Map(), refusals: [] };
     await fill(client, filled, "first");
     expect(filled.kept.size).to.be.greaterThan(100);

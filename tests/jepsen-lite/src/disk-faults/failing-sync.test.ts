@@ -25,7 +25,7 @@ describe("a node process whose disk fails to sync the log (W1)", () => {
     }
     this.timeout(120_000);
     nodes = await NodeProcesses.start({ nodes: 3, env: { ...LIGHT_NODES, LD_PRELOAD: shim } });
-    const client = await connect({ endpoints: nodes.endpoints });
+    const client = await connect({ endpoints: nodes.endpoints, timeoutMs: 60_000 });
     await Promise.all(Array.from({ length: 50 }, (_, i) => client.put(`k${i}`, `v${i}`)));
     const { name } = await nodes.leader();
     const mark = join(nodes.dataDir(name), "FAIL_SYNC");

@@ -149,7 +149,7 @@ export class Raftkv {
 }
 
 async function connectTo({ endpoints }: NodeProcesses, namespace: Uint8Array | null): Promise<Client> {
-  const client = await connect({ endpoints });
+  const client = await connect({ endpoints, timeoutMs: 60_000 });
   return namespace === null ? client : client.namespace(namespace);
 }
 

@@ -83,7 +83,7 @@ describe("a leader that is stopped while it has a lease (R19)", function () {
     cluster = started;
     const { network, processes } = cluster;
     const endpointsOf = (names: readonly string[]): string[] => names.map((name) => processes.endpoint(name));
-    const client = await connect({ endpoints: endpointsOf(cluster.names) });
+    const client = await connect({ endpoints: endpointsOf(cluster.names), timeoutMs: 60_000 });
     open.push(client);
     await client.put(KEY, "old");
     await client.leaderLeases.on();
@@ -102,7 +102,7 @@ describe("a leader that is stopped while it has a lease (R19)", function () {
       network.setPeer(old, other, { cut: true });
       network.setPeer(other, old, { cut: true });
     }
-    const elsewhere = await connect({ endpoints: endpointsOf(others) });
+    const elsewhere = await connect({ endpoints: endpointsOf(others), timeoutMs: 60_000 });
     open.push(elsewhere);
     const limit = { limitMs: LIMIT_MS };
     const isPut = async (): Promise<true> => {

@@ -117,7 +117,7 @@ async function runTraced(disk: PowerLossDisk, trace: string): Promise<void> {
       },
       { limitMs: 90_000 },
     );
-    const connection = await connect({ endpoints: [`127.0.0.1:${client}`] });
+    const connection = await connect({ endpoints: [`127.0.0.1:${client}`], timeoutMs: 60_000 });
     for (let turn = 0; turn < 6; turn += 1) {
       await Promise.all(
         Array.from({ length: 100 }, (_, i) => connection.put(`${turn}/${i}`, "v".repeat(300))),

@@ -101,7 +101,7 @@ export class PutLoad {
 
   /** Keys of acknowledged puts that this node itself does not show. */
   async missingOn(endpoint: string): Promise<string[]> {
-    const client = await connect({ endpoints: [endpoint] });
+    const client = await connect({ endpoints: [endpoint], timeoutMs: 60_000 });
     const missing: string[] = [];
     try {
       for (let at = 0; at < this.#acknowledged.length; at += READS_AT_ONCE) {

@@ -1,5 +1,6 @@
 import type { Client, KeyValue } from "@raftkv/client";
 import type { NodeStatus } from "@raftkv/node";
+import { httpGet } from "../../harness/http.js";
 
 const ANSWER_MS_MAX = 60_000;
 const EVERYTHING = { prefix: new Uint8Array() };
@@ -27,8 +28,8 @@ function lineOf(kv: KeyValue<Uint8Array>): string {
 }
 
 export async function statusOf(endpoint: string, query = ""): Promise<NodeStatus> {
-  const signal = AbortSignal.timeout(ANSWER_MS_MAX);
-  return (await (await fetch(`http://${endpoint}/v1/status${query}`, { signal })).json()) as NodeStatus;
+  const { body } = await httpGet(endpoint, `/v1/status${query}`, ANSWER_MS_MAX);
+  return JSON.parse(body) as NodeStatus;
 }
 
 /** Reads all of it. Nobody may write meanwhile, and the newest revision must have changed a key. */
