@@ -128,18 +128,20 @@ describe("leader leases in the nodes (R19)", function () {
     const { name } = await nodes.leader();
     const away = name === "n3" ? "n2" : "n3";
     await nodes.stop(away);
-    const client = await RawClient.greeted(nodes.endpoint(name));
     const first = async (node: string): Promise<number> =>
       metric(nodes.endpoint(node), "raftkv_raft_first_index");
     const last = (await nodes.leader()).lastIndex;
     const value = Buffer.alloc(1_000);
     await until("the log begins behind the change", async () => {
+      const client = await RawClient.greeted(nodes.endpoint((await nodes.leader()).name));
       await client.ask(
         Array.from({ length: 20 }, () => putRequest(10_000 + (lastId += 1), 0, KEY, value, 0, false)),
       );
-      return (await first(name)) > last ? true : null;
+      client.close();
+      // A log that begins right behind `last` still has all that the member lacks, and either of the two may lead by then.
+      const firsts = await Promise.all([...nodes.running.keys()].map(first));
+      return firsts.every((index) => index > last + 1) ? true : null;
     });
-    client.close();
     await nodes.start(away);
     await until("the one that was away got a snapshot", async () =>
       (await metric(nodes.endpoint(away), "raftkv_snapshots_received_total")) > 0 ? true : null,

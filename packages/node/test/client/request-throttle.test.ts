@@ -82,6 +82,8 @@ describe("those who send more than their share (C5, C7)", () => {
     throttle.ended(64);
     expect(two.begun, "it pauses first").to.equal(0);
     await until("the next slice", () => one.begun + two.begun > 64);
+    // Their slices would go on for many seconds behind the test, since the others stay.
+    for (const sender of [one, two]) throttle.leave(sender);
     expect(one.begun + two.begun).to.equal(128);
   });
 
