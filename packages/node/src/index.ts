@@ -20,6 +20,7 @@ export { checkStart } from "./data-dir/check-start.js";
 export type { StartReport } from "./data-dir/check-start.js";
 export { LOG_LEVELS } from "./settings/log-levels.js";
 export type { LogLevel } from "./settings/log-levels.js";
+export type * from "./lent/lent-node.js";
 export { runNode } from "./run-node.js";
 export type { NodeParts, RunningNode } from "./running-node.js";
 export type { NodeStatus, StatusMember } from "./http/status.js";
