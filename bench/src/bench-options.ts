@@ -1,6 +1,7 @@
 import { tmpdir } from "node:os";
 import { UsageError, integer, names, number, parseValues } from "./options.js";
 import { PEERS } from "./sides/index.js";
+import type { NamedSide } from "./sides/index.js";
 import type { SideName } from "./sides/side.js";
 import { WORKLOADS } from "./workloads/index.js";
 import type { Workload } from "./workloads/workload.js";
@@ -13,6 +14,8 @@ Peers that are not installed are skipped.
 
   --peers LIST         of etcd, nats and echo, or none               etcd,nats,echo
                        (echo: three bare processes without a log, what sockets and framing alone allow)
+  --before DIR         a built checkout of another commit, as a further side
+  --etcd-api           loads raftkv as etcd is loaded: by etcd's Go client, both over all their endpoints
   --workloads LIST     names, or their beginnings, as put or put-64  all
   --rounds N           of each workload; each side once a round      5
   --seconds S          how long each workload is measured            5
@@ -34,7 +37,9 @@ Workloads: ${WORKLOADS.map(({ name }) => name).join(", ")}
 `;
 
 export interface BenchOptions {
-  readonly peers: readonly SideName[];
+  readonly peers: readonly NamedSide[];
+  readonly beforeDirectory: string | null;
+  readonly etcdApi: boolean;
   readonly workloads: readonly Workload[];
   readonly rounds: number;
   readonly seconds: number;
@@ -55,11 +60,12 @@ export interface BenchOptions {
 
 const CONNECTIONS_MAX = 1_024;
 /** docs/performance.md tells why. */
-const CONNECTIONS: Readonly<Record<SideName, number>> = { raftkv: 2, etcd: 2, nats: 2, echo: 2 };
+const CONNECTIONS: Readonly<Record<SideName, number>> = { raftkv: 2, etcd: 2, nats: 2, echo: 2, before: 2 };
 const SIDE_NAMES = Object.keys(CONNECTIONS) as SideName[];
 
 const TEXTS = [
   "peers",
+  "before",
   "workloads",
   "rounds",
   "seconds",
@@ -79,13 +85,15 @@ const KEYS_MIN = 1_000;
 
 /** @returns `null` when help was asked for. @throws {UsageError} */
 export function parseBenchOptions(args: readonly string[]): BenchOptions | null {
-  const values = parseValues(args, { texts: TEXTS, flags: ["quick"] });
+  const values = parseValues(args, { texts: TEXTS, flags: ["quick", "etcd-api"] });
   if (values === null) return null;
   const quick = values["quick"] === "true";
   const given = (name: string, otherwise: string, quickly = otherwise): string =>
     values[name] ?? (quick ? quickly : otherwise);
   return {
-    peers: names("peers", given("peers", "etcd,nats,echo"), [...PEERS, "echo"]) as SideName[],
+    peers: names("peers", given("peers", "etcd,nats,echo"), [...PEERS, "echo"]) as NamedSide[],
+    beforeDirectory: values["before"] ?? null,
+    etcdApi: values["etcd-api"] === "true",
     workloads: workloadsOf(values["workloads"]),
     rounds: integer("rounds", given("rounds", "5", "1"), 1, 100),
     seconds: number("seconds", given("seconds", "5", "1"), 0.1, 86_400),

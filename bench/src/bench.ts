@@ -17,6 +17,9 @@ import type { Measurement, Results } from "./report/results.js";
 import { median } from "./report/summary.js";
 import { costTable, describeMachine, latencyTable, memoryTable, speedTable } from "./report/tables.js";
 import { installedSides, withFolder, withLoaders, withSide } from "./running.js";
+import { earlierBuild } from "./sides/earlier-build.js";
+import { throughEtcdApi } from "./sides/etcd-api.js";
+import { SIDES } from "./sides/index.js";
 import type { RunningSide, Side, SideName } from "./sides/side.js";
 import type { Workload, WorkloadContext } from "./workloads/workload.js";
 
@@ -34,7 +37,9 @@ async function main(args: readonly string[], signal: AbortSignal): Promise<numbe
   const wanted = (["etcd", "raftkv", "nats", "echo"] as const).filter(
     (name) => name === "raftkv" || options.peers.includes(name),
   );
-  const sides = await installedSides(wanted);
+  const named = wanted.map((name) => SIDES[name]);
+  const before = options.beforeDirectory === null ? [] : [await earlierBuild(options.beforeDirectory)];
+  const sides = await installedSides([...(options.etcdApi ? named.map(throughEtcdApi) : named), ...before]);
   const results = await withFolder(options.directory, (folder) =>
     new Bench(options, sides, folder, signal).run(),
   );

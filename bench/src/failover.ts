@@ -16,7 +16,9 @@ import type { FailoverResults, Harm, Trial } from "./report/failover-table.js";
 import { plainTable } from "./report/plain.js";
 import { installedSides, withFolder, withLoaders, withSide } from "./running.js";
 import { waitFor } from "./sides/servers.js";
-import type { RunningSide, Side, SideName } from "./sides/side.js";
+import { SIDES } from "./sides/index.js";
+import type { NamedSide } from "./sides/index.js";
+import type { RunningSide, Side } from "./sides/side.js";
 
 const HELP = `Usage: npm run bench:failover -- [options]
 
@@ -72,8 +74,8 @@ async function main(args: readonly string[], signal: AbortSignal): Promise<numbe
     afterSeconds: number("after", values["after"] ?? "6", 1, 120),
     signal,
   };
-  const peers = names("peers", values["peers"] ?? "etcd", ["etcd"]) as SideName[];
-  const sides = await installedSides(["raftkv", ...peers]);
+  const peers = names("peers", values["peers"] ?? "etcd", ["etcd"]) as NamedSide[];
+  const sides = await installedSides([SIDES.raftkv, ...peers.map((name) => SIDES[name])]);
   const machine = describeThisMachine();
   const trials = await withFolder(values["dir"] ?? tmpdir(), (folder) =>
     withSubjects(sides, folder, signal, (subjects) => runTrials(subjects, options)),

@@ -1,6 +1,6 @@
 import { tmpdir } from "node:os";
 import { integer, names, number, parseValues } from "./options.js";
-import type { SideName } from "./sides/side.js";
+import type { NamedSide } from "./sides/index.js";
 
 export const HELP = `Usage: npm run bench:growth -- [options]
 
@@ -39,7 +39,7 @@ const HOUR_MINUTES = 60;
 
 export interface GrowthOptions {
   readonly parts: readonly (typeof PARTS)[number][];
-  readonly peers: readonly SideName[];
+  readonly peers: readonly NamedSide[];
   readonly keysMax: number;
   readonly restartKeys: number;
   readonly nodes: readonly number[];
@@ -61,7 +61,7 @@ export function parseGrowthOptions(args: readonly string[]): GrowthOptions | nul
   const isLong = values["hour"] === "true" || values["minutes"] !== undefined;
   return {
     parts: names("parts", values["parts"] ?? PARTS.join(","), PARTS) as GrowthOptions["parts"],
-    peers: names("peers", values["peers"] ?? "etcd", ["etcd"]) as SideName[],
+    peers: names("peers", values["peers"] ?? "etcd", ["etcd"]) as NamedSide[],
     keysMax: integer("max-keys", given("max-keys", "10000000", "20000"), 10_000, 1_000_000_000),
     restartKeys: integer("restart-keys", given("restart-keys", "1000000", "10000"), 1, 1_000_000_000),
     nodes: given("nodes", "1,3,5,7", "1,3")

@@ -16,6 +16,7 @@ import { growthTables } from "./report/growth-tables.js";
 import type { GrowthPoint, GrowthResults, RestartPoint } from "./report/growth-tables.js";
 import { plainTable } from "./report/plain.js";
 import { installedSides, withFolder, withLoaders, withSide } from "./running.js";
+import { SIDES } from "./sides/index.js";
 import { waitFor } from "./sides/servers.js";
 import type { Side } from "./sides/side.js";
 
@@ -205,7 +206,7 @@ async function main(args: readonly string[], signal: AbortSignal): Promise<numbe
     return 0;
   }
   const machine = describeThisMachine();
-  const sides = await installedSides(["raftkv", ...options.peers]);
+  const sides = await installedSides([SIDES.raftkv, ...options.peers.map((name) => SIDES[name])]);
   const found = await withFolder(options.directory, (folder) =>
     new Growth(options, sides, folder, signal).run(),
   );

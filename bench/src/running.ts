@@ -2,8 +2,7 @@ import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { LoaderGroup } from "./loader/group.js";
 import type { LoaderCommand } from "./loader/process.js";
-import { SIDES } from "./sides/index.js";
-import type { RunningSide, Side, SideName, StartOptions } from "./sides/side.js";
+import type { RunningSide, Side, StartOptions } from "./sides/side.js";
 
 /** A folder of its own below `parent`, gone afterwards. */
 export async function withFolder<T>(parent: string, body: (folder: string) => Promise<T>): Promise<T> {
@@ -51,11 +50,10 @@ export async function withLoaders<T>(
   }
 }
 
-/** Those of the names that can run here, made ready; the others are skipped with what to install. */
-export async function installedSides(names: readonly SideName[]): Promise<Side[]> {
+/** Those of the sides that can run here, made ready; the others are skipped with what to install. */
+export async function installedSides(wanted: readonly Side[]): Promise<Side[]> {
   const sides: Side[] = [];
-  for (const name of names) {
-    const side = SIDES[name];
+  for (const side of wanted) {
     const missing = side.missing();
     if (missing === null) {
       await side.prepare();

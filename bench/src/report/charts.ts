@@ -9,6 +9,7 @@ const COLORS: Readonly<Record<SideName, string>> = {
   etcd: "#d8642f",
   nats: "#3a9d5d",
   echo: "#8a8a8a",
+  before: "#8a5fc8",
 };
 
 export interface Series {

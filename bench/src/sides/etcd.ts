@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { freePorts } from "@raftkv/node";
+import type { LoaderCommand } from "../loader/process.js";
 import type { Job } from "../loader/protocol.js";
 import { httpText, scrape } from "../meters/scrape.js";
 import { compileLoader, missingForLoader, versionOf } from "./go.js";
@@ -24,13 +25,22 @@ export const etcd: Side = {
   missing: () =>
     versionOf("etcd", "--version") === null
       ? "etcd is not installed: apt-get install etcd-server"
-      : missingForLoader("go.etcd.io/etcd/clientv3", "golang-etcd-server-dev"),
+      : missingForEtcdLoader(),
   prepare: async () => {
     program = await compileLoader("etcd");
   },
   version: () => versionOf("etcd", "--version") ?? "",
   start: startEtcd,
 };
+
+export function missingForEtcdLoader(): string | null {
+  return missingForLoader("go.etcd.io/etcd/clientv3", "golang-etcd-server-dev");
+}
+
+/** After `etcd.prepare()`. */
+export function etcdLoader(addresses: readonly string[]): LoaderCommand {
+  return { command: program, args: [addresses.join(",")] };
+}
 
 /** Its defaults in all that bears on speed and safety. */
 async function startEtcd({ directory, nodes, signal }: StartOptions): Promise<RunningSide> {
@@ -69,7 +79,7 @@ async function startEtcd({ directory, nodes, signal }: StartOptions): Promise<Ru
   const leader = (): Promise<string> => findLeader(members);
   const all = members.map(({ client }) => client);
   const running: Omit<RunningSide, "loader"> = {
-    loaderOf: (names) => ({ command: program, args: [names.map(addressOf).join(",")] }),
+    loaderOf: (names) => etcdLoader(names.map(addressOf)),
     pids: () => servers.pids(),
     counters: async () => {
       const found = await Promise.all(all.map((address) => scrape(address, FSYNCS)));

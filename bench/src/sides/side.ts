@@ -1,7 +1,7 @@
 import type { Job } from "../loader/protocol.js";
 import type { LoaderCommand } from "../loader/process.js";
 
-export type SideName = "raftkv" | "etcd" | "nats" | "echo";
+export type SideName = "raftkv" | "etcd" | "nats" | "echo" | "before";
 
 export interface StartOptions {
   /** Empty, and there; everything that the servers write goes into it. */
