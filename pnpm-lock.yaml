@@ -94,6 +94,9 @@ importers:
       '@raftkv/client':
         specifier: workspace:*
         version: link:../packages/client
+      '@raftkv/etcd':
+        specifier: workspace:*
+        version: link:../packages/etcd
       '@raftkv/node':
         specifier: workspace:*
         version: link:../packages/node
@@ -133,6 +136,9 @@ importers:
       '@raftkv/client':
         specifier: workspace:*
         version: link:../client
+      '@raftkv/etcd':
+        specifier: workspace:*
+        version: link:../etcd
       '@raftkv/node':
         specifier: workspace:*
         version: link:../node
@@ -171,6 +177,19 @@ importers:
       '@types/ws':
         specifier: ^8.18.2
         version: 8.18.2
+
+  packages/etcd:
+    dependencies:
+      '@raftkv/node':
+        specifier: workspace:*
+        version: link:../node
+      '@raftkv/protocol':
+        specifier: workspace:*
+        version: link:../protocol
+    devDependencies:
+      '@raftkv/client':
+        specifier: workspace:*
+        version: link:../client
 
   packages/fsm:
     dependencies:
@@ -268,6 +287,9 @@ importers:
       '@raftkv/client':
         specifier: workspace:*
         version: link:../../packages/client
+      '@raftkv/etcd':
+        specifier: workspace:*
+        version: link:../../packages/etcd
       '@raftkv/fsm':
         specifier: workspace:*
         version: link:../../packages/fsm

@@ -15,7 +15,8 @@ const MAY_IMPORT = {
   fsm: ["store", "protocol"],
   client: ["protocol"],
   node: ["raft", "fsm", "store", "protocol"],
-  cli: ["node", "client"],
+  etcd: ["protocol", "node"],
+  cli: ["node", "etcd", "client"],
 };
 const OURS = /^(?:raft-ts|@raftkv\/.+)$/;
 

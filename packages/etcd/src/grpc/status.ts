@@ -1,0 +1,37 @@
+/** The status codes of gRPC. */
+export const STATUS = {
+  ok: 0,
+  canceled: 1,
+  unknown: 2,
+  invalidArgument: 3,
+  deadlineExceeded: 4,
+  notFound: 5,
+  alreadyExists: 6,
+  permissionDenied: 7,
+  resourceExhausted: 8,
+  failedPrecondition: 9,
+  aborted: 10,
+  outOfRange: 11,
+  unimplemented: 12,
+  internal: 13,
+  unavailable: 14,
+  dataLoss: 15,
+  unauthenticated: 16,
+} as const;
+
+/** How a call ends that does not succeed. */
+export interface Status {
+  readonly code: number;
+  readonly message: string;
+}
+
+/** A handler may throw this in place of calling `fail`. */
+export class StatusError extends Error implements Status {
+  override readonly name = "StatusError";
+  readonly code: number;
+
+  constructor({ code, message }: Status) {
+    super(message);
+    this.code = code;
+  }
+}

@@ -1,0 +1,5 @@
+export * from "./wire/index.js";
+export { duplexRoute, route } from "./grpc/call.js";
+export type { Call, Connection, RequestListener, Route } from "./grpc/call.js";
+export { STATUS, StatusError } from "./grpc/status.js";
+export type { Status } from "./grpc/status.js";

@@ -1,0 +1,2 @@
+/** What the tests of a program need: nodes in the test's own process. The package `raftkv` has this as `raftkv/testing`. */
+export * from "@raftkv/node/testing";

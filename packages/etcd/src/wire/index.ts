@@ -1,0 +1,14 @@
+export { decode } from "./decode.js";
+export { encode } from "./encode.js";
+export * from "./messages/auth.js";
+export * from "./messages/cluster.js";
+export * from "./messages/common.js";
+export * from "./messages/concurrency.js";
+export * from "./messages/health.js";
+export * from "./messages/kv.js";
+export * from "./messages/lease.js";
+export * from "./messages/maintenance.js";
+export * from "./messages/watch.js";
+export type { Method } from "./method.js";
+export { NO_BYTES, WireError, toId } from "./schema.js";
+export type { Encoded, Id, Init, MessageType } from "./schema.js";

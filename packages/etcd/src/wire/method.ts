@@ -1,0 +1,35 @@
+import type { MessageType } from "./schema.js";
+
+/** One request and one response; one request and many responses; many of both. */
+export type MethodKind = "unary" | "serverStream" | "duplex";
+
+export interface Method<Request = unknown, Response = unknown, Kind extends MethodKind = MethodKind> {
+  readonly kind: Kind;
+  /** As gRPC has it: `/etcdserverpb.KV/Put`. */
+  readonly path: string;
+  /** Below the gateway's `/v3/`. */
+  readonly jsonPaths: readonly string[];
+  readonly request: MessageType<Request>;
+  readonly response: MessageType<Response>;
+}
+
+function methodOf<Kind extends MethodKind>(kind: Kind) {
+  return <Request, Response>(
+    request: MessageType<Request>,
+    response: MessageType<Response>,
+    ...jsonPaths: string[]
+  ): Method<Request, Response, Kind> => ({ kind, path: "", jsonPaths, request, response });
+}
+
+export const unary = methodOf("unary");
+export const serverStream = methodOf("serverStream");
+export const duplex = methodOf("duplex");
+
+/** Gives the methods their paths. */
+export function service<Methods extends Record<string, Method>>(name: string, methods: Methods): Methods {
+  const entries = Object.entries(methods).map(([key, method]) => [
+    key,
+    { ...method, path: `/${name}/${key}` },
+  ]);
+  return Object.fromEntries(entries) as Methods;
+}
