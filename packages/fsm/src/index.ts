@@ -41,3 +41,6 @@ export { StateMachine } from "./state-machine.js";
 export type { CommittedEntry, HashPoint, StateMachineOptions } from "./state-machine.js";
 export { DEFAULT_COMMAND_LIMITS, validateCommand } from "./command/validate-command.js";
 export type { CommandLimits } from "./command/validate-command.js";
+export { ByteReader } from "./bytes/byte-reader.js";
+export { ByteWriter } from "./bytes/byte-writer.js";
+export { readResult, writeResult } from "./command/result-codec.js";
