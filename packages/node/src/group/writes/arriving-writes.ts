@@ -29,6 +29,8 @@ export class ArrivingWrites {
   #unsynced = 0;
   /** The time since which the busy disk holds writes back; null while it holds none. */
   #heldSinceMs: number | null = null;
+  /** The session of the writes that left last, if they all were batches of a pipeline; 0 otherwise. */
+  #pipelineSession = 0;
 
   constructor(lingerMsMax: number, wake: () => void, nowMs = (): number => performance.now()) {
     this.#linger = new Linger(lingerMsMax);
@@ -55,7 +57,9 @@ export class ArrivingWrites {
    */
   take(unanswered: number): readonly LogProposal[] | null {
     const nowMs = this.#nowMs();
-    const waitMs = this.#linger.waitMs(this.#waiting.length, unanswered, nowMs);
+    // A pipeline that is alone does not linger: its client has gathered all that it had, and nobody else is expected.
+    const isAlone = this.#pipelineSession !== 0 && pipelineSessionOf(this.#waiting) === this.#pipelineSession;
+    const waitMs = this.#linger.waitMs(isAlone ? 0 : this.#waiting.length, unanswered, nowMs);
     if (this.#waiting.length === 0) return null;
     const leftMs = Math.max(waitMs, this.#holdMs(nowMs));
     if (leftMs > 0) {
@@ -65,6 +69,7 @@ export class ArrivingWrites {
     const waiting = this.#waiting;
     this.#waiting = [];
     this.#heldSinceMs = null;
+    this.#pipelineSession = pipelineSessionOf(waiting);
     this.#stopTimer();
     this.#linger.leave(waiting.length, nowMs);
     const proposals = waiting.filter(({ expiresAtMs }) => expiresAtMs > nowMs);
@@ -114,4 +119,11 @@ export class ArrivingWrites {
     this.#heldSinceMs ??= nowMs;
     return this.#heldSinceMs + HOLD_MS_MAX - nowMs;
   }
+}
+
+/** Gives the one session in which each of these writes names a predecessor, or 0 if there is no such session. */
+function pipelineSessionOf(writes: readonly LogProposal[]): number {
+  const session = writes[0]?.envelope.session ?? 0;
+  for (const { envelope } of writes) if (envelope.predecessor === 0 || envelope.session !== session) return 0;
+  return session;
 }

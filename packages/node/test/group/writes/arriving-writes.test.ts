@@ -1,3 +1,4 @@
+import { NO_SESSION } from "@raftkv/fsm";
 import { expect } from "chai";
 import { ArrivingWrites } from "../../../dist/group/writes/arriving-writes.js";
 import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
@@ -13,6 +14,7 @@ describe("writes that arrive", () => {
     refused: () => (refused += 1),
     expiresAtMs: Infinity,
     bytes: 100,
+    envelope: NO_SESSION,
   } as unknown as LogProposal;
 
   function arriving(): { target: ArrivingWrites; taken: (unanswered?: number) => number | null } {
@@ -100,6 +102,27 @@ describe("writes that arrive", () => {
     target.add(write);
     expect(taken()).to.equal(2);
   });
+
+  for (const [who, before, now, expected] of [
+    ["a pipeline that is alone does not wait for company", [7], 7, 1],
+    ["a pipeline waits for those of other clients that were answered with it", [7, 8], 7, null],
+    ["a pipeline waits for another that was just answered", [7], 8, null],
+  ] as const) {
+    it(who, () => {
+      const { target, taken } = arriving();
+      const batchOf = (session: number) => ({
+        ...write,
+        envelope: { ...NO_SESSION, session, predecessor: 1 },
+      });
+      for (let i = 0; i < 8; i++) for (const session of before) target.add(batchOf(session));
+      expect(taken()).to.equal(8 * before.length);
+      nowMs += 4;
+      expect(taken()).to.equal(null);
+      target.add(batchOf(now));
+      expect(taken()).to.equal(expected);
+      target.abandon();
+    });
+  }
 
   it("a turn is asked for when the disk has held them up for long enough, whatever else happens", async () => {
     const { target, taken } = arriving();
