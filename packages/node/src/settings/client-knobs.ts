@@ -55,7 +55,13 @@ export const CLIENT_KNOBS = {
     description: "the same in bytes of their frames, for clients that have more than 256 KiB under way",
   },
   maxKeyBytes: { default: 64 * KIB, min: 1, max: 16 * MIB, unit: "bytes", description: "longest key" },
-  maxValueBytes: { default: 1 * MIB, min: 1, max: 256 * MIB, unit: "bytes", description: "longest value" },
+  maxValueBytes: {
+    default: 1_536 * KIB,
+    min: 1,
+    max: 256 * MIB,
+    unit: "bytes",
+    description: "longest value",
+  },
   maxTxnOperations: {
     default: 1_024,
     min: 1,

@@ -1,6 +1,10 @@
 import { CLIENT_KNOBS } from "./client-knobs.js";
+import { ETCD_KNOBS } from "./etcd-knobs.js";
+import { FORWARD_KNOBS } from "./forward-knobs.js";
+import { HTTP2_KNOBS } from "./http2-knobs.js";
 import { GIB, HOUR_MS, KIB, MIB } from "./knob.js";
 import type { Knob } from "./knob.js";
+import { STREAM_KNOBS } from "./stream-knobs.js";
 
 /** Every knob of a node, under the name that it has in NodeOptions. */
 export const KNOBS = {
@@ -192,6 +196,10 @@ export const KNOBS = {
   },
   maxSnapshotSaves: { default: 4, min: 1, max: 99, unit: "count", description: "snapshots saved at a time" },
   ...CLIENT_KNOBS,
+  ...STREAM_KNOBS,
+  ...ETCD_KNOBS,
+  ...HTTP2_KNOBS,
+  ...FORWARD_KNOBS,
 } as const satisfies Readonly<Record<string, Knob>>;
 
 export type KnobName = keyof typeof KNOBS;

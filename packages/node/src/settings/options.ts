@@ -41,6 +41,8 @@ export interface NodeOptions extends KnobValues, TlsOptions {
   readonly logLevel: LogLevel;
   /** Optional for programs that write their options out; `auto` where it is missing. */
   readonly logStyle?: LogStyle;
+  /** Optional likewise; `on` where it is missing. */
+  readonly etcdApi?: "on" | "off";
 }
 
 const NAME_ALLOWED =
@@ -49,6 +51,8 @@ export const MEMBERS_ALLOWED =
   `NAME=HOST:PORT,… for at most ${MEMBERS_MAX} members with each name and each address once, none of them 0.0.0.0 or [::], as in n1=127.0.0.1:7501,n2=127.0.0.1:7502; ` +
   "NAME=HOST:PORT/witness for a witness, of which there are fewer than half";
 const WITNESS_SUFFIX = "/witness";
+/** The first release's limit of a value. It holds where frames were sized for it, so that such a node still starts. */
+const RELEASED_VALUE_BYTES = 1_048_576;
 
 function parseName(text: string): string | null {
   const name = text.trim();
@@ -84,6 +88,13 @@ function parseLogStyle(text: string): LogStyle | null {
   return LOG_STYLES.find((style) => style === text.trim().toLowerCase()) ?? null;
 }
 
+/** YAML and variables spell a switch in several ways. */
+function parseOnOff(text: string): "on" | "off" | null {
+  const word = text.trim().toLowerCase();
+  if (["on", "true", "1"].includes(word)) return "on";
+  return ["off", "false", "0"].includes(word) ? "off" : null;
+}
+
 function readDataDir(settings: Settings): string {
   const given = settings.given("dataDir");
   if (given === null) throw new ConfigurationError(flagOf("dataDir"), null, "a directory");
@@ -96,7 +107,15 @@ function readKnobs(settings: Settings): KnobValues {
     const knob = KNOBS[name];
     values[name] = settings.parsed(name, knobAllowed(knob), (text) => parseKnob(knob, text)) ?? knob.default;
   }
-  return values as KnobValues;
+  const knobs = values as KnobValues;
+  if (settings.given("maxValueBytes") !== null || knobs.maxFrameBytes >= leastFrameBytes(knobs)) return knobs;
+  return { ...knobs, maxValueBytes: RELEASED_VALUE_BYTES };
+}
+
+/** A frame holds more than the key and the value: what is around them fits into a sixteenth, or 4 KiB. */
+function leastFrameBytes({ maxKeyBytes, maxValueBytes }: KnobValues): number {
+  const largestPut = maxKeyBytes + maxValueBytes;
+  return largestPut + Math.max(4096, largestPut >> 4);
 }
 
 /** What the knobs must be to each other; each alone is within its range already. */
@@ -113,8 +132,7 @@ function checkKnobs(settings: Settings, knobs: KnobValues): void {
   );
   const largestPut = knobs.maxKeyBytes + knobs.maxValueBytes;
   demand(
-    // A frame holds more than the key and the value: what is around them fits into a sixteenth, or 4 KiB.
-    knobs.maxFrameBytes >= largestPut + Math.max(4096, largestPut >> 4),
+    knobs.maxFrameBytes >= leastFrameBytes(knobs),
     "maxFrameBytes",
     `larger than --max-key-bytes plus --max-value-bytes (${largestPut}) by a sixteenth and 4096 at least`,
   );
@@ -256,6 +274,7 @@ export function readNodeOptions(settings: Settings): NodeOptions {
     insecure,
     logLevel,
     logStyle: settings.parsed("logStyle", LOG_STYLES.join(", "), parseLogStyle) ?? "auto",
+    etcdApi: settings.parsed("etcdApi", "on or off", parseOnOff) ?? "on",
     ...knobs,
   };
 }

@@ -51,6 +51,7 @@ export const SETTINGS = {
   peerCertFile: text("members talk over TLS, and this is the certificate that the node shows them (PEM)"),
   peerKeyFile: text("its private key (PEM)"),
   peerTrustedCaFile: text("the CA of all members' certificates (PEM)"),
+  etcdApi: text("on or off: whether the client address also serves etcd's v3 API", { fallback: "on" }),
   fsmSyncMode: text("sync or nosync: whether each write of the store is synced; the log always is", {
     fallback: "nosync",
   }),

@@ -23,7 +23,7 @@ function names(option: string): string[] {
 
 describe("docs/reference/settings.md", () => {
   const text = readFileSync(new URL("../../../../docs/reference/settings.md", import.meta.url), "utf8");
-  const rows = text.split("\n").filter((line) => /^\| `--\S+` \| `[A-Z_]+` \| /.test(line));
+  const rows = text.split("\n").filter((line) => /^\| `--\S+` \| `[A-Z_0-9]+` \| /.test(line));
 
   for (const [name, knob] of Object.entries(KNOBS) as [string, Knob][]) {
     it(`tells names, default and range of ${flagOf(name)} as they are (C7)`, () => {

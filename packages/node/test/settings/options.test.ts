@@ -57,7 +57,7 @@ describe("node options", () => {
     expect(options).to.include({
       appendInflightBytes: 128 * 1024 * 1024,
       maxKeyBytes: 65_536,
-      maxValueBytes: 1_048_576,
+      maxValueBytes: 1_572_864,
     });
     expect(options.advertiseClient).to.deep.equal(options.listenClient);
     expect(options.advertisePeer).to.deep.equal({ host: "127.0.0.1", port: 7501 });
@@ -66,6 +66,19 @@ describe("node options", () => {
       ["n2", 7502],
       ["n3", 7503],
     ]);
+  });
+
+  it("keep the released limit of a value where frames were sized for it", () => {
+    expect(parse({ maxFrameBytes: "1200KiB" }).maxValueBytes).to.equal(1_048_576);
+    expect(failureOf({ maxFrameBytes: "1200KiB", maxValueBytes: "1536KiB" }).setting).to.equal(
+      "--max-frame-bytes",
+    );
+  });
+
+  it("switch etcd's API off in any spelling, and refuse what is none", () => {
+    expect(parse().etcdApi).to.equal("on");
+    for (const etcdApi of ["off", " OFF", false, "0"]) expect(parse({ etcdApi }).etcdApi).to.equal("off");
+    expect(failureOf({ etcdApi: "of" }).allowed).to.equal("on or off");
   });
 
   it("make the data directory absolute, since the process may change its own", () => {
