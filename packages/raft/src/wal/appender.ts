@@ -6,7 +6,7 @@ import type { LogClock } from "./clock.js";
 import type { WalEventHandler } from "./events.js";
 import { writeFully } from "./file-system.js";
 import type { Completion, FileSystem } from "./file-system.js";
-import { SEGMENT_HEADER_BYTES } from "./segment.js";
+import { SEGMENT_HEADER_BYTES, endMark } from "./segment.js";
 import type { OpenSegment } from "./segment.js";
 import { SegmentPreparer } from "./segment-preparer.js";
 import { CONTROL_RECORDS, WrittenGroup } from "./written-group.js";
@@ -31,6 +31,8 @@ export interface SegmentUse {
   bytes: number;
   /** Another batch stands behind its first one, here or in the next segment: damage in that is not taken for a torn tail any more (W3). */
   isFollowed: boolean;
+  /** Its file has the size of a new segment, so it can become one (W13). An opening cuts the files that it finds. */
+  readonly isRecyclable: boolean;
 }
 
 export interface AppenderOptions {
@@ -77,6 +79,11 @@ export class WalAppender {
     this.#nextBatch = options.nextBatch;
     this.#lastSeq = options.lastSeq;
     this.#preparer = new SegmentPreparer(options);
+  }
+
+  /** See `SegmentPreparer`. */
+  get spares(): string[] {
+    return this.#preparer.spares;
   }
 
   /** Batches written since opening, sealing ones included. */
@@ -156,6 +163,7 @@ export class WalAppender {
       seed: segment.seed,
       bytes: SEGMENT_HEADER_BYTES,
       isFollowed: false,
+      isRecyclable: segment.bytes === this.#options.segmentBytes,
     };
     this.#segment = segment;
     this.#use = use;
@@ -180,6 +188,8 @@ export class WalAppender {
       lastSeq,
       seed: segment.seed,
     });
+    const end = offset + batchBytes(parts);
+    if (segment.isRecycled && end < segment.bytes) buffers.push(endMark(end, segment.bytes));
     const { clock, onSynced } = this.#options;
     const startMs = clock.now();
     writeFully(segment.file, buffers, offset, (writeError) => {
@@ -195,7 +205,7 @@ export class WalAppender {
           this.#lastSeq = lastSeq;
           this.#batches += 1;
           this.#syncs += 1;
-          use.bytes = offset + batchBytes(parts);
+          use.bytes = end;
           // The batch before this one may be in the segment before, which holds no other where batches are as large as segments.
           const followed = this.segments.at(offset > SEGMENT_HEADER_BYTES ? -1 : -2);
           if (followed !== undefined) followed.isFollowed = true;

@@ -2,7 +2,7 @@ import type { GroupId } from "../core/types.js";
 import type { SegmentUse } from "./appender.js";
 import type { WalEventHandler } from "./events.js";
 import type { FileSystem } from "./file-system.js";
-import { patiently } from "./segment.js";
+import { patiently, temporaryPath } from "./segment.js";
 import type { WrittenGroup } from "./written-group.js";
 
 export interface CompactionOptions {
@@ -10,6 +10,8 @@ export interface CompactionOptions {
   readonly dir: string;
   /** By number. What is deleted here is taken out; the appender adds to it. */
   readonly segments: SegmentUse[];
+  /** The files that wait to be recycled. The appender takes from it. */
+  readonly spares: string[];
   readonly groups: ReadonlyMap<GroupId, WrittenGroup>;
   readonly onEvent: WalEventHandler;
 }
@@ -56,9 +58,10 @@ export class Compaction {
   /**
    * Deletes what is older than the pin, oldest first, and each name's end is durable before the next goes: so a crash
    * leaves the newer ones without a gap between them. Stops early once `stopped` says so. One call runs at a time.
+   * Up to `sparesMax` files stay under a temporary name, to be recycled (W13).
    */
-  run(stopped: () => boolean): Promise<DeletedSegments> {
-    const run = this.#running.then(() => this.#delete(stopped));
+  run(stopped: () => boolean, sparesMax: number): Promise<DeletedSegments> {
+    const run = this.#running.then(() => this.#delete(stopped, sparesMax));
     this.#running = run.catch(() => undefined);
     return run;
   }
@@ -68,15 +71,20 @@ export class Compaction {
     await this.#running;
   }
 
-  async #delete(stopped: () => boolean): Promise<DeletedSegments> {
-    const { dir, fileSystem, onEvent, segments } = this.#options;
+  async #delete(stopped: () => boolean, sparesMax: number): Promise<DeletedSegments> {
+    const { dir, fileSystem, onEvent, segments, spares } = this.#options;
+    for (const spare of spares.splice(sparesMax)) await fileSystem.unlink(spare);
     let count = 0;
     let bytes = 0;
     for (let oldest = segments[0]; oldest !== undefined && !stopped(); [oldest] = segments) {
       if (oldest.number >= this.pin().segment) break;
+      const spare = oldest.isRecyclable && spares.length < sparesMax ? temporaryPath(oldest.path) : null;
+      if (spare !== null) await fileSystem.link(oldest.path, spare);
       await fileSystem.unlink(oldest.path);
       await patiently(() => fileSystem.syncDirectory(dir));
       segments.shift();
+      // No crash can bring the old name back now, so the file may get other contents.
+      if (spare !== null) spares.push(spare);
       count += 1;
       bytes += oldest.bytes;
       onEvent({ kind: "segment-deleted", file: oldest.path, number: oldest.number, bytes: oldest.bytes });

@@ -27,6 +27,10 @@ export interface LogFile {
   truncate(bytes: number): Promise<void>;
   size(): Promise<number>;
   close(): Promise<void>;
+  /** Keeps the writer from recycling this file until it is closed (W13). Only a file system that others read needs it. */
+  hold?(): void;
+  /** Whether a reader holds the file. It must be open for writing. */
+  isHeld?(): boolean;
 }
 
 /** Held until released, or until the process is gone, however it goes (W6). */

@@ -12,6 +12,7 @@ import {
 import { link, mkdir, open, readdir, unlink } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { promisify } from "node:util";
+import { tryLock } from "fs-native-extensions";
 import { lockDirectory } from "./directory-lock.js";
 import { bytesOf } from "./file-system.js";
 import type { Completion, DirectoryLock, FileAccess, FileSystem, LogFile } from "./file-system.js";
@@ -114,6 +115,19 @@ class NodeFile implements LogFile {
 
   close(): Promise<void> {
     return closeFile(this.#fd);
+  }
+
+  hold(): void {
+    try {
+      // It is refused only while the writer recycles the file, whose name is gone by then.
+      tryLock(this.#fd, { shared: true });
+    } catch {
+      // A file system without locks has no writer (W6).
+    }
+  }
+
+  isHeld(): boolean {
+    return !tryLock(this.#fd);
   }
 }
 

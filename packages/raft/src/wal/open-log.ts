@@ -60,5 +60,6 @@ function segmentUse(segment: FoundSegment): SegmentUse {
     seed: segment.seed,
     bytes: segment.end,
     isFollowed: true,
+    isRecyclable: false,
   };
 }

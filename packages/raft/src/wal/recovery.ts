@@ -99,7 +99,7 @@ export interface ReadBatch extends Omit<Extract<CursorStep, { kind: "batch" }>, 
 export class RecoveryRun {
   readonly #segments: FoundSegment[] = [];
   readonly #groups = new Map<GroupId, RecoveredLog>();
-  /** Segments since the last whole batch whose unwritten part is not all zeros. */
+  /** Segments since the last whole batch in which a write has left something behind the end. */
   readonly #stops: Stop[] = [];
   #lastBatch: LastBatch | null = null;
   #lastBatchNumber = 0;

@@ -106,20 +106,22 @@ export class SegmentCursor {
   }
 
   /**
-   * What stands from `offset` to the end of the file: whether any of it is not zero, and where the first whole batch
+   * What stands from `offset` to the end of the file: whether a write has left anything there, and where the first whole batch
    * begins, if there is one. A batch can stand at every aligned place, since a damaged length leads nowhere (W3).
    */
   async survey(from: number): Promise<{ readonly written: boolean; readonly batchAt: number | null }> {
-    let written = false;
+    const { isRecycled } = this.#segment;
+    // What stands behind an end mark may be the file's old contents (W13).
+    let written = isRecycled && (await this.#batchAt(from)).kind !== "end";
     const magic = Buffer.alloc(4);
     magic.writeUInt32LE(BATCH_MAGIC);
     for (let offset = from; offset < this.#window.fileBytes; offset += CHUNK_BYTES) {
       let chunk = await this.#window.read(offset, CHUNK_BYTES);
       if (chunk.equals(ZEROS.subarray(0, chunk.length))) continue;
-      written = true;
+      if (!isRecycled) written = true;
       for (let at = chunk.indexOf(magic); at >= 0; at = chunk.indexOf(magic, at + 1)) {
         if ((offset + at) % BATCH_ALIGNMENT_BYTES !== 0) continue;
-        if ((await this.#batchAt(offset + at)).kind === "batch") return { written, batchAt: offset + at };
+        if ((await this.#batchAt(offset + at)).kind === "batch") return { written: true, batchAt: offset + at };
         // What stood there may have led the window on.
         chunk = await this.#window.read(offset, CHUNK_BYTES);
       }

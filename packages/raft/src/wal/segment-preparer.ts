@@ -1,6 +1,6 @@
 import type { FileSystem } from "./file-system.js";
-import { createSegment, growSegment, isOutOfFiles, isOutOfSpace } from "./segment.js";
-import type { OpenSegment } from "./segment.js";
+import { createSegment, growSegment, isOutOfFiles, isOutOfSpace, recycleSegment } from "./segment.js";
+import type { OpenSegment, SegmentPlan } from "./segment.js";
 
 export interface PreparerOptions {
   readonly fileSystem: FileSystem;
@@ -15,6 +15,8 @@ type Prepared = { readonly segment: OpenSegment } | { readonly error: unknown };
 
 /** Makes the next segment in the background, so that the writer finds it ready when the present one is full (W4). */
 export class SegmentPreparer {
+  /** The paths of compacted segments that wait to be recycled (W13). Compaction adds to it, and may take from it. */
+  readonly spares: string[] = [];
   readonly #options: PreparerOptions;
   #nextNumber: number;
   /** Never rejects: a failure is told to whoever takes the segment. */
@@ -46,19 +48,27 @@ export class SegmentPreparer {
   }
 
   #make(): Promise<Prepared> {
-    const { fileSystem, dir, epoch, segmentBytes } = this.#options;
+    const { epoch, segmentBytes } = this.#options;
     const number = this.#nextNumber;
     this.#nextNumber += 1;
-    return createSegment(fileSystem, dir, { number, epoch, bytes: segmentBytes }).then(
+    return this.#recycleOrCreate({ number, epoch, bytes: segmentBytes }).then(
       (segment) => ({ segment }),
       (error: unknown) => ({ error }),
     );
   }
 
-  /** Ends what is under way; a segment that nobody took is removed, or left as it is after a failure (W1). */
+  async #recycleOrCreate(plan: SegmentPlan): Promise<OpenSegment> {
+    const { fileSystem, dir } = this.#options;
+    const spare = this.spares.pop();
+    const recycled = spare === undefined ? null : await recycleSegment(fileSystem, dir, spare, plan);
+    return recycled ?? createSegment(fileSystem, dir, plan);
+  }
+
+  /** Ends what is under way. Spares and a segment that nobody took are removed, or left as they are after a failure (W1). */
   async close(options: { readonly remove: boolean }): Promise<void> {
     const prepared = await this.#prepared;
     this.#prepared = null;
+    if (options.remove) for (const spare of this.spares.splice(0)) await this.#options.fileSystem.unlink(spare);
     if (prepared === null || "error" in prepared) return;
     await prepared.segment.file.close();
     if (options.remove) await this.#options.fileSystem.unlink(prepared.segment.path);

@@ -12,7 +12,7 @@ const TAIL_SEGMENTS = 2;
 /**
  * The log of a directory as it stands at one moment, for reading beside a writer that goes on: files that compaction
  * deletes meanwhile can still be read, and what is written after the moment is not seen. Without a writer it is all that
- * is there. Nothing is locked and nothing is written.
+ * is there. Nothing is written, and the writer never waits.
  */
 export class StableView {
   readonly #fileSystem: FileSystem;
@@ -63,7 +63,7 @@ export class StableView {
     for (const { file } of files) await file.close();
   }
 
-  /** False when compaction deleted a segment between listing and opening: the list was too old. */
+  /** False when compaction deleted a segment before it was open and held: the list was too old. */
   async #openAll(): Promise<boolean> {
     const numbers = (await this.#fileSystem.list(this.#dir))
       .map(segmentNumber)
@@ -73,11 +73,14 @@ export class StableView {
       try {
         const file = await this.#fileSystem.open(path, "read");
         this.#files.set(path, { file, bytes: 0 });
+        file.hold?.();
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code === "ENOENT") return false;
         throw error;
       }
     }
+    const names = new Set(await this.#fileSystem.list(this.#dir));
+    if (!numbers.every((number) => names.has(segmentName(number)))) return false;
     for (const opened of this.#files.values()) opened.bytes = await opened.file.size();
     return true;
   }

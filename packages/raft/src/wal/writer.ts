@@ -88,6 +88,7 @@ export class LogWriter {
       fileSystem: options.fileSystem,
       dir: options.dir,
       segments: log.appender.segments,
+      spares: log.appender.spares,
       groups: log.appender.groups,
       onEvent: options.onEvent,
     });
@@ -217,17 +218,18 @@ export class LogWriter {
    * Lets go of everything up to `base.index` (§5.1): makes the base durable, then deletes the segments that no group needs
    * any more, oldest first (W5). Reads at and below the base fail from the call on. The entries above stay; where nothing
    * is to be deleted the base moves all the same. With a base that stands already it goes on where a crash ended it.
+   * Up to `sparesMax` of the files stay, to be recycled as later segments, and spares beyond that number are deleted (W13).
    * @throws {InvariantViolation} `base` is not in the group's log, or goes back; nothing was queued.
    * Closing ends it between two segments.
    * @throws {WalPoisonedError} also when a deletion fails (W1). @throws {WalClosedError}
    */
-  async compact(group: GroupId, base: LogBase): Promise<DeletedSegments> {
+  async compact(group: GroupId, base: LogBase, { sparesMax = 0 }: { readonly sparesMax?: number } = {}): Promise<DeletedSegments> {
     this.#checkOpen();
     const tail = this.#tails.get(group);
     invariant(tail?.holds(base) === true, `the log of group ${group} is compacted inside itself`);
     await this.#durable(this.append({ group, hardState: null, base, entries: [] }));
     try {
-      return await this.#compaction.run(() => this.#ended !== null || this.#closing !== null);
+      return await this.#compaction.run(() => this.#ended !== null || this.#closing !== null, sparesMax);
     } catch (error) {
       throw this.#poison(error as Error);
     }
@@ -251,6 +253,11 @@ export class LogWriter {
       (mark) => (behind.get(mark.segment) ?? Infinity) - mark.offset,
     );
     return first ?? logIndex((written?.lastIndex ?? 0) + 1);
+  }
+
+  /** How many files wait to be recycled. Each takes the room of a segment. */
+  get spareSegments(): number {
+    return this.#appender.spares.length;
   }
 
   stats(): WalStats {

@@ -316,12 +316,12 @@ describe("segments", () => {
     await (await openLog({ fileSystem: disk.mount() })).close();
     const path = disk.files()[0] ?? "";
     const bytes = disk.contents(path);
-    bytes.writeUInt32LE(2, 12);
+    bytes.writeUInt32LE(3, 12);
     bytes.writeUInt32LE(crc32(bytes.subarray(12, 512)), 8);
     disk.put(path, bytes);
     const error = await failure(openLog({ fileSystem: disk.mount() }));
     expect(error).to.be.instanceOf(WalFormatError);
-    expect(error.message).to.match(/format 2.*reads 1/);
+    expect(error.message).to.match(/format 3.*reads 2/);
   });
 
   it("that end with what a later version wrote are refused: whole and unknown is no torn tail (W3)", async () => {

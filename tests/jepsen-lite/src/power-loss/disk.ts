@@ -43,7 +43,7 @@ export class PowerLossDisk {
     mkdirSync(this.directory, { recursive: true });
   }
 
-  /** Where files that were removed keep a second name, if `env` was asked for that. */
+  /** Where copies of the removed files are, if `env` was asked for that. */
   get aside(): string {
     return join(this.#shadow, "aside");
   }

@@ -1,8 +1,9 @@
 import { logMutant, nodeMutant } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
+import { RECYCLING_MUTANTS } from "./recycling.js";
 
 /**
- * The log: W1 to W12, the acknowledgement that is gated on it (C8), and its part of R15. All run over the real log, unless
+ * The log: W1 to W13, the acknowledgement that is gated on it (C8), and its part of R15. All run over the real log, unless
  * a test is named.
  */
 export const LOG_MUTANTS: readonly Mutant[] = [
@@ -399,4 +400,5 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     "a read that is under way gives what was replaced meanwhile, from the second change of leader on",
     ["wal/versions.test.js"],
   ),
+  ...RECYCLING_MUTANTS,
 ];

@@ -137,6 +137,12 @@ void keep_aside(struct place *place) {
   char path[NAME_MAX + 16];
   snprintf(path, sizeof path, "aside/%s", place->name);
   RAW(SYS_unlinkat, shadow_fd, (long)path, 0);
-  if (RAW(SYS_linkat, place->directory, (long)place->name, shadow_fd, (long)path, 0) != 0)
-    refuse("a removal of what cannot be put aside", place->name);
+  // A copy, since a file that has another name may be written again, as a recycled segment of the log is.
+  long from = RAW(SYS_openat, place->directory, (long)place->name, O_RDONLY | O_CLOEXEC);
+  long to = RAW(SYS_openat, shadow_fd, (long)path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  long copied = from < 0 || to < 0 ? -1 : 1;
+  while (copied > 0) copied = RAW(SYS_sendfile, to, from, 0, INT_MAX);
+  if (copied < 0) refuse("a removal of what cannot be put aside", place->name);
+  RAW(SYS_close, from);
+  RAW(SYS_close, to);
 }

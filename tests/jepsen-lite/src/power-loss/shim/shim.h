@@ -5,7 +5,7 @@
  *
  *   POWER_LOSS_DIR     the directory that is watched; it is there, and what it holds at the start counts as synced
  *   POWER_LOSS_SHADOW  where the journals are kept: outside of it, on the same file system
- *   POWER_LOSS_ASIDE   optional: files that are removed and whose names end so get a second name in <shadow>/aside
+ *   POWER_LOSS_ASIDE   optional: files that are removed and whose names end so are copied to <shadow>/aside
  *
  * In the shadow, all by inode numbers, so that nothing needs to know where a thing is now:
  *

@@ -8,6 +8,7 @@ import type { Nemesis, Scene } from "./nemesis.js";
 const DAMAGED_EXIT = 76;
 /** Of a segment of the log (docs/reference/wal-format.md). */
 const HEADER_BYTES = 512;
+const BATCH_HEADER_BYTES = 48;
 
 interface Damage {
   readonly file: string;
@@ -75,20 +76,26 @@ function damageLog(directory: string, random: Random): Damage | null {
     .filter((name) => name.endsWith(".wal"))
     .sort()
     // The next one is prepared before it is needed.
-    .filter((name) =>
-      readFileSync(join(directory, name)).some((byte, at) => at >= HEADER_BYTES && byte !== 0),
-    )
+    .filter((name) => endOfBatches(readFileSync(join(directory, name))) > HEADER_BYTES)
     .slice(0, -1);
   if (segments.length === 0) return null;
   const file = join(directory, random.pick(segments));
   const bytes = readFileSync(file);
-  const written = bytes.reduce((last, byte, at) => (byte === 0 ? last : at), 0);
+  const written = bytes.subarray(0, endOfBatches(bytes)).reduce((last, byte, at) => (byte === 0 ? last : at), 0);
   // Zeros may lie between the records.
   let offset = random.below(written + 1);
   while (bytes[offset] === 0) offset += 1;
   const damage = { file, offset, byte: bytes[offset] as number };
   set({ ...damage, byte: damage.byte ^ (1 << random.below(8)) });
   return damage;
+}
+
+/** A recycled segment has old bytes behind its batches, which nobody reads (W13). */
+function endOfBatches(segment: Buffer): number {
+  let at = HEADER_BYTES;
+  while (at + BATCH_HEADER_BYTES <= segment.length && segment.toString("latin1", at, at + 4) === "RWAB")
+    at += Math.max(BATCH_HEADER_BYTES, segment.readUInt32LE(at + 8));
+  return at;
 }
 
 function set({ byte, file, offset }: Damage): void {

@@ -1,0 +1,207 @@
+import { mkdtemp, readdir, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { inspectLog, WalCorruptError } from "raft-ts";
+import type { Frame, LogWriter } from "raft-ts";
+import { LOSE_ALL, SECTOR_BYTES, SimulatedDisk } from "./simulated-disk.js";
+import {
+  base,
+  batch,
+  commit,
+  DIR,
+  entry,
+  failure,
+  GROUP,
+  hardState,
+  openLog,
+  random,
+  readAll,
+  settle,
+  until,
+} from "./support.js";
+
+const SEGMENT_BYTES = 8192;
+const BODY_BYTES = 300;
+const SPARES = { sparesMax: 4 };
+const FORMAT_AT = 12;
+
+const nth = (index: number): Frame => entry(index, 1, BODY_BYTES);
+const lastIndex = (log: LogWriter): number => (log.stats().groups[0]?.nextIndex ?? 1) - 1;
+const segments = (disk: SimulatedDisk): string[] => disk.files().filter((path) => path.endsWith(".wal"));
+const spares = (disk: SimulatedDisk): string[] => disk.files().filter((path) => path.endsWith(".tmp"));
+const isRecycled = (disk: SimulatedDisk, path: string): boolean =>
+  disk.contents(path).readUInt32LE(FORMAT_AT) === 2;
+
+async function append(log: LogWriter, count: number): Promise<void> {
+  for (let left = count; left > 0; left -= 1) await commit(log, batch([nth(lastIndex(log) + 1)]));
+}
+
+async function begun(disk: SimulatedDisk): Promise<LogWriter> {
+  const log = await openLog({ fileSystem: disk.mount(), segmentBytes: SEGMENT_BYTES });
+  await commit(log, batch([], { base: base(0, 0), hardState: hardState(1, "b") }));
+  return log;
+}
+
+/** A log whose last batch stands in a recycled segment, before batches of the same size from the file's former life. */
+async function recycling(): Promise<{ disk: SimulatedDisk; log: LogWriter; path: string }> {
+  const disk = new SimulatedDisk();
+  const log = await begun(disk);
+  await append(log, 100);
+  await log.compact(GROUP, base(95, 1), SPARES);
+  for (;;) {
+    await append(log, 1);
+    const path = disk.operations.findLast((one) => one.startsWith("datasync"))?.split(" ")[1] ?? "";
+    if (isRecycled(disk, path)) return { disk, log, path };
+  }
+}
+
+/** Opens what the disk holds, checks every entry, and returns the last index. */
+async function recovered(disk: SimulatedDisk): Promise<number> {
+  const log = await openLog({ fileSystem: disk.mount(), segmentBytes: SEGMENT_BYTES });
+  for (const frame of await readAll(log))
+    if (!frame.bytes.equals(nth(frame.index).bytes)) throw new Error(`entry ${frame.index} differs`);
+  const last = lastIndex(log);
+  disk.killProcess();
+  return last;
+}
+
+/** Where the batch begins that holds an entry. */
+async function batchOf(disk: SimulatedDisk, index: number): Promise<number> {
+  let offset = 0;
+  await inspectLog({
+    dir: DIR,
+    fileSystem: disk.intrude(),
+    onRecords: (records) => {
+      offset = records.find((one) => one.type === "command" && one.index === index)?.offset ?? offset;
+    },
+  });
+  return offset - 48 - 16;
+}
+
+describe("recycled segments (W13)", () => {
+  it("a log that is compacted as it grows fills no new file, and reads back whole", async () => {
+    const { disk, log } = await recycling();
+    const files = new Set(disk.files().map((path) => disk.inode(path)));
+    for (let round = 0; round < 5; round += 1) {
+      await append(log, 30);
+      await log.compact(GROUP, base(lastIndex(log) - 5, 1), SPARES);
+    }
+    await settle();
+    expect(disk.files().filter((path) => !files.has(disk.inode(path)))).to.deep.equal([]);
+    const { tornTail } = await inspectLog({ dir: DIR, fileSystem: disk.intrude() });
+    expect(tornTail).to.equal(null);
+    const last = lastIndex(log);
+    disk.powerLoss(LOSE_ALL);
+    expect(await recovered(disk)).to.equal(last);
+  });
+
+  it("spares are bounded, and go when none are wanted, at closing, and at the opening after a crash", async () => {
+    const disk = new SimulatedDisk();
+    const log = await begun(disk);
+    await append(log, 200);
+    await settle();
+    await log.compact(GROUP, base(100, 1), { sparesMax: 2 });
+    expect([spares(disk).length, log.spareSegments]).to.deep.equal([2, 2]);
+    const crashed = disk.clone();
+    crashed.powerLoss(LOSE_ALL);
+    await recovered(crashed);
+    expect(spares(crashed)).to.deep.equal([]);
+    await log.compact(GROUP, base(100, 1));
+    expect(spares(disk)).to.deep.equal([]);
+    await log.compact(GROUP, base(200, 1), SPARES);
+    expect(spares(disk)).to.have.length(4);
+    await log.close();
+    expect(spares(disk)).to.deep.equal([]);
+  });
+
+  it("a segment that an opening has cut short is not recycled", async () => {
+    const disk = new SimulatedDisk();
+    const first = await begun(disk);
+    await append(first, 3);
+    await first.close();
+    const log = await openLog({ fileSystem: disk.mount(), segmentBytes: SEGMENT_BYTES });
+    await append(log, 1);
+    expect(await log.compact(GROUP, base(4, 1), SPARES)).to.include({ segments: 1 });
+    expect(spares(disk)).to.deep.equal([]);
+  });
+
+  it("with any subset of the sectors of the last batch and its end mark, that batch is whole or gone", async () => {
+    const { disk, log } = await recycling();
+    const pick = random(1);
+    // One batch after the other, through the segment's pages and into the next segment.
+    for (let step = 0; step < 24; step += 1) {
+      await settle();
+      const acknowledged = lastIndex(log);
+      disk.holdSyncs = true;
+      const written = commit(log, batch([nth(acknowledged + 1)]));
+      await until(() => disk.heldSyncs === 1, "the batch is being synced");
+      for (let trial = 0; trial < 12; trial += 1) {
+        const after = disk.clone();
+        after.powerLoss({ ...LOSE_ALL, sector: () => pick(1024) < 600 });
+        expect(await recovered(after), `step ${step}`).to.be.oneOf([acknowledged, acknowledged + 1]);
+      }
+      disk.releaseSyncs();
+      await written;
+    }
+  });
+
+  it("a power loss at any step of compacting and recycling keeps all that was acknowledged", async () => {
+    const disk = new SimulatedDisk();
+    const log = await begun(disk);
+    await append(log, 60);
+    const pick = random(2);
+    const coin = (): boolean => pick(1024) < 512;
+    const crashes: [SimulatedDisk, number][] = [];
+    let acknowledged = 60;
+    disk.fault = () => {
+      const after = disk.clone();
+      after.powerLoss({ sector: coin, size: coin, name: coin });
+      crashes.push([after, acknowledged]);
+      return null;
+    };
+    await log.compact(GROUP, base(55, 1), SPARES);
+    for (; acknowledged < 110; acknowledged += 1) await append(log, 1);
+    expect(segments(disk).filter((path) => isRecycled(disk, path))).to.have.length(2);
+    for (const [after, least] of crashes) expect(await recovered(after)).to.be.at.least(least);
+  });
+
+  it("zeros in place of a batch that another follows are damage, and no end mark (W3)", async () => {
+    const { disk, log, path } = await recycling();
+    await append(log, 3);
+    disk.overwrite(path, await batchOf(disk, lastIndex(log) - 2), Buffer.alloc(SECTOR_BYTES));
+    disk.killProcess();
+    const inspected = await failure(inspectLog({ dir: DIR, fileSystem: disk.intrude() }));
+    expect(inspected).to.be.instanceOf(WalCorruptError);
+    expect(await failure(recovered(disk))).to.be.instanceOf(WalCorruptError);
+  });
+
+  it("a torn batch is reported as one", async () => {
+    const { disk, log, path } = await recycling();
+    await append(log, 1);
+    const offset = await batchOf(disk, lastIndex(log));
+    disk.flip(path, offset + 200, 1);
+    const { tornTail } = await inspectLog({ dir: DIR, fileSystem: disk.intrude() });
+    expect(tornTail).to.include({ file: path, offset });
+  });
+
+  it("a file that an inspection still reads is not recycled under it", async () => {
+    const dir = await mkdtemp(join(tmpdir(), "raftkv-recycling-"));
+    const log = await openLog({ dir, segmentBytes: SEGMENT_BYTES });
+    try {
+      await commit(log, batch([], { base: base(0, 0), hardState: hardState(1, "b") }));
+      await append(log, 60);
+      const overtake = async (): Promise<void> => {
+        await log.compact(GROUP, base(60, 1), SPARES);
+        expect((await readdir(dir)).filter((name) => name.endsWith(".tmp"))).to.have.length.above(1);
+        await append(log, 80);
+      };
+      let overtaken: Promise<void> | null = null;
+      const { entries } = await inspectLog({ dir, onRecords: () => (overtaken ??= overtake()) });
+      expect(entries).to.equal(60);
+    } finally {
+      await log.close();
+      await rm(dir, { recursive: true, force: true });
+    }
+  }).timeout(60_000);
+});
