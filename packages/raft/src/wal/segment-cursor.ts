@@ -121,7 +121,8 @@ export class SegmentCursor {
       if (!isRecycled) written = true;
       for (let at = chunk.indexOf(magic); at >= 0; at = chunk.indexOf(magic, at + 1)) {
         if ((offset + at) % BATCH_ALIGNMENT_BYTES !== 0) continue;
-        if ((await this.#batchAt(offset + at)).kind === "batch") return { written: true, batchAt: offset + at };
+        if ((await this.#batchAt(offset + at)).kind === "batch")
+          return { written: true, batchAt: offset + at };
         // What stood there may have led the window on.
         chunk = await this.#window.read(offset, CHUNK_BYTES);
       }

@@ -68,7 +68,8 @@ export class SegmentPreparer {
   async close(options: { readonly remove: boolean }): Promise<void> {
     const prepared = await this.#prepared;
     this.#prepared = null;
-    if (options.remove) for (const spare of this.spares.splice(0)) await this.#options.fileSystem.unlink(spare);
+    if (options.remove)
+      for (const spare of this.spares.splice(0)) await this.#options.fileSystem.unlink(spare);
     if (prepared === null || "error" in prepared) return;
     await prepared.segment.file.close();
     if (options.remove) await this.#options.fileSystem.unlink(prepared.segment.path);

@@ -223,7 +223,11 @@ export class LogWriter {
    * Closing ends it between two segments.
    * @throws {WalPoisonedError} also when a deletion fails (W1). @throws {WalClosedError}
    */
-  async compact(group: GroupId, base: LogBase, { sparesMax = 0 }: { readonly sparesMax?: number } = {}): Promise<DeletedSegments> {
+  async compact(
+    group: GroupId,
+    base: LogBase,
+    { sparesMax = 0 }: { readonly sparesMax?: number } = {},
+  ): Promise<DeletedSegments> {
     this.#checkOpen();
     const tail = this.#tails.get(group);
     invariant(tail?.holds(base) === true, `the log of group ${group} is compacted inside itself`);

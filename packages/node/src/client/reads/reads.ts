@@ -16,7 +16,7 @@ import type {
   TxnRequest,
   WireReply,
 } from "@raftkv/protocol";
-import { StoreClosedError, StoreFailedError } from "@raftkv/store";
+import { StoreClosedError, StoreCorruptError, StoreFailedError } from "@raftkv/store";
 import { performance } from "@raftkv/protocol/timers";
 import type { RequestRefusal } from "../../group/writes/log-proposal.js";
 import { LASTING_LEAVE } from "../../group/pending-reads.js";
@@ -294,8 +294,12 @@ export class Reads {
   #failed(request: ReadOperation, error: unknown, requester: Requester, leave: ReadLeave): void {
     const refusal = revisionRefusal(error);
     if (refusal !== null) this.#refuse(request, requester, leave, refusal);
-    // A snapshot took the store's place while it was read, or the node ends.
-    else if (error instanceof StoreClosedError || error instanceof StoreFailedError) {
+    // A snapshot took the store's place while it was read, or the store is damaged, or the node ends.
+    else if (
+      error instanceof StoreClosedError ||
+      error instanceof StoreCorruptError ||
+      error instanceof StoreFailedError
+    ) {
       requester.refused(request.requestId, this.#refusal());
     } else throw error;
   }

@@ -25,7 +25,10 @@ export const RECYCLING_MUTANTS: readonly Mutant[] = [
     "W13",
     "no search behind an end mark",
     "segment-cursor.ts",
-    ["    const magic = Buffer.alloc(4);\n", "    if (isRecycled && !written) return { written, batchAt: null };\n    const magic = Buffer.alloc(4);\n"],
+    [
+      "    const magic = Buffer.alloc(4);\n",
+      "    if (isRecycled && !written) return { written, batchAt: null };\n    const magic = Buffer.alloc(4);\n",
+    ],
     "a zeroed sector in a recycled segment cuts off all that follows, acknowledged or not",
     TESTS,
   ),

@@ -81,7 +81,9 @@ function damageLog(directory: string, random: Random): Damage | null {
   if (segments.length === 0) return null;
   const file = join(directory, random.pick(segments));
   const bytes = readFileSync(file);
-  const written = bytes.subarray(0, endOfBatches(bytes)).reduce((last, byte, at) => (byte === 0 ? last : at), 0);
+  const written = bytes
+    .subarray(0, endOfBatches(bytes))
+    .reduce((last, byte, at) => (byte === 0 ? last : at), 0);
   // Zeros may lie between the records.
   let offset = random.below(written + 1);
   while (bytes[offset] === 0) offset += 1;
