@@ -7,7 +7,6 @@ import {
   temporaryPath,
 } from "./checkpoint/checkpoint-file.js";
 import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
-import { levelOfLatestPath } from "./disk/database.js";
 import { databasePath, generationsIn } from "./disk/generations.js";
 import { levelFailure } from "./disk/level-failure.js";
 import type { StoreDisk, ResolvedOptions } from "./options.js";
@@ -38,10 +37,15 @@ export async function openAtCheckpoint(
 ): Promise<OpenedStore> {
   const { fileSystem } = disk;
   await fileSystem.makeDirectory(directory);
-  const checkpoint = await readCheckpoint(fileSystem, directory);
+  let checkpoint = await readCheckpoint(fileSystem, directory);
   // A process that was killed behind the rename left a name that may be in memory only. Records would be written on
   // the strength of it, and a power loss would bring the old checkpoint back under them (W11).
   await fileSystem.syncDirectory(directory);
+  if (checkpoint !== null) {
+    const format = await readFormat(fileSystem, directory);
+    if (format < CHECKPOINT_FORMAT)
+      checkpoint = await upgradeFormat({ directory, checkpoint, format, options, disk });
+  }
   // The log may ask for this snapshot to be installed; `settleSnapshot` decides that (S10).
   const incoming = await readCheckpointAt(fileSystem, incomingPath(directory));
   const found = await generationsIn(directory, fileSystem);
@@ -58,15 +62,11 @@ export async function openAtCheckpoint(
   }
   await fileSystem.remove(temporaryPath(directory));
   await fileSystem.remove(`${incomingPath(directory)}.tmp`);
-  const format = checkpoint === null ? CHECKPOINT_FORMAT : await readFormat(fileSystem, directory);
-  if (checkpoint !== null && format < CHECKPOINT_FORMAT)
-    await upgradeFormat(directory, { checkpoint, format }, options, fileSystem);
   const location = databasePath(directory, generation);
   const database = await disk.openDatabase(location, { ...options, create: checkpoint === null });
   try {
     // LevelDB renames and creates files as it opens, and syncs no name but those of tables (S1).
     await fileSystem.syncDirectory(location);
-    await fileSystem.remove(levelOfLatestPath(location));
     const parts = storeParts(database, checkpoint, options);
     const undoneChanges =
       checkpoint === null ? 0 : await returnToCheckpoint({ ...options, ...parts, checkpoint });

@@ -1,7 +1,7 @@
 import { openDatabase } from "./disk/database.js";
 import type { DatabaseOptions, OpenDatabase } from "./disk/database.js";
 import { StoreError } from "./bytes/errors.js";
-import type { StoreFailedError } from "./bytes/errors.js";
+import type { StoreCorruptError, StoreFailedError } from "./bytes/errors.js";
 import type { FileSystem } from "./disk/file-system.js";
 import { nodeFileSystem } from "./disk/file-system.js";
 import type { FsmSyncMode } from "./sync-mode.js";
@@ -32,6 +32,11 @@ export interface ResolvedOptions extends DatabaseOptions {
   readonly collectedPerStep: number;
   /** Called once when the store failed: a write may fail in the background, with nobody waiting for it (S9). */
   readonly onFailure: (error: StoreFailedError) => void;
+  /**
+   * Called once, in place of `onFailure`, when the store finds itself damaged, whoever was reading (S13).
+   * Without it `onFailure` is called.
+   */
+  readonly onDamage?: (error: StoreCorruptError) => void;
   /** Called when the data of a replaced store could not be removed. The next opening tries again. */
   readonly onNotRemoved: (error: Error) => void;
   /**

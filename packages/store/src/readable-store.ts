@@ -1,16 +1,19 @@
 import { listChanges } from "./read/change-list.js";
 import type { ChangeList, ChangesLimit } from "./read/change-list.js";
+import { EmptyRevisions } from "./check/empty-revisions.js";
 import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
 import { EVERY_KEY, hashContents, hashSmallState, hashWhole } from "./read/contents-hash.js";
 import type { HashedPart, KeysPart, Pace } from "./read/contents-hash.js";
 import type { Database } from "./disk/database.js";
-import { CompactedError, FutureRevisionError } from "./bytes/errors.js";
+import { CompactedError, FutureRevisionError, StoreCorruptError } from "./bytes/errors.js";
 import { History } from "./read/history.js";
 import type { KeyRange } from "./bytes/key-range.js";
 import type { KeyValue } from "./record/key-value.js";
 import { LatestVersions } from "./memory/latest-versions.js";
 import { keysOfLease, loadLease, loadRange } from "./read/loaded-range.js";
 import type { LeaseKeys, LoadedRange } from "./read/loaded-range.js";
+import { listLeaseMarks } from "./read/lease-marks.js";
+import type { LeaseMarks } from "./read/lease-marks.js";
 import type { ResolvedOptions } from "./options.js";
 import { EMPTY_POSITION } from "./record/position.js";
 import type { Position } from "./record/position.js";
@@ -74,6 +77,7 @@ export interface StoreParts {
   readonly latest: LatestVersions;
   readonly history: History;
   readonly pins: RevisionPins;
+  readonly emptyRevisions: EmptyRevisions;
   /** Moved on by each batch. */
   readonly position: { -readonly [Field in keyof Position]: Position[Field] };
 }
@@ -96,6 +100,7 @@ export function storeParts(
     latest,
     history: new History(database, memtables, queue, latest),
     pins: new RevisionPins(),
+    emptyRevisions: new EmptyRevisions(checkpoint?.emptyRevisions),
     position: { index, term, revision, floor, keys },
   };
 }
@@ -111,6 +116,12 @@ export abstract class ReadableStore {
 
   /** Throws when the store is closed or has failed. */
   protected abstract assertServing(): void;
+
+  /** Fails the store if the error of a read tells of damage (S13). Returns what the reader is to get. */
+  protected abstract noticed(error: unknown): unknown;
+
+  /** Returns how many keys the group counts for a lease; null if it does not count them. */
+  protected abstract countedKeys(lease: number): number | null;
 
   /** Returns the small state of this moment. It is called between two batches, and always read to the end. */
   protected abstract sampleState(): SmallStateSlices;
@@ -151,7 +162,7 @@ export abstract class ReadableStore {
    * @throws {StoreFailedError} a write failed before (S9).
    */
   get(key: Uint8Array, options?: { readonly revision?: number }): KeyValue | null {
-    return readKey(this.parts, key, this.#readable(options?.revision));
+    return this.#readOne(readKey, key, this.#readable(options?.revision));
   }
 
   /**
@@ -199,11 +210,11 @@ export abstract class ReadableStore {
       revision,
       get: (key) => {
         this.assertServing();
-        return readKey(this.parts, key, revision);
+        return this.#readOne(readKey, key, revision);
       },
       peek: (key) => {
         this.assertServing();
-        return peekKey(this.parts, key, revision);
+        return this.#readOne(peekKey, key, revision);
       },
       range: async (query) => withArray(await rangeList(query)),
       rangeList,
@@ -235,16 +246,37 @@ export abstract class ReadableStore {
   /** The keys that are attached to a lease now, in their order. Nothing may be applied until it resolves. */
   async loadLease(lease: number): Promise<LoadedRange> {
     this.assertServing();
-    return this.#reading(this.parts.position.revision, () => loadLease(this.parts, lease));
+    const counted = this.countedKeys(lease);
+    return this.#reading(this.parts.position.revision, async () => {
+      const loaded = await loadLease(this.parts, lease);
+      this.#expectMarks(lease, counted, loaded.length);
+      return loaded;
+    });
   }
 
-  /** The keys that are attached to a lease, in their order, up to the first limit that is met. Writes may go on meanwhile. */
+  /** The keys that are attached to a lease at the call, in their order, up to the first limit that is met. Writes may go on meanwhile. */
   async keysOfLease(
     lease: number,
     limit: { readonly maxKeys: number; readonly maxBytes: number },
   ): Promise<LeaseKeys> {
     this.assertServing();
-    return this.#reading(this.parts.position.revision, () => keysOfLease(this.parts, lease, limit));
+    const counted = this.countedKeys(lease);
+    const position = { ...this.parts.position };
+    return this.#reading(position.revision, async () => {
+      const found = await keysOfLease({ ...this.parts, position }, lease, limit);
+      if (!found.more) this.#expectMarks(lease, counted, found.keys.length);
+      return found;
+    });
+  }
+
+  /** Lists the keys that are attached to the leases in [from, to). Writes may go on meanwhile. */
+  async leaseMarks(
+    leases: { readonly from: number; readonly to: number },
+    { maxKeys }: { readonly maxKeys: number },
+  ): Promise<LeaseMarks> {
+    this.assertServing();
+    const { revision } = this.parts.position;
+    return this.#reading(revision, () => listLeaseMarks(this.parts, leases, { maxKeys, revision }));
   }
 
   /**
@@ -305,6 +337,21 @@ export abstract class ReadableStore {
     }
   }
 
+  /** The group counts the keys of each lease, so a mark that has vanished is noticed (S12). */
+  #expectMarks(lease: number, counted: number | null, found: number): void {
+    if (counted === null || found >= counted) return;
+    const expected = `the marks of ${counted} keys of lease ${lease}`;
+    throw new StoreCorruptError(this.parts.database.location, expected, `${found}`);
+  }
+
+  #readOne(read: typeof readKey, key: Uint8Array, revision: number): KeyValue | null {
+    try {
+      return read(this.parts, key, revision);
+    } catch (error) {
+      throw this.noticed(error);
+    }
+  }
+
   /** Runs a read of several turns, and keeps `revision` from being collected meanwhile. */
   async #reading<Result>(revision: number, read: () => Promise<Result>): Promise<Result> {
     try {
@@ -312,7 +359,7 @@ export abstract class ReadableStore {
     } catch (error) {
       // If LevelDB was closed during the read, the caller gets the reason for that instead.
       this.assertServing();
-      throw error;
+      throw this.noticed(error);
     }
   }
 

@@ -1,12 +1,22 @@
+import type { AttachedGroup } from "./attached-group.js";
 import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
 import { Checkpointer } from "./checkpoint/checkpointer.js";
 import type { WhenDurable } from "./checkpoint/checkpointer.js";
 import { Collector } from "./collection/collector.js";
-import { GroupAttachedError, StoreClosedError, StoreFailedError, invariant } from "./bytes/errors.js";
+import {
+  GroupAttachedError,
+  StoreClosedError,
+  StoreCorruptError,
+  StoreFailedError,
+  invariant,
+} from "./bytes/errors.js";
+import { levelFailure } from "./disk/level-failure.js";
 import { prefixRange } from "./bytes/key-range.js";
 import type { Change } from "./record/key-value.js";
 import type { LoadedRange } from "./read/loaded-range.js";
 import { MutationBatch } from "./mutation-batch.js";
+import { mutate } from "./mutations.js";
+import type { Mutation } from "./mutations.js";
 import { OldGenerations } from "./disk/old-generations.js";
 import { openAtCheckpoint } from "./open.js";
 import type { OpenedStore } from "./open.js";
@@ -20,27 +30,6 @@ import type { SmallStateSlices } from "./checkpoint/small-state.js";
 import { SnapshotReader } from "./snapshot/snapshot-reader.js";
 import { nextTurn } from "./bytes/turns.js";
 import { performance } from "./bytes/timers.js";
-
-export type Mutation =
-  | {
-      readonly kind: "put";
-      readonly key: Uint8Array;
-      readonly value: Uint8Array;
-    }
-  | { readonly kind: "delete"; readonly key: Uint8Array }
-  | { readonly kind: "setState"; readonly name: string; readonly value: Uint8Array };
-
-/** The state machine that writes a store from its log. */
-export interface AttachedGroup {
-  /**
-   * Returns the group's small state as of the last entry applied, even if more is applied before the last
-   * slice is taken. Returned bytes must not change later. It is called in the turn in which a checkpoint is
-   * sampled, and always read to the end.
-   */
-  smallState(): SmallStateSlices;
-  /** Called when an entry takes effect, with the net number of keys that it attached to a lease. */
-  leaseKeys?(lease: number, change: number): void;
-}
 
 /** What a delete of a prefix did. */
 export interface PrefixDeletion {
@@ -73,7 +62,7 @@ export class Store extends ReadableStore {
   onChanges: ((changes: readonly Change[]) => void) | null = null;
   #group: AttachedGroup | null = null;
   #batchOpen = false;
-  #failure: StoreFailedError | null = null;
+  #failure: StoreFailedError | StoreCorruptError | null = null;
   #closing: Promise<void> | null = null;
   /** While a snapshot is being opened, this resolves when the next entries may follow. */
   #snapshotOpening: Promise<void> | null = null;
@@ -91,6 +80,7 @@ export class Store extends ReadableStore {
     const { fileSystem } = disk;
     const sample = (): Omit<Checkpoint, "generation" | "state"> => ({
       ...position,
+      ...parts.emptyRevisions.ofCheckpoint(position.floor),
       collected: this.#collector.collected,
     });
     const state = (): SmallStateSlices => this.sampleState();
@@ -147,6 +137,11 @@ export class Store extends ReadableStore {
   /** History that the compaction floor made useless is gone up to this revision, or on its way out; it follows the floor. */
   get collected(): number {
     return this.#collector.collected;
+  }
+
+  /** What the store found damaged; null while it has found nothing (S13). */
+  get damage(): StoreCorruptError | null {
+    return this.#failure instanceof StoreCorruptError ? this.#failure : null;
   }
 
   get mode(): StoreOptions["mode"] {
@@ -219,13 +214,16 @@ export class Store extends ReadableStore {
 
   /**
    * One transaction without a log behind it: for catalog bootstrap, restore tools, migrations. Takes exactly one
-   * revision. Always synced, whatever the mode, and in a checkpoint when the promise resolves (S6).
+   * revision, at which the last mutation of a key counts. Always synced, whatever the mode, and in a checkpoint when the promise resolves (S6).
    * @throws {GroupAttachedError} the store belongs to a group: only its log may write.
    */
   async applyMutations(mutations: readonly Mutation[]): Promise<{ readonly revision: number }> {
     const batch = this.#beginDirect();
-    batch.takeRevision();
-    for (const mutation of mutations) this.#mutate(batch, mutation);
+    try {
+      mutate(batch, this.#directState, mutations);
+    } catch (error) {
+      throw this.noticed(error);
+    }
     const { revision } = batch;
     await this.#apply(true);
     await this.checkpoint(ALREADY_DURABLE);
@@ -281,19 +279,38 @@ export class Store extends ReadableStore {
       const state = collectState(this.sampleState());
       const { collected } = this.#collector;
       const onClosed = this.parts.pins.snapshotOpened();
-      return new SnapshotReader({ source, position: { ...this.parts.position, collected }, state, onClosed });
+      const onError = (error: unknown): unknown => this.noticed(error);
+      const position = { ...this.parts.position, collected };
+      return new SnapshotReader({ source, position, state, onClosed, onError });
     } finally {
       this.#snapshotOpening = null;
       opened();
     }
   }
 
-  /** Makes the store useless for good: reads and writes throw from here on (S9). Told once to `onFailure`. */
+  /**
+   * Reads and verifies every record, as for a snapshot, while writes go on.
+   * @throws {StoreCorruptError} one is damaged or missing (S13).
+   */
+  async verify(): Promise<void> {
+    const reader = await this.openSnapshot();
+    try {
+      for (let number = 0; (await reader.chunk(number)) !== null; number++) reader.release(number + 1);
+    } finally {
+      await reader.close();
+    }
+  }
+
+  /** Makes the store useless for good: reads and writes throw from here on (S9). Told once to `onFailure` or `onDamage`. */
   fail(cause: unknown): void {
     if (this.#failure !== null) return;
-    this.#failure = new StoreFailedError(cause);
+    const told = levelFailure(this.parts.database.location, cause);
+    const failure = new StoreFailedError(cause);
+    this.#failure = told instanceof StoreCorruptError ? told : failure;
     this.parts.queue.fail(this.#failure);
-    this.#options.onFailure(this.#failure);
+    const { onDamage, onFailure } = this.#options;
+    if (told instanceof StoreCorruptError && onDamage !== undefined) onDamage(told);
+    else onFailure(failure);
   }
 
   /**
@@ -342,20 +359,6 @@ export class Store extends ReadableStore {
     return { revision, deleted: loaded.length };
   }
 
-  #mutate(batch: MutationBatch, mutation: Mutation): void {
-    switch (mutation.kind) {
-      case "put":
-        batch.put(mutation.key, mutation.value);
-        return;
-      case "delete":
-        batch.delete(mutation.key);
-        return;
-      case "setState":
-        this.#directState.set(mutation.name, Uint8Array.from(mutation.value));
-        return;
-    }
-  }
-
   /** The body of all four ways to write: hands the open batch over to LevelDB, and tells what it changed. */
   async #apply(sync: boolean): Promise<void> {
     this.#batchOpen = false;
@@ -371,6 +374,17 @@ export class Store extends ReadableStore {
 
   protected override sampleState(): SmallStateSlices {
     return this.#group?.smallState() ?? new Map(this.#directState);
+  }
+
+  protected override noticed(error: unknown): unknown {
+    const told = levelFailure(this.parts.database.location, error);
+    if (!(told instanceof StoreCorruptError)) return error;
+    this.fail(told);
+    return told;
+  }
+
+  protected override countedKeys(lease: number): number | null {
+    return this.#group?.keysOfLease?.(lease) ?? null;
   }
 
   #assertDirect(): void {

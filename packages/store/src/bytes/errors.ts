@@ -11,19 +11,57 @@ export class StoreError extends Error {
   }
 }
 
-/** What is on disk is not what this store wrote. Nothing is read past it: the node stops. */
+/** What damage has hit, as far as the store can tell. */
+export interface DamagedPlace {
+  readonly keys?: readonly Uint8Array[];
+  /** Both are included. */
+  readonly revisions?: { readonly from: number; readonly to: number } | null;
+}
+
+/** What is on disk is not what this store wrote. The store serves nothing from then on (S13). */
 export class StoreCorruptError extends StoreError {
   override readonly name = "StoreCorruptError";
   readonly file: string;
   readonly expected: string;
   readonly found: string;
+  readonly keys: readonly Uint8Array[];
+  readonly revisions: { readonly from: number; readonly to: number } | null;
 
-  constructor(file: string, expected: string, found: string, options?: ErrorOptions) {
+  constructor(file: string, expected: string, found: string, options?: ErrorOptions & DamagedPlace) {
     super("STORE_CORRUPT", `${file}: expected ${expected}, found ${found}`, options);
     this.file = file;
     this.expected = expected;
     this.found = found;
+    this.keys = options?.keys ?? [];
+    this.revisions = options?.revisions ?? null;
   }
+}
+
+/** A change that another record names cannot be read. */
+export function missingChange(
+  location: string,
+  key: Uint8Array,
+  revision: number,
+  found: string,
+): StoreCorruptError {
+  const place = { keys: [Buffer.from(key)], revisions: { from: revision, to: revision } };
+  const expected = `the change of the key ${shownKey(key)} at revision ${revision}`;
+  return new StoreCorruptError(location, expected, found, place);
+}
+
+/** A latest version is newer than the store: the return to the checkpoint did not find its change (S12). */
+export function undoneVersion(location: string, key: Uint8Array, revision: number): StoreCorruptError {
+  return missingChange(location, key, revision, "only a latest version of it, which was not undone");
+}
+
+const SHOWN_KEY_BYTES = 128;
+
+/** Shows the beginning of a key in a message: in quotes if it is text, else in hex. */
+export function shownKey(key: Uint8Array): string {
+  const bytes = Buffer.from(key.subarray(0, SHOWN_KEY_BYTES));
+  const text = bytes.toString();
+  const shown = /[\p{C}\ufffd]/u.test(text) ? `0x${bytes.toString("hex")}` : JSON.stringify(text);
+  return key.length > SHOWN_KEY_BYTES ? `${shown}…` : shown;
 }
 
 /** LevelDB could not be opened for a reason that says nothing about its contents (a lock, a permission). */

@@ -1,13 +1,14 @@
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { StoreCorruptError, StoreError } from "../bytes/errors.js";
+import type { RevisionSpan } from "../check/empty-revisions.js";
 import type { FileSystem } from "../disk/file-system.js";
 import type { Position } from "../record/position.js";
 import { shortParts } from "./small-state.js";
 import { nextTurn } from "../bytes/turns.js";
 
-/** Of the D file, and of the records that it names: 1 had all in one LevelDB, 2 the latest versions in another, 3 each change in a record of its own, 4 no notes of packs. */
-export const CHECKPOINT_FORMAT = 5;
+/** Of the D file, and of the records that it names: 1 had all in one LevelDB, 2 the latest versions in another, 3 each change in a record of its own, 4 no notes of packs, 5 no checksums. */
+export const CHECKPOINT_FORMAT = 6;
 /** The head of a snapshot is a D file of format 1: its records are those of either. */
 export const SNAPSHOT_HEAD_FORMAT = 1;
 const HEAD = /^raftkv-checkpoint (\d+) crc32=([0-9a-f]{8}) bytes=(\d+)$/;
@@ -25,6 +26,8 @@ export interface Checkpoint extends Position {
   /** The LevelDB that it belongs to: the directory `store-<generation>`. */
   readonly generation: number;
   readonly state: SmallState;
+  /** The revisions from the floor on that have no change; absent when there are none (S12). */
+  readonly emptyRevisions?: readonly RevisionSpan[];
 }
 
 /** Written by a newer version of this program. */
@@ -66,6 +69,19 @@ export function readCheckpoint(fileSystem: FileSystem, directory: string): Promi
 export async function readCheckpointAt(fileSystem: FileSystem, path: string): Promise<Checkpoint | null> {
   const bytes = await fileSystem.readFile(path);
   return bytes === null ? null : decodeCheckpoint(bytes, path);
+}
+
+/** As `readCheckpointAt`, but returns the damage. A snapshot can take the place of a store in any state (S13). */
+export async function readCheckpointOrDamage(
+  fileSystem: FileSystem,
+  path: string,
+): Promise<Checkpoint | StoreCorruptError | null> {
+  try {
+    return await readCheckpointAt(fileSystem, path);
+  } catch (error) {
+    if (error instanceof StoreCorruptError) return error;
+    throw error;
+  }
 }
 
 /** The format of the D file, which is there and was read before. */
@@ -123,6 +139,7 @@ export async function encodeCheckpoint(checkpoint: Checkpoint, format = CHECKPOI
     keys: checkpoint.keys,
     collected: checkpoint.collected,
     generation: checkpoint.generation,
+    emptyRevisions: checkpoint.emptyRevisions,
     state: names.map((name, i) => [name, values[i]?.length ?? 0]),
   };
   const parts = [Buffer.from(`${JSON.stringify(facts)}\n`), ...values];
@@ -185,18 +202,25 @@ function decodeBody(body: Buffer, path: string): Checkpoint {
   if (offset !== body.length) {
     throw new StoreCorruptError(path, `${offset} bytes with its state`, `${body.length}`);
   }
-  const { index, term, revision, floor, keys, collected, generation } = facts;
-  return { index, term, revision, floor, keys, collected, generation, state };
+  const { index, term, revision, floor, keys, collected, generation, emptyRevisions } = facts;
+  const checkpoint = { index, term, revision, floor, keys, collected, generation, state };
+  return emptyRevisions === undefined ? checkpoint : { ...checkpoint, emptyRevisions };
 }
 
 const COUNTS = ["index", "term", "revision", "floor", "keys", "collected", "generation"] as const;
 
-type Facts = { [Name in (typeof COUNTS)[number]]: number } & { state: [string, number][] };
+type Facts = { [Name in (typeof COUNTS)[number]]: number } & {
+  state: [string, number][];
+  emptyRevisions?: RevisionSpan[];
+};
 
 function isFacts(value: unknown): value is Facts {
   if (typeof value !== "object" || value === null) return false;
   const facts = value as Record<string, unknown>;
+  const spans = facts["emptyRevisions"] ?? [];
   return (
+    Array.isArray(spans) &&
+    spans.every((span) => Array.isArray(span) && isCount(span[0]) && isCount(span[1])) &&
     COUNTS.every((name) => isCount(facts[name])) &&
     Array.isArray(facts["state"]) &&
     facts["state"].every((pair) => Array.isArray(pair) && typeof pair[0] === "string" && isCount(pair[1]))

@@ -16,7 +16,7 @@ export interface CheckpointSource {
   readonly directory: string;
   readonly generation: number;
   /** Returns the store's position. It is called between two batches. */
-  readonly sample: () => Position & { readonly collected: number };
+  readonly sample: () => Omit<Checkpoint, "generation" | "state">;
   /** Returns the small state. Called in the same turn as `sample`, it belongs to the same moment. */
   readonly state: () => SmallStateSlices;
   /** The revisions that a return can lead to. Every write stores its key's base for them. */

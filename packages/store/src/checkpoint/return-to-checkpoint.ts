@@ -1,7 +1,7 @@
 import { eachChange } from "../disk/change-packs.js";
 import type { Checkpoint } from "./checkpoint-file.js";
 import type { Database, DatabaseBatch, DatabaseIterator } from "../disk/database.js";
-import { StoreCorruptError } from "../bytes/errors.js";
+import { StoreCorruptError, missingChange, shownKey } from "../bytes/errors.js";
 import { findChange, readChange } from "../read/history.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
 import { decodeRecord, encodeLatest } from "../record/record.js";
@@ -72,8 +72,8 @@ export async function returnToCheckpoint(source: ReturnSource): Promise<number> 
         if (base.lease !== 0) batch.put(attachedKey(base.lease, key), MARK);
         latest.keep(base);
       };
-      if (isLatestThere) await findBases(changes.bases, source, onBase);
-      else await restoreBases(changes.bases, source, onBase);
+      if (isLatestThere) await findBases(changes, source, onBase);
+      else await restoreBases(changes, source, onBase);
       await batch.write({ sync: false });
     }
   } finally {
@@ -85,6 +85,8 @@ interface UndoneChanges {
   readonly count: number;
   /** Of each key the revision that it had at the checkpoint; 0 for none. */
   readonly bases: ReadonlyMap<string, number>;
+  /** The keys of which a change says that they were there at the checkpoint. */
+  readonly alive: ReadonlySet<string>;
 }
 
 /**
@@ -96,13 +98,14 @@ async function undoChanges(
   batch: DatabaseBatch,
   { database, checkpoint }: ReturnSource,
 ): Promise<UndoneChanges | null> {
-  const undone = { count: 0, keyBytes: 0, bases: new Map<string, number>() };
+  const undone = { count: 0, keyBytes: 0, bases: new Map<string, number>(), alive: new Set<string>() };
   let isEmpty = true;
   const undo = (recordKey: Buffer, bytes: Buffer, from: number, to: number): void => {
     const name = recordKey.toString("latin1", CHANGE_PREFIX_BYTES);
     const change = decodeRecord(name, bytes, database.location, from, to);
     if (change.lease !== 0) batch.del(attachedKey(change.lease, keyBehindNumber(recordKey)));
     if (!undone.bases.has(name)) undone.bases.set(name, baseAt(change, checkpoint.revision));
+    if (change.version !== 1 && change.previous <= checkpoint.revision) undone.alive.add(name);
     undone.count += 1;
     undone.keyBytes += name.length;
   };
@@ -122,7 +125,7 @@ type OnBase = (base: Version, key: Buffer) => void;
 
 /** Hands over the versions that keys had at the checkpoint, which the tables have. */
 async function findBases(
-  bases: UndoneChanges["bases"],
+  { bases, alive }: UndoneChanges,
   { database, checkpoint, onOpening }: ReturnSource,
   onBase: OnBase,
 ): Promise<void> {
@@ -138,11 +141,12 @@ async function findBases(
       const base = record === undefined ? null : decodeRecord(name, record, database.location);
       if (base?.modRevision === revision) onBase(base, key);
       // Where there is none it was a deletion, and was collected since.
-      else if (base !== null || revision > checkpoint.floor)
+      else if (base !== null || revision > checkpoint.floor || alive.has(name))
         throw new StoreCorruptError(
           database.location,
-          `the latest version of the key 0x${key.subarray(0, 64).toString("hex")}, of revision ${revision}`,
+          `the latest version of the key ${shownKey(key)}, of revision ${revision}`,
           base === null ? "none" : `one of revision ${base.modRevision}`,
+          { keys: [key], revisions: { from: revision, to: revision } },
         );
     }
   }
@@ -150,7 +154,7 @@ async function findBases(
 
 /** The same where the tables may have later ones: these take their place. */
 async function restoreBases(
-  bases: UndoneChanges["bases"],
+  { bases, alive }: UndoneChanges,
   { database, checkpoint, inlineValueBytesMax, onOpening }: ReturnSource,
   onBase: OnBase,
 ): Promise<void> {
@@ -159,6 +163,8 @@ async function restoreBases(
   for (const [name, revision] of bases) {
     const key = Buffer.from(name, "latin1");
     const base = baseOf(database, name, key, revision, checkpoint);
+    if (base === null && revision !== 0 && (alive.has(name) || isLatestAlive(database, key, revision)))
+      throw missingChange(database.location, key, revision, "none");
     if (base === null) latest.del(latestKey(key));
     else {
       latest.put(latestKey(key), encodeLatest(base, inlineValueBytesMax));
@@ -170,6 +176,14 @@ async function restoreBases(
     await nextTurn();
   }
   await latest.write({ sync: true });
+}
+
+/** Whether the tables have a put of that revision. Its change must be there then, below the floor too (S12). */
+function isLatestAlive(database: Database, key: Buffer, revision: number): boolean {
+  const record = database.getSync(latestKey(key));
+  if (record === undefined) return false;
+  const latest = decodeRecord(key.toString("latin1"), record, database.location);
+  return latest.modRevision === revision && !isDeletion(latest);
 }
 
 /**

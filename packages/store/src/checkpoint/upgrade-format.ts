@@ -1,50 +1,148 @@
+import { StoreOpenError } from "../bytes/errors.js";
+import { CopiedChanges } from "../check/copied-changes.js";
+import { verifyLevelFiles } from "../check/level-files.js";
+import { eachChange, isPack } from "../disk/change-packs.js";
+import { latestPath, levelOfLatestPath, openLevel } from "../disk/database.js";
+import type { Database, DatabaseBatch, Records } from "../disk/database.js";
+import { createNextGeneration, databasePath } from "../disk/generations.js";
+import { levelFailure } from "../disk/level-failure.js";
+import { makeAllDurable } from "../disk/make-durable.js";
+import { isNote } from "../disk/pack-notes.js";
+import type { ResolvedOptions, StoreDisk } from "../options.js";
+import {
+  ALL_ATTACHED,
+  ALL_CHANGES,
+  ALL_LATEST,
+  MARK,
+  isMark,
+  revisionOfChange,
+} from "../record/record-keys.js";
+import type { RecordRange } from "../record/record-keys.js";
+import { SortedTables } from "../tables/sorted-tables.js";
 import { writeCheckpoint } from "./checkpoint-file.js";
 import type { Checkpoint } from "./checkpoint-file.js";
-import { latestPath, levelOfLatestPath, openLevel } from "../disk/database.js";
-import type { FileSystem } from "../disk/file-system.js";
-import { databasePath } from "../disk/generations.js";
-import { eachLatest } from "../disk/latest-records.js";
-import type { ResolvedOptions } from "../options.js";
-import { SortedTables } from "../tables/sorted-tables.js";
 
-/** From here on latest versions lie in tables. */
-const FORMAT_OF_TABLES = 3;
+const RECORDS_PER_BATCH = 1_000;
+const READ_AHEAD_BYTES = 512 * 1024;
+
+interface Upgrade {
+  readonly directory: string;
+  readonly checkpoint: Checkpoint;
+  readonly format: number;
+  readonly options: ResolvedOptions;
+  readonly disk: StoreDisk;
+}
+
+/** The records of an older format. */
+interface OldRecords {
+  readonly changes: Records;
+  readonly latest: Records;
+}
 
 /**
- * Gives the latest versions their tables. In format 1 they lay among all other records, in format 2 in a LevelDB of their own. The D file is
- * then written anew, which makes it the format of today, and is the step that counts: until then an earlier version may come back, and what was begun is thrown away.
- * Where they were they are removed as the store is opened, see `openDatabase` and `openAtCheckpoint`.
+ * Copies a store of an older format into a new generation, in which every record has its checksum (S11), and
+ * returns its checkpoint. Only the rename of that checkpoint counts. Until then the old generation is as it
+ * was, the earlier version can come back, and the next opening begins anew.
+ * @throws {StoreCorruptError} the old store is damaged.
+ * @throws {StoreOpenError} the disk has no room for the copy.
  */
-export async function upgradeFormat(
-  directory: string,
-  { checkpoint, format }: { readonly checkpoint: Checkpoint; readonly format: number },
-  options: ResolvedOptions,
-  fileSystem: FileSystem,
-): Promise<void> {
-  if (format >= FORMAT_OF_TABLES) {
-    await writeCheckpoint(fileSystem, directory, checkpoint);
-    return;
-  }
+export async function upgradeFormat(upgrade: Upgrade): Promise<Checkpoint> {
+  const { directory, checkpoint, format, options, disk } = upgrade;
   const location = databasePath(directory, checkpoint.generation);
-  await fileSystem.remove(latestPath(location));
-  const level = format === 1 ? location : levelOfLatestPath(location);
-  const old = await openLevel(level, { ...options, create: false });
+  const existing = { ...options, create: false };
+  // The new checksums would vouch for whatever is read now.
+  await verifyLevelFiles(location, options.onOpening);
+  const changes = await openLevel(location, existing);
+  let latest: Records = changes;
+  let upgraded: Checkpoint;
   try {
-    const latest = await SortedTables.open(latestPath(location), { ...options, create: true }, fileSystem);
-    try {
-      await eachLatest(old, async (records) => {
-        const batch = latest.batch();
-        for (const [key, record] of records) batch.put(key, record);
-        await batch.write({ sync: false });
-        options.onOpening(records.length);
-      });
-      await latest.flush();
-    } finally {
-      await latest.close();
-    }
-    await fileSystem.syncDirectory(location);
-    await writeCheckpoint(fileSystem, directory, checkpoint);
+    // Format 1 had the latest versions among all other records, and format 2 in a second LevelDB.
+    if (format === 2) latest = await openLevel(levelOfLatestPath(location), existing);
+    if (format > 2) latest = await SortedTables.open(latestPath(location), existing, disk.fileSystem);
+    upgraded = await copyToNextGeneration(upgrade, { changes, latest });
+  } catch (error) {
+    throw levelFailure(location, error);
   } finally {
-    await old.close();
+    if (latest !== changes) await latest.close();
+    await changes.close();
   }
+  await writeCheckpoint(disk.fileSystem, directory, upgraded);
+  return upgraded;
+}
+
+async function copyToNextGeneration(upgrade: Upgrade, old: OldRecords): Promise<Checkpoint> {
+  const { directory, checkpoint, options, disk } = upgrade;
+  const { database, generation } = await createNextGeneration(directory, options, disk);
+  const copied = new CopiedChanges(checkpoint);
+  try {
+    await expectRoom(upgrade, old);
+    await copyRecords(old, database, copied, options.onOpening);
+    await makeAllDurable(database, disk.fileSystem);
+  } catch (error) {
+    await database.close();
+    await disk.fileSystem.remove(database.location);
+    throw error;
+  }
+  await database.close();
+  await disk.fileSystem.syncDirectory(directory);
+  return {
+    ...checkpoint,
+    generation,
+    ...copied.emptyUpTo(checkpoint.revision).ofCheckpoint(checkpoint.floor),
+  };
+}
+
+async function expectRoom(
+  { directory, format, disk }: Upgrade,
+  { changes, latest }: OldRecords,
+): Promise<void> {
+  const needed =
+    (await changes.approximateSize(ALL_ATTACHED.gte, ALL_CHANGES.lt)) +
+    (await latest.approximateSize(ALL_LATEST.gte, ALL_LATEST.lt));
+  const free = await disk.fileSystem.freeBytes(directory);
+  if (needed <= free) return;
+  throw new StoreOpenError(
+    directory,
+    `converting it from format ${format} takes ${needed} bytes for a copy, and ${free} are free; ` +
+      "make room, or start the earlier version, which can still open it",
+  );
+}
+
+/** Copies the changes behind the checkpoint as well: the return needs them to restore the latest versions (S3). */
+async function copyRecords(
+  old: OldRecords,
+  database: Database,
+  copied: CopiedChanges,
+  onOpening: (records: number) => void,
+): Promise<void> {
+  const copy = async (
+    source: Records,
+    range: RecordRange,
+    put: (batch: DatabaseBatch, key: Buffer, record: Buffer) => unknown,
+  ): Promise<void> => {
+    const iterator = source.iterator({ ...range, reverse: false, highWaterMarkBytes: READ_AHEAD_BYTES });
+    try {
+      for (let hasMore = true; hasMore;) {
+        const records = await iterator.nextv(RECORDS_PER_BATCH);
+        hasMore = records.length > 0;
+        const batch = database.batch();
+        for (const [key, record] of records) put(batch, key, record);
+        if (!hasMore) copied.end(batch);
+        await batch.write({ sync: false });
+        onOpening(records.length);
+      }
+    } finally {
+      await iterator.close();
+    }
+  };
+  await copy(old.changes, ALL_ATTACHED, (batch, key) => batch.put(key, MARK));
+  await copy(old.changes, ALL_CHANGES, (batch, key, record) => {
+    if (isMark(record)) batch.put(key, MARK);
+    else if (isNote(key, record)) batch.put(key, record);
+    else if (isPack(key, record)) {
+      eachChange(key, record, old.changes.location, (packed) => copied.passed(revisionOfChange(packed)));
+      batch.put(key, record);
+    } else copied.add(batch, key, record);
+  });
+  await copy(old.latest, ALL_LATEST, (batch, key, record) => batch.put(key, record));
 }

@@ -1,6 +1,7 @@
 import { ChangePlace, LENGTHS_BYTES, PACK_REVISIONS } from "../record/change-place.js";
 import type { DatabaseBatch } from "./database.js";
 import { PackNotes } from "./pack-notes.js";
+import { putFollowed } from "../record/record.js";
 import { CHANGE_PREFIX_BYTES } from "../record/record-keys.js";
 import { Scratch } from "../bytes/scratch.js";
 import { copyBytes } from "../tables/entries.js";
@@ -17,12 +18,13 @@ export class ChangeRun {
   readonly #notes = new PackNotes();
   readonly #key = new Scratch();
   readonly #place = new ChangePlace();
-  /** What may become a pack lies in [from, to). */
+  /** What is held back lies in [from, to): a pack in the making, or one change that the next may follow (S12). */
   #bytes: Buffer = Buffer.alloc(0);
   #from = 0;
   #to = 0;
   #revisions = 0;
   #last = 0;
+  #mayBePack = false;
   /** Of a pack whose changes lie in two places. */
   readonly #joined = Buffer.allocUnsafeSlow(PACK_BYTES_MAX);
   readonly #superseded = new Float64Array(PACK_REVISIONS);
@@ -44,16 +46,15 @@ export class ChangeRun {
       return;
     }
     // A revision with more than one change is in no pack: it may have a hundred thousand of them, and a pack is read with all that is in its revisions.
-    if (sub > 0 && revision === this.#last) this.#putEach(batch);
+    if (sub > 0) this.#putEach(batch, true);
     else this.#endPack(batch);
-    if (canBePacked && revision % PACK_REVISIONS === 0 && to - from <= PACK_BYTES_MAX) {
-      this.#bytes = bytes;
-      this.#from = from;
-      this.#to = to;
-      this.#revisions = 1;
-      this.#last = revision;
-      this.#superseded[0] = superseded;
-    } else this.#put(batch, place);
+    this.#mayBePack = canBePacked && revision % PACK_REVISIONS === 0;
+    this.#bytes = bytes;
+    this.#from = from;
+    this.#to = to;
+    this.#revisions = 1;
+    this.#last = revision;
+    this.#superseded[0] = superseded;
   }
 
   /** Puts everything that was taken into the batch. What comes later shares no record with it. */
@@ -64,7 +65,7 @@ export class ChangeRun {
 
   #endPack(batch: DatabaseBatch): void {
     if (this.#revisions < PACK_REVISIONS) {
-      this.#putEach(batch);
+      this.#putEach(batch, false);
       return;
     }
     const key = this.#key.take(CHANGE_PREFIX_BYTES);
@@ -89,6 +90,7 @@ export class ChangeRun {
 
   #goesOnWith(revision: number, bytes: number): boolean {
     return (
+      this.#mayBePack &&
       this.#revisions > 0 &&
       this.#revisions < PACK_REVISIONS &&
       revision === this.#last + 1 &&
@@ -96,19 +98,26 @@ export class ChangeRun {
     );
   }
 
-  #putEach(batch: DatabaseBatch): void {
+  /** `isFollowed` says that the revision of the last change has another one. */
+  #putEach(batch: DatabaseBatch, isFollowed: boolean): void {
     if (this.#revisions === 0) return;
     this.#revisions = 0;
     const place = this.#place;
     for (let at = this.#from; at < this.#to; at = place.to) {
       place.read(this.#bytes, at);
-      this.#put(batch, place);
+      this.#put(batch, place, isFollowed && place.to === this.#to);
     }
   }
 
-  #put(batch: DatabaseBatch, { bytes, recordKeyFrom, headerFrom, to }: ChangePlace): void {
+  #put(
+    batch: DatabaseBatch,
+    { bytes, recordKeyFrom, headerFrom, to }: ChangePlace,
+    isFollowed: boolean,
+  ): void {
     const key = this.#key.take(headerFrom - recordKeyFrom);
     copyBytes(bytes, recordKeyFrom, headerFrom, key, 0);
-    batch.put(key, bytes.subarray(headerFrom, to));
+    const record = bytes.subarray(headerFrom, to);
+    if (isFollowed) putFollowed(batch, key, record);
+    else batch.put(key, record);
   }
 }

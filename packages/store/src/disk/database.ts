@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { Level } from "level";
 import { StoreCorruptError, StoreOpenError, isError } from "../bytes/errors.js";
 import { nodeFileSystem } from "./file-system.js";
-import { removeLatest } from "./latest-records.js";
+import { CheckedLevel } from "../check/checked-level.js";
 import { levelFailure } from "./level-failure.js";
 import { BARRIER_KEY, MARK } from "../record/record-keys.js";
 import { ReusedBatches, isReusable } from "./reused-batches.js";
@@ -132,14 +132,12 @@ export type OpenDatabase = (
 
 /**
  * Opens LevelDB, which first recovers what its logs hold, and the tables of latest versions within its directory.
- * Latest versions that format 1 left in LevelDB are removed: nobody reads them, and a crash may have kept them through `upgradeFormat`.
  * @throws {StoreCorruptError} one must exist and does not, or LevelDB finds its files damaged.
  * @throws {StoreOpenError} any other reason, a lock held by another process among them.
  */
 export const openDatabase: OpenDatabase = async (location, options) => {
-  const changes = await openLevel(location, options);
+  const changes = new CheckedLevel(await openLevel(location, options));
   try {
-    await removeLatest(changes);
     return new SplitDatabase(changes, await SortedTables.open(latestPath(location), options, nodeFileSystem));
   } catch (error) {
     await changes.close();
@@ -157,7 +155,7 @@ export function levelOfLatestPath(location: string): string {
   return join(location, "latest");
 }
 
-/** Opens LevelDB alone. Fails as `openDatabase` does. */
+/** Opens LevelDB alone, without checksums. Fails as `openDatabase` does. */
 export async function openLevel(
   location: string,
   options: DatabaseOptions & { readonly create: boolean },

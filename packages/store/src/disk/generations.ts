@@ -1,5 +1,6 @@
 import { join } from "node:path";
-import { incomingPath, readCheckpoint, readCheckpointAt } from "../checkpoint/checkpoint-file.js";
+import { StoreCorruptError } from "../bytes/errors.js";
+import { checkpointPath, incomingPath, readCheckpointOrDamage } from "../checkpoint/checkpoint-file.js";
 import type { Database, DatabaseOptions } from "./database.js";
 import type { FileSystem } from "./file-system.js";
 import type { StoreDisk } from "../options.js";
@@ -31,9 +32,14 @@ export async function createNextGeneration(
 ): Promise<{ readonly database: Database; readonly generation: number }> {
   const { fileSystem } = disk;
   await fileSystem.makeDirectory(directory);
-  const live = (await readCheckpoint(fileSystem, directory))?.generation ?? 0;
-  const incoming = (await readCheckpointAt(fileSystem, incomingPath(directory)))?.generation ?? 0;
   const found = await generationsIn(directory, fileSystem);
+  const namedBy = async (path: string): Promise<number> => {
+    const checkpoint = await readCheckpointOrDamage(fileSystem, path);
+    // A damaged file may name any of them. They go once the snapshot has taken their place.
+    return checkpoint instanceof StoreCorruptError ? Math.max(0, ...found) : (checkpoint?.generation ?? 0);
+  };
+  const live = await namedBy(checkpointPath(directory));
+  const incoming = await namedBy(incomingPath(directory));
   for (const other of found) {
     if (other > live && other !== incoming) await fileSystem.remove(databasePath(directory, other));
   }

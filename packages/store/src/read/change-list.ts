@@ -1,3 +1,5 @@
+import type { EmptyRevisions } from "../check/empty-revisions.js";
+import { RevisionTally } from "../check/revision-tally.js";
 import { changeOf } from "../record/key-value.js";
 import type { Change } from "../record/key-value.js";
 import type { ScanSource } from "../memory/latest-scan.js";
@@ -8,6 +10,8 @@ const CHANGES_PER_TURN = 256;
 const READ_AHEAD_BYTES = 256 * 1024;
 /** A revision with more changes is not read from memory, since that happens in one turn (C5). */
 const UNWRITTEN_CHANGES_MAX = 4_096;
+
+type ChangesSource = ScanSource & { readonly emptyRevisions: EmptyRevisions };
 
 /** A list ends after the first revision that reaches one of these limits. */
 export interface ChangesLimit {
@@ -28,7 +32,7 @@ export interface ChangeList {
  * by a call of their own, unless they are too many.
  */
 export async function listChanges(
-  source: ScanSource,
+  source: ChangesSource,
   fromRevision: number,
   revision: number,
   limit: ChangesLimit,
@@ -59,13 +63,14 @@ function unwrittenChanges(
 }
 
 async function writtenChanges(
-  source: ScanSource,
+  source: ChangesSource,
   fromRevision: number,
   revision: number,
   limit: ChangesLimit,
 ): Promise<ChangeList> {
   const { database } = source;
   const list = new WholeRevisions(limit);
+  const tally = new RevisionTally(fromRevision, source.emptyRevisions, database.location);
   const iterator = database.iterator({
     ...changesIn(fromRevision, revision + 1),
     reverse: false,
@@ -75,12 +80,14 @@ async function writtenChanges(
     for (;;) {
       const records = await iterator.nextv(CHANGES_PER_TURN);
       if (records.length === 0) {
+        tally.end(revision);
         list.end();
         return { changes: list.changes, nextRevision: revision + 1 };
       }
       for (const [recordKey, record] of records) {
         const key = keyBehindNumber(recordKey);
         const version = decodeRecord(key.toString("latin1"), record, database.location);
+        tally.add(version.modRevision, version.sub, record[0] ?? 0);
         if (!list.add(changeOf(version, key))) return list.cut();
       }
     }

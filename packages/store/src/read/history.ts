@@ -1,6 +1,7 @@
 import { stepBack } from "../record/ancestry.js";
 import type { Database } from "../disk/database.js";
-import { StoreCorruptError } from "../bytes/errors.js";
+import { StoreCorruptError, missingChange } from "../bytes/errors.js";
+import { levelFailure } from "../disk/level-failure.js";
 import type { OwnPlace, ValuePlace } from "../memory/key-value-list.js";
 import type { ScannedKey } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
@@ -91,18 +92,20 @@ const INLINE: OwnPlace = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0, 
  */
 export function readChange(database: Database, name: string, key: Buffer, revision: number): Version {
   const version = findChange(database, name, key, revision);
-  if (version === null || version.modRevision !== revision) {
-    throw new StoreCorruptError(
-      database.location,
-      `the change of the key 0x${key.subarray(0, 64).toString("hex")} at revision ${revision}`,
-      version === null ? "none" : `one of revision ${version.modRevision}`,
-    );
-  }
-  return version;
+  if (version?.modRevision === revision) return version;
+  const found = version === null ? "none" : `one of revision ${version.modRevision}`;
+  throw missingChange(database.location, key, revision, found);
 }
 
 /** As above, but returns null when there is no such change. */
 export function findChange(database: Database, name: string, key: Buffer, revision: number): Version | null {
-  const bytes = database.getSync(changeKey(revision, key));
-  return bytes === undefined ? null : decodeRecord(name, bytes, database.location);
+  try {
+    const bytes = database.getSync(changeKey(revision, key));
+    return bytes === undefined ? null : decodeRecord(name, bytes, database.location);
+  } catch (error) {
+    // Neither a damaged pack nor LevelDB can name the key that was asked for.
+    const failure = levelFailure(database.location, error);
+    if (!(failure instanceof StoreCorruptError) || failure.keys.length > 0) throw error;
+    throw missingChange(database.location, key, revision, `${failure.found} in place of ${failure.expected}`);
+  }
 }

@@ -59,6 +59,7 @@ export function isChange(key: Buffer): boolean {
   return key[0] === CHANGE;
 }
 
+export const ALL_ATTACHED: RecordRange = { gte: Buffer.from([ATTACHED]), lt: Buffer.from([ATTACHED + 1]) };
 export const ALL_LATEST: RecordRange = { gte: Buffer.from([LATEST]), lt: Buffer.from([LATEST + 1]) };
 export const ALL_CHANGES: RecordRange = { gte: Buffer.from([CHANGE]), lt: Buffer.from([CHANGE + 1]) };
 
@@ -96,7 +97,12 @@ export function changesAfter(revision: number): RecordRange {
 
 /** What is attached to a lease, in byte order of the keys. */
 export function attachedTo(lease: number): RecordRange {
-  return { gte: numberedKey(ATTACHED, lease, NO_KEY), lt: numberedKey(ATTACHED, lease + 1, NO_KEY) };
+  return attachedToAny(lease, lease + 1);
+}
+
+/** What is attached to the leases in [from, to). */
+export function attachedToAny(from: number, to: number): RecordRange {
+  return { gte: numberedKey(ATTACHED, from, NO_KEY), lt: numberedKey(ATTACHED, to, NO_KEY) };
 }
 
 /** The user key of a record of the latest version, as a view. */

@@ -1,4 +1,4 @@
-import { StoreCorruptError } from "../bytes/errors.js";
+import { StoreCorruptError, shownKey } from "../bytes/errors.js";
 import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "../bytes/varint.js";
 import { NONE } from "./version.js";
 import type { Version } from "./version.js";
@@ -13,7 +13,9 @@ export const BASES_SHIFT = 2;
 const BASES_MASK = 3;
 const BASES_MAX = 2;
 export const LEASED = 0x10;
-const KNOWN_FLAGS = DELETED | VALUE_ELSEWHERE | (BASES_MASK << BASES_SHIFT) | LEASED;
+/** Another change of the same revision follows this one. Only changes in LevelDB have this flag (S12). */
+export const FOLLOWED = 0x20;
+const KNOWN_FLAGS = DELETED | VALUE_ELSEWHERE | (BASES_MASK << BASES_SHIFT) | LEASED | FOLLOWED;
 
 /** Bytes of a header that are no numbers of varying length. */
 export const FIXED_BYTES = 3;
@@ -61,6 +63,18 @@ export function encodeHeader(
 /** Says of a header that its value does not stand behind it. */
 export function markValueElsewhere(target: Buffer, offset: number): void {
   target[offset] = (target[offset] ?? 0) | VALUE_ELSEWHERE;
+}
+
+/** Puts a change with the flag `FOLLOWED`. The batch copies it, and `record` is left as it was. */
+export function putFollowed(
+  batch: { put(key: Buffer, value: Buffer): unknown },
+  key: Buffer,
+  record: Buffer,
+): void {
+  const flags = record[0] ?? 0;
+  record[0] = flags | FOLLOWED;
+  batch.put(key, record);
+  record[0] = flags;
 }
 
 /** The record of the latest version (L). The version has its value in memory; a larger one than that is left out. */
@@ -168,8 +182,8 @@ export function decodeRecord(
 
 /** `key` is latin1. */
 export function damaged(directory: string, key: string, found: string): StoreCorruptError {
-  const shown = Buffer.from(key, "latin1").subarray(0, 64).toString("hex");
-  return new StoreCorruptError(directory, `a record of the key 0x${shown}`, found);
+  const bytes = Buffer.from(key, "latin1");
+  return new StoreCorruptError(directory, `a record of the key ${shownKey(bytes)}`, found, { keys: [bytes] });
 }
 
 function readNumbers(count: number): number[] {

@@ -1,4 +1,4 @@
-import { checkpointPath, incomingPath, readCheckpointAt } from "../checkpoint/checkpoint-file.js";
+import { checkpointPath, incomingPath, readCheckpointOrDamage } from "../checkpoint/checkpoint-file.js";
 import { StoreCorruptError } from "../bytes/errors.js";
 import { databasePath } from "../disk/generations.js";
 import { REAL_DISK } from "../options.js";
@@ -23,11 +23,13 @@ export async function installSnapshot(directory: string, disk: StoreDisk = REAL_
 /** Takes back what `SnapshotWriter.finish` left: the log went on without it. */
 export async function discardSnapshot(directory: string, disk: StoreDisk = REAL_DISK): Promise<void> {
   const { fileSystem } = disk;
-  const incoming = await readCheckpointAt(fileSystem, incomingPath(directory));
+  const incoming = await readCheckpointOrDamage(fileSystem, incomingPath(directory));
   if (incoming === null) return;
   await fileSystem.remove(incomingPath(directory));
   // Durable before the data goes: a name that came back would speak of a LevelDB that is not there.
   await fileSystem.syncDirectory(directory);
+  // The next opening removes a generation that nothing names.
+  if (incoming instanceof StoreCorruptError) return;
   await fileSystem.remove(databasePath(directory, incoming.generation));
 }
 
@@ -36,7 +38,7 @@ export async function discardSnapshot(directory: string, disk: StoreDisk = REAL_
  * is there first (S10): ordinary compaction never takes its base past D (S4), so a base beyond D is that of a snapshot that was
  * being installed, and the installation is completed. Otherwise the log never heard of it, and it is discarded.
  * Returns whether a snapshot was installed.
- * @throws {StoreCorruptError} there is no checkpoint, and the log does not hold all that it takes to do without. The store would be discarded as it is opened.
+ * @throws {StoreCorruptError} the checkpoint that the log needs is damaged or missing. Without one the store would be discarded as it is opened.
  */
 export async function settleSnapshot(
   directory: string,
@@ -44,13 +46,18 @@ export async function settleSnapshot(
   disk: StoreDisk = REAL_DISK,
 ): Promise<boolean> {
   const { fileSystem } = disk;
-  const incoming = await readCheckpointAt(fileSystem, incomingPath(directory));
-  const checkpoint = await readCheckpointAt(fileSystem, checkpointPath(directory));
-  const beyond = base !== null && base.index > (checkpoint?.index ?? 0);
-  if (beyond && incoming?.index === base.index && incoming.term === base.term) {
-    await installSnapshot(directory, disk);
-    return true;
+  const incoming = await readCheckpointOrDamage(fileSystem, incomingPath(directory));
+  const checkpoint = await readCheckpointOrDamage(fileSystem, checkpointPath(directory));
+  const isDamaged = checkpoint instanceof StoreCorruptError;
+  const beyond = base !== null && (isDamaged || base.index > (checkpoint?.index ?? 0));
+  if (beyond) {
+    if (incoming instanceof StoreCorruptError) throw incoming;
+    if (incoming?.index === base.index && incoming.term === base.term) {
+      await installSnapshot(directory, disk);
+      return true;
+    }
   }
+  if (isDamaged) throw checkpoint;
   if (beyond && checkpoint === null) {
     const expected = `a checkpoint, since the log begins behind index ${base.index}`;
     throw new StoreCorruptError(checkpointPath(directory), expected, "none");

@@ -19,6 +19,8 @@ export interface SnapshotReaderOptions {
   /** The small state of this moment. */
   readonly state: Promise<SmallState>;
   readonly onClosed: () => void;
+  /** Is told why a chunk could not be made, and returns what to throw. */
+  readonly onError: (error: unknown) => unknown;
 }
 
 /**
@@ -33,6 +35,7 @@ export class SnapshotReader {
   readonly position: Position;
   readonly #source: SnapshotRecords;
   readonly #onClosed: () => void;
+  readonly #onError: (error: unknown) => unknown;
   readonly #hash = createHash("sha256");
   readonly #kept = new Map<number, Buffer>();
   readonly #headMade: Promise<void>;
@@ -47,9 +50,10 @@ export class SnapshotReader {
   #failure: Error | null = null;
 
   /** LevelDB has every change up to the position, and nothing behind it, at the moment of the call. */
-  constructor({ onClosed, position, source, state }: SnapshotReaderOptions) {
+  constructor({ onClosed, onError, position, source, state }: SnapshotReaderOptions) {
     this.position = position;
     this.#onClosed = onClosed;
+    this.#onError = onError;
     this.#source = new SnapshotRecords(source, CHUNK_BYTES_TARGET);
     this.#headMade = state
       // The generation is of this replica alone.
@@ -61,10 +65,15 @@ export class SnapshotReader {
 
   /**
    * The chunk with this number; null behind the last one.
+   * @throws {StoreCorruptError} a record is damaged or missing (S13).
    * @throws errors of LevelDB, also when the store was closed meanwhile.
    */
   chunk(number: number): Promise<Buffer | null> {
-    const got = this.#last.then(() => this.#chunk(number));
+    const got = this.#last
+      .then(() => this.#chunk(number))
+      .catch((error: unknown) => {
+        throw this.#onError(error);
+      });
     this.#last = got.catch((error: unknown) => {
       this.#failure ??= asError(error);
     });

@@ -1,5 +1,8 @@
 import type { Database, DatabaseIterator } from "../disk/database.js";
-import { encodeLatest } from "../record/record.js";
+import type { EmptyRevisions } from "../check/empty-revisions.js";
+import { RecordsAudit } from "../check/records-audit.js";
+import type { Position } from "../record/position.js";
+import { FOLLOWED, encodeLatest } from "../record/record.js";
 import { ATTACHED, CHANGE, LATEST, latestKey } from "../record/record-keys.js";
 import type { Memtables } from "../memory/memtable.js";
 import type { Version } from "../record/version.js";
@@ -23,14 +26,17 @@ export interface SnapshotSource {
   readonly database: Database;
   readonly memtables: Memtables;
   readonly inlineValueBytesMax: number;
+  readonly emptyRevisions: EmptyRevisions;
+  readonly position: Position;
 }
 
 /**
  * Lists all records as of its creation, in key order. The `L` records come last; those that are not flushed
- * yet are made from the memtables.
+ * yet are made from the memtables. The list does not end if one is missing, so no hole travels (S12).
  */
 export class SnapshotRecords {
   readonly #iterator: DatabaseIterator;
+  readonly #audit: RecordsAudit;
   readonly #bytesMax: number;
   readonly #inlineValueBytesMax: number;
   readonly #inMemory: Iterator<Version, void, void>;
@@ -40,7 +46,9 @@ export class SnapshotRecords {
   #readEnded = false;
 
   /** A single call of `next` gives about `bytesMax`, or one larger record. */
-  constructor({ database, memtables, inlineValueBytesMax }: SnapshotSource, bytesMax: number) {
+  constructor(source: SnapshotSource, bytesMax: number) {
+    const { database, memtables, inlineValueBytesMax } = source;
+    this.#audit = new RecordsAudit({ ...source.position }, source.emptyRevisions, database.location);
     this.#iterator = database.iterator({ ...RECORD_RANGE, reverse: false, highWaterMarkBytes: bytesMax });
     this.#bytesMax = bytesMax;
     this.#inMemory = memtables.immutableView();
@@ -59,9 +67,16 @@ export class SnapshotRecords {
         this.#readEnded = read.length === 0;
       }
       const next = this.#next();
-      if (next === null) break;
+      if (next === null) {
+        this.#audit.end();
+        break;
+      }
+      const [key, record] = next;
+      this.#audit.add(key, record);
+      // Snapshots have format 1, which earlier versions read, and it lacks this flag.
+      if (key[0] === CHANGE) record[0] = (record[0] ?? 0) & ~FOLLOWED;
       records.push(next);
-      bytes += next[0].length + next[1].length;
+      bytes += key.length + record.length;
     }
     return records;
   }

@@ -1,12 +1,13 @@
 import { writeIncoming } from "../checkpoint/checkpoint-file.js";
 import type { Checkpoint } from "../checkpoint/checkpoint-file.js";
 import type { Database, DatabaseBatch } from "../disk/database.js";
+import { CopiedChanges } from "../check/copied-changes.js";
 import { invariant } from "../bytes/errors.js";
 import { createNextGeneration, databasePath } from "../disk/generations.js";
 import { makeAllDurable } from "../disk/make-durable.js";
 import { REAL_DISK, storeOptions } from "../options.js";
 import type { StoreDisk, StoreOptions } from "../options.js";
-import { isOfLatest } from "../record/record-keys.js";
+import { isChange, isOfLatest } from "../record/record-keys.js";
 import { SnapshotCheck } from "./snapshot-check.js";
 
 /**
@@ -36,6 +37,7 @@ interface Target {
 export class SnapshotWriter {
   readonly #target: Target;
   readonly #check = new SnapshotCheck();
+  #copied: CopiedChanges | null = null;
   #closed = false;
 
   constructor(target: Target) {
@@ -61,12 +63,18 @@ export class SnapshotWriter {
     const { database } = this.#target;
     /** Those of latest versions, and the others. */
     const batches = new Map<boolean, DatabaseBatch>();
+    const batchOf = (isLatest: boolean): DatabaseBatch => {
+      const batch = batches.get(isLatest) ?? database.batch();
+      batches.set(isLatest, batch);
+      return batch;
+    };
     try {
       this.#check.add(bytes, (key, value) => {
-        const batch = batches.get(isOfLatest(key)) ?? database.batch();
-        batches.set(isOfLatest(key), batch);
-        batch.put(key, value);
+        if (isChange(key)) this.#changes().add(batchOf(false), key, value);
+        else batchOf(isOfLatest(key)).put(key, value);
       });
+      if (this.#check.complete) this.#copied?.end(batchOf(false));
+      else this.#copied?.pause();
     } catch (error) {
       for (const batch of batches.values()) await batch.close();
       throw error;
@@ -82,7 +90,9 @@ export class SnapshotWriter {
   async finish(change: (head: Checkpoint) => Checkpoint = (same) => same): Promise<Checkpoint> {
     const { database, directory, disk, generation } = this.#target;
     invariant(this.complete && this.#check.head !== null, "a snapshot is finished when its last chunk came");
-    const head = { ...change(this.#check.head), generation };
+    const changed = change(this.#check.head);
+    const empty = this.#changes().emptyUpTo(changed.revision);
+    const head = { ...changed, generation, ...empty.ofCheckpoint(changed.floor) };
     await makeAllDurable(database, disk.fileSystem);
     await this.#close();
     await writeIncoming(disk.fileSystem, directory, head);
@@ -94,6 +104,11 @@ export class SnapshotWriter {
     const { directory, disk, generation } = this.#target;
     await this.#close();
     await disk.fileSystem.remove(databasePath(directory, generation));
+  }
+
+  #changes(): CopiedChanges {
+    invariant(this.#check.head !== null, "the head of a snapshot comes before its records");
+    return (this.#copied ??= new CopiedChanges(this.#check.head));
   }
 
   async #close(): Promise<void> {

@@ -51,18 +51,18 @@ describe("The D file", () => {
 
   it("a newer format is refused, naming both; an older one is read, and is that of a snapshot's head", async () => {
     const text = (await encodeCheckpoint(CHECKPOINT)).toString("latin1");
-    const newer = Buffer.from(text.replace("checkpoint 5", "checkpoint 6"), "latin1");
+    const newer = Buffer.from(text.replace("checkpoint 6", "checkpoint 7"), "latin1");
     const older = await encodeCheckpoint(CHECKPOINT, SNAPSHOT_HEAD_FORMAT);
     expect(older.toString("latin1", 0, 20)).to.equal("raftkv-checkpoint 1 ");
     expect(() => decodeCheckpoint(newer, "D"))
       .to.throw(
         CheckpointFormatError,
-        "D has format 6, this version reads 5: it was written by a newer version",
+        "D has format 7, this version reads 6: it was written by a newer version",
       )
       .with.property("code", "UNKNOWN_FORMAT");
     expect(decodeCheckpoint(older, "D")).to.deep.equal(CHECKPOINT);
     expect(() => decodeCheckpoint(Buffer.from(text, "latin1"), "D", SNAPSHOT_HEAD_FORMAT))
-      .to.throw(CheckpointFormatError, "D has format 5, this version reads 1")
+      .to.throw(CheckpointFormatError, "D has format 6, this version reads 1")
       .with.property("code", "UNKNOWN_FORMAT");
   });
 

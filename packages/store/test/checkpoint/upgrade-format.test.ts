@@ -1,160 +1,158 @@
-import { access, cp, readFile, readdir, rm, writeFile } from "node:fs/promises";
+import { cp, readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { decodeCheckpoint, encodeCheckpoint } from "../../dist/checkpoint/checkpoint-file.js";
 import { latestPath, levelOfLatestPath, openLevel } from "../../dist/disk/database.js";
-import type { DatabaseOptions, Records } from "../../dist/disk/database.js";
 import { nodeFileSystem } from "../../dist/disk/file-system.js";
-import { latestKey } from "../../dist/record/record-keys.js";
+import { REAL_DISK } from "../../dist/options.js";
+import { FOLLOWED } from "../../dist/record/record.js";
+import { isChange, isMark } from "../../dist/record/record-keys.js";
 import { SortedTables } from "../../dist/tables/sorted-tables.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
+import { expectEqual } from "../support/equal.js";
+import { whenCollected } from "../support/expect-records.js";
 import { FailingDisk } from "../support/failing-disk.js";
 import { applyInSplits, applyTo, durableNow, modelOf, openWithGroup, randomLog } from "../support/log.js";
+import { untilOldRemoved } from "../support/old-generations.js";
 import { Random } from "../support/random.js";
+import { EXISTING, editRecords, locationOf, recordsOf } from "../support/raw-records.js";
 
-const OPTIONS: DatabaseOptions & { create: boolean } = {
-  create: false,
-  writeBufferBytes: 1024 * 1024,
-  blockCacheBytes: 1024 * 1024,
-  blockBytes: 4096,
-  tableBytes: 2 * 1024 * 1024,
-  compression: false,
-};
+const NO_LIMIT = { maxChanges: Infinity, maxBytes: Infinity };
 
-async function recordsOf(database: Records, from: Buffer): Promise<[Buffer, Buffer][]> {
-  const iterator = database.iterator({
-    gte: from,
-    lt: Buffer.from("M"),
-    reverse: false,
-    highWaterMarkBytes: 1 << 20,
+/** Turns a store into what an older format had: no checksums, no counts, and marks that are empty. */
+async function makeFormat(directory: string, format: number): Promise<void> {
+  await editRecords(directory, (records, batch) => {
+    for (const [key, sealed] of records) {
+      const record = sealed.subarray(0, -4);
+      if (isChange(key)) record[0] = (record[0] ?? 0) & ~FOLLOWED;
+      batch.put(key, isMark(record) ? Buffer.alloc(0) : record);
+    }
   });
-  const records: [Buffer, Buffer][] = [];
-  for (let some = await iterator.nextv(1_000); some.length > 0; some = await iterator.nextv(1_000)) {
-    records.push(...some);
-  }
-  await iterator.close();
-  return records;
+  if (format < 3) await moveLatest(join(directory, "store-1"), format);
+  const path = join(directory, "checkpoint");
+  const { emptyRevisions: _, ...checkpoint } = decodeCheckpoint(await readFile(path), path);
+  await writeFile(path, await encodeCheckpoint(checkpoint, format));
 }
 
-const ALL = latestKey(Buffer.alloc(0));
-/** What is left of the tables: all of them, as a start that was broken off leaves them, or none, as the old version did. */
-type Left = "all" | "none";
-
-/** Makes of a store what format 1 had, all records in one LevelDB, or what format 2 had, the latest versions in a second one. */
-async function makeFormat(directory: string, format: 1 | 2, left: Left): Promise<void> {
-  const location = join(directory, "store-1");
-  const tables = await SortedTables.open(latestPath(location), OPTIONS, nodeFileSystem);
+/** Format 1 had the latest versions in the one LevelDB, and format 2 in a second one. */
+async function moveLatest(location: string, format: number): Promise<void> {
+  const tables = await SortedTables.open(latestPath(location), EXISTING, nodeFileSystem);
   const level =
     format === 1
-      ? await openLevel(location, OPTIONS)
-      : await openLevel(levelOfLatestPath(location), { ...OPTIONS, create: true });
+      ? await openLevel(location, EXISTING)
+      : await openLevel(levelOfLatestPath(location), { ...EXISTING, create: true });
   const batch = level.batch();
-  for (const [key, record] of await recordsOf(tables, ALL)) batch.put(key, record);
+  for (const [key, record] of await recordsOf(tables)) batch.put(key, record);
   await batch.write({ sync: true });
   await level.close();
   await tables.close();
-  if (left === "none") await rm(latestPath(location), { recursive: true });
-  const path = join(directory, "checkpoint");
-  await writeFile(path, await encodeCheckpoint(decodeCheckpoint(await readFile(path), path), format));
+  await rm(latestPath(location), { recursive: true });
 }
-
-const FORMATS = [1, 2] as const;
 
 describe("A store of an earlier format", function () {
   this.timeout(60_000);
   const random = new Random(3);
   const operations = randomLog(random, 200);
   const model = modelOf(operations);
+  const hashAt = (index: number): string => model.hash(model.revisionAt[index] ?? -1);
   afterEach(removeDirectories);
 
-  /** At the checkpoint of entry 80, with changes behind it. */
-  async function storeOf(format: 1 | 2, left: Left): Promise<string> {
+  /** At the checkpoint of entry 120, with history collected before it and changes behind it. */
+  async function storeOf(format: number): Promise<string> {
     const directory = join(await makeDirectory(), "1");
-    const store = await openWithGroup(directory, { memtableBytesMax: 1_000 });
-    await applyInSplits(store, operations, 80, random);
+    const store = await openWithGroup(directory, { memtableBytesMax: 5_000 });
+    await applyTo(store, operations, 120);
     await store.checkpoint(durableNow);
-    await applyInSplits(store, operations, 120, random);
+    await whenCollected(store);
+    await applyInSplits(store, operations, 160, random);
     await store.close();
-    await makeFormat(directory, format, left);
+    await makeFormat(directory, format);
     return directory;
   }
 
-  /** Nothing is where the latest versions were. */
-  async function expectNothingOld(directory: string): Promise<void> {
-    const location = join(directory, "store-1");
-    const level = await openLevel(location, OPTIONS);
-    expect(await recordsOf(level, ALL)).to.deep.equal([]);
-    await level.close();
-    const found: unknown = await access(levelOfLatestPath(location)).catch((error: unknown) => error);
-    expect(found).to.have.property("code", "ENOENT");
+  for (const format of [1, 2, 3, 5]) {
+    it(`S3: of format ${format} opens at D exactly with all of its history, and has today's format then`, async () => {
+      const directory = await storeOf(format);
+      let told = 0;
+      const store = await openWithGroup(directory, { onOpening: (records) => void (told += records) });
+      expect(told, "the records that were gone through").to.be.greaterThan(0);
+      expect([store.applied.index, store.undoneChanges > 0]).to.deep.equal([120, true]);
+      expect((await store.hash()).hash).to.equal(hashAt(120));
+      const { compactionFloor: floor, revision: last } = store;
+      expectEqual(
+        (await store.changes(floor + 1, NO_LIMIT)).changes.map(({ revision, sub }) => [revision, sub]),
+        model.changes
+          .filter(({ revision }) => revision > floor && revision <= last)
+          .map(({ revision, sub }) => [revision, sub]),
+      );
+      await store.verify();
+      await applyInSplits(store, operations, 200, random);
+      expect((await store.hash()).hash).to.equal(hashAt(200));
+      await untilOldRemoved(directory);
+      await store.close();
+      expect(await readFile(join(directory, "checkpoint"), "latin1")).to.match(/^raftkv-checkpoint 6 /);
+    });
   }
 
-  it("S3: is opened at D exactly, whatever a start that was broken off left, and is of today's format then", async () => {
-    for (const format of FORMATS) {
-      for (const left of ["all", "none"] as const) {
-        const directory = await storeOf(format, left);
-        let told = 0;
-        const onOpening = (records: number): void => void (told += records);
-        const store = await openWithGroup(directory, { onOpening });
-        expect(told, "the records that were gone through").to.be.greaterThan(0);
-        expect([store.applied.index, store.undoneChanges > 0]).to.deep.equal([80, true]);
-        expect((await store.hash()).hash).to.equal(model.hash(model.revisionAt[80] ?? -1));
-        await applyInSplits(store, operations, 200, random);
-        expect((await store.hash()).hash).to.equal(model.hash(model.revisionAt[200] ?? -1));
-        await store.close();
-        expect(await readFile(join(directory, "checkpoint"), "latin1")).to.match(/^raftkv-checkpoint 5 /);
-        await expectNothingOld(directory);
-      }
-    }
-  });
-
-  it("S3: of format 3 keeps its tables, and is refused by earlier versions from then on", async () => {
+  it("S12: keeps its revisions without a change", async () => {
     const directory = join(await makeDirectory(), "1");
     const before = await openWithGroup(directory);
-    await applyInSplits(before, operations, 80, random);
+    const batch = before.beginBatch();
+    for (let index = 1; index <= 5; index++) {
+      batch.beginEntry(index, 1);
+      if (index % 2 === 1) batch.raiseRevision(batch.revision + 1_000);
+      else batch.put(Buffer.from("a"), Buffer.from("v"));
+    }
+    await before.applyMutationsRaft(batch);
     await before.close({ checkpoint: durableNow });
-    const path = join(directory, "checkpoint");
-    await writeFile(path, await encodeCheckpoint(decodeCheckpoint(await readFile(path), path), 3));
+    await makeFormat(directory, 5);
     const store = await openWithGroup(directory);
-    expect(await readFile(path, "latin1")).to.match(/^raftkv-checkpoint 5 /);
-    expect((await store.hash()).hash).to.equal(model.hash(model.revisionAt[80] ?? -1));
+    const { changes, nextRevision } = await store.changes(1, NO_LIMIT);
+    expect([...changes.map(({ revision }) => revision), nextRevision]).to.deep.equal([1_001, 2_002, 3_003]);
     await store.close();
   });
 
-  it("S3: leaves no latest version where they were, whenever a crash came", async () => {
-    for (const format of FORMATS) {
-      const directory = await storeOf(format, "none");
-      await (await openWithGroup(directory)).close();
-      const location = join(directory, "store-1");
-      const level = format === 1 ? location : levelOfLatestPath(location);
-      const crashed = await openLevel(level, { ...OPTIONS, create: format === 2 });
-      const batch = crashed.batch();
-      for (let i = 0; i < 2_500; i++)
-        batch.put(latestKey(Buffer.from(`key-${i}`)), Buffer.from("what was there"));
-      await batch.write({ sync: true });
-      await crashed.close();
-
+  it("S3: that fails at any step of its conversion is the old one or the new one, whole", async () => {
+    const original = await storeOf(5);
+    for (let failAt = 0, format = "5"; format === "5"; failAt++) {
+      const directory = join(await makeDirectory(), "1");
+      await cp(original, directory, { recursive: true });
+      const disk = new FailingDisk();
+      disk.reset(failAt, failAt % 2 === 0);
+      // A killed process cleans nothing up.
+      disk.fileSystem.remove = () => Promise.resolve();
+      const error: unknown = await openWithGroup(directory, {}, disk).catch((reason: unknown) => reason);
+      expect(error, `step ${failAt}: ${disk.steps.join(", ")}`).to.be.instanceOf(Error);
+      format = (await readFile(join(directory, "checkpoint"), "latin1")).split(" ")[1] ?? "";
+      if (format === "6") {
+        const durable = ["flush", "batch sync: true", "flush latest", "sync store-2", "sync 1"];
+        expect(disk.steps.join()).to.include([...durable, "write checkpoint.tmp"].join());
+      }
       const store = await openWithGroup(directory);
-      expect((await store.hash()).hash).to.equal(model.hash(model.revisionAt[80] ?? -1));
+      expect((await store.hash()).hash).to.equal(hashAt(120));
+      await untilOldRemoved(directory);
       await store.close();
-      await expectNothingOld(directory);
     }
   });
 
-  it("S3: that fails at any step of becoming one of format 3 becomes it at the next opening", async () => {
-    const [ofFormat1, ofFormat2] = [await storeOf(1, "all"), await storeOf(2, "all")];
-    for (let failAt = 0; failAt < 14; failAt++) {
-      const directory = join(await makeDirectory(), "1");
-      await cp(failAt % 3 === 0 ? ofFormat1 : ofFormat2, directory, { recursive: true });
-      const disk = new FailingDisk();
-      disk.reset(failAt, failAt % 2 === 0);
-      const error: unknown = await openWithGroup(directory, {}, disk).catch((reason: unknown) => reason);
-      expect(error, `step ${failAt}: ${disk.steps.join(", ")}`).to.be.instanceOf(Error);
-      const store = await openWithGroup(directory);
-      expect((await store.hash()).hash).to.equal(model.hash(model.revisionAt[80] ?? -1));
-      await applyTo(store, operations, 90);
-      await store.close({ checkpoint: durableNow });
-      expect((await readdir(directory)).sort()).to.deep.equal(["checkpoint", "store-1"]);
-    }
+  it("is left as it is when the disk has no room for its copy, and the error says so", async () => {
+    const directory = await storeOf(5);
+    const full = { ...REAL_DISK, fileSystem: { ...nodeFileSystem, freeBytes: () => Promise.resolve(100) } };
+    const error: unknown = await openWithGroup(directory, {}, full).catch((reason: unknown) => reason);
+    expect(error).to.have.property("code", "STORE_OPEN_FAILED");
+    expect(String(error)).to.match(/from format 5 takes \d+ bytes for a copy, and 100 are free/);
+    expect((await readdir(directory)).sort()).to.deep.equal(["checkpoint", "store-1"]);
+    expect(await readFile(join(directory, "checkpoint"), "latin1")).to.match(/^raftkv-checkpoint 5 /);
+  });
+
+  it("S11: gets no checksums over bytes that are damaged already", async () => {
+    const directory = await storeOf(5);
+    const location = await locationOf(directory);
+    const file = join(location, (await readdir(location)).find((name) => name.endsWith(".ldb")) ?? "");
+    const bytes = await readFile(file);
+    bytes[bytes.indexOf("v1")] = "w".charCodeAt(0);
+    await writeFile(file, bytes);
+    const error: unknown = await openWithGroup(directory).catch((reason: unknown) => reason);
+    expect(error).to.include({ code: "STORE_CORRUPT", file });
   });
 });

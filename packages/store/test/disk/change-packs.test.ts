@@ -88,22 +88,6 @@ describe("Changes in packs", () => {
     await level.close();
   });
 
-  it("S8: are without a change in whose place an earlier version left nothing", async () => {
-    const location = await collected();
-    const before = await openDatabase(location, OPTIONS);
-    const [[removed] = [Buffer.alloc(0)]] = await changesOf(before);
-    await before.close();
-    const level = await openLevel(location, OPTIONS);
-    const batch = level.batch();
-    batch.put(removed, Buffer.alloc(0));
-    await batch.write({ sync: true });
-    await level.close();
-    const opened = await openDatabase(location, OPTIONS);
-    const names = (await changesOf(opened)).map(([key]) => key.toString("hex"));
-    expect(names).to.have.length(22).and.not.to.include(removed.toString("hex"));
-    await opened.close();
-  });
-
   it("S3: never have changes from before and behind a checkpoint", async () => {
     const directory = join(await makeDirectory(), "1");
     const disk = new HeldDisk();

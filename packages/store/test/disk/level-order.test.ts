@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { expect } from "chai";
-import { openLevel } from "../../dist/disk/database.js";
+import { openDatabase, openLevel } from "../../dist/disk/database.js";
 import { REAL_DISK, storeOptions } from "../../dist/options.js";
 import type { StoreDisk } from "../../dist/options.js";
 import { MARK, attachedKey, changesAfter } from "../../dist/record/record-keys.js";
@@ -71,7 +71,7 @@ describe("A store over a LevelDB that mixes removals up", () => {
     const store = await openWithGroup(directory);
     await applyTo(store, [{ kind: "put", key: bytes("a"), value: bytes("v"), lease: 5 }, ...puts], 2);
     await store.close({ checkpoint: durableNow });
-    const level = await openLevel(join(directory, "store-1"), { ...storeOptions({}), create: false });
+    const level = await openDatabase(join(directory, "store-1"), { ...storeOptions({}), create: false });
     const batch = level.batch();
     batch.put(attachedKey(5, bytes("key-0")), MARK);
     await batch.write({ sync: true });

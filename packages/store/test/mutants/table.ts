@@ -93,10 +93,6 @@ export const MUTANTS: readonly Mutant[] = [
     "    if (i > alikeFrom) open.push(",
     "    if (i < alikeFrom) open.push(",
   ]),
-  mutant("S3", "latest versions that a crash left among the changes stay there", "disk/database.ts", [
-    "    await removeLatest(changes);\n",
-    "",
-  ]),
   ...noticedBy(
     "memory/header-index",
     mutant("S3", "a header is found where later ones were written over it", "memory/header-cache.ts", [

@@ -57,7 +57,7 @@ export const MUTANTS_OF_TABLES: readonly Mutant[] = [
     "keyTo - keyFrom, shared)",
   ]),
   mutant("S3", "the upgrade leaves the latest versions in memory", "checkpoint/upgrade-format.ts", [
-    "      await latest.flush();\n",
+    "    await makeAllDurable(database, disk.fileSystem);\n",
     "",
   ]),
   mutant("S8", "the files of a scan are closed under it", "tables/sorted-tables.ts", [

@@ -87,7 +87,7 @@ describe("A version's record", () => {
     );
     for (const bytes of damaged) {
       expect(() => decodeRecord("ab", bytes, "/data/store-1"), bytes.toString("hex"))
-        .to.throw(StoreCorruptError, "/data/store-1: expected a record of the key 0x6162, found")
+        .to.throw(StoreCorruptError, '/data/store-1: expected a record of the key "ab", found')
         .with.property("code", "STORE_CORRUPT");
     }
   });

@@ -19,6 +19,7 @@ const RECEIVING = [
   "open store-2",
   "batch sync: false",
   "batch sync: false",
+  "batch sync: false",
   "flush",
   "batch sync: true",
   "flush latest",

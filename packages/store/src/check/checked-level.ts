@@ -1,0 +1,144 @@
+import { crc32 } from "node:zlib";
+import { StoreCorruptError, shownKey } from "../bytes/errors.js";
+import { readUint32, writeUint32 } from "../bytes/uint32.js";
+import type { DatabaseBatch, DatabaseIterator, IteratorOptions, LevelDatabase } from "../disk/database.js";
+import { PACK_REVISIONS } from "../record/change-place.js";
+import {
+  ATTACHED,
+  CHANGE,
+  CHANGE_PREFIX_BYTES,
+  keyBehindNumber,
+  revisionOfChange,
+} from "../record/record-keys.js";
+import { copyBytes } from "../tables/entries.js";
+
+const CHECKSUM_BYTES = 4;
+/** A record is put together with its checksum here, unless it is larger. */
+const SEALING = Buffer.allocUnsafeSlow(128 * 1024);
+
+/**
+ * LevelDB with a CRC-32 over key and value behind each value (S11). LevelDB has checksums of its own, but its
+ * binding cannot make it verify them, and its compactions give damaged bytes new ones.
+ *
+ * A checksum says nothing about a record that is missing. Readers know what to expect, see S12.
+ */
+export class CheckedLevel implements LevelDatabase {
+  readonly #level: LevelDatabase;
+
+  constructor(level: LevelDatabase) {
+    this.#level = level;
+  }
+
+  get location(): string {
+    return this.#level.location;
+  }
+
+  batch(): DatabaseBatch {
+    return new SealingBatch(this.#level.batch());
+  }
+
+  getSync(key: Buffer): Buffer | undefined {
+    const stored = this.#level.getSync(key);
+    return stored === undefined ? undefined : this.#verified(key, stored);
+  }
+
+  async getMany(keys: Buffer[]): Promise<(Buffer | undefined)[]> {
+    const found = await this.#level.getMany(keys);
+    return keys.map((key, i) => {
+      const stored = found[i];
+      return stored === undefined ? undefined : this.#verified(key, stored);
+    });
+  }
+
+  iterator(options: IteratorOptions): DatabaseIterator {
+    const iterator = this.#level.iterator(options);
+    const direction = options.reverse ? -1 : 1;
+    let last: Buffer | null = null;
+    return {
+      nextv: async (count) => {
+        const records = await iterator.nextv(count);
+        for (const record of records) {
+          const [key, stored] = record;
+          record[1] = this.#verified(key, stored);
+          // A damaged index of a table leads to blocks that are whole, but are not the next ones.
+          if (last !== null && key.compare(last) !== direction)
+            throw damagedRecord(this.location, key, "in the order of keys", "it out of order");
+          last = key;
+        }
+        return records;
+      },
+      close: () => iterator.close(),
+    };
+  }
+
+  approximateSize(start: Buffer, end: Buffer): Promise<number> {
+    return this.#level.approximateSize(start, end);
+  }
+
+  compactRange(start: Buffer, end: Buffer): Promise<void> {
+    return this.#level.compactRange(start, end);
+  }
+
+  close(): Promise<void> {
+    return this.#level.close();
+  }
+
+  #verified(key: Buffer, stored: Buffer): Buffer {
+    const length = stored.length - CHECKSUM_BYTES;
+    if (length > 0) {
+      const value = stored.subarray(0, length);
+      if (crc32(value, crc32(key)) === readUint32(stored, length)) return value;
+    }
+    throw damagedRecord(this.location, key, "with its checksum", "other bytes");
+  }
+}
+
+class SealingBatch implements DatabaseBatch {
+  readonly #batch: DatabaseBatch;
+
+  constructor(batch: DatabaseBatch) {
+    this.#batch = batch;
+  }
+
+  put(key: Buffer, value: Buffer): void {
+    const end = key.length + value.length;
+    const bytes = end + CHECKSUM_BYTES <= SEALING.length ? SEALING : Buffer.allocUnsafe(end + CHECKSUM_BYTES);
+    // A call of `crc32` costs more than a copy of the key, so both go through one call.
+    copyBytes(key, 0, key.length, bytes, 0);
+    bytes.set(value, key.length);
+    writeUint32(bytes, end, crc32(bytes.subarray(0, end)));
+    this.#batch.put(key, bytes.subarray(key.length, end + CHECKSUM_BYTES));
+  }
+
+  del(key: Buffer): void {
+    this.#batch.del(key);
+  }
+
+  write(options: { sync: boolean }): Promise<void> {
+    return this.#batch.write(options);
+  }
+
+  close(): Promise<void> {
+    return this.#batch.close();
+  }
+}
+
+/** Names what the record's key stands for. The damage may lie in that key itself. */
+function damagedRecord(location: string, recordKey: Buffer, how: string, found: string): StoreCorruptError {
+  const isNumbered = recordKey.length >= CHANGE_PREFIX_BYTES;
+  if (!isNumbered || (recordKey[0] !== CHANGE && recordKey[0] !== ATTACHED))
+    return new StoreCorruptError(location, `the record ${shownKey(recordKey)} ${how}`, found);
+  const [number, key] = [revisionOfChange(recordKey), Buffer.from(keyBehindNumber(recordKey))];
+  if (recordKey[0] === ATTACHED) {
+    const expected = `the mark of lease ${number} on the key ${shownKey(key)} ${how}`;
+    return new StoreCorruptError(location, expected, found, { keys: [key] });
+  }
+  if (key.length > 0) {
+    const expected = `the change of the key ${shownKey(key)} at revision ${number} ${how}`;
+    const revisions = { from: number, to: number };
+    return new StoreCorruptError(location, expected, found, { keys: [key], revisions });
+  }
+  const to = number % PACK_REVISIONS === 0 ? number + PACK_REVISIONS - 1 : number;
+  const expected = `the record of revisions ${number} to ${to} ${how}`;
+  return new StoreCorruptError(location, expected, found, { revisions: { from: number, to } });
+}

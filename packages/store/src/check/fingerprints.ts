@@ -1,0 +1,51 @@
+import { crc32 } from "node:zlib";
+
+/** A part grows in one turn of the event loop, so there are many (C5). */
+const PARTS = 251;
+const SLOTS_AT_FIRST = 16;
+
+interface Part {
+  slots: Uint32Array;
+  used: number;
+}
+
+/**
+ * A set of pairs of a number and a key, in 5 to 11 bytes each. Of ten million pairs that it lacks, it takes
+ * about a hundred for present when it holds ten million.
+ */
+export class Fingerprints {
+  readonly #parts = new Map<number, Part>();
+
+  add(number: number, key: Buffer): void {
+    let part = this.#parts.get(number % PARTS);
+    if (part === undefined) {
+      part = { slots: new Uint32Array(SLOTS_AT_FIRST), used: 0 };
+      this.#parts.set(number % PARTS, part);
+    }
+    const print = fingerprint(number, key);
+    part.slots[slotOf(part.slots, print)] = print;
+    part.used += 1;
+    if (4 * part.used < 3 * part.slots.length) return;
+    const larger = new Uint32Array(2 * part.slots.length);
+    for (const each of part.slots) if (each !== 0) larger[slotOf(larger, each)] = each;
+    part.slots = larger;
+  }
+
+  has(number: number, key: Buffer): boolean {
+    const slots = this.#parts.get(number % PARTS)?.slots;
+    return slots !== undefined && slots[slotOf(slots, fingerprint(number, key))] !== 0;
+  }
+}
+
+/** Never 0, which marks a free slot. */
+function fingerprint(number: number, key: Buffer): number {
+  return (crc32(key) ^ Math.imul(number >>> 0, 0x9e3779b1)) >>> 0 || 1;
+}
+
+/** Returns the slot that has the fingerprint, or else the free one where it belongs. */
+function slotOf(slots: Uint32Array, print: number): number {
+  const mask = slots.length - 1;
+  let slot = (print ^ (print >>> 16)) & mask;
+  while (slots[slot] !== 0 && slots[slot] !== print) slot = (slot + 1) & mask;
+  return slot;
+}

@@ -1,0 +1,70 @@
+import { StoreCorruptError, missingChange, shownKey, undoneVersion } from "../bytes/errors.js";
+import type { Position } from "../record/position.js";
+import { RecordHeader, damaged } from "../record/record.js";
+import { ATTACHED, CHANGE, keyBehindNumber, keyOfLatest, revisionOfChange } from "../record/record-keys.js";
+import type { EmptyRevisions } from "./empty-revisions.js";
+import { Fingerprints } from "./fingerprints.js";
+import { RevisionTally } from "./revision-tally.js";
+
+/**
+ * Goes over all records of a store in key order, and notices when one is missing that a read could need (S12).
+ * Changes above the floor are counted. An older change and the mark of a lease are named by a record that
+ * comes later: the next change of the key, or its latest version.
+ */
+export class RecordsAudit {
+  readonly #position: Position;
+  readonly #location: string;
+  readonly #tally: RevisionTally;
+  readonly #marks = new Fingerprints();
+  readonly #oldChanges = new Fingerprints();
+  readonly #header = new RecordHeader();
+
+  constructor(position: Position, empty: EmptyRevisions, location: string) {
+    this.#position = position;
+    this.#location = location;
+    this.#tally = new RevisionTally(position.floor + 1, empty, location);
+  }
+
+  /** @throws {StoreCorruptError} a record is missing that should have come before this one. */
+  add(recordKey: Buffer, record: Buffer): void {
+    if (recordKey[0] === ATTACHED) this.#marks.add(revisionOfChange(recordKey), keyBehindNumber(recordKey));
+    else if (recordKey[0] === CHANGE) this.#change(keyBehindNumber(recordKey), record);
+    else this.#latest(keyOfLatest(recordKey), record);
+  }
+
+  /** @throws {StoreCorruptError} the last changes are missing. */
+  end(): void {
+    this.#tally.end(this.#position.revision);
+  }
+
+  #change(key: Buffer, record: Buffer): void {
+    const { modRevision, sub, previous, version } = this.#read(key, record);
+    if (modRevision <= this.#position.floor) {
+      this.#oldChanges.add(modRevision, key);
+      return;
+    }
+    this.#tally.add(modRevision, sub, record[0] ?? 0);
+    // Version 1 follows a deletion or nothing, and that deletion may have been collected (S4).
+    if (version !== 1) this.#expectChange(key, previous);
+  }
+
+  #latest(key: Buffer, record: Buffer): void {
+    const { modRevision, version, lease } = this.#read(key, record);
+    if (modRevision > this.#position.revision) throw undoneVersion(this.#location, key, modRevision);
+    if (version > 0) this.#expectChange(key, modRevision);
+    if (lease === 0 || this.#marks.has(lease, key)) return;
+    const expected = `the mark of lease ${lease} on the key ${shownKey(key)}`;
+    throw new StoreCorruptError(this.#location, expected, "none", { keys: [Buffer.from(key)] });
+  }
+
+  #expectChange(key: Buffer, revision: number): void {
+    if (revision <= this.#position.floor && !this.#oldChanges.has(revision, key))
+      throw missingChange(this.#location, key, revision, "none");
+  }
+
+  #read(key: Buffer, record: Buffer): RecordHeader {
+    const fault = this.#header.read(record, 0, record.length);
+    if (fault !== null) throw damaged(this.#location, key.toString("latin1"), fault);
+    return this.#header;
+  }
+}

@@ -1,0 +1,51 @@
+import type { ScanSource } from "../memory/latest-scan.js";
+import type { LatestVersions } from "../memory/latest-versions.js";
+import { attachedToAny, keyBehindNumber, revisionOfChange } from "../record/record-keys.js";
+import { peekKey } from "./read-key.js";
+
+const MARKS_PER_TURN = 256;
+const READ_AHEAD_BYTES = 64 * 1024;
+
+/** A key and the lease that it is attached to. */
+export interface LeaseMark {
+  readonly lease: number;
+  readonly key: Uint8Array;
+  readonly modRevision: number;
+}
+
+export interface LeaseMarks {
+  /** By ascending lease, then in the order of the keys. */
+  readonly marks: readonly LeaseMark[];
+  /** The limit cut off others. */
+  readonly more: boolean;
+}
+
+/**
+ * Lists the keys that are attached to the leases in [from, to) at `revision`, which is the current one at the
+ * call. A key that leaves its lease meanwhile may be left out.
+ */
+export async function listLeaseMarks(
+  source: ScanSource & { readonly latest: LatestVersions },
+  { from, to }: { readonly from: number; readonly to: number },
+  { maxKeys, revision }: { readonly maxKeys: number; readonly revision: number },
+): Promise<LeaseMarks> {
+  await source.queue.drained();
+  const range = { ...attachedToAny(from, to), reverse: false, highWaterMarkBytes: READ_AHEAD_BYTES };
+  const iterator = source.database.iterator(range);
+  const marks: LeaseMark[] = [];
+  try {
+    for (;;) {
+      const records = await iterator.nextv(Math.min(MARKS_PER_TURN, maxKeys + 1));
+      if (records.length === 0) return { marks, more: false };
+      for (const [recordKey] of records) {
+        const [lease, key] = [revisionOfChange(recordKey), keyBehindNumber(recordKey)];
+        const found = peekKey(source, key, revision);
+        if (found?.lease !== lease) continue;
+        if (marks.length === maxKeys) return { marks, more: true };
+        marks.push({ lease, key, modRevision: found.modRevision });
+      }
+    }
+  } finally {
+    await iterator.close();
+  }
+}
