@@ -3,7 +3,7 @@ import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import { exitCodeOf } from "./errors.js";
 import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
 import { startNode } from "./start-node.js";
-import type { RunningNode } from "./running-node.js";
+import type { NodeParts, RunningNode } from "./running-node.js";
 import type { NodeOptions } from "./settings/options.js";
 import { visibleLines } from "./visible-text.js";
 
@@ -25,7 +25,7 @@ const COMPILER_FLAGS = "--max-inlined-bytecode-size-cumulative=4000 --max-inline
  * A whole node process: runs until a signal stops it or it fails, and exits with the status that says why.
  * @throws what `startNode` throws, before anything ran.
  */
-export async function runNode(options: NodeOptions): Promise<never> {
+export async function runNode(options: NodeOptions, parts: NodeParts = {}): Promise<never> {
   setFlagsFromString(COLLECTOR_FLAGS);
   setFlagsFromString(COMPILER_FLAGS);
   neverWaitForStandardError();
@@ -35,7 +35,7 @@ export async function runNode(options: NodeOptions): Promise<never> {
     process.on("uncaughtException", reject);
     process.on("unhandledRejection", reject);
   });
-  const node = await Promise.race([startNode(options), crash]);
+  const node = await Promise.race([startNode(options, parts), crash]);
   const stop = new Promise<"signal">((resolve) => {
     for (const signal of ["SIGTERM", "SIGINT"] as const) process.on(signal, () => resolve("signal"));
   });

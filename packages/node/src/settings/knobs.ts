@@ -31,6 +31,14 @@ export const KNOBS = {
     unit: "bytes",
     description: "size of a log segment, rounded up to whole pages of 4 KiB",
   },
+  walSpareSegments: {
+    default: 8,
+    min: 0,
+    max: 1_024,
+    unit: "count",
+    description:
+      "compacted log segments that stay to be written again, which saves filling new ones with zeros",
+  },
   walMemtableBytes: {
     default: 8 * MIB,
     min: 0,

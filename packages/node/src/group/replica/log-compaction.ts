@@ -12,6 +12,8 @@ export interface LogCompactionPolicy {
   readonly logKeepActiveBytes: number;
   /** What stays for members that are sent a snapshot, or catch up from one: at most so many bytes of log, or those, if more. */
   readonly logKeepSnapshotBytes: number;
+  /** So many files of compacted segments stay to be recycled, while the disk has room to spare (W13). */
+  readonly walSpareSegments: number;
 }
 
 export interface LogCompactionOptions {
@@ -46,7 +48,7 @@ export class LogCompaction {
 
   /** `checkpoint` is the index up to which the store is durable. One call at a time. */
   async after(checkpoint: LogIndex): Promise<void> {
-    const { group, log, logger, onCompacted, raft } = this.#options;
+    const { group, hasSpare, log, logger, onCompacted, policy, raft } = this.#options;
     const index = this.#limit(checkpoint);
     if (index <= raft.status().base.index) {
       await this.#makeRoom();
@@ -55,7 +57,8 @@ export class LogCompaction {
     this.#warnOfVainSnapshots(index);
     const base = raft.baseAt(index);
     if (base === null) return;
-    const { segments, bytes } = await log.compact(group, base);
+    const sparesMax = hasSpare() ? policy.walSpareSegments : 0;
+    const { segments, bytes } = await log.compact(group, base, { sparesMax });
     onCompacted(index);
     logger.info(
       { index, segments, bytes },
@@ -66,7 +69,7 @@ export class LogCompaction {
   /** What a snapshot left below the log's base, or a crash, goes with the next compaction. A full disk takes no entries, so that one may never come (W12). */
   async #makeRoom(): Promise<void> {
     const { group, hasSpare, log, raft } = this.#options;
-    if (hasSpare() || log.stats().segments === 1) return;
+    if (hasSpare() || log.stats().segments + log.spareSegments === 1) return;
     const base = raft.baseAt(raft.status().base.index);
     // The core may know of a snapshot that the log has not been told of yet.
     const isKnown = log.stats().groups.some((one) => one.group === group && one.baseIndex === base?.index);

@@ -49,6 +49,7 @@ async function cutAt(given: Case) {
       logKeepBytes: 0,
       logKeepActiveBytes: 10,
       logKeepSnapshotBytes: 50,
+      walSpareSegments: 0,
       ...policy,
     },
     isWitness: dataDurableIndex !== undefined,
