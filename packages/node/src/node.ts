@@ -66,6 +66,7 @@ export class Node implements RunningNode {
       options,
       formation: this.#formation,
       logger,
+      forwarding: () => this.#frontend.forwarding,
       onFrame: (frame) => {
         if (frame.group === FIRST_GROUP) this.#serving?.group.receive(frame);
       },
@@ -116,6 +117,9 @@ export class Node implements RunningNode {
       group: () => this.#serving?.group ?? null,
       serving: () => this.#servingNow(),
       whyNot: () => this.#whyNot(),
+      status: (hash) => nodeStatus(this.#statusSource(), hash),
+      forwardLane: (member) => this.#transport.forwardLane(member),
+      lendTo: parts.lendTo,
       onRequest: httpRoutes({
         ...this.#statusSource(),
         metrics: this.#metrics.registry,
@@ -320,6 +324,7 @@ export class Node implements RunningNode {
   #halt(): void {
     this.#frontend.admission.close();
     this.#serving?.group.halt();
+    this.#frontend.forwarding.stop();
     if (this.#ticker !== null) clearInterval(this.#ticker);
   }
 
@@ -331,11 +336,14 @@ export class Node implements RunningNode {
     if (serving !== null && !hasFailed()) {
       const takeNoMore = (): void => this.#frontend.admission.close();
       await leave(serving.group, { electionTimeoutMs, transport: this.#transport, hasFailed, takeNoMore });
+      takeNoMore();
+      await this.#frontend.forwarding.drain();
     }
     if (this.#ticker !== null) clearInterval(this.#ticker);
     this.#space.close();
     this.#frontend.admission.close();
     await serving?.group.stop();
+    this.#frontend.forwarding.stop();
     await this.#frontend.listener.close();
     await this.#transport.close();
     await serving?.data?.replica.close({ checkpoint: hasFailed() ? null : serving.whenLogDurable });

@@ -1,8 +1,9 @@
 import type { LeaderHint } from "@raftkv/protocol";
+import { WriteCall } from "../forward/call.js";
 import { ByteBudget } from "../pace/byte-budget.js";
 import type { ClientProposal, WriteOrigin } from "../group/writes/client-proposal.js";
 import type { Group } from "../group/group.js";
-import type { RequestRefusal } from "../group/writes/log-proposal.js";
+import type { LogProposal, RequestRefusal } from "../group/writes/log-proposal.js";
 import { STOPPING, noSpace, notLeader, overloaded } from "../group/writes/refusals.js";
 import { growsStore } from "./grows-store.js";
 
@@ -54,22 +55,44 @@ export class WriteAdmission {
   }
 
   admit(proposal: ClientProposal): void {
+    if (this.#takes(proposal)) this.#permit(proposal);
+  }
+
+  /** Lets in a write that any member takes, and that goes to the leader once it has its permit. Its origin is a `WriteCall`. */
+  enter(proposal: ClientProposal): void {
+    if (this.#closed) proposal.refused(STOPPING);
+    else this.#permit(proposal);
+  }
+
+  /** Proposes a write that holds its permit where it entered. With a second one here, members could wait for each other (C2). */
+  admitForwarded(proposal: LogProposal): void {
+    if (!this.#takes(proposal)) return;
+    this.#proposed += 1;
+    this.#group()?.propose(proposal);
+  }
+
+  /** False: this node does not lead or has no room, and the write was refused. */
+  #takes(proposal: LogProposal): boolean {
     const group = this.#group();
     if (this.#closed || group === null) {
       proposal.refused(STOPPING);
-      return;
+      return false;
     }
     // Nobody waits here for what another node has to give.
     if (!group.leads) {
       proposal.refused(notLeader(group.leader));
-      return;
+      return false;
     }
     const space = this.#space();
     if (!hasRoomFor(proposal, space)) {
       proposal.refused(noSpace(space.freeBytes, space.neededBytes));
-      return;
+      return false;
     }
     space.spend(proposal.bytes);
+    return true;
+  }
+
+  #permit(proposal: ClientProposal): void {
     const answer = this.budget.take(proposal);
     if (answer === "granted") this.#propose(proposal);
     else if (answer === "waiting") proposal.keepBytes();
@@ -83,14 +106,16 @@ export class WriteAdmission {
 
   /** Another node leads, or none: whoever waits goes there. What is in the log already waits for its fate there. */
   leadershipLost(leader: LeaderHint | null): void {
-    for (const proposal of this.budget.remove(() => true)) proposal.refused(notLeader(leader));
+    for (const proposal of this.budget.remove(needsThisLeader)) proposal.refused(notLeader(leader));
   }
 
   /** The disk became full: who waits would wait for room there next (W12). */
   spaceLost(): void {
     const space = this.#space();
     const refusal = noSpace(space.freeBytes, space.neededBytes);
-    for (const proposal of this.budget.remove((waiting) => !hasRoomFor(waiting, space)))
+    for (const proposal of this.budget.remove(
+      (waiting) => needsThisLeader(waiting) && !hasRoomFor(waiting, space),
+    ))
       proposal.refused(refusal);
   }
 
@@ -110,6 +135,7 @@ export class WriteAdmission {
   #propose(proposal: ClientProposal): void {
     const group = this.#group();
     if (this.#closed || group === null) proposal.refused(STOPPING);
+    else if (proposal.origin instanceof WriteCall) proposal.origin.permitted(proposal);
     else {
       this.#proposed += 1;
       group.propose(proposal);
@@ -117,7 +143,11 @@ export class WriteAdmission {
   }
 }
 
-function hasRoomFor({ command }: ClientProposal, { admits, takesEntries }: WriteSpace): boolean {
+function needsThisLeader({ origin }: ClientProposal): boolean {
+  return !(origin instanceof WriteCall);
+}
+
+function hasRoomFor({ command }: LogProposal, { admits, takesEntries }: WriteSpace): boolean {
   return admits || (takesEntries && !growsStore(command));
 }
 

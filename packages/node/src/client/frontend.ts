@@ -1,5 +1,11 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { LeaderHint } from "@raftkv/protocol";
+import { Forwarding } from "../forward/forwarding.js";
+import { Lender } from "../lent/lender.js";
+import type { LenderOptions } from "../lent/lender.js";
+import type { Borrower } from "../lent/lent-node.js";
+import type { NodeParts } from "../running-node.js";
+import type { ForwardLane } from "../peer/forward-lane.js";
 import { memberAddresses } from "../peer/formation.js";
 import type { Formation } from "../peer/formation.js";
 import type { Group } from "../group/group.js";
@@ -16,9 +22,9 @@ import { WriteAdmission } from "./admission.js";
 import type { WriteSpace } from "./admission.js";
 import { KeyValueService } from "./services/key-value-service.js";
 import { ClientListener } from "./listener.js";
-import type { ServingGroup } from "./serving.js";
+import { RequestScheduler } from "./scheduling/request-scheduler.js";
 
-export interface FrontendOptions {
+export interface FrontendOptions extends Pick<LenderOptions, "serving" | "status"> {
   readonly options: NodeOptions;
   readonly formation: Formation;
   readonly logger: Logger;
@@ -27,8 +33,8 @@ export interface FrontendOptions {
   readonly space: WriteSpace;
   /** Null while the cluster has not formed. */
   readonly group: () => Group | null;
-  /** What serves; null also once this node is broken (W1). */
-  readonly serving: () => ServingGroup | null;
+  readonly forwardLane: (member: string) => ForwardLane | null;
+  readonly lendTo: NodeParts["lendTo"];
   /** Why nothing serves now. */
   readonly whyNot: () => string;
   /** Plain HTTP on the client address. */
@@ -46,6 +52,8 @@ export class Frontend {
   readonly watches: Watches;
   readonly service: KeyValueService;
   readonly listener: ClientListener;
+  readonly forwarding: Forwarding;
+  readonly #borrower: Borrower | null;
   readonly #formation: Formation;
 
   constructor(frontend: FrontendOptions) {
@@ -92,6 +100,24 @@ export class Frontend {
       traffic: frontend.traffic,
       onRequest: frontend.onRequest,
     });
+    const { admission, service, watches } = this;
+    const scheduler = new RequestScheduler({
+      requests: options.maxInflightRequests,
+      bytes: options.maxInflightBytes,
+    });
+    const { throttle } = scheduler;
+    this.forwarding = new Forwarding({
+      admission,
+      service,
+      serving,
+      whyNot,
+      throttle,
+      laneTo: frontend.forwardLane,
+      onAnswered: () => this.#borrower?.flush(),
+    });
+    const { forwarder } = this.forwarding;
+    const parts = { admission, forwarder, limits, scheduler, watches, isCrowded: () => false };
+    this.#borrower = frontend.lendTo?.(new Lender({ ...frontend, ...parts })) ?? null;
   }
 
   /** Clients know whom else they may ask. */
@@ -103,12 +129,16 @@ export class Frontend {
   leaderChanged(leader: LeaderHint | null, leads: boolean): void {
     this.listener.tellLeader(leader);
     if (!leads) this.admission.leadershipLost(leader);
+    this.forwarding.forwarder.leaderChanged(leader);
+    this.#borrower?.leaderChanged();
   }
 
   /** Everything that is applied may be told. Events leave with the answers of the same turn. */
   applied(): void {
     this.watches.applied();
+    this.forwarding.applied();
     this.listener.flush();
+    this.#borrower?.flush();
   }
 
   /** `hasSpare`: the disk has room for what may go. */
@@ -116,5 +146,7 @@ export class Frontend {
     this.admission.expire(nowMs);
     this.watches.tick(nowMs);
     this.service.tick(nowMs, hasSpare);
+    this.forwarding.forwarder.tick(nowMs);
+    this.#borrower?.tick(nowMs);
   }
 }

@@ -1,7 +1,6 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { WebSocketServer } from "ws";
-import type { WebSocket } from "ws";
+import { WebSocket, WebSocketServer } from "ws";
 import {
   PEER_HELLO_BYTES_MAX,
   PEER_NAME_HEADER,
@@ -13,8 +12,9 @@ import {
   encodePeerRefusal,
   encodePeerWelcome,
   isMemberName,
+  withHead,
 } from "@raftkv/protocol";
-import type { PeerHello, PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
+import type { PackedFrame, PeerHello, PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
 import {
   clearInterval,
   clearTimeout,
@@ -52,6 +52,13 @@ export interface AcceptorLimits {
   readonly frameBytes: number;
 }
 
+/** The way back over a connection that a peer has dialled. */
+export interface WayBack {
+  readonly closed: boolean;
+  /** Drops the frame when the connection is gone. */
+  send(frame: PackedFrame): void;
+}
+
 export interface AcceptorOptions {
   readonly listen: HostPort;
   /** Null: without TLS. */
@@ -66,7 +73,7 @@ export interface AcceptorOptions {
   /** A peer that is who it says has come. */
   readonly onGreeted: (peer: PeerHello) => void;
   /** A frame of a peer that is who it says. Throws a typed error when it cannot be trusted: the connection is cut (C6). */
-  readonly onFrame: (peer: PeerHello, bytes: Buffer) => void;
+  readonly onFrame: (peer: PeerHello, bytes: Buffer, back: WayBack) => void;
   /** The last connection of this lane from that peer is gone. */
   readonly onLost: (peer: PeerHello) => void;
 }
@@ -184,6 +191,7 @@ export class PeerAcceptor {
       this.#cut(socket, name(), why);
     };
     const deadline = setTimeout(() => cut("no hello came in time"), handshakeMs);
+    const back = wayBack(socket, under);
     const bytesBefore = under.bytesRead;
     // A frame is whole only at its end: what comes of it until then is bounded here.
     const measure = (): void => {
@@ -206,7 +214,7 @@ export class PeerAcceptor {
             this.#options.onGreeted(peer);
           }
         } else {
-          this.#options.onFrame(peer, data as Buffer);
+          this.#options.onFrame(peer, data as Buffer, back);
         }
       } catch (error) {
         cut((error as Error).message);
@@ -278,6 +286,18 @@ export class PeerAcceptor {
     );
     socket.terminate();
   }
+}
+
+function wayBack(socket: WebSocket, under: Socket): WayBack {
+  return {
+    get closed() {
+      return socket.readyState !== WebSocket.OPEN;
+    },
+    send(frame) {
+      // Head and frame in one piece; `ws` would write them as two.
+      if (!this.closed) under.write(withHead(frame, false));
+    },
+  };
 }
 
 /** Somebody took this for the client address. */

@@ -10,7 +10,7 @@ import {
   encodePeerHello,
   withHead,
 } from "@raftkv/protocol";
-import type { Lane, PackedFrame, PeerIdentity } from "@raftkv/protocol";
+import type { AnyLane, PackedFrame, PeerAcceptance, PeerIdentity } from "@raftkv/protocol";
 import { clearInterval, clearTimeout, setInterval, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import type { Logger } from "../log-lines/logger.js";
 import { refusalOf, whyNotDialled } from "../tls/dial-errors.js";
@@ -26,7 +26,7 @@ const RETRY_MS_MAX = 1_000;
 const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;
 
 export interface LaneOptions {
-  readonly lane: Lane;
+  readonly lane: AnyLane;
   /** Of this node. */
   readonly name: string;
   readonly peerName: string;
@@ -40,7 +40,9 @@ export interface LaneOptions {
   readonly meet: (peer: PeerIdentity) => string | null;
   /** The other does not take this node. */
   readonly onRefused: (code: string) => void;
-  readonly onUp: (peer: PeerIdentity) => void;
+  readonly onUp: (peer: PeerAcceptance) => void;
+  /** Takes what the other sends behind its welcome. An exception cuts the connection (C6). */
+  readonly onFrame?: (bytes: Buffer) => void;
   readonly onDown: () => void;
   /** Sets the timer for the next try; `setTimeout` unless given. */
   readonly retryAfter?: (dial: () => void, delayMs: number) => Timer;
@@ -168,8 +170,12 @@ export class LaneConnection {
   }
 
   #answered(socket: WebSocket, data: Buffer): void {
-    if (socket !== this.#socket || this.#up || this.#closed) return;
+    if (socket !== this.#socket || this.#closed || this.#wasRefused) return;
     try {
+      if (this.#up) {
+        this.#options.onFrame?.(data);
+        return;
+      }
       const welcome = decodePeerWelcome(data);
       if (!welcome.accepted) {
         this.#refused(socket, welcome.message);

@@ -1,12 +1,15 @@
-import type { PackedFrame, PeerIdentity } from "@raftkv/protocol";
+import type { PackedFrame, PeerAcceptance, PeerIdentity } from "@raftkv/protocol";
 import { LaneConnection } from "./lane.js";
 import type { LaneOptions } from "./lane.js";
 
 export interface MemberLaneOptions extends Omit<LaneOptions, "meet" | "onUp"> {
   /** Judges the answer of who was found at `address`; null takes it. */
   readonly meet: (peer: PeerIdentity, address: string) => string | null;
-  readonly onUp: (peer: PeerIdentity, address: string) => void;
+  readonly onUp: (peer: PeerAcceptance, address: string) => void;
 }
+
+/** What all lanes to one member have in common. */
+export type Dialling = Omit<MemberLaneOptions, "lane" | "address" | "onUp" | "onDown">;
 
 /**
  * One lane to a member that may move. A new address is in force before it is committed (R21), which may take this very member's

@@ -18,7 +18,10 @@ import type { NodeOptions } from "../settings/options.js";
 import type { AcceptedPeers } from "../metrics/peer-metrics.js";
 import { LiveCertificates } from "../tls/live-certificates.js";
 import { PeerAcceptor } from "./acceptor.js";
+import { ForwardLane } from "./forward-lane.js";
+import type { ForwardEnds } from "./forward-lane.js";
 import { MemberLane } from "./member-lane.js";
+import type { Dialling } from "./member-lane.js";
 
 /** What one frame between members may hold: ample for Raft's largest message and for the largest single entry. */
 function peerFrameBytesMax(options: NodeOptions): number {
@@ -29,6 +32,8 @@ export interface TransportOptions {
   readonly options: NodeOptions;
   readonly formation: Formation;
   readonly logger: Logger;
+  /** What uses the lane `forward`. */
+  readonly forwarding: () => ForwardEnds;
   readonly onFrame: (frame: PeerFrame) => void;
   readonly onDataMessage: (peer: ServerId, message: SnapshotMessage | StateHashMessage) => void;
   /** A peer that sent to this node does not any more. */
@@ -46,6 +51,7 @@ interface Link {
   /** What the committed members say of it: when that changes, the handshakes have something new to tell. */
   serverId: string | null;
   readonly lanes: Readonly<Record<Lane, MemberLane>>;
+  readonly forward: ForwardLane;
 }
 
 /** The connections between the members: every lane dialled to each of the others, and taken from each. */
@@ -74,11 +80,14 @@ export class PeerTransport {
       identity: () => formation.identity(),
       meet: (peer) => formation.meet(peer),
       onMisdirected: (peer) => formation.overhear(peer),
-      onGreeted: (peer) => this.#links.get(peer.name)?.lanes[peer.lane].hurry(),
-      onFrame: (peer, bytes) => {
+      onGreeted: ({ lane, name }) => {
+        if (lane !== "forward") this.#links.get(name)?.lanes[lane].hurry();
+      },
+      onFrame: (peer, bytes, back) => {
         // The handshake named another cluster, or was made before the cluster formed: not a member's word (R25).
         if (peer.clusterId === null || peer.clusterId !== formation.record.clusterId) return;
-        this.#received(peer, bytes);
+        if (peer.lane === "forward") transportOptions.forwarding().onCalls(bytes, back);
+        else this.#received(peer, bytes);
       },
       // Heartbeats come over the control lane: its end is the first sign of a leader that died (R4).
       onLost: (peer) => {
@@ -111,6 +120,7 @@ export class PeerTransport {
         for (const lane of LANES) link.lanes[lane].move(member.peer);
       } else {
         for (const lane of LANES) link.lanes[lane].close();
+        link.forward.close();
         this.#links.delete(name);
       }
     }
@@ -159,18 +169,24 @@ export class PeerTransport {
     if (member !== null) this.#links.get(member.name)?.lanes[lane].send(frame);
   }
 
+  /** The lane over which a member is asked what only the leader does; null when it is no member. */
+  forwardLane(name: string): ForwardLane | null {
+    return this.#links.get(name)?.forward ?? null;
+  }
+
   /** Takes no part in Raft any more: others see that at once. What is left is a lane to say why. */
   leave(): void {
     this.#closed = true;
-    for (const { lanes } of this.#links.values()) {
+    for (const { forward, lanes } of this.#links.values()) {
+      forward.close();
       lanes.control.close();
       lanes.bulk.close();
     }
   }
 
   async close(): Promise<void> {
-    this.#closed = true;
-    for (const { lanes } of this.#links.values()) for (const lane of LANES) lanes[lane].close();
+    this.leave();
+    for (const { lanes } of this.#links.values()) lanes.snapshot.close();
     await this.#acceptor.close();
   }
 
@@ -184,7 +200,8 @@ export class PeerTransport {
         bulk: this.#lane(member, "bulk"),
         snapshot: this.#lane(member, "snapshot"),
       };
-      this.#links.set(member.name, { address: member.peer, serverId, lanes });
+      const forward = new ForwardLane(this.#dialling(member), this.#options.forwarding);
+      this.#links.set(member.name, { address: member.peer, serverId, lanes, forward });
       for (const lane of LANES) lanes[lane].dial();
       return;
     }
@@ -214,13 +231,12 @@ export class PeerTransport {
     else onFrame(decodePeerFrame(bytes, { from, to: serverId(formation.record.serverId) }));
   }
 
-  #lane(member: MemberRecord, lane: Lane): MemberLane {
-    const { options, formation, logger, onRemoved, onUnreachable } = this.#options;
-    return new MemberLane({
-      lane,
+  /** What all lanes to a member have in common. */
+  #dialling(member: MemberRecord): Dialling {
+    const { options, formation, logger, onRemoved } = this.#options;
+    return {
       name: formation.record.name,
       peerName: member.name,
-      address: member.peer,
       frameBytesMax: peerFrameBytesMax(options),
       certificates: this.#certificates,
       logger,
@@ -229,12 +245,24 @@ export class PeerTransport {
       onRefused: (code) => {
         if (code === "REMOVED") onRemoved();
       },
-      onUp: (_peer, address) => {
+    };
+  }
+
+  #lane(member: MemberRecord, lane: Lane): MemberLane {
+    const { formation, logger, onUnreachable } = this.#options;
+    const forward = (): ForwardLane | null => (lane === "control" ? this.forwardLane(member.name) : null);
+    return new MemberLane({
+      ...this.#dialling(member),
+      lane,
+      address: member.peer,
+      onUp: ({ version }, address) => {
         logger.debug({ peer: member.name, lane }, `connected to ${member.name}`);
         if (lane === "control") this.#tellIfMoved(member.name, address);
+        forward()?.found(address, version);
       },
       onDown: () => {
         logger.info({ peer: member.name, lane }, `lost the connection to ${member.name}`);
+        forward()?.close();
         const id = formation.serverIdOf(member.name);
         if (lane === "bulk" && id !== null) onUnreachable(serverId(id));
       },

@@ -21,6 +21,8 @@ import type { Logger } from "../log-lines/logger.js";
 import type { CpuThrottle } from "../pace/cpu-throttle.js";
 import { Bandwidth } from "./bandwidth.js";
 import { SnapshotReceiver } from "./receiver.js";
+import { handOut } from "./hand-out.js";
+import type { TakePiece } from "./hand-out.js";
 import { sendSaved } from "./save.js";
 import { SnapshotSender } from "./sender.js";
 
@@ -149,7 +151,7 @@ export class GroupSnapshots {
    * Answers with a snapshot of all that is applied, to be kept. False, and nothing is answered, when as many as may be are on their way: each
    * keeps the small state in memory and old versions on the disk (C7). @throws {StoreError} before anything was answered.
    */
-  async save(about: SnapshotAbout, response: ServerResponse): Promise<boolean> {
+  async save(about: SnapshotAbout, to: ServerResponse | TakePiece): Promise<boolean> {
     const { idleMs, logger, replica, savesMax } = this.#options;
     if (this.#saving >= savesMax) return false;
     this.#saving += 1;
@@ -157,7 +159,8 @@ export class GroupSnapshots {
       const reader = await replica.openSnapshot();
       const { index } = reader.position;
       logger.info({ index }, `saving a snapshot of index ${index}`);
-      await sendSaved({ about, reader, bandwidth: this.#bandwidth, idleMs }, response);
+      const options = { about, reader, bandwidth: this.#bandwidth, idleMs };
+      await (typeof to === "function" ? handOut(options, to) : sendSaved(options, to));
     } finally {
       this.#saving -= 1;
     }

@@ -1,15 +1,20 @@
 import { EncodedEvent } from "@raftkv/protocol";
 import { CompactedError } from "@raftkv/store";
 import type { Change, KeyValue, Store } from "@raftkv/store";
+import type { LentEvent } from "../lent/lent-node.js";
 
 /** What may be kept for other watches of the same changes. */
 const KEPT_BYTES = 1024 * 1024;
+/** What the numbers of a key take in an event, about. */
+const COUNTERS_BYTES = 32;
 
 /** What watches are told of changes, made once for all who watch them. Lives for one turn: it knows the store. */
 export class ChangeEvents {
   readonly #store: Pick<Store, "get">;
   readonly #kept = new Map<Change, EncodedEvent>();
   readonly #keptWithPrevious = new Map<Change, EncodedEvent>();
+  /** Those without what stood there before, and those with it; null until another protocol asks. */
+  #lent: readonly [Map<Change, LentEvent>, Map<Change, LentEvent>] | null = null;
   #keptBytes = 0;
 
   constructor(store: Pick<Store, "get">) {
@@ -22,14 +27,28 @@ export class ChangeEvents {
     const known = kept.get(change);
     if (known !== undefined) return known;
     const event = encoded(change, wantPrevious ? this.#before(change) : null);
-    this.#keptBytes += event.wire.bytes.length;
-    if (this.#keptBytes > KEPT_BYTES) {
-      this.#kept.clear();
-      this.#keptWithPrevious.clear();
-      this.#keptBytes = 0;
-    }
+    this.#makeRoom(event.wire.bytes.length);
     kept.set(change, event);
     return event;
+  }
+
+  /** The same as an object, for another protocol. */
+  lent(change: Change, wantPrevious: boolean): LentEvent {
+    this.#lent ??= [new Map(), new Map()];
+    const kept = this.#lent[wantPrevious ? 1 : 0];
+    const known = kept.get(change);
+    if (known !== undefined) return known;
+    const event = { change, previous: wantPrevious ? this.#before(change) : null, encoded: null };
+    this.#makeRoom(lentBytes(event));
+    kept.set(change, event);
+    return event;
+  }
+
+  #makeRoom(bytes: number): void {
+    this.#keptBytes += bytes;
+    if (this.#keptBytes <= KEPT_BYTES) return;
+    for (const kept of [this.#kept, this.#keptWithPrevious, ...(this.#lent ?? [])]) kept.clear();
+    this.#keptBytes = 0;
   }
 
   /** As it stood just before the change, and not by the revision of its own put: that may be long compacted while the key was still there. */
@@ -42,6 +61,12 @@ export class ChangeEvents {
       throw error;
     }
   }
+}
+
+/** What an event takes once it is encoded, about. */
+export function lentBytes({ change, previous }: LentEvent): number {
+  const before = previous === null ? 0 : previous.key.length + previous.value.length + COUNTERS_BYTES;
+  return change.key.length + change.value.length + COUNTERS_BYTES + before;
 }
 
 function encoded(change: Change, previous: KeyValue | null): EncodedEvent {

@@ -1,18 +1,26 @@
-import { ERRORS, encodeWatchEnd, encodeWatchProgress, isSingleKey } from "@raftkv/protocol";
+import { isSingleKey } from "@raftkv/protocol";
 import type { EncodedEvent, KeyRange, PackedFrame, WatchRequest, WireReply } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { ChangeEvents } from "./change-events.js";
+import type { EventForm } from "./event-form.js";
 import type { WatchedKeys } from "./watch-index.js";
 
 /** Events go out in pieces of about so many bytes; after each it is looked whether the client reads them. */
 const PIECE_BYTES = 256 * 1024;
 
-/** A client's connection, as a watch sees it. */
-export interface WatchOutlet {
-  readonly closed: boolean;
+/** The way by which the events of some watches leave. */
+export interface Outlet {
   /** What was sent and is still in this process, since the client does not read it. */
   readonly unsentBytes: number;
+}
+
+/** What a watch asks for. */
+export type WatchWish = Omit<WatchRequest, "op" | "requestId" | "deadlineMs">;
+
+/** A connection of the node's own protocol, as a watch sees it. */
+export interface WatchOutlet extends Outlet {
+  readonly closed: boolean;
   /** `bytes` of keys and values in it, about. */
   answer(reply: WireReply, bytes: number): void;
   refused(requestId: number, refusal: RequestRefusal): void;
@@ -31,9 +39,10 @@ export type WatcherState = "live" | "behind" | "blocked" | "ended";
 /** One watch: which changes it wants, where it stands, and what its client was told. Costs the same however slow it is (F6). */
 export class Watcher {
   readonly watchId: number;
-  readonly outlet: WatchOutlet;
+  readonly outlet: Outlet;
   readonly keys: WatchedKeys;
   readonly wantsProgress: boolean;
+  readonly #form: EventForm;
   readonly #wantsPut: boolean;
   readonly #wantsDelete: boolean;
   readonly #wantPrevious: boolean;
@@ -48,10 +57,12 @@ export class Watcher {
   #spoke = false;
 
   /**
-   * @param fromRevision the first revision that it is to see; the request's 0 stands for none.
+   * @param request its `fromRevision` is the first revision that it is to see, never 0.
    * @param unsentBytesMax how much may be unsent of its outlet before it gets no more.
    */
-  constructor(request: WatchRequest, fromRevision: number, outlet: WatchOutlet, unsentBytesMax: number) {
+  constructor(request: WatchWish, outlet: Outlet, form: EventForm, unsentBytesMax: number) {
+    const { fromRevision } = request;
+    this.#form = form;
     this.watchId = request.watchId;
     this.outlet = outlet;
     this.keys = keysOf(request.range);
@@ -90,13 +101,13 @@ export class Watcher {
    * has to go on there, maybe in the middle of a transaction.
    */
   deliver(changes: readonly Change[], changeEvents: ChangeEvents, from = 0, to = changes.length): number {
-    let piece: EncodedEvent[] = [];
+    let piece: unknown[] = [];
     let bytes = 0;
     let revision = 0;
     for (let at = from; at < to; at += 1) {
       const change = changes[at] as Change;
-      const event = changeEvents.of(change, this.#wantPrevious);
-      const size = event.wire.bytes.length;
+      const event = this.#form.eventOf(change, changeEvents, this.#wantPrevious);
+      const size = this.#form.bytesOf(event);
       if (piece.length > 0 && bytes + size > PIECE_BYTES) {
         this.#send(piece, revision, change.revision === revision);
         if (this.isFull) return at;
@@ -115,7 +126,7 @@ export class Watcher {
   promise(revision: number): void {
     if (revision <= this.#promised || this.isFull) return;
     this.#promised = revision;
-    this.outlet.send(encodeWatchProgress(this.watchId, revision));
+    this.#form.progress(revision);
   }
 
   /** Whether anything was sent since the last call. */
@@ -127,15 +138,13 @@ export class Watcher {
 
   /** What it has still to see was compacted. */
   compacted(floor: number, message: string): void {
-    const { retryable } = ERRORS.COMPACTED;
-    const refusal = { code: "COMPACTED", message, retryable } as const;
-    this.outlet.send(encodeWatchEnd(this.watchId, refusal, { floor }));
+    this.#form.compacted(floor, message);
   }
 
-  #send(piece: readonly EncodedEvent[], revision: number, moreOfRevision: boolean): void {
+  #send(piece: readonly unknown[], revision: number, moreOfRevision: boolean): void {
     this.#spoke = true;
     this.#promised = revision;
-    this.outlet.tell(this.watchId, piece, moreOfRevision);
+    this.#form.tell(piece, moreOfRevision);
   }
 }
 

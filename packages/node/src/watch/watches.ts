@@ -5,10 +5,12 @@ import { performance } from "@raftkv/protocol/timers";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import { CatchingUp } from "./catching-up.js";
 import { ChangeEvents } from "./change-events.js";
+import { WireForm } from "./event-form.js";
+import type { EventForm } from "./event-form.js";
 import { ProgressMarks } from "./progress-marks.js";
 import { WatchIndex } from "./watch-index.js";
 import { Watcher } from "./watcher.js";
-import type { WatchOutlet } from "./watcher.js";
+import type { Outlet, WatchOutlet, WatchWish } from "./watcher.js";
 
 /** Changes whose watches are looked up at one time. */
 const SLICE_CHANGES = 256;
@@ -40,12 +42,14 @@ export class Watches {
   readonly #live = new WatchIndex<Watcher>();
   readonly #catchingUp: CatchingUp;
   readonly #progress: ProgressMarks;
-  readonly #ofOutlet = new Map<WatchOutlet, Map<number, Watcher>>();
-  readonly #blocked = new Map<WatchOutlet, Set<Watcher>>();
+  readonly #ofOutlet = new Map<Outlet, Map<number, Watcher>>();
+  readonly #blocked = new Map<Outlet, Set<Watcher>>();
   #size = 0;
   #eventsSent = 0;
   /** The last revision whose results may be told. */
   #told = 0;
+  /** The last revision that all live watches have: it is below `#told` while they are being told. */
+  #delivered = 0;
 
   constructor(options: WatchesOptions) {
     this.#options = options;
@@ -85,23 +89,45 @@ export class Watches {
     return this.#eventsSent;
   }
 
+  get told(): number {
+    return this.#told;
+  }
+
+  /** The last revision of which a watch has seen everything. */
+  seenThrough(watcher: Watcher): number {
+    return watcher.state === "live" ? this.#delivered : watcher.revision - 1;
+  }
+
+  /** Whether the live watches are in the middle of a batch. */
+  get isTelling(): boolean {
+    return this.#delivered < this.#told;
+  }
+
   serve(request: WatchRequest | WatchCancelRequest, outlet: WatchOutlet): void {
     if (outlet.closed) return;
     const { requestId, watchId } = request;
     if (request.op === Op.watchCancel) {
       // One that the node has ended meanwhile is cancelled as well.
-      const watcher = this.#ofOutlet.get(outlet)?.get(watchId);
-      if (watcher !== undefined) this.#cancel(watcher);
+      this.cancel(watchId, outlet);
       outlet.answer(watchCancelReply(requestId), 0);
       return;
     }
     const refusal = this.#options.whyNot() ?? this.#refusalOf(watchId, outlet);
-    if (refusal === null) this.#begin(request, outlet);
-    else outlet.refused(requestId, refusal);
+    if (refusal !== null) {
+      outlet.refused(requestId, refusal);
+      return;
+    }
+    outlet.answer(watchReply(requestId, this.#told), 0);
+    this.begin(request, outlet, new WireForm(watchId, outlet));
+  }
+
+  cancel(watchId: number, outlet: Outlet): void {
+    const watcher = this.#ofOutlet.get(outlet)?.get(watchId);
+    if (watcher !== undefined) this.#cancel(watcher);
   }
 
   /** The connection is gone, and so is everything that it watched. */
-  disconnected(outlet: WatchOutlet): void {
+  disconnected(outlet: Outlet): void {
     const watchers = this.#ofOutlet.get(outlet);
     if (watchers !== undefined) for (const watcher of watchers.values()) this.#cancel(watcher);
   }
@@ -119,6 +145,7 @@ export class Watches {
     if (revision > this.#told) {
       this.#missed(revision);
       this.#told = revision;
+      this.#delivered = revision;
     }
     this.#catchingUp.start();
   }
@@ -130,10 +157,15 @@ export class Watches {
       for (const watcher of watchers) this.#place(watcher);
     }
     this.#catchingUp.start();
-    this.#progress.tick(nowMs, (watcher) => (watcher.state === "live" ? this.#told : watcher.revision - 1));
+    this.#progress.tick(nowMs, (watcher) => this.seenThrough(watcher));
   }
 
-  #refusalOf(watchId: number, outlet: WatchOutlet): RequestRefusal | null {
+  /** Why no watch can begin; null when one can. */
+  whyNot(): RequestRefusal | null {
+    return this.#options.whyNot();
+  }
+
+  #refusalOf(watchId: number, outlet: Outlet): RequestRefusal | null {
     const watchers = this.#ofOutlet.get(outlet);
     if (watchers === undefined) return null;
     const { watchesPerConnection: limit } = this.#options;
@@ -144,11 +176,16 @@ export class Watches {
     return { code: "INVALID_ARGUMENT", message: `watch ${watchId} is open on this connection already` };
   }
 
-  #begin(request: WatchRequest, outlet: WatchOutlet): void {
-    const { fromRevision, requestId } = request;
+  /** Begins a watch under an id that is free at its outlet. It is told nothing before this returns. */
+  begin(request: WatchWish, outlet: Outlet, form: EventForm): Watcher {
+    const { fromRevision } = request;
     const from = fromRevision === 0 ? this.#told + 1 : fromRevision;
-    const watcher = new Watcher(request, from, outlet, this.#options.unsentBytesMax);
-    outlet.answer(watchReply(requestId, this.#told), 0);
+    const watcher = new Watcher(
+      { ...request, fromRevision: from },
+      outlet,
+      form,
+      this.#options.unsentBytesMax,
+    );
     let watchers = this.#ofOutlet.get(outlet);
     if (watchers === undefined) {
       watchers = new Map();
@@ -160,6 +197,7 @@ export class Watches {
     this.#attach();
     this.#place(watcher);
     this.#catchingUp.start();
+    return watcher;
   }
 
   /** Nothing is made of a batch's changes while nobody watches. */
@@ -177,6 +215,7 @@ export class Watches {
       if (first.revision > this.#told + 1) this.#missed(first.revision - 1);
       this.#told = last.revision;
       this.#tellLive(changes, new ChangeEvents(store));
+      this.#delivered = last.revision;
       this.#catchingUp.start();
     } catch (error) {
       this.#options.onFailed(error);

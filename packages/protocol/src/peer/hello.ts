@@ -11,7 +11,9 @@ export const PEER_PATH = "/v1/peer";
 export const PEER_NAME_HEADER = "x-raftkv-member";
 
 export const PEER_VERSION_MIN = 1;
-export const PEER_VERSION_MAX = 1;
+export const PEER_VERSION_MAX = 2;
+/** From this version on a member takes the lane `forward`. */
+export const PEER_VERSION_OF_FORWARD = 2;
 
 /** Ample for one that names all members there can be. */
 export const PEER_HELLO_BYTES_MAX = 64 * 1024;
@@ -23,6 +25,10 @@ const LOG_FORMAT_UNSAID = 1;
 /** Heartbeats and votes have a connection of their own, so that they never queue behind entries; snapshots as well (C5). */
 export const LANES = ["control", "bulk", "snapshot"] as const;
 export type Lane = (typeof LANES)[number];
+
+/** The lane `forward` is dialled only when there is something to pass to the leader, and the answers come back over it. */
+const ALL_LANES = [...LANES, "forward"] as const;
+export type AnyLane = (typeof ALL_LANES)[number];
 
 /** A member as the sender has it on disk. */
 export interface PeerMember {
@@ -58,7 +64,7 @@ export interface PeerHello extends PeerIdentity {
   readonly versionMax: number;
   /** Whom it means to reach. */
   readonly to: string;
-  readonly lane: Lane;
+  readonly lane: AnyLane;
 }
 
 export type PeerRefusalCode =
@@ -70,9 +76,14 @@ export type PeerRefusalCode =
   | "WRONG_NODE"
   | "UNSUPPORTED_VERSION";
 
+export interface PeerAcceptance extends PeerIdentity {
+  readonly accepted: true;
+  readonly version: number;
+}
+
 /** The answer: the other's own identity, or why it will not talk. */
 export type PeerWelcome =
-  | ({ readonly accepted: true; readonly version: number } & PeerIdentity)
+  | PeerAcceptance
   | { readonly accepted: false; readonly code: string; readonly message: string };
 
 export function encodePeerHello(hello: PeerHello): PackedFrame {
@@ -82,9 +93,9 @@ export function encodePeerHello(hello: PeerHello): PackedFrame {
 /** @throws {ProtocolError} it is no hello of a peer (C6). */
 export function decodePeerHello(bytes: Buffer): PeerHello {
   const fields = afterMagic(bytes, 12);
-  const lane = LANES.find((known) => known === fields[4]);
+  const lane = ALL_LANES.find((known) => known === fields[4]);
   if (lane === undefined)
-    throw new ProtocolError(`the lane is ${describe(fields[4])}: ${LANES.join(" or ")} is wanted`);
+    throw new ProtocolError(`the lane is ${describe(fields[4])}: ${ALL_LANES.join(" or ")} is wanted`);
   return {
     versionMin: count(fields[1], "the lowest version"),
     versionMax: count(fields[2], "the highest version"),

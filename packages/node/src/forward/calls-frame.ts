@@ -1,0 +1,44 @@
+import { ByteWriter, NO_SESSION, encodeInto } from "@raftkv/fsm";
+import { encodeForwardCalls, encodeRequests } from "@raftkv/protocol";
+import type { ForwardCalls, PackedFrame } from "@raftkv/protocol";
+import { RequestCall, WriteCall } from "./call.js";
+import type { Call } from "./call.js";
+
+/** Four varints stand in front of each command. */
+const HEAD_BYTES_MAX = 4 * 8;
+
+/** Encodes calls that have their ids. The numbers of the writes among them are of the session in `head`. */
+export function callsFrame(
+  calls: readonly Call[],
+  head: Omit<ForwardCalls, "writes" | "requests">,
+  nowMs: number,
+): PackedFrame {
+  let bytes = 0;
+  for (const call of calls) if (call instanceof WriteCall) bytes += HEAD_BYTES_MAX + call.bytes;
+  const writes = Buffer.allocUnsafe(bytes);
+  const writer = new ByteWriter(writes, 0);
+  const requests: Buffer[] = [];
+  for (const call of calls) {
+    if (call instanceof RequestCall) {
+      requests.push(requestFrame(call, nowMs));
+      continue;
+    }
+    writer.varint(call.id);
+    writer.varint(call.number);
+    writer.varint(leftMs(call, nowMs));
+    writer.varint(call.bytes);
+    encodeInto(call.command, NO_SESSION, 0, writes, writer.at);
+    writer.at += call.bytes;
+  }
+  return encodeForwardCalls({ ...head, writes: writes.subarray(0, writer.at), requests });
+}
+
+/** The request as a frame of the client protocol, under the id of this copy and with the time that it has left. */
+export function requestFrame(call: RequestCall, nowMs: number): PackedFrame {
+  const [, op, , ...fields] = call.request;
+  return encodeRequests([[call.id, op, leftMs(call, nowMs), ...fields]]);
+}
+
+function leftMs({ expiresAtMs }: Call, nowMs: number): number {
+  return Math.max(1, Math.ceil(expiresAtMs - nowMs));
+}

@@ -1,0 +1,102 @@
+import type { AnsweredWrites } from "../forward/answered-writes.js";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
+import { STOPPING } from "../group/writes/refusals.js";
+import { lentBytes } from "../watch/change-events.js";
+import type { EventForm } from "../watch/event-form.js";
+import type { Outlet, Watcher } from "../watch/watcher.js";
+import type { Watches } from "../watch/watches.js";
+import type { LentEvent, LentOutlet, LentWatch, LentWatches } from "./lent-node.js";
+
+export interface WatchSetOptions {
+  readonly watches: Watches;
+  readonly answered: Pick<AnsweredWrites, "revision">;
+  /** Why the client may have no more watches over all of its sets; null when it may. */
+  readonly whyNoMore: () => RequestRefusal | null;
+  /** The number of watches has changed by so much. */
+  readonly onCount: (change: 1 | -1) => void;
+  readonly onClosed: (set: WatchSet) => void;
+}
+
+/** The watches of another protocol whose events leave by one way. */
+export class WatchSet implements LentWatches, Outlet {
+  readonly #options: WatchSetOptions;
+  readonly #outlet: LentOutlet;
+  /** By the borrower's ids. Each has another id among the node's watches, since a cancelled one stays there for a moment. */
+  readonly #watchers = new Map<number, Watcher>();
+  #lastId = 0;
+  #closed = false;
+
+  constructor(options: WatchSetOptions, outlet: LentOutlet) {
+    this.#options = options;
+    this.#outlet = outlet;
+  }
+
+  get unsentBytes(): number {
+    return this.#outlet.unsentBytes;
+  }
+
+  open(watchId: number, watch: LentWatch): number | RequestRefusal {
+    const { answered, onCount, watches, whyNoMore } = this.#options;
+    if (this.#closed) return STOPPING;
+    if (this.#watchers.has(watchId))
+      return { code: "INVALID_ARGUMENT", message: `watch ${watchId} is open already` };
+    const refusal = whyNoMore() ?? watches.whyNot();
+    if (refusal !== null) return refusal;
+    this.#lastId += 1;
+    const now = Math.max(watches.told, answered.revision);
+    const fromRevision = watch.fromRevision === 0 ? now + 1 : watch.fromRevision;
+    const wish = { ...watch, watchId: this.#lastId, fromRevision, progress: false };
+    this.#watchers.set(watchId, watches.begin(wish, this, this.#formOf(watchId, this.#lastId)));
+    onCount(1);
+    return now;
+  }
+
+  cancel(watchId: number): void {
+    const watcher = this.#watchers.get(watchId);
+    if (watcher === undefined) return;
+    this.#forget(watchId);
+    // The borrower may cancel while it is told events, when the node's lists of watches must not change.
+    queueMicrotask(() => this.#options.watches.cancel(watcher.watchId, this));
+  }
+
+  seenThrough(watchId: number): number | null {
+    const watcher = this.#watchers.get(watchId);
+    return watcher === undefined ? null : this.#options.watches.seenThrough(watcher);
+  }
+
+  syncedRevision(): number | null {
+    const { watches } = this.#options;
+    if (watches.isTelling) return null;
+    for (const { state } of this.#watchers.values()) if (state !== "live") return null;
+    return watches.told;
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const watchId of this.#watchers.keys()) this.cancel(watchId);
+    this.#options.onClosed(this);
+  }
+
+  #forget(watchId: number): void {
+    this.#watchers.delete(watchId);
+    this.#options.onCount(-1);
+  }
+
+  #formOf(watchId: number, ownId: number): EventForm<LentEvent> {
+    const isOpen = (): boolean => this.#watchers.get(watchId)?.watchId === ownId;
+    return {
+      eventOf: (change, events, wantPrevious) => events.lent(change, wantPrevious),
+      bytesOf: lentBytes,
+      tell: (events, moreOfRevision) => {
+        if (isOpen()) this.#outlet.tell(watchId, events, moreOfRevision);
+      },
+      // The borrower makes its own marks, of `seenThrough` and `syncedRevision`.
+      progress: () => undefined,
+      compacted: (floor) => {
+        if (!isOpen()) return;
+        this.#forget(watchId);
+        this.#outlet.compacted(watchId, floor);
+      },
+    };
+  }
+}
