@@ -195,13 +195,17 @@ export class Forwarder {
   }
 
   #end(isOver: (call: Call) => boolean, refusal: RequestRefusal): void {
-    const over = this.#waiting.filter(isOver);
-    if (over.length > 0) this.#waiting = this.#waiting.filter((call) => !isOver(call));
     for (const call of this.#sent.values(isOver)) {
       this.#sent.delete(call.id);
       call.mayBeDone = changesSomething(call);
-      over.push(call);
+      this.#waiting.push(call);
     }
+    this.#failWaiting(isOver, refusal);
+  }
+
+  #failWaiting(isOver: (call: Call) => boolean, refusal: RequestRefusal): void {
+    const over = this.#waiting.filter(isOver);
+    if (over.length > 0) this.#waiting = this.#waiting.filter((call) => !isOver(call));
     for (const call of over) this.#fail(call, refusal);
   }
 
@@ -218,9 +222,7 @@ export class Forwarder {
     if (lane?.isUnknownThere === true) {
       // What was sent to an earlier leader waits on: a later one may still tell what became of it.
       const message = `the leader, ${leader.name}, runs an older version that takes no writes from other members: upgrade it, or move the leadership`;
-      const refused = this.#waiting.filter((call) => !call.mayBeDone);
-      this.#waiting = this.#waiting.filter((call) => call.mayBeDone);
-      for (const call of refused) this.#fail(call, unavailable(message));
+      this.#failWaiting((call) => !call.mayBeDone, unavailable(message));
     } else if (lane?.open() === true) this.#sendAll(this.#takeReady(nowMs), lane, nowMs);
   };
 
@@ -259,7 +261,7 @@ export class Forwarder {
     const command: Command = { kind: "sessionOpen", ttlMs: SESSION_TTL_MS };
     const refused = (refusal: RequestRefusal): void => {
       // Its own time may be over while that of the writes is not.
-      if (refusal.code !== "UNAVAILABLE") this.#end((call) => needsNumber(call), refusal);
+      if (refusal.code !== "UNAVAILABLE") this.#failWaiting(needsSession, refusal);
     };
     const done = (result: CommandResult): void => {
       if (result.kind === "sessionOpen") this.#session = new OwnSession(result.session);
@@ -341,6 +343,6 @@ function changesSomething(call: Call): boolean {
   return call instanceof WriteCall ? call.needsSession : call.changesMembers;
 }
 
-function needsNumber(call: Call): boolean {
-  return call instanceof WriteCall && call.needsSession && call.number === 0;
+function needsSession(call: Call): boolean {
+  return call instanceof WriteCall && call.needsSession;
 }
