@@ -10,6 +10,6 @@ export interface AttachedGroup {
   smallState(): SmallStateSlices;
   /** Called when an entry takes effect, with the net number of keys that it attached to a lease. */
   leaseKeys?(lease: number, change: number): void;
-  /** Returns the sum of those numbers, or null if it is not kept for this lease. The marks are held against it (S12). */
+  /** Returns the sum of those numbers, or null if it is not kept for this lease. The marks are held against it (S13). */
   keysOfLease?(lease: number): number | null;
 }

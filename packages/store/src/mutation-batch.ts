@@ -184,7 +184,7 @@ export class MutationBatch {
     return modRevision > this.#position.revision - (this.#changedInEntry ? 1 : 0);
   }
 
-  /** Nothing is built on a version that the return to the checkpoint should have undone (S12). */
+  /** Nothing is built on a version that the return to the checkpoint should have undone (S13). */
   #expectOwn(key: Buffer, modRevision: number): void {
     const { database, memtables } = this.#target;
     const isOwn =

@@ -33,7 +33,7 @@ export interface ResolvedOptions extends DatabaseOptions {
   /** Called once when the store failed: a write may fail in the background, with nobody waiting for it (S9). */
   readonly onFailure: (error: StoreFailedError) => void;
   /**
-   * Called once, in place of `onFailure`, when the store finds itself damaged, whoever was reading (S13).
+   * Called once, in place of `onFailure`, when the store finds itself damaged, whoever was reading (S14).
    * Without it `onFailure` is called.
    */
   readonly onDamage?: (error: StoreCorruptError) => void;

@@ -13,7 +13,7 @@ import { LatestVersions } from "./memory/latest-versions.js";
 import { keysOfLease, loadLease, loadRange } from "./read/loaded-range.js";
 import type { LeaseKeys, LoadedRange } from "./read/loaded-range.js";
 import { listLeaseMarks } from "./read/lease-marks.js";
-import type { LeaseMarks } from "./read/lease-marks.js";
+import type { LeaseMarks, LeaseSpan } from "./read/lease-marks.js";
 import type { ResolvedOptions } from "./options.js";
 import { EMPTY_POSITION } from "./record/position.js";
 import type { Position } from "./record/position.js";
@@ -117,7 +117,7 @@ export abstract class ReadableStore {
   /** Throws when the store is closed or has failed. */
   protected abstract assertServing(): void;
 
-  /** Fails the store if the error of a read tells of damage (S13). Returns what the reader is to get. */
+  /** Fails the store if the error of a read tells of damage (S14). Returns what the reader is to get. */
   protected abstract noticed(error: unknown): unknown;
 
   /** Returns how many keys the group counts for a lease; null if it does not count them. */
@@ -225,13 +225,15 @@ export abstract class ReadableStore {
   /**
    * Lists what was changed from `fromRevision` on, whole revisions, up to the current one at most; the caller goes on at
    * `nextRevision`. At least one revision is listed when there is one.
-   * @throws {CompactedError} `fromRevision` is at or below the compaction floor: its changes may be gone.
+   * @throws {CompactedError} `fromRevision` is below the compaction floor, or at it without `limit.fromFloor`.
    */
   async changes(fromRevision: number, limit: ChangesLimit): Promise<ChangeList> {
     this.assertServing();
     const { floor, revision } = this.parts.position;
-    if (fromRevision <= floor) throw new CompactedError(fromRevision, floor);
-    return this.#reading(fromRevision - 1, () => listChanges(this.parts, fromRevision, revision, limit));
+    const first = limit.fromFloor === true && floor > 0 ? floor : floor + 1;
+    if (fromRevision < first) throw new CompactedError(fromRevision, floor);
+    const source = { ...this.parts, floor };
+    return this.#reading(fromRevision - 1, () => listChanges(source, fromRevision, revision, limit));
   }
 
   /**
@@ -270,10 +272,7 @@ export abstract class ReadableStore {
   }
 
   /** Lists the keys that are attached to the leases in [from, to). Writes may go on meanwhile. */
-  async leaseMarks(
-    leases: { readonly from: number; readonly to: number },
-    { maxKeys }: { readonly maxKeys: number },
-  ): Promise<LeaseMarks> {
+  async leaseMarks(leases: LeaseSpan, { maxKeys }: { readonly maxKeys: number }): Promise<LeaseMarks> {
     this.assertServing();
     const { revision } = this.parts.position;
     return this.#reading(revision, () => listLeaseMarks(this.parts, leases, { maxKeys, revision }));
@@ -337,7 +336,7 @@ export abstract class ReadableStore {
     }
   }
 
-  /** The group counts the keys of each lease, so a mark that has vanished is noticed (S12). */
+  /** The group counts the keys of each lease, so a mark that has vanished is noticed (S13). */
   #expectMarks(lease: number, counted: number | null, found: number): void {
     if (counted === null || found >= counted) return;
     const expected = `the marks of ${counted} keys of lease ${lease}`;

@@ -139,7 +139,7 @@ export class Store extends ReadableStore {
     return this.#collector.collected;
   }
 
-  /** What the store found damaged; null while it has found nothing (S13). */
+  /** What the store found damaged; null while it has found nothing (S14). */
   get damage(): StoreCorruptError | null {
     return this.#failure instanceof StoreCorruptError ? this.#failure : null;
   }
@@ -290,7 +290,7 @@ export class Store extends ReadableStore {
 
   /**
    * Reads and verifies every record, as for a snapshot, while writes go on.
-   * @throws {StoreCorruptError} one is damaged or missing (S13).
+   * @throws {StoreCorruptError} one is damaged or missing (S14).
    */
   async verify(): Promise<void> {
     const reader = await this.openSnapshot();

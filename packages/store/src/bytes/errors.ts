@@ -18,7 +18,7 @@ export interface DamagedPlace {
   readonly revisions?: { readonly from: number; readonly to: number } | null;
 }
 
-/** What is on disk is not what this store wrote. The store serves nothing from then on (S13). */
+/** What is on disk is not what this store wrote. The store serves nothing from then on (S14). */
 export class StoreCorruptError extends StoreError {
   override readonly name = "StoreCorruptError";
   readonly file: string;
@@ -49,7 +49,7 @@ export function missingChange(
   return new StoreCorruptError(location, expected, found, place);
 }
 
-/** A latest version is newer than the store: the return to the checkpoint did not find its change (S12). */
+/** A latest version is newer than the store: the return to the checkpoint did not find its change (S13). */
 export function undoneVersion(location: string, key: Uint8Array, revision: number): StoreCorruptError {
   return missingChange(location, key, revision, "only a latest version of it, which was not undone");
 }

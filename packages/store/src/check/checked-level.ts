@@ -20,7 +20,7 @@ const SEALING = Buffer.allocUnsafeSlow(128 * 1024);
  * LevelDB with a CRC-32 over key and value behind each value (S11). LevelDB has checksums of its own, but its
  * binding cannot make it verify them, and its compactions give damaged bytes new ones.
  *
- * A checksum says nothing about a record that is missing. Readers know what to expect, see S12.
+ * A checksum says nothing about a record that is missing. Readers know what to expect, see S13.
  */
 export class CheckedLevel implements LevelDatabase {
   readonly #level: LevelDatabase;

@@ -7,7 +7,7 @@ const HEADER = new RecordHeader();
 
 /**
  * Writes the changes of a snapshot or of an older format, which do not say how many a revision has, and finds
- * that out on the way (S12). They come in key order, so the one with the highest `sub` is held back until its
+ * that out on the way (S13). They come in key order, so the one with the highest `sub` is held back until its
  * revision ends.
  */
 export class CopiedChanges {

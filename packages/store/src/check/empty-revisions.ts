@@ -3,7 +3,7 @@ export type RevisionSpan = readonly [first: number, last: number];
 
 /**
  * The revisions that have no change: those of a direct write that changed no key, and those that were skipped
- * when the revision was raised. Every other revision above the floor has at least one (S12).
+ * when the revision was raised. Every other revision above the floor has at least one (S13).
  */
 export class EmptyRevisions {
   /** Ascending, and no two of them touch. */

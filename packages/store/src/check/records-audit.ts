@@ -7,7 +7,7 @@ import { Fingerprints } from "./fingerprints.js";
 import { RevisionTally } from "./revision-tally.js";
 
 /**
- * Goes over all records of a store in key order, and notices when one is missing that a read could need (S12).
+ * Goes over all records of a store in key order, and notices when one is missing that a read could need (S13).
  * Changes above the floor are counted. An older change and the mark of a lease are named by a record that
  * comes later: the next change of the key, or its latest version.
  */
@@ -19,10 +19,11 @@ export class RecordsAudit {
   readonly #oldChanges = new Fingerprints();
   readonly #header = new RecordHeader();
 
-  constructor(position: Position, empty: EmptyRevisions, location: string) {
+  constructor(position: Position, emptyRevisions: EmptyRevisions, location: string) {
+    const { floor } = position;
     this.#position = position;
     this.#location = location;
-    this.#tally = new RevisionTally(position.floor + 1, empty, location);
+    this.#tally = new RevisionTally(floor + 1, { database: { location }, emptyRevisions, floor });
   }
 
   /** @throws {StoreCorruptError} a record is missing that should have come before this one. */

@@ -1,14 +1,19 @@
-import { StoreCorruptError } from "../bytes/errors.js";
+import { CompactedError, StoreCorruptError } from "../bytes/errors.js";
 import { FOLLOWED } from "../record/record.js";
 import type { EmptyRevisions } from "./empty-revisions.js";
 
+export interface TallySource {
+  readonly database: { readonly location: string };
+  readonly emptyRevisions: EmptyRevisions;
+  readonly floor: number;
+}
+
 /**
- * Counts the changes that a reader gets from LevelDB, and notices when one is missing (S12). The last change
+ * Counts the changes that a reader gets from LevelDB, and notices when one is missing (S13). The last change
  * of a revision is the one without the flag `FOLLOWED`, so its `sub` says how many there are.
  */
 export class RevisionTally {
-  readonly #empty: EmptyRevisions;
-  readonly #location: string;
+  readonly #source: TallySource;
   /** The revision that is being counted. */
   #revision: number;
   #found = 0;
@@ -16,10 +21,9 @@ export class RevisionTally {
   #expected: number | null = 0;
 
   /** Counts from revision `from` on. */
-  constructor(from: number, empty: EmptyRevisions, location: string) {
+  constructor(from: number, source: TallySource) {
     this.#revision = from - 1;
-    this.#empty = empty;
-    this.#location = location;
+    this.#source = source;
   }
 
   /**
@@ -45,13 +49,18 @@ export class RevisionTally {
     const revision = this.#revision;
     if (this.#found !== this.#expected) {
       const expected = `${this.#expected ?? `more than ${this.#found}`} changes at revision ${revision}`;
-      const revisions = { from: revision, to: revision };
-      throw new StoreCorruptError(this.#location, expected, `${this.#found}`, { revisions });
+      throw this.#missing({ from: revision, to: revision }, expected, `${this.#found}`);
     }
     if (revision >= last) return;
-    const from = this.#empty.skip(revision + 1);
+    const from = this.#source.emptyRevisions.skip(revision + 1);
     if (from > last) return;
-    const expected = `the changes of revisions ${from} to ${last}`;
-    throw new StoreCorruptError(this.#location, expected, "none", { revisions: { from, to: last } });
+    throw this.#missing({ from, to: last }, `the changes of revisions ${from} to ${last}`, "none");
+  }
+
+  #missing(revisions: { from: number; to: number }, expected: string, found: string): Error {
+    const { database, floor } = this.#source;
+    // Earlier versions collected the deletions of the floor's own revision.
+    if (revisions.from <= floor) return new CompactedError(revisions.from, floor);
+    return new StoreCorruptError(database.location, expected, found, { revisions });
   }
 }

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { StoreCorruptError, StoreError } from "../bytes/errors.js";
 import type { RevisionSpan } from "../check/empty-revisions.js";
+import { nodeFileSystem } from "../disk/file-system.js";
 import type { FileSystem } from "../disk/file-system.js";
 import type { Position } from "../record/position.js";
 import { shortParts } from "./small-state.js";
@@ -26,7 +27,7 @@ export interface Checkpoint extends Position {
   /** The LevelDB that it belongs to: the directory `store-<generation>`. */
   readonly generation: number;
   readonly state: SmallState;
-  /** The revisions from the floor on that have no change; absent when there are none (S12). */
+  /** The revisions from the floor on that have no change; absent when there are none (S13). */
   readonly emptyRevisions?: readonly RevisionSpan[];
 }
 
@@ -71,7 +72,7 @@ export async function readCheckpointAt(fileSystem: FileSystem, path: string): Pr
   return bytes === null ? null : decodeCheckpoint(bytes, path);
 }
 
-/** As `readCheckpointAt`, but returns the damage. A snapshot can take the place of a store in any state (S13). */
+/** As `readCheckpointAt`, but returns the damage. A snapshot can take the place of a store in any state (S14). */
 export async function readCheckpointOrDamage(
   fileSystem: FileSystem,
   path: string,
@@ -82,6 +83,12 @@ export async function readCheckpointOrDamage(
     if (error instanceof StoreCorruptError) return error;
     throw error;
   }
+}
+
+/** The checkpoint of the store in `directory`, which need not be open; null if it is missing or damaged. */
+export async function peekCheckpoint(directory: string): Promise<Checkpoint | null> {
+  const found = await readCheckpointOrDamage(nodeFileSystem, checkpointPath(directory));
+  return found instanceof StoreCorruptError ? null : found;
 }
 
 /** The format of the D file, which is there and was read before. */
@@ -171,8 +178,14 @@ export function decodeCheckpoint(bytes: Buffer, path: string, formatMax = CHECKP
   }
   const format = Number(head[1]);
   if (format < 1) throw new StoreCorruptError(path, "a format from 1", `${format}`);
-  if (format > formatMax) throw new CheckpointFormatError(path, format, formatMax);
   const body = bytes.subarray(headEnd + 1);
+  // The checksum covers the format, and so tells a flipped bit from the next format.
+  const isFlipped =
+    format === (CHECKPOINT_FORMAT ^ 1) &&
+    crc32(body, crcOfFormat(CHECKPOINT_FORMAT)) === parseInt(head[2] ?? "", 16);
+  if (isFlipped)
+    throw new StoreCorruptError(path, `format ${CHECKPOINT_FORMAT}, as its checksum says`, `${format}`);
+  if (format > formatMax) throw new CheckpointFormatError(path, format, formatMax);
   if (body.length !== Number(head[3])) {
     throw new StoreCorruptError(path, `${head[3]} bytes behind its head`, `${body.length}`);
   }

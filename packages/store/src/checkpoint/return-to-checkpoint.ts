@@ -178,7 +178,7 @@ async function restoreBases(
   await latest.write({ sync: true });
 }
 
-/** Whether the tables have a put of that revision. Its change must be there then, below the floor too (S12). */
+/** Whether the tables have a put of that revision. Its change must be there then, below the floor too (S13). */
 function isLatestAlive(database: Database, key: Buffer, revision: number): boolean {
   const record = database.getSync(latestKey(key));
   if (record === undefined) return false;

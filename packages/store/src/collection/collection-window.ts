@@ -25,11 +25,13 @@ const REMOVALS_PER_NOTED_PACK = 2_048;
 const PACKED_CHANGE = { key: Buffer.alloc(0) };
 
 export interface WindowOptions {
-  /** It begins behind this revision, or with the record `next`, where the window before ended early. */
+  /** It begins with the deletions of this revision, or with the record `next`, where the window before ended early. */
   readonly collected: number;
   readonly next: Buffer | null;
   /** The last revision that may be looked at. */
   readonly to: number;
+  /** The deletions of this revision stay, so that a watch can begin there. The window that goes beyond it removes them. */
+  readonly floor: number;
   /** Of a batch. */
   readonly removalsMax: number;
   readonly pace: CollectionPace;
@@ -47,6 +49,8 @@ export interface WindowOptions {
 export class CollectionWindow {
   readonly #database: Database;
   readonly #garbage: Garbage;
+  readonly #collected: number;
+  readonly #floor: number;
   readonly #first: number;
   readonly #last: number;
   /** The last revision of all that is to be looked at. */
@@ -73,14 +77,17 @@ export class CollectionWindow {
   constructor(
     database: Database,
     garbage: Garbage,
-    { collected, next, to, removalsMax, pace, isStopped }: WindowOptions,
+    { collected, next, to, floor, removalsMax, pace, isStopped }: WindowOptions,
   ) {
     this.#database = database;
     this.#garbage = garbage;
     this.#pace = pace;
-    this.#first = next === null ? collected + 1 : revisionOfChange(next);
+    this.#collected = collected;
+    this.#floor = floor;
+    const behind = next === null ? collected + 1 : revisionOfChange(next);
+    this.#first = next === null ? Math.max(collected, 1) : behind;
     this.#to = to;
-    this.#last = Math.min(to, this.#first + REVISIONS_PER_REMOVAL * removalsMax - 1);
+    this.#last = Math.min(to, behind + REVISIONS_PER_REMOVAL * removalsMax - 1);
     this.#dead = new DeadChanges({
       database,
       garbage,
@@ -96,7 +103,7 @@ export class CollectionWindow {
 
   /** Everything up to this revision is done with when all of `removals` is. */
   get collected(): number {
-    return this.next === null ? this.#last : revisionOfChange(this.next) - 1;
+    return this.next === null ? this.#last : Math.max(this.#collected, revisionOfChange(this.next) - 1);
   }
 
   /** It had better end here. */
@@ -263,11 +270,15 @@ export class CollectionWindow {
     const fault = header.read(bytes, change.headerFrom, change.to);
     if (fault !== null) throw damaged(this.#database.location, change.key.toString("latin1"), fault);
     const { modRevision, previous, version } = header;
+    if (modRevision <= this.#collected) {
+      if (version === 0) this.#dead.add(modRevision, change);
+      return;
+    }
     this.#garbage.passed(modRevision, change.to - change.headerFrom);
     // Before a key's first put stands its deletion, which went by itself: another removal of it would stay for good.
     if (previous !== 0 && version !== 1) this.#dead.add(previous, change);
     if (version > 0) return;
-    this.#dead.add(modRevision, change);
+    if (modRevision < this.#floor) this.#dead.add(modRevision, change);
     deletions.set(change.key.toString("latin1"), modRevision);
   }
 }

@@ -37,7 +37,7 @@ export interface CollectorSource extends DurabilityTarget {
 
 /**
  * Removes, in the background, the history that the compaction floor made useless (S8): of each key what is older than its
- * newest version at or below the floor, and that one too when it is a deletion.
+ * newest version at or below the floor, and that one too when it is a deletion below the floor.
  *
  * It goes by the floor in the D file (S4): a return leads there at worst, and what it needs (of each key the newest version at
  * or below D) is newer than everything that goes, or a deletion, which is as good as nothing. And it goes no further
@@ -209,11 +209,12 @@ export class Collector {
   }
 
   async #step(to: number): Promise<void> {
-    const { database, leaving, collectedPerStep } = this.#source;
+    const { database, leaving, collectedPerStep, recorded } = this.#source;
     const window = new CollectionWindow(database, this.#garbage, {
       collected: this.#collected,
       next: this.#next,
       to,
+      floor: recorded()?.floor ?? 0,
       removalsMax: collectedPerStep,
       pace: this.#pace,
       isStopped: () => this.#stopped,
@@ -233,7 +234,7 @@ export class Collector {
       }
       // It may have ended early for that.
       if (this.#stopped) return;
-      this.#next = window.next;
+      this.#next = window.collected < to ? window.next : null;
       this.#collected = window.collected;
     } finally {
       await window.close();

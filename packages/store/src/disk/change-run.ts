@@ -18,7 +18,7 @@ export class ChangeRun {
   readonly #notes = new PackNotes();
   readonly #key = new Scratch();
   readonly #place = new ChangePlace();
-  /** What is held back lies in [from, to): a pack in the making, or one change that the next may follow (S12). */
+  /** What is held back lies in [from, to): a pack in the making, or one change that the next may follow (S13). */
   #bytes: Buffer = Buffer.alloc(0);
   #from = 0;
   #to = 0;

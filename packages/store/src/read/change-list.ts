@@ -11,13 +11,15 @@ const READ_AHEAD_BYTES = 256 * 1024;
 /** A revision with more changes is not read from memory, since that happens in one turn (C5). */
 const UNWRITTEN_CHANGES_MAX = 4_096;
 
-type ChangesSource = ScanSource & { readonly emptyRevisions: EmptyRevisions };
+type ChangesSource = ScanSource & { readonly emptyRevisions: EmptyRevisions; readonly floor: number };
 
 /** A list ends after the first revision that reaches one of these limits. */
 export interface ChangesLimit {
   readonly maxChanges: number;
   /** This counts keys and values. */
   readonly maxBytes: number;
+  /** Lets the list begin with the revision of the floor itself, as etcd's watches may. */
+  readonly fromFloor?: boolean;
 }
 
 export interface ChangeList {
@@ -70,7 +72,7 @@ async function writtenChanges(
 ): Promise<ChangeList> {
   const { database } = source;
   const list = new WholeRevisions(limit);
-  const tally = new RevisionTally(fromRevision, source.emptyRevisions, database.location);
+  const tally = new RevisionTally(fromRevision, source);
   const iterator = database.iterator({
     ...changesIn(fromRevision, revision + 1),
     reverse: false,

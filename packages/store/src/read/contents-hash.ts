@@ -11,6 +11,8 @@ import type { Version } from "../record/version.js";
 import { performance } from "../bytes/timers.js";
 
 const FACTS_BYTES = 40;
+/** These numbers of leases stand for a key's own due time. Clients see no lease there, and neither does the hash. */
+const DUE_TIMES = { from: 2 ** 51, to: 2 ** 52 } as const;
 /** Keys of one step of a reading that is to go unnoticed: their values may have to come from the disk one by one. */
 const PACED_KEYS = 32;
 
@@ -123,7 +125,8 @@ export function addKey(hash: Hash, key: Buffer, version: Version): void {
   writeSafeInteger(facts, version.createRevision, 8);
   writeSafeInteger(facts, version.modRevision, 16);
   writeSafeInteger(facts, version.version, 24);
-  writeSafeInteger(facts, version.lease, 32);
+  const isDueTime = version.lease >= DUE_TIMES.from && version.lease < DUE_TIMES.to;
+  writeSafeInteger(facts, isDueTime ? 0 : version.lease, 32);
   facts.set(key, FACTS_BYTES);
   hash.update(facts);
   hash.update(version.source.subarray(valueStart, valueEnd));

@@ -1,10 +1,20 @@
+import { asBuffer } from "../bytes/bytes.js";
 import type { ScanSource } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
-import { attachedToAny, keyBehindNumber, revisionOfChange } from "../record/record-keys.js";
+import { attachedKey, keyBehindNumber, revisionOfChange } from "../record/record-keys.js";
 import { peekKey } from "./read-key.js";
 
 const MARKS_PER_TURN = 256;
 const READ_AHEAD_BYTES = 64 * 1024;
+const NO_KEY = Buffer.alloc(0);
+
+/** The leases in [from, to). */
+export interface LeaseSpan {
+  readonly from: number;
+  /** The keys of the lease `from` begin with this one. */
+  readonly fromKey?: Uint8Array;
+  readonly to: number;
+}
 
 /** A key and the lease that it is attached to. */
 export interface LeaseMark {
@@ -26,11 +36,16 @@ export interface LeaseMarks {
  */
 export async function listLeaseMarks(
   source: ScanSource & { readonly latest: LatestVersions },
-  { from, to }: { readonly from: number; readonly to: number },
+  { from, fromKey = NO_KEY, to }: LeaseSpan,
   { maxKeys, revision }: { readonly maxKeys: number; readonly revision: number },
 ): Promise<LeaseMarks> {
   await source.queue.drained();
-  const range = { ...attachedToAny(from, to), reverse: false, highWaterMarkBytes: READ_AHEAD_BYTES };
+  const range = {
+    gte: attachedKey(from, asBuffer(fromKey)),
+    lt: attachedKey(to, NO_KEY),
+    reverse: false,
+    highWaterMarkBytes: READ_AHEAD_BYTES,
+  };
   const iterator = source.database.iterator(range);
   const marks: LeaseMark[] = [];
   try {

@@ -97,12 +97,7 @@ export function changesAfter(revision: number): RecordRange {
 
 /** What is attached to a lease, in byte order of the keys. */
 export function attachedTo(lease: number): RecordRange {
-  return attachedToAny(lease, lease + 1);
-}
-
-/** What is attached to the leases in [from, to). */
-export function attachedToAny(from: number, to: number): RecordRange {
-  return { gte: numberedKey(ATTACHED, from, NO_KEY), lt: numberedKey(ATTACHED, to, NO_KEY) };
+  return { gte: numberedKey(ATTACHED, lease, NO_KEY), lt: numberedKey(ATTACHED, lease + 1, NO_KEY) };
 }
 
 /** The user key of a record of the latest version, as a view. */

@@ -13,7 +13,7 @@ export const BASES_SHIFT = 2;
 const BASES_MASK = 3;
 const BASES_MAX = 2;
 export const LEASED = 0x10;
-/** Another change of the same revision follows this one. Only changes in LevelDB have this flag (S12). */
+/** Another change of the same revision follows this one. Only changes in LevelDB have this flag (S13). */
 export const FOLLOWED = 0x20;
 const KNOWN_FLAGS = DELETED | VALUE_ELSEWHERE | (BASES_MASK << BASES_SHIFT) | LEASED | FOLLOWED;
 

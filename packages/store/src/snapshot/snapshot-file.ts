@@ -1,6 +1,7 @@
 import { crc32 } from "node:zlib";
 import type { Checkpoint } from "../checkpoint/checkpoint-file.js";
 import { StoreError } from "../bytes/errors.js";
+import { EtcdTrailer } from "./etcd-trailer.js";
 import { SnapshotCheck } from "./snapshot-check.js";
 import {
   CHUNK_HEADER_BYTES,
@@ -85,6 +86,8 @@ export class SnapshotFileParser {
   readonly #file: string;
   readonly #listener: SnapshotFileListener;
   readonly #check = new SnapshotCheck();
+  readonly #trailer = new EtcdTrailer();
+  #hasTrailer = false;
   #about: SnapshotAbout | null = null;
   /** Length of the JSON line and its checksum, once the line before it was read. */
   #announced: { readonly bytes: number; readonly crc: string } | null = null;
@@ -131,6 +134,7 @@ export class SnapshotFileParser {
     while (bytes.length > 0) {
       const taken = this.#take(bytes);
       if (taken === 0) break;
+      this.#trailer.add(bytes.subarray(0, taken));
       this.#offset += taken;
       this.#wanted = 1;
       bytes = bytes.subarray(taken);
@@ -141,7 +145,8 @@ export class SnapshotFileParser {
 
   /** Nothing comes any more. @throws {SnapshotFileError} it was not all. */
   end(): void {
-    if (this.#check.complete) return;
+    if (this.#check.complete && this.#pieceBytes === 0) return;
+    if (this.#check.complete) throw this.#damaged("the end of the file", "bytes behind the last chunk");
     throw this.#damaged(
       this.#about === null ? "the head of a saved snapshot" : "a whole chunk",
       this.#pieceBytes === 0 ? "the end of the file" : `${this.#pieceBytes} bytes to the end of the file`,
@@ -152,8 +157,15 @@ export class SnapshotFileParser {
   #take(bytes: Buffer): number {
     if (this.#announced === null) return this.#announcement(bytes);
     if (this.#about === null) return this.#aboutLine(bytes, this.#announced);
-    if (this.#check.complete) throw this.#damaged("the end of the file", "bytes behind the last chunk");
-    return this.#chunk(bytes);
+    return this.#check.complete ? this.#behindChunks(bytes) : this.#chunk(bytes);
+  }
+
+  #behindChunks(bytes: Buffer): number {
+    const trailer = this.#trailer.bytes();
+    if (this.#hasTrailer || !bytes.equals(trailer.subarray(0, bytes.length)))
+      throw this.#damaged("the end of the file", "bytes behind the last chunk");
+    this.#hasTrailer = bytes.length === trailer.length;
+    return this.#hasTrailer ? bytes.length : 0;
   }
 
   #announcement(bytes: Buffer): number {

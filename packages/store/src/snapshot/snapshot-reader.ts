@@ -65,7 +65,7 @@ export class SnapshotReader {
 
   /**
    * The chunk with this number; null behind the last one.
-   * @throws {StoreCorruptError} a record is damaged or missing (S13).
+   * @throws {StoreCorruptError} a record is damaged or missing (S14).
    * @throws errors of LevelDB, also when the store was closed meanwhile.
    */
   chunk(number: number): Promise<Buffer | null> {

@@ -32,7 +32,7 @@ export interface SnapshotSource {
 
 /**
  * Lists all records as of its creation, in key order. The `L` records come last; those that are not flushed
- * yet are made from the memtables. The list does not end if one is missing, so no hole travels (S12).
+ * yet are made from the memtables. The list does not end if one is missing, so no hole travels (S13).
  */
 export class SnapshotRecords {
   readonly #iterator: DatabaseIterator;

@@ -39,8 +39,7 @@ describe("The D file", () => {
     for (let bit = 0; bit < 8 * bytes.length; bit++) {
       const flipped = Buffer.from(bytes);
       flipped[bit >> 3] = (flipped[bit >> 3] ?? 0) ^ (1 << (bit & 7));
-      // A flipped format may read as a newer one, which is refused as well.
-      expect(() => decodeCheckpoint(flipped, "D"), `bit ${bit}`).to.throw(/^D(:| has format)/);
+      expect(() => decodeCheckpoint(flipped, "D"), `bit ${bit}`).to.throw(StoreCorruptError);
     }
     for (let length = 0; length < bytes.length; length++) {
       expect(() => decodeCheckpoint(bytes.subarray(0, length), "D"), `${length} bytes`).to.throw(
@@ -51,7 +50,7 @@ describe("The D file", () => {
 
   it("a newer format is refused, naming both; an older one is read, and is that of a snapshot's head", async () => {
     const text = (await encodeCheckpoint(CHECKPOINT)).toString("latin1");
-    const newer = Buffer.from(text.replace("checkpoint 6", "checkpoint 7"), "latin1");
+    const newer = await encodeCheckpoint(CHECKPOINT, 7);
     const older = await encodeCheckpoint(CHECKPOINT, SNAPSHOT_HEAD_FORMAT);
     expect(older.toString("latin1", 0, 20)).to.equal("raftkv-checkpoint 1 ");
     expect(() => decodeCheckpoint(newer, "D"))

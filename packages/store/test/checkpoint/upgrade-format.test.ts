@@ -94,7 +94,7 @@ describe("A store of an earlier format", function () {
     });
   }
 
-  it("S12: keeps its revisions without a change", async () => {
+  it("S13: keeps its revisions without a change", async () => {
     const directory = join(await makeDirectory(), "1");
     const before = await openWithGroup(directory);
     const batch = before.beginBatch();

@@ -174,21 +174,21 @@ describe("Changes in packs", () => {
     const directory = join(await makeDirectory(), "1");
     const key = Buffer.from("a");
     const put: Operation = { kind: "put", key, value: Buffer.from("v") };
-    const entries: Operation[] = [put, { kind: "delete", key }, put, { kind: "compact", behind: 1 }];
-    entries.push({ kind: "compact", behind: 0 });
-    for (const to of [4, 5]) {
+    const entries: Operation[] = [put, { kind: "delete", key }, { ...put, key: Buffer.from("b") }, put];
+    entries.push({ kind: "compact", behind: 1 }, { kind: "compact", behind: 0 });
+    for (const to of [5, 6]) {
       const store = await openWithGroup(directory);
       await applyTo(store, entries, to);
       await store.checkpoint(durableNow);
       await whenCollected(store);
       await store.close({ checkpoint: durableNow });
-      if (to === 5) break;
+      if (to === 6) break;
       const database = await openDatabase(join(directory, "store-1"), OPTIONS);
       await merge(database, PACK_REVISIONS);
       await database.close();
     }
     const level = await openLevel(join(directory, "store-1"), OPTIONS);
-    expect((await changesOf(level)).map(([found]) => revisionOfChange(found))).to.deep.equal([3]);
+    expect((await changesOf(level)).map(([found]) => revisionOfChange(found))).to.deep.equal([3, 4]);
     await level.close();
   });
 

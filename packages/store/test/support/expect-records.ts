@@ -8,7 +8,7 @@ import { expectEqual } from "./equal.js";
 
 /**
  * Every record that LevelDB must hold once all history below `model.floor` is collected, and none besides: of each key the
- * changes above the floor, the newest one at or below it unless it is a deletion, the latest version likewise, and the
+ * changes from the floor on, the newest one below it unless it is a deletion, the latest version unless it is a deletion up to the floor, and the
  * index of leases. Facts that differ between replicas are left out.
  */
 export function expectRecords(records: ReadonlyMap<string, Buffer>, model: Model): void {
@@ -19,14 +19,14 @@ export function expectRecords(records: ReadonlyMap<string, Buffer>, model: Model
     const changes = changesOf.get(key.toString("hex")) ?? [];
     const kept = changes.filter(({ revision, kind }, i) => {
       const next = changes[i + 1]?.revision ?? Number.POSITIVE_INFINITY;
-      return revision > model.floor || (next > model.floor && kind === "put");
+      return revision >= model.floor || (next > model.floor && kind === "put");
     });
     for (const [i, change] of kept.entries()) {
       const { revision, sub, version, lease } = change;
       const facts = { revision, sub, version, lease, created: change.createRevision };
       const value = Buffer.from(change.value).toString("latin1");
       expected.set(changeKey(revision, key).toString("hex"), { ...facts, value });
-      if (i < kept.length - 1) continue;
+      if (i < kept.length - 1 || (change.kind === "delete" && revision === model.floor)) continue;
       expected.set(latestKey(key).toString("hex"), facts);
       if (lease !== 0) expected.set(attachedKey(lease, key).toString("hex"), null);
     }
