@@ -1,5 +1,13 @@
 import { performance } from "@raftkv/protocol/timers";
-import type { ClientConnection } from "./connection.js";
+
+/** A client's connection, of whichever protocol. */
+export interface MonitoredConnection {
+  readonly unsentBytes: number;
+  readonly partialBytes: number;
+  look(nowMs: number, wasAsleep: boolean, silenceMs: number): void;
+  /** Cuts it without a goodbye. */
+  drop(why: string): void;
+}
 
 export interface ConnectionMonitorOptions {
   /** A client may be silent for so long, with its pings unanswered. */
@@ -23,7 +31,7 @@ const PARTIAL = "too many bytes of frames are not whole, and it has most of them
  */
 export class ConnectionMonitor {
   readonly #options: ConnectionMonitorOptions;
-  readonly #connections: ReadonlySet<ClientConnection>;
+  readonly #connections: ReadonlySet<MonitoredConnection>;
   #lookedAtMs = performance.now();
   #sizedAtMs = performance.now();
   /** An upper bound: the sum at the last check, plus all that was sent since. */
@@ -31,7 +39,7 @@ export class ConnectionMonitor {
   /** An upper bound too: the sum at the last check, plus all that was received since. */
   #partialBytes = 0;
 
-  constructor(options: ConnectionMonitorOptions, connections: ReadonlySet<ClientConnection>) {
+  constructor(options: ConnectionMonitorOptions, connections: ReadonlySet<MonitoredConnection>) {
     this.#options = options;
     this.#connections = connections;
   }
@@ -84,7 +92,7 @@ export class ConnectionMonitor {
     }
   }
 
-  #cutLargest(excess: number, sizeOf: (connection: ClientConnection) => number, why: string): void {
+  #cutLargest(excess: number, sizeOf: (connection: MonitoredConnection) => number, why: string): void {
     const sized = [...this.#connections].map((connection) => ({ connection, bytes: sizeOf(connection) }));
     sized.sort((a, b) => b.bytes - a.bytes);
     let left = excess;
