@@ -2,6 +2,7 @@ import { ChangePlace, LENGTHS_BYTES } from "../record/change-place.js";
 import type { NextVersion, Predecessor } from "../record/predecessor.js";
 import { decodeRecord } from "../record/record.js";
 import { CHANGE_PREFIX_BYTES, writeChangePrefix } from "../record/record-keys.js";
+import { PREFETCHED } from "../bytes/prefetch.js";
 import type { Slab } from "../bytes/slab-pool.js";
 import { copyBytes } from "../tables/entries.js";
 import { compareKeys } from "../tables/key-order.js";
@@ -74,6 +75,14 @@ export class ChangeMemory {
     const slab = Math.floor(address / ADDRESSES_PER_SLAB);
     // An address is a floating-point number to V8, and so would be every place that comes of it, from then on and for all changes: to compare bytes takes up to twice as long then.
     place.read((this.#slabs[slab] as Slab).bytes, (address - slab * ADDRESSES_PER_SLAB) | 0);
+  }
+
+  /** Has the processor fetch the beginning of the change with that address, which in most cases includes key and header. */
+  prefetch(address: number): void {
+    const slab = Math.floor(address / ADDRESSES_PER_SLAB);
+    const { bytes } = this.#slabs[slab] as Slab;
+    const at = (address - slab * ADDRESSES_PER_SLAB) | 0;
+    PREFETCHED[0] = (bytes[at] as number) | (bytes[Math.min(at + 60, bytes.length - 1)] as number);
   }
 
   /** Somebody goes through it in their own time: what is in here, and what comes, stays for as long as they hold on to it. */

@@ -1,5 +1,6 @@
 import type { OwnPlace, ValuePlace } from "./key-value-list.js";
 import { decodeRecord, markValueElsewhere, modRevisionOf } from "../record/record.js";
+import { PREFETCHED } from "../bytes/prefetch.js";
 import type { ValueSlabs } from "./value-slabs.js";
 import type { Version } from "../record/version.js";
 
@@ -159,6 +160,25 @@ export class HeaderCache {
       const to = other.#take(entryBytes, newest);
       ring.copy(other.#ring, other.#atOf(to), at, at + entryBytes);
       other.#claim((places[place] ?? 0) | 0, to);
+    }
+  }
+
+  /** Has the processor fetch the bucket of a hash. */
+  prefetchBucket(hash: number): void {
+    if (this.#buckets === 0) return;
+    const first = this.#firstPlace(hash);
+    PREFETCHED[0] = (this.#places[first] as number) | (this.#places[first + BUCKET_WORDS / 2] as number);
+  }
+
+  /** Has the processor fetch the entry that a key with this hash probably has. */
+  prefetchEntry(hash: number): void {
+    const first = this.#firstPlace(hash);
+    const places = this.#places;
+    for (let place = first; place < first + BUCKET_WORDS; place += PLACE_WORDS) {
+      if (((places[place] ?? 0) | 0) !== hash) continue;
+      const at = this.#atOf(places[place + 1] ?? 0);
+      PREFETCHED[0] = (this.#ring[at] ?? 0) | (this.#ring[at + 2 * PREFIX_BYTES] ?? 0);
+      return;
     }
   }
 

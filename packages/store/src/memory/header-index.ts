@@ -55,8 +55,18 @@ export class HeaderIndex {
 
   /** Looks up the key in source[from, to). The members below describe that key until the next `set`. */
   find(source: Uint8Array, from: number, to: number): boolean {
-    const hash = this.#hashOf(source, from, to);
-    const part = this.#parts[hash & (this.#parts.length - 1)] as HeaderCache;
+    return this.findHashed(source, from, to, this.hashOf(source, from, to));
+  }
+
+  /** Has the processor fetch what `findHashed` will need for the first `count` hashes. */
+  prefetch(hashes: Int32Array, count: number): void {
+    for (let i = 0; i < count; i++) this.#partOf(hashes[i] as number).prefetchBucket(hashes[i] as number);
+    for (let i = 0; i < count; i++) this.#partOf(hashes[i] as number).prefetchEntry(hashes[i] as number);
+  }
+
+  /** As `find`, with the key's `hashOf`. */
+  findHashed(source: Uint8Array, from: number, to: number, hash: number): boolean {
+    const part = this.#partOf(hash);
     this.#hash = hash;
     this.#part = part;
     return part.find(source, from, to, hash);
@@ -135,7 +145,11 @@ export class HeaderIndex {
     for (const bytes of spares.keys()) if (spares.size > SPARES_MAX) spares.delete(bytes);
   }
 
-  #hashOf(source: Uint8Array, from: number, to: number): number {
+  #partOf(hash: number): HeaderCache {
+    return this.#parts[hash & (this.#parts.length - 1)] as HeaderCache;
+  }
+
+  hashOf(source: Uint8Array, from: number, to: number): number {
     let hash = this.#seed;
     for (let i = from; i < to; i++) hash = Math.imul(hash ^ (source[i] ?? 0), 0x01000193);
     hash = Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d);

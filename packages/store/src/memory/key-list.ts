@@ -1,4 +1,5 @@
 import type { KeyPlace } from "./sort-by-key.js";
+import { PREFETCHED } from "../bytes/prefetch.js";
 import { copyBytes } from "../tables/entries.js";
 
 const SLAB_BYTES = 64 * 1024;
@@ -60,6 +61,13 @@ export class KeyList {
     this.#slab = -1;
     this.#used = SLAB_BYTES + 1;
     this.#count = 0;
+  }
+
+  /** Has the processor fetch the key with that number. */
+  prefetch(number: number): void {
+    const places = this.#places;
+    const bytes = this.#slabs[places[3 * number] as number] as Buffer;
+    PREFETCHED[0] = bytes[places[3 * number + 1] as number] ?? 0;
   }
 
   /** Says where the key with that number lies. */

@@ -5,7 +5,12 @@ import { copyBytes } from "../tables/entries.js";
 /** Of an entry: where its key and its value begin and end, then the four numbers of `EntryFacts`. */
 const NUMBERS = 8;
 const LEASE_AT = 7;
-const ENTRIES_MIN = 8;
+/** In the place of a value's beginning. */
+const NO_VALUE = -1;
+const ENTRIES_MIN = 1;
+/** Up to the usual size of a page the list grows in large steps, since each allocation costs as much as ten entries. */
+const PAGE_ENTRIES = 1_024;
+const GROWTH_IN_PAGE = 32;
 const COPIES_BYTES = 16 * 1024;
 /** A larger value is at least an eighth of what was read with it. */
 const COPIED_BYTES_MAX = 1_024;
@@ -44,36 +49,86 @@ export class KeyValueList {
   #copies = Buffer.alloc(0);
   #copied = 0;
 
-  add(scanned: ScannedKey, facts: EntryFacts, value: ValuePlace): void {
+  /** Adds an entry without a value, which `setValue` gives it. */
+  add(scanned: ScannedKey, facts: EntryFacts): void {
     let { bytes, keyFrom, keyTo } = scanned;
-    let { source, valueStart, valueEnd } = value;
     if (!scanned.isHeld) {
       keyFrom = this.#copy(bytes, keyFrom, keyTo);
       keyTo += keyFrom - scanned.keyFrom;
       bytes = this.#copies;
     }
+    const { length, sources } = this;
+    if (length * NUMBERS === this.numbers.length) this.#grow();
+    sources[2 * length] = bytes;
+    sources[2 * length + 1] = bytes;
+    const { numbers } = this;
+    const at = length * NUMBERS;
+    numbers[at] = keyFrom;
+    numbers[at + 1] = keyTo;
+    numbers[at + 2] = NO_VALUE;
+    numbers[at + 4] = facts.createRevision;
+    numbers[at + 5] = facts.modRevision;
+    numbers[at + 6] = facts.version;
+    numbers[at + 7] = facts.lease;
+    this.length = length + 1;
+  }
+
+  setValue(entry: number, value: ValuePlace): void {
+    let { source, valueStart, valueEnd } = value;
     if (value.isHeld !== true && valueEnd - valueStart <= COPIED_BYTES_MAX) {
       valueStart = this.#copy(source, valueStart, valueEnd);
       valueEnd += valueStart - value.valueStart;
       source = this.#copies;
     }
-    this.sources.push(bytes, source);
-    let at = this.length * NUMBERS;
-    if (at === this.numbers.length) {
-      const larger = new Float64Array(2 * at);
-      larger.set(this.numbers);
-      this.numbers = larger;
-    }
+    this.sources[2 * entry + 1] = source;
+    this.numbers[entry * NUMBERS + 2] = valueStart;
+    this.numbers[entry * NUMBERS + 3] = valueEnd;
+  }
+
+  hasValue(entry: number): boolean {
+    return this.numbers[entry * NUMBERS + 2] !== NO_VALUE;
+  }
+
+  keySource(entry: number): Buffer {
+    return this.sources[2 * entry] as Buffer;
+  }
+
+  keyFrom(entry: number): number {
+    return (this.numbers[entry * NUMBERS] as number) | 0;
+  }
+
+  keyTo(entry: number): number {
+    return (this.numbers[entry * NUMBERS + 1] as number) | 0;
+  }
+
+  /** Returns a view. */
+  key(entry: number): Buffer {
+    return this.keySource(entry).subarray(this.keyFrom(entry), this.keyTo(entry));
+  }
+
+  modRevision(entry: number): number {
+    return this.numbers[entry * NUMBERS + 5] as number;
+  }
+
+  /** What an entry's key and value take together. */
+  bytesOf(entry: number): number {
     const { numbers } = this;
-    numbers[at++] = keyFrom;
-    numbers[at++] = keyTo;
-    numbers[at++] = valueStart;
-    numbers[at++] = valueEnd;
-    numbers[at++] = facts.createRevision;
-    numbers[at++] = facts.modRevision;
-    numbers[at++] = facts.version;
-    numbers[at] = facts.lease;
-    this.length += 1;
+    const at = entry * NUMBERS;
+    return (
+      this.keyTo(entry) - this.keyFrom(entry) + (numbers[at + 3] as number) - (numbers[at + 2] as number)
+    );
+  }
+
+  /** Drops the entries from `length` on. */
+  truncate(length: number): void {
+    this.length = length;
+    this.sources.length = 2 * length;
+  }
+
+  #grow(): void {
+    const larger = new Float64Array((this.length < PAGE_ENTRIES ? GROWTH_IN_PAGE : 2) * this.numbers.length);
+    larger.set(this.numbers);
+    this.numbers = larger;
   }
 
   /** Returns where in `#copies` they are. */
@@ -91,9 +146,7 @@ export class KeyValueList {
 
   /** The keys alone, as views of what holds them. */
   *keys(): Generator<Uint8Array, void, void> {
-    const { numbers, sources } = this;
-    for (let i = 0; i < this.length; i++)
-      yield (sources[2 * i] as Buffer).subarray(numbers[i * NUMBERS], numbers[i * NUMBERS + 1]);
+    for (let i = 0; i < this.length; i++) yield this.key(i);
   }
 
   /** How many of the keys are attached to a lease. */

@@ -2,7 +2,8 @@ import { ChangePlace } from "../record/change-place.js";
 import type { ChangeMemory } from "./change-memory.js";
 import { LATEST } from "../record/record-keys.js";
 import { markValueElsewhere } from "../record/record.js";
-import type { AscendingSlots, SortedSlots } from "./sorted-slots.js";
+import type { SlotCursor } from "./slot-cursor.js";
+import type { SortedSlots } from "./sorted-slots.js";
 import { EntryPlace, LENGTHS_BYTES_MAX, copyBytes, withRoom, writeVarint } from "../tables/entries.js";
 import type { EntrySource } from "../tables/entries.js";
 import type { Memtable } from "./memtable.js";
@@ -17,7 +18,7 @@ export class LatestEntries implements EntrySource {
   readonly from = 0;
   readonly #changes: ChangeMemory;
   readonly #slots: SortedSlots;
-  readonly #ascending: AscendingSlots;
+  readonly #ascending: SlotCursor;
   readonly #inlineValueBytesMax: number;
   readonly #change = new ChangePlace();
 

@@ -154,13 +154,23 @@ export class LatestVersions {
     return index.lostRevision > memtables.flushedRevision ? memtables.find(key) : null;
   }
 
+  /** The hash of the key in source[from, to), for `prefetch` and `findValue`. */
+  hashOf(source: Buffer, from: number, to: number): number {
+    return this.#index.hashOf(source, from, to);
+  }
+
+  /** Makes `findValue` fast for the keys of the first `count` hashes. */
+  prefetch(hashes: Int32Array, count: number): void {
+    this.#index.prefetch(hashes, count);
+  }
+
   /**
    * Locates the value that the key in source[from, to) got at `modRevision`, if it is cached. The result is
    * valid until the next look-up.
    */
-  findValue(source: Buffer, from: number, to: number, modRevision: number): ValuePlace | null {
+  findValue(source: Buffer, from: number, to: number, modRevision: number, hash: number): ValuePlace | null {
     const index = this.#index;
-    if (!index.find(source, from, to) || index.modRevision !== modRevision) return null;
+    if (!index.findHashed(source, from, to, hash) || index.modRevision !== modRevision) return null;
     return index.value(this.#slabs);
   }
 

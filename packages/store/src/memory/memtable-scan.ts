@@ -1,14 +1,13 @@
 import { ChangePlace } from "../record/change-place.js";
+import type { ChangeMemory } from "./change-memory.js";
 import type { Order } from "./latest-scan.js";
 import { compareKeys } from "../tables/key-order.js";
 import type { Memtable } from "./memtable.js";
+import type { SlotCursor } from "./slot-cursor.js";
+import type { SortedSlots } from "./sorted-slots.js";
 
-/**
- * A scan fetches few versions at first, since many callers want no more, and then twice as many each time.
- */
-const CHUNK_MIN = 8;
-const CHUNK_MAX = 256;
-const BEHIND_KEY = Buffer.alloc(1);
+/** A scan fetches so many versions at a time. Their bytes lie far apart, and the processor waits for all of them at once. */
+const CHUNK = 16;
 
 /** The keys in [start, end); a null `end` is open. */
 export interface Keys {
@@ -18,41 +17,52 @@ export interface Keys {
 
 /**
  * Scans memtables in key order. If several have a key, the one listed first counts. Versions are looked up as
- * the scan reaches them, so a short scan is cheap. Puts that come meanwhile may or may not show: a key can
- * come with a later version, and a new key can appear.
+ * the scan reaches them, so a short scan is cheap, and a key can come with a version that was put meanwhile.
+ * Keys that are added meanwhile do not show.
  */
 export class MemtableScan {
-  readonly #memtables: readonly SingleScan[];
+  /** Those that have not ended. */
+  readonly #scans: SingleScan[];
   readonly #sign: 1 | -1;
+  #first: SingleScan | null = null;
 
   constructor(memtables: readonly Memtable[], keys: Keys, order: Order) {
     for (const { changes } of memtables) changes.lend();
-    this.#memtables = memtables.map((memtable) => new SingleScan(memtable, keys, order));
+    this.#scans = memtables
+      .map((memtable) => new SingleScan(memtable, keys, order))
+      .filter((scan) => scan.next());
     this.#sign = order === "ascending" ? 1 : -1;
+    this.#choose();
   }
 
-  /**
-   * Locates the next version, until `pass`; null at the end. A caller that merges in another source must call
-   * this before each key that it takes from there.
-   */
+  /** Locates the next version, until `pass`; null at the end. */
   head(): ChangePlace | null {
-    let first: ChangePlace | null = null;
-    for (const memtable of this.#memtables) {
-      const place = memtable.head();
-      if (place !== null && (first === null || this.#sign * compare(place, first) < 0)) first = place;
-    }
-    return first;
+    return this.#first === null ? null : this.#first.place;
   }
 
   /** Moves past the key that `head` returned. */
   pass(): void {
-    const first = this.head();
+    const first = this.#first;
     if (first === null) return;
-    for (const memtable of this.#memtables) {
-      const place = memtable.head();
-      if (place !== first && place !== null && compare(place, first) === 0) memtable.pass();
+    const scans = this.#scans;
+    for (let i = scans.length - 1; i >= 0; i--) {
+      const scan = scans[i] as SingleScan;
+      // Only those behind the first can have its key, so that one moves last.
+      if (scan !== first && compare(scan.place, first.place) !== 0) continue;
+      if (!scan.next()) scans.splice(i, 1);
+      if (scan === first) break;
     }
-    for (const memtable of this.#memtables) if (memtable.head() === first) memtable.pass();
+    this.#choose();
+  }
+
+  #choose(): void {
+    const scans = this.#scans;
+    let first = scans.length === 0 ? null : (scans[0] as SingleScan);
+    for (let i = 1; first !== null && i < scans.length; i++) {
+      const scan = scans[i] as SingleScan;
+      if (this.#sign * compare(scan.place, first.place) < 0) first = scan;
+    }
+    this.#first = first;
   }
 }
 
@@ -61,63 +71,43 @@ function compare(a: ChangePlace, b: ChangePlace): number {
 }
 
 class SingleScan {
-  readonly #memtable: Memtable;
-  readonly #order: Order;
-  /** The range that has not been fetched yet. */
-  #left: Keys;
-  /** Changes never move, so their addresses stay valid. */
-  #chunk: readonly number[] = [];
+  /** The version that `next` came to. */
+  readonly place = new ChangePlace();
+  readonly #changes: ChangeMemory;
+  readonly #slots: SortedSlots;
+  readonly #cursor: SlotCursor;
+  /** Slots, and then the addresses of their changes. Changes never move, so these stay valid. */
+  readonly #chunk: number[] = [];
+  #length = 0;
   #at = 0;
-  #chunkMax = CHUNK_MIN;
-  #hasEnded = false;
-  readonly #place = new ChangePlace();
-  #isPlaced = false;
 
-  constructor(memtable: Memtable, keys: Keys, order: Order) {
-    this.#memtable = memtable;
-    this.#left = keys;
-    this.#order = order;
+  constructor({ changes, slots }: Memtable, { end, start }: Keys, order: Order) {
+    this.#changes = changes;
+    this.#slots = slots;
+    this.#cursor = order === "ascending" ? slots.ascending(start, end) : slots.descending(start, end);
   }
 
-  head(): ChangePlace | null {
-    if (this.#isPlaced) return this.#place;
-    if (this.#at === this.#chunk.length && !this.#hasEnded) this.#take();
-    const address = this.#chunk[this.#at];
-    if (address === undefined) return null;
-    this.#memtable.changes.locate(address, this.#place);
-    this.#isPlaced = true;
-    return this.#place;
-  }
-
-  pass(): void {
+  /** Goes to the next version; false at the end. */
+  next(): boolean {
+    if (this.#at === this.#length) this.#fetch();
+    if (this.#length === 0) return false;
+    this.#changes.locate(this.#chunk[this.#at] as number, this.place);
     this.#at += 1;
-    this.#isPlaced = false;
+    return true;
   }
 
-  #take(): void {
-    const { start, end } = this.#left;
-    const isAscending = this.#order === "ascending";
-    const { changes, slots } = this.#memtable;
-    const chunk: number[] = [];
-    for (const address of isAscending ? slots.in(start, end) : slots.back(start, end)) {
-      chunk.push(address);
-      if (chunk.length === this.#chunkMax) break;
+  /** In each of these loops no turn needs what the one before it loads. */
+  #fetch(): void {
+    const chunk = this.#chunk;
+    let length = 0;
+    for (; length < CHUNK; length++) {
+      const slot = this.#cursor.next();
+      if (slot < 0) break;
+      chunk[length] = slot;
     }
-    this.#chunk = chunk;
+    for (let i = 0; i < length; i++) chunk[i] = this.#slots.address(chunk[i] as number);
+    for (let i = 0; i < length; i++) this.#changes.prefetch(chunk[i] as number);
+    this.#length = length;
     this.#at = 0;
-    this.#chunkMax = Math.min(2 * this.#chunkMax, CHUNK_MAX);
-    const last = chunk.at(-1);
-    // The end is final: a key that is added later is newer than the scan, and other sources may have passed
-    // it.
-    if (last === undefined) {
-      this.#hasEnded = true;
-      return;
-    }
-    changes.locate(last, this.#place);
-    const { bytes, headerFrom, keyFrom } = this.#place;
-    const key = bytes.subarray(keyFrom, headerFrom);
-    this.#left = isAscending
-      ? { start: Buffer.concat([key, BEHIND_KEY]), end }
-      : { start, end: Buffer.from(key) };
   }
 }

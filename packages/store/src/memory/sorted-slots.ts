@@ -1,6 +1,7 @@
 import { KeyList, KeySpot } from "./key-list.js";
 import { compareKeyPlaces, sortByKey } from "./sort-by-key.js";
-import { compareKeys } from "../tables/key-order.js";
+import { SlotCursor } from "./slot-cursor.js";
+import { compareKeys, sharedBytes } from "../tables/key-order.js";
 
 const SLOTS_MIN = 1_024;
 /**
@@ -110,31 +111,22 @@ export class SortedSlots {
   }
 
   /** Returns a cursor over the same keys' slots. A flush would spend a fifth of its time on the generator. */
-  ascending(start: Buffer, end: Buffer | null): AscendingSlots {
-    return new AscendingSlots(this.#keys, this.#rests(start, end));
+  ascending(start: Buffer, end: Buffer | null): SlotCursor {
+    return this.#cursor(start, end, 1);
   }
 
-  /** Yields the same addresses as `in`, descending. */
-  *back(start: Buffer, end: Buffer | null): Generator<number, void, void> {
-    const rests = this.#rests(start, end);
-    for (;;) {
-      let greatest: Rest | null = null;
-      for (const rest of rests) {
-        if (rest.from === rest.to) continue;
-        if (greatest === null || this.#compare(rest.last, greatest.last) > 0) greatest = rest;
-      }
-      if (greatest === null) return;
-      greatest.to -= 1;
-      yield this.address(greatest.run[greatest.to] ?? 0);
-    }
+  descending(start: Buffer, end: Buffer | null): SlotCursor {
+    return this.#cursor(start, end, -1);
   }
 
-  #rests(start: Buffer, end: Buffer | null): Rest[] {
+  #cursor(start: Buffer, end: Buffer | null, sign: 1 | -1): SlotCursor {
     this.#close();
-    return this.#runs.map((run) => {
+    const parts = this.#runs.map((run) => {
       const to = end === null ? run.length : this.#lowerBound(run, end);
-      return new Rest(run, Math.min(to, this.#lowerBound(run, start)), to);
+      return { run, from: Math.min(to, this.#lowerBound(run, start)), to };
     });
+    const shared = end === null ? 0 : sharedBytes(start, 0, start.length, end, 0, end.length);
+    return new SlotCursor(this.#keys, parts, sign, shared);
   }
 
   /** Sorts the new slots into a run. */
@@ -208,50 +200,3 @@ export class SortedSlots {
 
 const A = new KeySpot();
 const B = new KeySpot();
-
-/** Merges several runs into one ascending sequence of slots. */
-export class AscendingSlots {
-  readonly #keys: KeyList;
-  readonly #rests: Rest[];
-
-  constructor(keys: KeyList, rests: readonly Rest[]) {
-    this.#keys = keys;
-    this.#rests = rests.filter(({ from, to }) => from < to);
-    for (const rest of this.#rests) keys.locate(rest.run[rest.from] ?? 0, rest.spot);
-  }
-
-  /** Returns the next slot, or -1 at the end. */
-  next(): number {
-    const rests = this.#rests;
-    let least = rests[0];
-    if (least === undefined) return -1;
-    for (let i = 1; i < rests.length; i++) {
-      const rest = rests[i] as Rest;
-      if (compareKeyPlaces(rest.spot, least.spot) < 0) least = rest;
-    }
-    const slot = least.run[least.from] ?? 0;
-    least.from += 1;
-    if (least.from === least.to) rests.splice(rests.indexOf(least), 1);
-    else this.#keys.locate(least.run[least.from] ?? 0, least.spot);
-    return slot;
-  }
-}
-
-/** The slots in [from, to) of a run, which have not been passed yet. */
-class Rest {
-  readonly run: Uint32Array;
-  from: number;
-  to: number;
-  /** The location of the next slot's key, in an ascending merge. */
-  readonly spot = new KeySpot();
-
-  constructor(run: Uint32Array, from: number, to: number) {
-    this.run = run;
-    this.from = from;
-    this.to = to;
-  }
-
-  get last(): number {
-    return this.run[this.to - 1] ?? 0;
-  }
-}

@@ -2,8 +2,6 @@ import { stepBack } from "../record/ancestry.js";
 import type { Database } from "../disk/database.js";
 import { StoreCorruptError, missingChange } from "../bytes/errors.js";
 import { levelFailure } from "../disk/level-failure.js";
-import type { OwnPlace, ValuePlace } from "../memory/key-value-list.js";
-import type { ScannedKey } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
 import { decodeRecord } from "../record/record.js";
 import { changeKey } from "../record/record-keys.js";
@@ -56,24 +54,6 @@ export class History {
     return this.change(version.key, key, version.modRevision);
   }
 
-  /** Locates the latest value of a scanned key. The result is valid until the next look-up. */
-  latestValue(scanned: ScannedKey): ValuePlace {
-    const { bytes, header, keyFrom, keyTo, to } = scanned;
-    if (header.valueFrom >= 0) {
-      INLINE.source = bytes;
-      INLINE.isHeld = scanned.isHeld;
-      INLINE.valueStart = header.valueFrom;
-      INLINE.valueEnd = to;
-      return INLINE;
-    }
-    const known = this.#latest.findValue(bytes, keyFrom, keyTo, header.modRevision);
-    if (known !== null) return known;
-    const { key } = scanned;
-    const read = this.change(key.toString("latin1"), key, header.modRevision);
-    this.#latest.keepValue(read);
-    return read;
-  }
-
   /** A copy of the value. */
   valueOf(version: Version, key: Buffer): Buffer {
     const { source, valueStart, valueEnd } = this.withValue(version, key);
@@ -82,9 +62,6 @@ export class History {
     return value;
   }
 }
-
-/** Locates a value within its record. One object is reused. */
-const INLINE: OwnPlace = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0, isHeld: false };
 
 /**
  * The change of a key at a revision, from LevelDB.

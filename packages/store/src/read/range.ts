@@ -1,9 +1,11 @@
 import type { KeyRange } from "../bytes/key-range.js";
 import type { KeyValue } from "../record/key-value.js";
 import { KeyValueList } from "../memory/key-value-list.js";
-import type { EntryFacts, ValuePlace } from "../memory/key-value-list.js";
+import type { EntryFacts, OwnPlace, ValuePlace } from "../memory/key-value-list.js";
 import { LatestScan } from "../memory/latest-scan.js";
 import type { Order, ScanSource, ScannedKey } from "../memory/latest-scan.js";
+import { RangeValues, VALUES_AT_ONCE } from "./range-values.js";
+import type { RangeSource } from "./range-values.js";
 import { isDeletion } from "../record/version.js";
 import type { Version } from "../record/version.js";
 
@@ -55,49 +57,121 @@ export interface RangeList extends RangeFacts {
 
 /** Reads a range as it stood at `revision`, in short turns, while writes go on. `onFound`, of an entry that is to be applied, is told of each key, at its latest version. */
 export async function readRange(
-  source: ScanSource,
+  source: RangeSource,
   query: RangeQuery,
   revision: number,
   onFound: ((found: ScannedKey) => void) | null = null,
 ): Promise<RangeList> {
-  const { countOnly = false, keysOnly = false, maxBytes = Number.POSITIVE_INFINITY, skips } = query;
-  const limit = query.limit === undefined || query.limit === 0 ? Number.POSITIVE_INFINITY : query.limit;
-  const matches = matcherOf(query);
-  const entries = new KeyValueList();
-  let count = 0;
-  let bytes = 0;
+  const reader = new RangeReader(source, query, revision, onFound);
+  const { entries } = reader;
   const scan = new LatestScan(source, query.range, {
     order: query.order,
-    keysWanted: countOnly ? undefined : limit,
+    keysWanted: query.countOnly === true ? undefined : reader.limit,
     isForEntry: onFound !== null || query.isForEntry === true,
   });
-  const { at } = scan;
   try {
     while (await scan.goOn()) {
-      if (query.isWanted?.() === false) return { revision, entries, more: true, count: null };
-      for (; scan.isAtKey; scan.advance()) {
-        const older = at.header.modRevision > revision ? aliveAt(source, at, revision) : null;
-        const facts: EntryFacts = older ?? at.header;
-        if (facts.modRevision > revision || facts.version === 0) continue;
-        const isMatch = matches(facts);
-        if (isMatch) count += 1;
-        if (countOnly || !isMatch) {
-          if (skips === undefined) continue;
-          skips.left -= 1;
-          if (skips.left < 0) return { revision, entries, more: true, count: null };
-          continue;
-        }
-        if (entries.length === limit) return { revision, entries, more: true, count: null };
-        const value = keysOnly ? NO_VALUE : valueOf(source, at, older);
-        bytes += at.keyTo - at.keyFrom + value.valueEnd - value.valueStart;
-        if (bytes > maxBytes && entries.length > 0) return { revision, entries, more: true, count: null };
-        onFound?.(at);
-        entries.add(at, facts, value);
-      }
+      if (query.isWanted?.() === false || !reader.step(scan))
+        return { revision, entries, more: true, count: null };
     }
-    return { revision, entries, more: false, count };
+    return { revision, entries, more: false, count: reader.count };
   } finally {
     await scan.close();
+  }
+}
+
+/** Collects the entries of a range from its scan. It takes several keys first, and then looks up their values together. */
+class RangeReader {
+  readonly entries = new KeyValueList();
+  readonly limit: number;
+  /** Keys that matched so far. */
+  count = 0;
+  readonly #source: RangeSource;
+  readonly #revision: number;
+  readonly #onFound: ((found: ScannedKey) => void) | null;
+  readonly #values: RangeValues;
+  /** Null: every key matches. */
+  readonly #matches: ((facts: EntryFacts) => boolean) | null;
+  readonly #countOnly: boolean;
+  readonly #keysOnly: boolean;
+  readonly #maxBytes: number;
+  readonly #skips: { left: number } | null;
+  /** How many keys are taken before their values. Only one where looking past the last entry would have an effect (F1). */
+  readonly #aheadMax: number;
+  /** The entries before this one have their values, and take so many bytes. */
+  #complete = 0;
+  #bytes = 0;
+  #lacksValues = false;
+
+  constructor(
+    source: RangeSource,
+    query: RangeQuery,
+    revision: number,
+    onFound: ((found: ScannedKey) => void) | null,
+  ) {
+    this.limit = query.limit === undefined || query.limit === 0 ? Number.POSITIVE_INFINITY : query.limit;
+    this.#source = source;
+    this.#revision = revision;
+    this.#onFound = onFound;
+    this.#values = new RangeValues(source, this.entries);
+    this.#matches = matcherOf(query);
+    this.#countOnly = query.countOnly === true;
+    this.#keysOnly = query.keysOnly === true;
+    this.#maxBytes = query.maxBytes ?? Number.POSITIVE_INFINITY;
+    this.#skips = query.skips ?? null;
+    this.#aheadMax = onFound === null && query.skips === undefined ? VALUES_AT_ONCE : 1;
+  }
+
+  /** Takes the keys of one step of the scan. False: a limit ends the range here. */
+  step(scan: LatestScan): boolean {
+    while (scan.isAtKey && this.#take(scan.at)) scan.advance();
+    return this.#completeEntries() && !scan.isAtKey;
+  }
+
+  #take(at: ScannedKey): boolean {
+    const revision = this.#revision;
+    const older = at.header.modRevision > revision ? aliveAt(this.#source, at, revision) : null;
+    const facts: EntryFacts = older ?? at.header;
+    if (facts.modRevision > revision || facts.version === 0) return true;
+    const isMatch = this.#matches === null || this.#matches(facts);
+    if (isMatch) this.count += 1;
+    if (this.#countOnly || !isMatch) return this.#skip();
+    const { entries } = this;
+    if (entries.length === this.limit) return false;
+    entries.add(at, facts);
+    const value = this.#keysOnly ? NO_VALUE : valueAtHand(this.#source, at, older);
+    if (value === null) this.#lacksValues = true;
+    else entries.setValue(entries.length - 1, value);
+    // An older value is read at once and may be large, so it is counted before the next is read.
+    if (older === null && entries.length - this.#complete < this.#aheadMax) return true;
+    if (!this.#completeEntries()) return false;
+    this.#onFound?.(at);
+    return true;
+  }
+
+  #skip(): boolean {
+    const skips = this.#skips;
+    if (skips === null) return true;
+    skips.left -= 1;
+    return skips.left >= 0;
+  }
+
+  /** Gives the entries their values. False: they took too many bytes, and the last ones were dropped. */
+  #completeEntries(): boolean {
+    const { entries } = this;
+    if (this.#lacksValues) this.#values.prepare(this.#complete);
+    this.#lacksValues = false;
+    for (let at = this.#complete; at < entries.length; at++) {
+      if (!entries.hasValue(at)) this.#values.fill(at);
+      this.#bytes += entries.bytesOf(at);
+      if (this.#bytes > this.#maxBytes && at > 0) {
+        entries.truncate(at);
+        this.#complete = at;
+        return false;
+      }
+    }
+    this.#complete = entries.length;
+    return true;
   }
 }
 
@@ -107,11 +181,19 @@ export function aliveAt(source: ScanSource, scanned: ScannedKey, revision: numbe
   return version === null || isDeletion(version) ? null : version;
 }
 
-const NO_VALUE: ValuePlace = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0 };
+const NO_VALUE: ValuePlace = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0, isHeld: true };
+/** Locates a value within its record. One object is reused. */
+const INLINE: OwnPlace = { ...NO_VALUE };
 
-/** Of the latest version, or of an older one. */
-function valueOf({ history }: ScanSource, scanned: ScannedKey, older: Version | null): ValuePlace {
-  return older === null ? history.latestValue(scanned) : history.withValue(older, scanned.key);
+/** The value of the latest version, or of an older one. Null: it is not in the scanned record, and is looked up later. */
+function valueAtHand({ history }: ScanSource, scanned: ScannedKey, older: Version | null): ValuePlace | null {
+  if (older !== null) return history.withValue(older, scanned.key);
+  if (scanned.header.valueFrom < 0) return null;
+  INLINE.source = scanned.bytes;
+  INLINE.isHeld = scanned.isHeld;
+  INLINE.valueStart = scanned.header.valueFrom;
+  INLINE.valueEnd = scanned.to;
+  return INLINE;
 }
 
 /** With the value, a copy. */
@@ -124,9 +206,12 @@ export function keyValueOf(found: EntryFacts, key: Uint8Array, value: Uint8Array
   return { key, value, createRevision, modRevision, version, lease };
 }
 
-function matcherOf(query: RangeQuery): (facts: EntryFacts) => boolean {
+/** Null when the query has no bounds. */
+function matcherOf(query: RangeQuery): ((facts: EntryFacts) => boolean) | null {
   const { minModRevision = 0, minCreateRevision = 0 } = query;
   const { maxModRevision = Number.MAX_SAFE_INTEGER, maxCreateRevision = Number.MAX_SAFE_INTEGER } = query;
+  const isOpenAbove = Math.min(maxModRevision, maxCreateRevision) >= Number.MAX_SAFE_INTEGER;
+  if (isOpenAbove && minModRevision === 0 && minCreateRevision === 0) return null;
   return ({ modRevision, createRevision }) =>
     modRevision >= minModRevision &&
     modRevision <= maxModRevision &&

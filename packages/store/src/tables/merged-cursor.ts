@@ -7,6 +7,8 @@ import { compareKeys } from "./key-order.js";
  *     for (await merged.load(); merged.current !== null; merged.isLoaded || (await merged.load())) { …; merged.advance(); }
  */
 export class MergedCursor {
+  /** How many entries were passed because a newer one has their key. */
+  shadowed = 0;
   readonly #sign: 1 | -1;
   /** At entries of different keys, in the order of these. There are few, and most often the one that was first stays first. */
   readonly #heads: EntryCursor[] = [];
@@ -51,7 +53,9 @@ export class MergedCursor {
       const isNewer = order === 0 && cursor.rank < other.rank;
       heads[at - 1] = isNewer ? cursor : other;
       if (isNewer) cursor = other;
-      if (order === 0) cursor.advance();
+      if (order !== 0) continue;
+      cursor.advance();
+      this.shadowed += 1;
     }
     if (cursor.isAtEntry) {
       heads[at - 1] = cursor;

@@ -12,7 +12,7 @@ import { EntryList, ListedEntries } from "./entries.js";
 import type { EntrySource } from "./entries.js";
 import { find, findMany } from "./look-up.js";
 import { isTableName, readManifest, tablePath, writeManifest } from "./manifest.js";
-import { isMergeOfAllDue, planMerge } from "./merge-plan.js";
+import { isMergeForScansDue, isMergeOfAllDue, planMerge } from "./merge-plan.js";
 import { mergeTables } from "./merge-tables.js";
 import { Table } from "./table.js";
 import { writeTable } from "./table-writer.js";
@@ -58,6 +58,8 @@ export class SortedTables implements Records {
   /** Tables and the manifest change one step after the other. */
   #lastStep: Promise<unknown> = Promise.resolve();
   #merging: Promise<void> | null = null;
+  /** Outdated entries that scans have passed since all tables were last merged. */
+  #shadowed = 0;
   #isClosed = false;
   /** A step failed: nobody knows what is on the disk, so nothing more is written (S9). */
   #failure: Error | null = null;
@@ -140,7 +142,18 @@ export class SortedTables implements Records {
   /** What is there now, one by one. */
   scan(options: LatestOptions): TableScan {
     const view = this.#retainedView();
-    return new TableScan(view, options, () => releaseView(view));
+    const scan: TableScan = new TableScan(view, options, () => {
+      this.#scanned(scan.shadowed);
+      return releaseView(view);
+    });
+    return scan;
+  }
+
+  #scanned(shadowed: number): void {
+    if (shadowed === 0 || this.#merging !== null || this.#isStopped) return;
+    this.#shadowed += shadowed;
+    const sizes = this.#tables.map(({ size }) => size);
+    if (isMergeForScansDue(sizes, this.#shadowed)) this.#mergeWhatIsDue();
   }
 
   approximateSize(start: Buffer, end: Buffer): Promise<number> {
@@ -254,11 +267,13 @@ export class SortedTables implements Records {
     for (;;) {
       const tables = oldest === null ? this.#tables : this.#tables.slice(0, this.#tables.indexOf(oldest));
       const sizes = tables.map(({ size }) => size);
-      const all = oldest === null && isMergeOfAllDue(sizes) ? { from: 0, to: tables.length } : null;
+      const isAllDue = isMergeOfAllDue(sizes) || isMergeForScansDue(sizes, this.#shadowed);
+      const all = oldest === null && isAllDue ? { from: 0, to: tables.length } : null;
       const plan = planMerge(sizes) ?? all;
       if (plan === null || this.#isStopped) return;
       const merged = tables.slice(plan.from, plan.to);
       const isLast = oldest === null && plan.to === tables.length;
+      if (isLast && plan.from === 0) this.#shadowed = 0;
       if (!(await this.#hasRoomFor(merged))) return;
       const number = this.#takeNumber();
       const path = tablePath(this.location, number);

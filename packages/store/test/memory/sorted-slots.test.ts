@@ -48,7 +48,10 @@ describe("Slots in the order of their keys", () => {
         );
         const range = [bytesOf(start), end === null ? null : bytesOf(end)] as const;
         expect(read(slots.in(...range)), JSON.stringify([start, end])).to.deep.equal(expected);
-        expect(read(slots.back(...range)).reverse(), JSON.stringify([start, end])).to.deep.equal(expected);
+        const cursor = slots.descending(...range);
+        const back: number[] = [];
+        for (let slot = cursor.next(); slot >= 0; slot = cursor.next()) back.push(slots.address(slot));
+        expect(read(back).reverse(), JSON.stringify([start, end])).to.deep.equal(expected);
       }
     });
   });

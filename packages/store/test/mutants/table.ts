@@ -366,10 +366,6 @@ export const MUTANTS: readonly Mutant[] = [
     "    this.#collector.wake();\n",
     "",
   ]),
-  mutant("S8", "a scan goes on behind its end with keys that were put in since", "memory/memtable-scan.ts", [
-    "      this.#hasEnded = true;",
-    "      this.#hasEnded = false;",
-  ]),
   mutant("S8", "what is loaded is of the moment at which the scan came to it", "read/loaded-range.ts", [
     "aliveAt(source, scan.at, revision)",
     "aliveAt(source, scan.at, Infinity)",
@@ -412,8 +408,8 @@ export const MUTANTS: readonly Mutant[] = [
     "a range reads the latest value of a key that has changed since",
     "memory/latest-versions.ts",
     [
-      "if (!index.find(source, from, to) || index.modRevision !== modRevision) return null;",
-      "if (!index.find(source, from, to)) return null;",
+      "if (!index.findHashed(source, from, to, hash) || index.modRevision !== modRevision) return null;",
+      "if (!index.findHashed(source, from, to, hash)) return null;",
     ],
   ),
   mutant("S9", "a record with unknown flags is read", "record/record.ts", [
