@@ -223,6 +223,86 @@ export const ERRORS = {
     meaning:
       "leader leases cannot be switched on: a member is of an older version, or too little would be left of a lease",
   },
+  NOT_UPGRADED: {
+    wire: 26,
+    retryable: false,
+    outcomeKnown: true,
+    exitCode: 5,
+    fact: null,
+    meaning: "the request needs a newer node, or a log format that is not in force until every member is upgraded",
+  },
+  APPEND_CONDITION: {
+    wire: 27,
+    retryable: false,
+    outcomeKnown: true,
+    exitCode: 5,
+    fact: null,
+    meaning: "the stream has another next number or another fence than the append expects; the error names both",
+  },
+  STREAM_NOT_FOUND: {
+    wire: 28,
+    retryable: false,
+    outcomeKnown: true,
+    exitCode: 5,
+    fact: null,
+    meaning: "there is no stream of that name",
+  },
+  STREAM_EXISTS: {
+    wire: 29,
+    retryable: false,
+    outcomeKnown: true,
+    exitCode: 5,
+    fact: null,
+    meaning: "the stream was to be new, and there is one of that name",
+  },
+  STREAM_DELETING: {
+    wire: 30,
+    retryable: false,
+    outcomeKnown: true,
+    exitCode: 5,
+    fact: null,
+    meaning: "a stream of that name is being deleted; the name is free once its chunks are gone",
+  },
+  NOT_A_NUMBER: {
+    wire: 31,
+    retryable: false,
+    outcomeKnown: true,
+    exitCode: 5,
+    fact: null,
+    meaning: "the key's value is not the decimal text of a safe integer",
+  },
+  COUNTER_OVERFLOW: {
+    wire: 32,
+    retryable: false,
+    outcomeKnown: true,
+    exitCode: 5,
+    fact: null,
+    meaning: "the sum would be no safe integer; the counter is as it was",
+  },
+  LEASE_EXISTS: {
+    wire: 33,
+    retryable: false,
+    outcomeKnown: true,
+    exitCode: 5,
+    fact: null,
+    meaning: "a lease with the chosen id exists already",
+  },
+  KEY_NOT_FOUND: {
+    wire: 34,
+    retryable: false,
+    outcomeKnown: true,
+    exitCode: 5,
+    fact: null,
+    meaning: "the put was to keep the value or the lease of a key that is not there",
+  },
+  RESERVED_KEY: {
+    wire: null,
+    retryable: false,
+    outcomeKnown: true,
+    exitCode: 5,
+    fact: null,
+    meaning: "a put or delete would touch keys that are a stream's, or ordinary keys stand where a new stream's would",
+  },
   UNKNOWN_GROUP: {
     wire: null,
     retryable: false,
@@ -264,10 +344,10 @@ export type ErrorCode = keyof typeof ERRORS;
 export type WireErrorCode = Exclude<ErrorCode, "TLS_FAILED" | "MIXED_CLUSTERS" | "CLOSED">;
 
 /**
- * UNKNOWN_GROUP travels as INVALID_ARGUMENT with this in the place of the fact. Older clients cut the connection over a number that they do
+ * These travel as INVALID_ARGUMENT, with their place in here, from 1, as the fact. Older clients cut the connection over a number that they do
  * not know, and do not look at the fact of a code that has none.
  */
-export const UNKNOWN_GROUP_MARK = 1;
+export const MARKED_CODES: readonly ErrorCode[] = ["UNKNOWN_GROUP", "RESERVED_KEY"];
 
 /** What is said of each code, by a name that is not narrowed to the table. */
 const KINDS: Readonly<Record<ErrorCode, ErrorKind>> = ERRORS;

@@ -30,6 +30,8 @@ export interface ErrorFacts {
   readonly revision?: number | null;
   readonly lease?: number | null;
   readonly version?: number | null;
+  readonly nextSeq?: number | null | undefined;
+  readonly fence?: string | null | undefined;
   readonly endpoints?: readonly EndpointReport[];
   /** Overrides what the table says of the code. */
   readonly retryable?: boolean;
@@ -62,6 +64,10 @@ export class RaftKvError extends Error {
   readonly lease: number | null;
   /** With CATALOG_VERSION_CONFLICT and WRONG_ROUTE: the version of the catalog. */
   readonly version: number | null;
+  /** With APPEND_CONDITION: the number that the stream's next record gets. */
+  readonly nextSeq: number | null;
+  /** With APPEND_CONDITION: the stream's fence, if one is set. */
+  readonly fence: string | null;
   /** What each endpoint said; empty unless the error is about all of them. */
   readonly endpoints: readonly EndpointReport[];
 
@@ -79,6 +85,8 @@ export class RaftKvError extends Error {
     this.revision = facts.revision ?? null;
     this.lease = facts.lease ?? null;
     this.version = facts.version ?? null;
+    this.nextSeq = facts.nextSeq ?? null;
+    this.fence = facts.fence ?? null;
     this.endpoints = facts.endpoints ?? [];
   }
 

@@ -9,17 +9,19 @@ import type { MemberAddress } from "./cluster/members.js";
 import { pack } from "./wire/frame-writer.js";
 import type { PackedFrame } from "./wire/frame-writer.js";
 import { unpackArray } from "./wire/frame-reader.js";
-import { count, describe, text } from "./wire/values.js";
+import { count, describe, isCount, text } from "./wire/values.js";
 
 /** Path of the WebSocket upgrade on a node's client address. */
 export const CLIENT_PATH = "/v1/client";
 
 /** The versions that this code speaks, both ends included. */
 export const PROTOCOL_VERSION_MIN = 1;
-export const PROTOCOL_VERSION_MAX = 2;
+export const PROTOCOL_VERSION_MAX = 3;
 
 /** From here on a frame of events may be for several watches. */
 export const VERSION_OF_SHARED_EVENTS = 2;
+/** From here on there are streams, counters, keys with a ttl and chosen lease ids; see `needsVersion3`. */
+export const VERSION_OF_STREAMS = 3;
 
 /** WebSocket close codes that a node uses (RFC 6455, §7.4.1). */
 export const CLOSE_GOING_AWAY = 1001;
@@ -126,6 +128,8 @@ export function answerHello(
   }
   const answer: Welcome = { accepted: true, version, ...node };
   const limits = LIMITS_IN_ORDER.map((name) => node.limits[name]);
+  const { append } = node.limits;
+  if (append !== undefined) limits.push(append.records, append.bytes, append.headers);
   const leader = leaderToWire(node.leader);
   const members = addressesToWire(node.members);
   return {
@@ -184,12 +188,17 @@ function limitsFromWire(value: unknown): Limits {
   }
   const fields = value as readonly unknown[];
   const read = LIMITS_IN_ORDER.map((name, at) => [name, count(fields[at], name)]);
-  const limits = Object.fromEntries(read) as unknown as Limits;
+  const append = appendLimitsFromWire(fields.slice(LIMITS_IN_ORDER.length));
+  const limits = { ...(Object.fromEntries(read) as unknown as Limits), ...append };
   try {
     return checkLimits(limits);
   } catch (error) {
     throw new ProtocolError(`the node's limits make no sense: ${(error as Error).message}`, error);
   }
+}
+
+function appendLimitsFromWire([records, bytes, headers]: readonly unknown[]): Pick<Limits, "append"> {
+  return isCount(records) && isCount(bytes) && isCount(headers) ? { append: { records, bytes, headers } } : {};
 }
 
 function afterMagic(bytes: Buffer, lengthMin: number): readonly unknown[] {

@@ -19,11 +19,16 @@ export { HEAD_BYTES_MAX, withHead, type PackedFrame } from "./wire/frame-writer.
 export { LinkProgress, type ByteCounts } from "./link-progress.js";
 export {
   DEADLINE_MS_MAX,
+  DEFAULT_APPEND_LIMITS,
   DEFAULT_LIMITS,
+  FENCE_BYTES_MAX,
   REQUEST_OVERHEAD_BYTES,
+  STREAM_NAME_BYTES_MAX,
   TTL_MS_MAX,
   TXN_DEPTH_MAX,
+  appendLimitsOf,
   checkLimits,
+  type AppendLimits,
   type Limits,
 } from "./limits.js";
 export {
@@ -36,6 +41,7 @@ export {
   PROTOCOL_VERSION_MAX,
   PROTOCOL_VERSION_MIN,
   VERSION_OF_SHARED_EVENTS,
+  VERSION_OF_STREAMS,
   answerHello,
   decodeHello,
   decodeHelloAnswer,
@@ -90,6 +96,11 @@ export {
   type TlsFault,
 } from "./tls/tls-fault.js";
 export type * from "./model.js";
+export { leaseOfId, shownLease } from "./lease-numbers.js";
+export * from "./stream/chunk.js";
+export { appendReply, streamChangeReply, streamInfoReply, streamListReply } from "./stream/stream-replies.js";
+export { appendRequest, streamChangeRequest, streamInfoRequest, streamListRequest } from "./stream/stream-requests.js";
+export { PLAIN_PUT } from "./transaction/extras.js";
 export { EVERYTHING } from "./transaction/transaction.js";
 export { isReadOnly } from "./transaction/transaction-keys.js";
 export {

@@ -17,7 +17,29 @@ export interface Limits {
   readonly watchesPerConnection: number;
   /** Keys in one reply to a range; a client pages on from there. */
   readonly rangeEntries: number;
+  /** An older node names none; see `appendLimitsOf`. */
+  readonly append?: AppendLimits;
 }
+
+/** What one append to a stream may have. */
+export interface AppendLimits {
+  readonly records: number;
+  /** Of all its encoded records. */
+  readonly bytes: number;
+  /** Of one record. */
+  readonly headers: number;
+}
+
+export const DEFAULT_APPEND_LIMITS: AppendLimits = { records: 10_000, bytes: 1536 * 1024, headers: 256 };
+
+export function appendLimitsOf(limits: Limits): AppendLimits {
+  return limits.append ?? DEFAULT_APPEND_LIMITS;
+}
+
+/** Every stream keeps its fence in the small state. */
+export const FENCE_BYTES_MAX = 256;
+/** Every stream keeps its name there too. */
+export const STREAM_NAME_BYTES_MAX = 1024;
 
 export const DEFAULT_LIMITS: Limits = {
   frameBytes: 4 * 1024 * 1024,

@@ -56,6 +56,40 @@ export interface TxnPut {
   readonly lease: number;
   /** Whether the result has the key-value that was there before. */
   readonly wantPrevious: boolean;
+  /** Absent from a plain put, which every version understands. */
+  readonly extra?: PutExtra;
+}
+export interface PutExtra {
+  /** The key ends by itself after this much log time; 0: it does not. Not beside a lease. */
+  readonly ttlMs: number;
+  /** The key must be there, and keeps its value. */
+  readonly keepValue: boolean;
+  /** The key must be there, and keeps its lease or its due time. */
+  readonly keepLease: boolean;
+  /** The key may have the shape of a chunk's, unless a stream has that name. An import brings old keys back so. */
+  readonly anyKey: boolean;
+}
+/** Adds to the decimal number that a key holds. An absent key counts as 0. */
+export interface TxnIncrement {
+  readonly kind: "increment";
+  readonly key: Uint8Array;
+  /** A safe integer of either sign. */
+  readonly by: number;
+  /** Counts only if the increment creates the key; 0: none. */
+  readonly ttlMs: number;
+}
+/** Appends records to a stream, as one chunk. It creates a stream that is not there. */
+export interface TxnAppend {
+  readonly kind: "append";
+  readonly name: Uint8Array;
+  /** At least one record, as `encodeRecords` writes them. */
+  readonly records: Uint8Array;
+  /** The number that the first record must get; null: any. */
+  readonly matchSeq: number | null;
+  /** Empty: none. */
+  readonly fence: Uint8Array;
+  /** The client's own time; null asks for the leader's. In the log it is the earlier of both. */
+  readonly timestampMs: number | null;
 }
 export interface TxnDelete {
   readonly kind: "delete";
@@ -64,6 +98,17 @@ export interface TxnDelete {
 }
 export interface TxnGet extends RangeSelection {
   readonly kind: "get";
+  /** Absent from a plain get, which every version understands. */
+  readonly extra?: GetExtra;
+}
+export type SortTarget = "key" | "version" | "create" | "mod" | "value";
+export interface GetExtra {
+  /** The revision to read; 0: the present, with the transaction's writes so far. */
+  readonly revision: number;
+  /** What `order` is about. Entries that are equal in it come by ascending key. */
+  readonly sortBy: SortTarget;
+  /** The count is that of the whole range, whatever the limit and the bounds on revisions, as in etcd. */
+  readonly countAll: boolean;
 }
 /**
  * As in etcd, every compare, of nested transactions too, is judged by what was there before the outermost transaction.
@@ -78,7 +123,7 @@ export interface Txn {
 export interface NestedTxn extends Txn {
   readonly kind: "txn";
 }
-export type TxnOp = TxnPut | TxnDelete | TxnGet | NestedTxn;
+export type TxnOp = TxnPut | TxnDelete | TxnGet | NestedTxn | TxnIncrement | TxnAppend;
 
 /** One route of the whole catalog as it is to be. */
 export interface RouteChange {
@@ -88,4 +133,55 @@ export interface RouteChange {
   /** Null: no upper bound. */
   readonly end: Uint8Array | null;
   readonly groupId: number;
+}
+
+/** A number that is 0 sets no limit. */
+export interface StreamSettings {
+  /** The leader trims records that are older than this. */
+  readonly keepMs: number;
+  /** The leader trims whole chunks, but never the newest, until the records take no more than this. */
+  readonly keepBytes: number;
+  readonly keepRecords: number;
+  /** The leader deletes the stream once it has been empty for this long. */
+  readonly deleteEmptyMs: number;
+  /** While a fence is set, appends that carry none are refused too. */
+  readonly requireFence: boolean;
+}
+
+export interface StreamInfo extends StreamSettings {
+  readonly name: Uint8Array;
+  /** Differs from that of every earlier stream of this name. */
+  readonly id: number;
+  /** The number of the oldest record that is not trimmed; `next` if there is none. */
+  readonly first: number;
+  readonly next: number;
+  /** What the encoded records take, from the chunk that holds `first` on. */
+  readonly bytes: number;
+  /** 0 while the stream is empty. */
+  readonly firstTimestampMs: number;
+  /** 0 before the first append. */
+  readonly lastTimestampMs: number;
+  /** Empty: none. */
+  readonly fence: Uint8Array;
+}
+
+export type StreamChange =
+  | {
+      readonly kind: "create";
+      /** Those that are left out stay as they are. */
+      readonly settings: Partial<StreamSettings>;
+      readonly ifExists: "update" | "refuse";
+      /** The number of the first record, if the stream is new. */
+      readonly startSeq: number;
+    }
+  /** An empty fence clears it. A stream that is not there is created. */
+  | { readonly kind: "fence"; readonly fence: Uint8Array }
+  /** Records below `seq` go. */
+  | { readonly kind: "trim"; readonly seq: number }
+  | { readonly kind: "delete" };
+
+/** Asks for the chunk that holds a number, or for the first one at or after a time. */
+export interface StreamSeek {
+  readonly by: "seq" | "time";
+  readonly at: number;
 }

@@ -1,5 +1,5 @@
 import { prefixRange } from "./key-range.js";
-import type { KeyRange } from "./model.js";
+import type { KeyRange, StreamInfo } from "./model.js";
 import { COLUMNS } from "./reply/key-value-columns.js";
 import type { FrameKeyValues } from "./reply/key-value-columns.js";
 import type { KeyValue } from "./reply/key-value.js";
@@ -8,6 +8,9 @@ import type { ErrorReply, Reply, TxnOpResult } from "./reply/reply.js";
 import type { WireRequest } from "./request/request-encode.js";
 
 type Answer = Exclude<Reply, ErrorReply>;
+
+/** Operations whose first field is a key, a stream's name, or a prefix of names. */
+const BEGIN_WITH_KEY: ReadonlySet<unknown> = new Set([Op.put, Op.get, Op.increment, Op.append, Op.streamChange, Op.streamInfo, Op.streamList]);
 
 /**
  * The keys below a prefix, as if there were no others and no prefix: requests get it on their way out, and replies lose it on
@@ -35,9 +38,10 @@ export class Namespace {
   /** Changes a request that is about to be sent, and returns it. */
   request(request: WireRequest): WireRequest {
     const [, op] = request;
-    if (op === Op.put || op === Op.get) request[3] = this.key(request[3] as Uint8Array);
+    if (BEGIN_WITH_KEY.has(op)) request[3] = this.key(request[3] as Uint8Array);
     else if (op === Op.delete || op === Op.range) this.#range(request, 3);
     else if (op === Op.txn) this.#txn(request, 4);
+    if (op === Op.streamList && request[4] !== null) request[4] = this.key(request[4] as Uint8Array);
     return request;
   }
 
@@ -58,6 +62,16 @@ export class Namespace {
         const own = reply.keys.filter((key) => this.prefix.equals(key.subarray(0, length)));
         return { ...reply, keys: own.map((key) => key.subarray(length)) };
       }
+      case Op.expiryList: {
+        const { length } = this.prefix;
+        const own = reply.keys.filter(({ key }) => this.prefix.equals(key.subarray(0, length)));
+        return { ...reply, keys: own.map((one) => ({ ...one, key: one.key.subarray(length) })) };
+      }
+      case Op.streamChange:
+      case Op.streamInfo:
+        return reply.stream === null ? reply : { ...reply, stream: this.#stream(reply.stream) };
+      case Op.streamList:
+        return { ...reply, streams: reply.streams.map((stream) => this.#stream(stream)) };
       default:
         return reply;
     }
@@ -77,7 +91,7 @@ export class Namespace {
     for (const compare of compares) this.#range(compare, 2);
     for (const op of [...then, ...otherwise]) {
       if (op[0] === Op.txn) this.#txn(op, 1);
-      else if (op[0] === Op.put) op[1] = this.key(op[1] as Uint8Array);
+      else if (BEGIN_WITH_KEY.has(op[0])) op[1] = this.key(op[1] as Uint8Array);
       else this.#range(op, 1);
     }
   }
@@ -88,11 +102,18 @@ export class Namespace {
         return result.previous === null ? result : { ...result, previous: this.#without(result.previous) };
       case "delete":
         return { ...result, previous: result.previous.map((kv) => this.#without(kv)) };
+      case "increment":
+      case "append":
+        return result;
       case "get":
         return { ...result, entries: result.entries.map((kv) => this.#without(kv)) };
       case "txn":
         return { ...result, results: result.results.map((one) => this.#result(one)) };
     }
+  }
+
+  #stream(stream: StreamInfo): StreamInfo {
+    return { ...stream, name: stream.name.subarray(this.prefix.length) };
   }
 
   #without(kv: KeyValue): KeyValue {

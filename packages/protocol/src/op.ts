@@ -23,6 +23,13 @@ export const Op = {
   leaderTransfer: 21,
   leaderLeasesShow: 22,
   leaderLeasesSet: 23,
+  increment: 24,
+  append: 25,
+  streamChange: 26,
+  streamInfo: 27,
+  streamList: 28,
+  revisionRaise: 29,
+  expiryList: 30,
 } as const;
 export type Op = (typeof Op)[keyof typeof Op];
 

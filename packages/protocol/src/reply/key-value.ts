@@ -1,5 +1,6 @@
 import { ProtocolError } from "../errors.js";
 import { count, describe, tuple } from "../wire/values.js";
+import { shownLease } from "../lease-numbers.js";
 import { ENTRY_FIELDS } from "../op.js";
 
 /** A key with its value as they stood at one revision. Decoded ones are views of the frame: who keeps them copies. */
@@ -21,7 +22,7 @@ export interface KeyValue {
 export type WireKeyValue = readonly [Uint8Array, Uint8Array, number, number, number, number];
 
 export function keyValueToWire(kv: KeyValue): WireKeyValue {
-  return [kv.key, kv.value, kv.createRevision, kv.modRevision, kv.version, kv.lease];
+  return [kv.key, kv.value, kv.createRevision, kv.modRevision, kv.version, shownLease(kv.lease)];
 }
 
 /** @throws {ProtocolError} it is none. */

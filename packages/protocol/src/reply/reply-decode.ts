@@ -1,4 +1,4 @@
-import { UNKNOWN_GROUP_MARK, errorCodeOfWire, factOfErrorCode } from "../error-codes.js";
+import { MARKED_CODES, errorCodeOfWire, factOfErrorCode } from "../error-codes.js";
 import { ProtocolError } from "../errors.js";
 import type { LeaderHint } from "../errors.js";
 import { readColumns } from "./read-columns.js";
@@ -8,7 +8,8 @@ import { leaderLeasesFromWire } from "../cluster/leader-leases.js";
 import { addressesFromWire, membersFromWire, newLeaderFromWire } from "../cluster/members.js";
 import type { MemberAddress } from "../cluster/members.js";
 import { FrameReader } from "../wire/frame-reader.js";
-import { count, describe, isCount, text, tuple } from "../wire/values.js";
+import { appendedFromWire, streamReplyFromWire } from "../stream/stream-replies.js";
+import { boolean, count, describe, integer, isCount, text, tuple } from "../wire/values.js";
 import {
   NODE_FRAME_EVENTS,
   NODE_FRAME_LEADER,
@@ -101,7 +102,7 @@ function readReply(reader: FrameReader): Reply {
     op: Op.range,
     revision: count(fields[2], "the revision"),
     entries: readColumns(reader, 3),
-    more: toBoolean(fields[3], "whether there is more"),
+    more: boolean(fields[3], "whether there is more"),
     count: countOrNull(fields[4], "the number of keys"),
   };
 }
@@ -137,6 +138,16 @@ function toReply(fields: readonly unknown[]): Reply {
       tuple(fields, 5, "the reply to a transaction");
       const revision = count(fields[2], "the revision");
       return { requestId, op: Op.txn, revision, ...toTxnResult(fields, 3) };
+    }
+    case Op.increment: {
+      tuple(fields, 4, "the reply to an increment");
+      const revision = count(fields[2], "the revision");
+      return { requestId, op: Op.increment, revision, value: integer(fields[3], "the counter") };
+    }
+    case Op.append: {
+      tuple(fields, 6, "the reply to an append");
+      const { first, next, timestampMs } = appendedFromWire(fields, 3);
+      return { requestId, op: Op.append, revision: count(fields[2], "the revision"), first, next, timestampMs };
     }
     case REPLY_ERROR:
       return toErrorReply(requestId, fields);
@@ -196,8 +207,21 @@ function toRareReply(requestId: number, fields: readonly unknown[]): Reply {
     case Op.catalogChange:
       tuple(fields, 3, "the reply to a change of the catalog");
       return { requestId, op, version: count(fields[2], "the catalog's version") };
+    case Op.streamChange:
+    case Op.streamInfo:
+    case Op.streamList:
+      return streamReplyFromWire(requestId, op, fields);
+    case Op.expiryList: {
+      tuple(fields, 4, "the list of expiring keys");
+      const keys = list(fields[2], "the keys").map((item) => {
+        const [key, remainingMs] = tuple(item, 2, "an expiring key");
+        return { key: bytes(key, "a key"), remainingMs: toTtl(remainingMs) };
+      });
+      return { requestId, op, keys, next: fields[3] === null ? null : bytes(fields[3], "the next page") };
+    }
     case Op.watch:
-      tuple(fields, 3, "the reply to a watch");
+    case Op.revisionRaise:
+      tuple(fields, 3, "a reply with a revision");
       return { requestId, op, revision: count(fields[2], "the revision") };
     case Op.memberList:
     case Op.memberChange:
@@ -214,7 +238,7 @@ function toRareReply(requestId: number, fields: readonly unknown[]): Reply {
       tuple(fields, 2, "a reply of two fields");
       return { requestId, op };
     default:
-      throw new ProtocolError(`a reply's operation is ${describe(op)}: 0 to 23 are known`);
+      throw new ProtocolError(`a reply's operation is ${describe(op)}: 0 to 30 are known`);
   }
 }
 
@@ -250,7 +274,7 @@ function toFound(fields: readonly unknown[], at: number): RangeFound {
   const total = fields[at + 1];
   return {
     entries: keyValuesFromWire(fields[at + 2]),
-    more: toBoolean(fields[at], "whether there is more"),
+    more: boolean(fields[at], "whether there is more"),
     count: total === null ? null : count(total, "the number of keys"),
   };
 }
@@ -258,7 +282,7 @@ function toFound(fields: readonly unknown[], at: number): RangeFound {
 /** Reads whether it succeeded, and the results, which stand from `at` on. The frame's depth bounds the nesting. */
 function toTxnResult(fields: readonly unknown[], at: number): TxnResult {
   const results = list(fields[at + 1], "the results").map(toOpResult);
-  return { succeeded: toBoolean(fields[at], "whether it succeeded"), results };
+  return { succeeded: boolean(fields[at], "whether it succeeded"), results };
 }
 
 function toOpResult(item: unknown): TxnOpResult {
@@ -272,6 +296,12 @@ function toOpResult(item: unknown): TxnOpResult {
       const deleted = count(fields[1], "the number of deleted keys");
       return { kind: "delete", deleted, previous: keyValuesFromWire(fields[2]) };
     }
+    case Op.increment:
+      tuple(fields, 2, "the result of an increment");
+      return { kind: "increment", value: integer(fields[1], "the counter") };
+    case Op.append:
+      tuple(fields, 4, "the result of an append");
+      return { kind: "append", ...appendedFromWire(fields, 1) };
     case Op.range:
       tuple(fields, 4, "the result of a range");
       return { kind: "get", ...toFound(fields, 1) };
@@ -279,7 +309,7 @@ function toOpResult(item: unknown): TxnOpResult {
       tuple(fields, 3, "the result of a transaction");
       return { kind: "txn", ...toTxnResult(fields, 1) };
     default:
-      throw new ProtocolError(`a result is of operation ${describe(fields[0])}: 1, 3, 4 and 5 are known`);
+      throw new ProtocolError(`a result is of operation ${describe(fields[0])}: 1, 3, 4, 5, 24 and 25 are known`);
   }
 }
 
@@ -295,16 +325,23 @@ function toRefusal(fields: readonly unknown[], at: number): Refusal {
   if (code === null) throw new ProtocolError(`an error's code is ${describe(wire)}, which is none`);
   const fact = factOfErrorCode(code);
   const none = { floor: null, revision: null, lease: null, version: null };
+  const mark = code === "INVALID_ARGUMENT" ? fields[at + 6] : null;
   return {
-    code: code === "INVALID_ARGUMENT" && fields[at + 6] === UNKNOWN_GROUP_MARK ? "UNKNOWN_GROUP" : code,
-    retryable: toBoolean(fields[at + 1], "retryable"),
+    code: (isCount(mark) ? MARKED_CODES[mark - 1] : null) ?? code,
+    retryable: boolean(fields[at + 1], "retryable"),
     message: text(fields[at + 2], "an error's message"),
     leader: leaderFromWire(fields[at + 3]),
     retryAfterMs: countOrNull(fields[at + 4], "retryAfterMs"),
     limit: countOrNull(fields[at + 5], "the limit"),
     ...none,
     ...(fact === null ? {} : { [fact]: countOrNull(fields[at + 6], `the ${fact}`) }),
+    ...(code === "APPEND_CONDITION" ? toCondition(fields[at + 6]) : {}),
   };
+}
+
+function toCondition(fact: unknown): Pick<Refusal, "nextSeq" | "fence"> {
+  const [nextSeq, fence] = tuple(fact, 2, "what an append has met");
+  return { nextSeq: count(nextSeq, "the next number"), fence: fence === null ? null : text(fence, "the fence") };
 }
 
 function toRoute(item: unknown): Route {
@@ -320,11 +357,6 @@ function toRoute(item: unknown): Route {
 
 function toTtl(value: unknown): number {
   return count(value, "a time to live");
-}
-
-function toBoolean(value: unknown, name: string): boolean {
-  if (typeof value === "boolean") return value;
-  throw new ProtocolError(`${name} is ${describe(value)}: a boolean is wanted`);
 }
 
 function countOrNull(value: unknown, name: string): number | null {

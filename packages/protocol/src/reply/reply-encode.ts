@@ -1,4 +1,4 @@
-import { UNKNOWN_GROUP_MARK, factOfErrorCode, wireOfErrorCode } from "../error-codes.js";
+import { MARKED_CODES, factOfErrorCode, wireOfErrorCode } from "../error-codes.js";
 import type { ErrorFact, WireErrorCode } from "../error-codes.js";
 import type { LeaderHint } from "../errors.js";
 import { WireKeyValues } from "./key-value-columns.js";
@@ -6,6 +6,7 @@ import type { KeyValueColumns } from "./key-value-columns.js";
 import { keyValueToWire } from "./key-value.js";
 import type { KeyValue } from "./key-value.js";
 import { leaderToWire } from "../cluster/leader.js";
+import { shownLease } from "../lease-numbers.js";
 import { REQUEST_OVERHEAD_BYTES } from "../limits.js";
 import { addressesToWire } from "../cluster/members.js";
 import type { MemberAddress } from "../cluster/members.js";
@@ -13,7 +14,7 @@ import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
 import { packedBytesMax } from "../wire/values.js";
 import { NODE_FRAME_LEADER, NODE_FRAME_MEMBERS, NODE_FRAME_REPLIES, Op, REPLY_ERROR } from "../op.js";
-import type { LeaseInfo, RangeFound, Route, TxnOpResult, TxnResult } from "./reply.js";
+import type { ExpiringKey, LeaseInfo, RangeFound, Route, TxnOpResult, TxnResult } from "./reply.js";
 
 /** A reply in the form that travels. Its fields are those of the interfaces in reply.ts, in docs/reference/protocol.md's order. */
 export type WireReply = readonly [requestId: number, op: number, ...fields: unknown[]];
@@ -32,7 +33,7 @@ export function getReply(
 ): WireReply {
   if (entry === null) return [requestId, Op.get, revision];
   const { value, createRevision, modRevision, version, lease } = entry;
-  return [requestId, Op.get, revision, value, createRevision, modRevision, version, lease];
+  return [requestId, Op.get, revision, value, createRevision, modRevision, version, shownLease(lease)];
 }
 
 export function deleteReply(
@@ -56,6 +57,18 @@ export function rangeReply(
 
 export function txnReply(requestId: number, revision: number, result: TxnResult): WireReply {
   return [requestId, Op.txn, revision, ...txnResultToWire(result)];
+}
+
+export function incrementReply(requestId: number, revision: number, value: number): WireReply {
+  return [requestId, Op.increment, revision, value];
+}
+
+export function revisionRaiseReply(requestId: number, revision: number): WireReply {
+  return [requestId, Op.revisionRaise, revision];
+}
+
+export function expiryListReply(requestId: number, keys: readonly ExpiringKey[], next: Uint8Array | null): WireReply {
+  return [requestId, Op.expiryList, keys.map(({ key, remainingMs }) => [key, remainingMs]), next];
 }
 
 export function leaseGrantReply(requestId: number, lease: number, ttlMs: number): WireReply {
@@ -122,6 +135,8 @@ export interface ReplyFacts extends Readonly<Partial<Record<ErrorFact, number | 
   readonly leader?: LeaderHint | null;
   readonly retryAfterMs?: number | null;
   readonly limit?: number | null;
+  readonly nextSeq?: number;
+  readonly fence?: string | null;
 }
 
 /** What is refused with. */
@@ -140,11 +155,11 @@ export function refusalToWire(
   { code, message, retryable }: WireRefusal,
   facts: ReplyFacts,
 ): readonly unknown[] {
-  if (code === "UNKNOWN_GROUP") {
+  const mark = MARKED_CODES.indexOf(code) + 1;
+  if (mark > 0) {
     const fields = refusalToWire({ code: "INVALID_ARGUMENT", message, retryable }, facts);
-    return [...fields.slice(0, -1), UNKNOWN_GROUP_MARK];
+    return [...fields.slice(0, -1), mark];
   }
-  const fact = factOfErrorCode(code);
   return [
     wireOfErrorCode(code),
     retryable,
@@ -152,8 +167,14 @@ export function refusalToWire(
     leaderToWire(facts.leader ?? null),
     facts.retryAfterMs ?? null,
     facts.limit ?? null,
-    fact === null ? null : (facts[fact] ?? null),
+    factToWire(code, facts),
   ];
+}
+
+function factToWire(code: WireErrorCode, facts: ReplyFacts): unknown {
+  if (code === "APPEND_CONDITION") return [facts.nextSeq ?? 0, facts.fence ?? null];
+  const fact = factOfErrorCode(code);
+  return fact === null ? null : (facts[fact] ?? null);
 }
 
 /** Encodes replies into as few frames of at most `frameBytes` as it takes, in order; usually one. */
@@ -186,6 +207,7 @@ function packReplies(replies: readonly WireReply[], bytes: number): PackedFrame 
 /** An upper bound of what a reply takes in a frame, in bytes. */
 export function replyBytes(reply: WireReply): number {
   if (reply[1] === Op.put && reply.length === 3) return REQUEST_OVERHEAD_BYTES;
+  if (reply[1] === Op.append || reply[1] === Op.increment) return REQUEST_OVERHEAD_BYTES;
   if (reply[1] === Op.get) {
     return reply.length === 3
       ? REQUEST_OVERHEAD_BYTES
@@ -222,6 +244,10 @@ function opResultToWire(result: TxnOpResult): readonly unknown[] {
       return [Op.put, previousToWire(result.previous)];
     case "delete":
       return [Op.delete, result.deleted, result.previous.map(keyValueToWire)];
+    case "increment":
+      return [Op.increment, result.value];
+    case "append":
+      return [Op.append, result.first, result.next, result.timestampMs];
     case "get":
       return [Op.range, ...foundToWire(result)];
     case "txn":

@@ -5,7 +5,7 @@ import type { KeyValue } from "./key-value.js";
 import type { LeaderLeases } from "../cluster/leader-leases.js";
 import type { MemberInfo } from "../cluster/members.js";
 import type { Op, REPLY_ERROR } from "../op.js";
-import type { RouteChange } from "../model.js";
+import type { RouteChange, StreamInfo } from "../model.js";
 
 interface ReplyFields {
   readonly requestId: number;
@@ -59,6 +59,8 @@ export type TxnOpResult =
   | { readonly kind: "put"; readonly previous: KeyValue | null }
   | { readonly kind: "delete"; readonly deleted: number; readonly previous: readonly KeyValue[] }
   | ({ readonly kind: "get" } & RangeFound)
+  | { readonly kind: "increment"; readonly value: number }
+  | ({ readonly kind: "append" } & Appended)
   | ({ readonly kind: "txn" } & TxnResult);
 
 export interface TxnResult {
@@ -165,6 +167,61 @@ export interface LeaderLeasesReply extends ReplyFields {
   readonly leases: LeaderLeases;
 }
 
+export interface IncrementReply extends ReplyFields {
+  readonly op: typeof Op.increment;
+  readonly revision: number;
+  readonly value: number;
+}
+/** The records got the numbers in [first, next). */
+export interface Appended {
+  readonly first: number;
+  readonly next: number;
+  readonly timestampMs: number;
+}
+export interface AppendReply extends ReplyFields, Appended {
+  readonly op: typeof Op.append;
+  readonly revision: number;
+}
+export interface StreamChangeReply extends ReplyFields {
+  readonly op: typeof Op.streamChange;
+  readonly revision: number;
+  /** Whether the stream was there before the change. */
+  readonly existed: boolean;
+  /** As it is behind the change; null after a deletion. */
+  readonly stream: StreamInfo | null;
+}
+export interface StreamInfoReply extends ReplyFields {
+  readonly op: typeof Op.streamInfo;
+  /** At this revision the chunks are as `stream` says. */
+  readonly revision: number;
+  readonly stream: StreamInfo | null;
+  /** The first number of the chunk that was sought; the stream's next number if there is no such chunk. */
+  readonly chunk: number;
+}
+export interface StreamListReply extends ReplyFields {
+  readonly op: typeof Op.streamList;
+  readonly revision: number;
+  readonly more: boolean;
+  /** By ascending name. */
+  readonly streams: readonly StreamInfo[];
+}
+export interface RevisionRaiseReply extends ReplyFields {
+  readonly op: typeof Op.revisionRaise;
+  readonly revision: number;
+}
+export interface ExpiringKey {
+  readonly key: Uint8Array;
+  /** In log time; 0 if it is due and about to be deleted. */
+  readonly remainingMs: number;
+}
+export interface ExpiryListReply extends ReplyFields {
+  readonly op: typeof Op.expiryList;
+  /** In the order in which they fall due. */
+  readonly keys: readonly ExpiringKey[];
+  /** Names the next page; null after the last. */
+  readonly next: Uint8Array | null;
+}
+
 /** What a node says instead of an answer, to a request or at the end of a watch. */
 export interface Refusal extends Readonly<Record<ErrorFact, number | null>> {
   readonly code: ErrorCode;
@@ -173,6 +230,9 @@ export interface Refusal extends Readonly<Record<ErrorFact, number | null>> {
   readonly leader: LeaderHint | null;
   readonly retryAfterMs: number | null;
   readonly limit: number | null;
+  /** Only with APPEND_CONDITION: the stream's next number, and its fence. */
+  readonly nextSeq?: number;
+  readonly fence?: string | null;
 }
 export interface ErrorReply extends ReplyFields, Refusal {
   readonly op: typeof REPLY_ERROR;
@@ -201,4 +261,11 @@ export type Reply =
   | MemberChangeReply
   | LeaderTransferReply
   | LeaderLeasesReply
+  | IncrementReply
+  | AppendReply
+  | StreamChangeReply
+  | StreamInfoReply
+  | StreamListReply
+  | RevisionRaiseReply
+  | ExpiryListReply
   | ErrorReply;

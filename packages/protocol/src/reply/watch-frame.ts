@@ -1,3 +1,4 @@
+import { shownLease } from "../lease-numbers.js";
 import { ProtocolError } from "../errors.js";
 import { bytes, keyValueToWire, list, previousFromWire } from "./key-value.js";
 import type { KeyValue } from "./key-value.js";
@@ -106,7 +107,7 @@ function eventToWire(event: WatchEvent): readonly unknown[] {
   const previous = event.previous === null ? null : keyValueToWire(event.previous);
   if (event.kind === "delete") return [DELETE, event.key, event.modRevision, previous];
   const { key, value, createRevision, modRevision, version, lease } = event;
-  return [PUT, key, value, createRevision, modRevision, version, lease, previous];
+  return [PUT, key, value, createRevision, modRevision, version, shownLease(lease), previous];
 }
 
 /** @throws {ProtocolError} `frame` is none of events. */

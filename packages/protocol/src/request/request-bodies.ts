@@ -11,10 +11,12 @@ import {
   WATCH_WANTS_PREVIOUS,
   WRITE_WANTS_PREVIOUS,
 } from "../op.js";
-import { RequestFault, wantArray, wantBytes, wantCount, wantId, wantTuple } from "./request-fault.js";
+import { RequestFault, wantArray, wantBoolean, wantBytes, wantCount, wantId, wantTuple } from "./request-fault.js";
 import type { RouteChange } from "../model.js";
-import type { ClientRequest, WatchRequest } from "./request.js";
-import { TxnReader, selectionFromWire, wantKey, wantRange } from "../transaction/transaction-decode.js";
+import type { ClientRequest, PutRequest, WatchRequest } from "./request.js";
+import { wantAppend, wantStreamChange, wantStreamName } from "../stream/stream-requests.js";
+import { wantPutExtra } from "../transaction/extras.js";
+import { TxnReader, selectionFromWire, wantIncrement, wantKey, wantRange } from "../transaction/transaction-decode.js";
 
 /** How many fields a request with an operation has, number, operation and deadline included. By operation. */
 export const FIELDS: readonly (number | undefined)[] = [
@@ -42,7 +44,23 @@ export const FIELDS: readonly (number | undefined)[] = [
   4, // leaderTransfer
   3, // leaderLeasesShow
   4, // leaderLeasesSet
+  6, // increment
+  9, // append
+  5, // streamChange
+  7, // streamInfo
+  7, // streamList
+  5, // revisionRaise
+  4, // expiryList
 ];
+
+/** These may have one more field than FIELDS says. */
+export function takesExtra(op: unknown): boolean {
+  return op === Op.put || op === Op.leaseGrant;
+}
+
+/** So many revisions are left above it that they stay safe integers. */
+const RAISED_REVISION_MAX = 2 ** 52;
+const LEASE_BYTES = 8;
 
 interface Head {
   readonly requestId: number;
@@ -61,8 +79,8 @@ export function toBody(
   operations: { left: number },
 ): ClientRequest {
   switch (op) {
-    case Op.put:
-      return {
+    case Op.put: {
+      const put: PutRequest = {
         requestId,
         op,
         deadlineMs,
@@ -71,6 +89,14 @@ export function toBody(
         lease: wantCount(fields[5], "the lease"),
         wantPrevious: wantCount(fields[6], "the flags", WRITE_WANTS_PREVIOUS) === WRITE_WANTS_PREVIOUS,
       };
+      return fields.length === 7 ? put : { ...put, extra: wantPutExtra(fields[7], put.lease) };
+    }
+    case Op.increment:
+      return { requestId, op, deadlineMs, increment: wantIncrement(fields, 3, limits) };
+    case Op.append: {
+      const predecessor = wantPredecessor(fields[8], requestId);
+      return { requestId, op, deadlineMs, append: wantAppend(fields, 3, limits), predecessor };
+    }
     case Op.get: {
       const key = wantKey(fields[3], limits);
       const linearizable = wantConsistency(fields[4]);
@@ -88,14 +114,48 @@ export function toBody(
       return { requestId, op, deadlineMs, linearizable, revision, ...selectionFromWire(range, fields, 7) };
     }
     case Op.txn: {
-      const predecessor = wantCount(fields[3], "the predecessor");
-      if (predecessor >= requestId) {
-        throw new RequestFault(`the predecessor is ${predecessor}: a number below ${requestId} is wanted`);
-      }
+      const predecessor = wantPredecessor(fields[3], requestId);
       const reader = new TxnReader(limits, operations);
       return { requestId, op, deadlineMs, predecessor, ...reader.read(fields, 4) };
     }
-    case Op.leaseGrant:
+    default:
+      return toRareBody({ requestId, op, deadlineMs }, fields, limits, operations);
+  }
+}
+
+type CommonOp = (typeof Op)["put" | "increment" | "append" | "get" | "delete" | "range" | "txn"];
+
+function toRareBody(
+  { requestId, op, deadlineMs }: Head & { readonly op: Exclude<Op, CommonOp> },
+  fields: readonly unknown[],
+  limits: Limits,
+  operations: { left: number },
+): ClientRequest {
+  switch (op) {
+    case Op.streamChange:
+      return { requestId, op, deadlineMs, name: wantStreamName(fields[3]), change: wantStreamChange(fields[4]) };
+    case Op.streamInfo: {
+      const by = wantCount(fields[5], "what is sought by", 1) === 0 ? "seq" : "time";
+      const seek = { by, at: wantCount(fields[6], "what is sought") } as const;
+      const linearizable = wantConsistency(fields[4]);
+      return { requestId, op, deadlineMs, name: wantStreamName(fields[3]), linearizable, seek };
+    }
+    case Op.streamList: {
+      const prefix = wantKey(fields[3], limits);
+      const after = fields[4] === null ? null : wantKey(fields[4], limits);
+      const limit = wantCount(fields[5], "the limit");
+      return { requestId, op, deadlineMs, prefix, after, limit, linearizable: wantConsistency(fields[6]) };
+    }
+    case Op.revisionRaise: {
+      const revision = wantId(fields[3], "the revision", RAISED_REVISION_MAX);
+      return { requestId, op, deadlineMs, revision, compact: wantBoolean(fields[4], "whether to compact") };
+    }
+    case Op.expiryList:
+      return { requestId, op, deadlineMs, after: fields[3] === null ? null : wantPage(fields[3]) };
+    case Op.leaseGrant: {
+      const grant = { requestId, op, deadlineMs, ttlMs: wantId(fields[3], "the time to live", TTL_MS_MAX) };
+      return fields.length === 4 ? grant : { ...grant, id: wantLeaseId(fields[4]) };
+    }
     case Op.sessionOpen:
       return { requestId, op, deadlineMs, ttlMs: wantId(fields[3], "the time to live", TTL_MS_MAX) };
     case Op.leaseRevoke:
@@ -105,10 +165,7 @@ export function toBody(
       return { requestId, op, deadlineMs, leases: leases.map((lease) => wantId(lease, "a lease")) };
     }
     case Op.leaseTimeToLive: {
-      const withKeys = fields[4];
-      if (typeof withKeys !== "boolean") {
-        throw new RequestFault(`whether keys are wanted is ${describe(withKeys)}: a boolean is wanted`);
-      }
+      const withKeys = wantBoolean(fields[4], "whether keys are wanted");
       return { requestId, op, deadlineMs, lease: wantId(fields[3], "the lease"), withKeys };
     }
     case Op.compact:
@@ -143,6 +200,23 @@ export function toBody(
     case Op.catalog:
       return { requestId, op, deadlineMs };
   }
+}
+
+function wantPredecessor(value: unknown, requestId: number): number {
+  const predecessor = wantCount(value, "the predecessor");
+  if (predecessor < requestId) return predecessor;
+  throw new RequestFault(`the predecessor is ${predecessor}: a number below ${requestId} is wanted`);
+}
+
+function wantLeaseId(value: unknown): bigint {
+  const id = Buffer.isBuffer(value) && value.length === LEASE_BYTES ? value.readBigInt64BE() : 0n;
+  if (id !== 0n) return id;
+  throw new RequestFault(`the lease's id is ${describe(value)}: 8 bytes are wanted, not all zero`);
+}
+
+function wantPage(value: unknown): Buffer {
+  if (Buffer.isBuffer(value) && value.length >= LEASE_BYTES) return value;
+  throw new RequestFault(`the page is ${describe(value)}: nil is wanted, or what the last reply gave`);
 }
 
 function wantConsistency(value: unknown): boolean {

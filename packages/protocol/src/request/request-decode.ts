@@ -5,7 +5,7 @@ import { unpackArray } from "../wire/frame-reader.js";
 import { describe, isCount, tuple } from "../wire/values.js";
 import { CLIENT_FRAME_REQUESTS } from "../op.js";
 import type { Op } from "../op.js";
-import { FIELDS, toBody } from "./request-bodies.js";
+import { FIELDS, takesExtra, toBody } from "./request-bodies.js";
 import { RequestFault } from "./request-fault.js";
 import type { ClientFrame, ClientRequest, RefusedRequest, SessionPlace } from "./request.js";
 
@@ -89,7 +89,7 @@ function toRequest(
   if (length === undefined) {
     throw new RequestFault(`the operation is ${describe(op)}: 1 to ${FIELDS.length - 1} are known`);
   }
-  if (fields.length !== length) {
+  if (fields.length !== length && !(fields.length === length + 1 && takesExtra(op))) {
     throw new RequestFault(
       `a request with operation ${String(op)} has ${length} fields, this has ${fields.length}`,
     );

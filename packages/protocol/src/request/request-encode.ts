@@ -1,5 +1,5 @@
 import { rangeToWire } from "../key-range.js";
-import type { KeyRange, RouteChange, Txn } from "../model.js";
+import type { KeyRange, PutExtra, RouteChange, Txn } from "../model.js";
 import { REQUEST_OVERHEAD_BYTES } from "../limits.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
@@ -14,7 +14,9 @@ import {
   WRITE_WANTS_PREVIOUS,
 } from "../op.js";
 import type { RangeRequest, SessionPlace, WatchRequest } from "./request.js";
+import { putExtraToWire } from "../transaction/extras.js";
 import {
+  isOfVersion3,
   selectionFlags,
   selectionOrder,
   txnOperations,
@@ -31,8 +33,24 @@ export function putRequest(
   value: Uint8Array,
   lease = 0,
   wantPrevious = false,
+  extra?: PutExtra,
 ): WireRequest {
-  return [id, Op.put, deadlineMs, key, value, lease, wantPrevious ? WRITE_WANTS_PREVIOUS : 0];
+  const flags = wantPrevious ? WRITE_WANTS_PREVIOUS : 0;
+  if (extra === undefined) return [id, Op.put, deadlineMs, key, value, lease, flags];
+  return [id, Op.put, deadlineMs, key, value, lease, flags, putExtraToWire(extra)];
+}
+
+/** @param ttlMs counts only if the increment creates the key; 0: none. */
+export function incrementRequest(id: number, deadlineMs: number, key: Uint8Array, by: number, ttlMs = 0): WireRequest {
+  return [id, Op.increment, deadlineMs, key, by, ttlMs];
+}
+
+export function revisionRaiseRequest(id: number, deadlineMs: number, revision: number, compact: boolean): WireRequest {
+  return [id, Op.revisionRaise, deadlineMs, revision, compact];
+}
+
+export function expiryListRequest(id: number, deadlineMs: number, after: Uint8Array | null): WireRequest {
+  return [id, Op.expiryList, deadlineMs, after];
 }
 
 export function getRequest(
@@ -94,8 +112,11 @@ export function txnRequest(id: number, deadlineMs: number, txn: Txn, predecessor
   return [id, Op.txn, deadlineMs, predecessor, ...txnToWire(txn)];
 }
 
-export function leaseGrantRequest(id: number, deadlineMs: number, ttlMs: number): WireRequest {
-  return [id, Op.leaseGrant, deadlineMs, ttlMs];
+export function leaseGrantRequest(id: number, deadlineMs: number, ttlMs: number, leaseId?: bigint): WireRequest {
+  if (leaseId === undefined) return [id, Op.leaseGrant, deadlineMs, ttlMs];
+  const chosen = Buffer.allocUnsafe(8);
+  chosen.writeBigInt64BE(leaseId);
+  return [id, Op.leaseGrant, deadlineMs, ttlMs, chosen];
 }
 
 export function leaseRevokeRequest(id: number, deadlineMs: number, lease: number): WireRequest {
@@ -170,6 +191,14 @@ export function watchRequest(
 
 export function watchCancelRequest(id: number, deadlineMs: number, watchId: number): WireRequest {
   return [id, Op.watchCancel, deadlineMs, watchId];
+}
+
+/** Whether a node must speak VERSION_OF_STREAMS to understand a request. */
+export function needsVersion3(request: WireRequest): boolean {
+  const op = request[1];
+  if (op === Op.put) return request.length > 7;
+  if (op === Op.txn) return isOfVersion3([op, ...request.slice(4)]);
+  return op === Op.leaseGrant ? request.length > 4 : op >= Op.increment;
 }
 
 /** Of the overhead that `requestBytes` counts a request seldom takes these. */

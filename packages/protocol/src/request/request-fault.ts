@@ -49,3 +49,8 @@ export function wantTuple(value: unknown, length: number, name: string): readonl
   if (Array.isArray(value) && value.length === length) return value as readonly unknown[];
   throw new RequestFault(`${name} is ${describe(value)}: an array of ${length} is wanted`);
 }
+
+export function wantBoolean(value: unknown, name: string): boolean {
+  if (typeof value === "boolean") return value;
+  throw new RequestFault(`${name} is ${describe(value)}: a boolean is wanted`);
+}

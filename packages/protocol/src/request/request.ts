@@ -1,4 +1,4 @@
-import type { KeyRange, RangeSelection, RouteChange, Txn } from "../model.js";
+import type { KeyRange, PutExtra, RangeSelection, RouteChange, StreamChange, StreamSeek, Txn, TxnAppend, TxnIncrement } from "../model.js";
 import type { MembersChange } from "../cluster/members.js";
 import type { Op } from "../op.js";
 
@@ -20,6 +20,7 @@ export interface PutRequest extends RequestFields {
   /** 0: none. */
   readonly lease: number;
   readonly wantPrevious: boolean;
+  readonly extra?: PutExtra;
 }
 export interface GetRequest extends RequestFields {
   readonly op: typeof Op.get;
@@ -47,6 +48,8 @@ export interface TxnRequest extends RequestFields, Txn {
 }
 export interface LeaseGrantRequest extends RequestFields {
   readonly op: typeof Op.leaseGrant;
+  /** The id that the client chose, of 64 bits with a sign, and not 0. */
+  readonly id?: bigint;
   readonly ttlMs: number;
 }
 export interface LeaseRevokeRequest extends RequestFields {
@@ -131,7 +134,57 @@ export interface LeaderLeasesSetRequest extends RequestFields {
   readonly marginPercent: number | null;
 }
 
+export interface IncrementRequest extends RequestFields {
+  readonly op: typeof Op.increment;
+  readonly increment: TxnIncrement;
+}
+export interface AppendRequest extends RequestFields {
+  readonly op: typeof Op.append;
+  readonly append: TxnAppend;
+  /** As that of a transaction. */
+  readonly predecessor: number;
+}
+export interface StreamChangeRequest extends RequestFields {
+  readonly op: typeof Op.streamChange;
+  readonly name: Uint8Array;
+  readonly change: StreamChange;
+}
+export interface StreamInfoRequest extends RequestFields {
+  readonly op: typeof Op.streamInfo;
+  readonly name: Uint8Array;
+  readonly linearizable: boolean;
+  readonly seek: StreamSeek;
+}
+export interface StreamListRequest extends RequestFields {
+  readonly op: typeof Op.streamList;
+  readonly prefix: Uint8Array;
+  /** The last name of the page before. */
+  readonly after: Uint8Array | null;
+  /** 0: as many as a reply takes. */
+  readonly limit: number;
+  readonly linearizable: boolean;
+}
+export interface RevisionRaiseRequest extends RequestFields {
+  readonly op: typeof Op.revisionRaise;
+  /** The revision is at least this afterwards. */
+  readonly revision: number;
+  /** Whether everything below it counts as compacted. */
+  readonly compact: boolean;
+}
+export interface ExpiryListRequest extends RequestFields {
+  readonly op: typeof Op.expiryList;
+  /** What the page before gave as `next`. */
+  readonly after: Uint8Array | null;
+}
+
 export type ClientRequest =
+  | IncrementRequest
+  | AppendRequest
+  | StreamChangeRequest
+  | StreamInfoRequest
+  | StreamListRequest
+  | RevisionRaiseRequest
+  | ExpiryListRequest
   | PutRequest
   | GetRequest
   | DeleteRequest

@@ -1,10 +1,12 @@
 import { singleKey } from "../key-range.js";
-import type { Compare, KeyRange, RangeSelection, Txn, TxnOp } from "../model.js";
-import { TXN_DEPTH_MAX } from "../limits.js";
+import type { Compare, KeyRange, RangeSelection, Txn, TxnIncrement, TxnOp, TxnPut } from "../model.js";
+import { TTL_MS_MAX, TXN_DEPTH_MAX } from "../limits.js";
 import type { Limits } from "../limits.js";
 import { describe } from "../wire/values.js";
 import { Op, RANGE_COUNT_ONLY, RANGE_KEYS_ONLY, WRITE_WANTS_PREVIOUS } from "../op.js";
 import { RequestFault, wantArray, wantBytes, wantCount, wantTuple } from "../request/request-fault.js";
+import { wantAppend } from "../stream/stream-requests.js";
+import { wantGetExtra, wantPutExtra } from "./extras.js";
 import { COMPARE_RELATIONS, COMPARE_TARGETS } from "./transaction.js";
 import { refuseDoubleWrites } from "./transaction-keys.js";
 
@@ -43,6 +45,15 @@ export function selectionFromWire(range: KeyRange, fields: readonly unknown[], a
     minCreateRevision: wantCount(fields[at + 5], "the lowest create revision"),
     maxCreateRevision: wantCount(fields[at + 6], "the highest create revision"),
   };
+}
+
+/** Reads key, amount and time to live, which stand from `at` on. */
+export function wantIncrement(fields: readonly unknown[], at: number, limits: Limits): TxnIncrement {
+  const by = fields[at + 1];
+  if (typeof by !== "number" || !Number.isSafeInteger(by))
+    throw new RequestFault(`the amount of an increment is ${describe(by)}: a safe integer is wanted`);
+  const ttlMs = wantCount(fields[at + 2], "the time to live", TTL_MS_MAX);
+  return { kind: "increment", key: wantKey(fields[at], limits), by, ttlMs };
 }
 
 /** Reads one transaction and those in it, and counts their operations (C7). */
@@ -112,15 +123,21 @@ export class TxnReader {
     const fields = wantArray(value, "an operation's fields");
     const limits = this.#limits;
     switch (fields[0]) {
-      case Op.put:
-        wantTuple(fields, 5, "a put in a transaction");
-        return {
+      case Op.put: {
+        if (fields.length !== 6) wantTuple(fields, 5, "a put in a transaction");
+        const put: TxnPut = {
           kind: "put",
           key: wantKey(fields[1], limits),
           value: wantBytes(fields[2], "value", limits.valueBytes),
           lease: wantCount(fields[3], "the lease"),
           wantPrevious: wantCount(fields[4], "the flags", WRITE_WANTS_PREVIOUS) === WRITE_WANTS_PREVIOUS,
         };
+        return fields.length === 5 ? put : { ...put, extra: wantPutExtra(fields[5], put.lease) };
+      }
+      case Op.increment:
+        return wantIncrement(wantTuple(fields, 4, "an increment in a transaction"), 1, limits);
+      case Op.append:
+        return wantAppend(wantTuple(fields, 6, "an append in a transaction"), 1, limits);
       case Op.delete:
         wantTuple(fields, 4, "a delete in a transaction");
         return {
@@ -129,17 +146,18 @@ export class TxnReader {
           wantPrevious: wantCount(fields[3], "the flags", WRITE_WANTS_PREVIOUS) === WRITE_WANTS_PREVIOUS,
         };
       case Op.range:
-        wantTuple(fields, 10, "a range in a transaction");
+        if (fields.length !== 11) wantTuple(fields, 10, "a range in a transaction");
         return {
           kind: "get",
           ...selectionFromWire(wantRange(fields[1], fields[2], limits), fields, 3),
+          ...(fields.length === 10 ? {} : { extra: wantGetExtra(fields[10]) }),
         };
       case Op.txn:
         wantTuple(fields, 4, "a transaction in a transaction");
         return { kind: "txn", ...this.#txn(fields, 1, depth + 1) };
       default:
         throw new RequestFault(
-          `an operation in a transaction is ${describe(fields[0])}: 1 (put), 3 (delete), 4 (range) and 5 (txn) are known`,
+          `an operation in a transaction is ${describe(fields[0])}: 1 (put), 3 (delete), 4 (range), 5 (txn), 24 (increment) and 25 (append) are known`,
         );
     }
   }

@@ -1,5 +1,7 @@
 import { rangeToWire } from "../key-range.js";
 import { Op, RANGE_COUNT_ONLY, RANGE_KEYS_ONLY, WRITE_WANTS_PREVIOUS } from "../op.js";
+import { appendToWire } from "../stream/stream-requests.js";
+import { getExtraToWire, putExtraToWire } from "./extras.js";
 import { COMPARE_RELATIONS, COMPARE_TARGETS } from "./transaction.js";
 import type { Compare, RangeSelection, Txn, TxnOp } from "../model.js";
 
@@ -15,8 +17,14 @@ function compareToWire({ range, target, relation, operand }: Compare): unknown {
 
 function opToWire(op: TxnOp): unknown {
   switch (op.kind) {
-    case "put":
-      return [Op.put, op.key, op.value, op.lease, op.wantPrevious ? WRITE_WANTS_PREVIOUS : 0];
+    case "put": {
+      const plain = [Op.put, op.key, op.value, op.lease, op.wantPrevious ? WRITE_WANTS_PREVIOUS : 0];
+      return op.extra === undefined ? plain : [...plain, putExtraToWire(op.extra)];
+    }
+    case "increment":
+      return [Op.increment, op.key, op.by, op.ttlMs];
+    case "append":
+      return appendToWire(op);
     case "delete":
       return [Op.delete, ...rangeToWire(op.range), op.wantPrevious ? WRITE_WANTS_PREVIOUS : 0];
     case "get":
@@ -30,6 +38,7 @@ function opToWire(op: TxnOp): unknown {
         op.maxModRevision,
         op.minCreateRevision,
         op.maxCreateRevision,
+        ...(op.extra === undefined ? [] : [getExtraToWire(op.extra)]),
       ];
     case "txn":
       return [Op.txn, ...txnToWire(op)];
@@ -52,4 +61,11 @@ export function txnOperations([compares, then, otherwise]: readonly unknown[]): 
     for (const op of branch) if (op[0] === Op.txn) operations += txnOperations(op.slice(1));
   }
   return operations;
+}
+
+/** Whether an operation as it travels, or one within it, is unknown to version 2 of the protocol. */
+export function isOfVersion3(op: readonly unknown[]): boolean {
+  if (op[0] === Op.txn) return (op.slice(2) as (readonly unknown[])[][]).some((ops) => ops.some(isOfVersion3));
+  if (op[0] === Op.put) return op.length > 5;
+  return op[0] === Op.range ? op.length > 10 : op[0] !== Op.delete;
 }

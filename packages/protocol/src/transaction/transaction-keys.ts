@@ -49,8 +49,11 @@ function writesOf(ops: readonly TxnOp[]): Write[] {
 
 function writesOfOp(op: TxnOp): Write[] {
   switch (op.kind) {
+    // Each append writes a key of its own, which nothing else may write.
+    case "append":
     case "get":
       return [];
+    case "increment":
     case "put":
       return [{ isPut: true, start: toText(op.key), end: null, operation: 0 }];
     case "delete": {

@@ -1,5 +1,6 @@
 import { COLUMNS, WireKeyValues } from "../reply/key-value-columns.js";
 import type { KeyValueColumns } from "../reply/key-value-columns.js";
+import { shownLease } from "../lease-numbers.js";
 import { ENTRY_FIELDS } from "../op.js";
 import { isByteArray } from "./values.js";
 
@@ -110,7 +111,9 @@ function writeKeyValues({ length, sources, numbers }: KeyValueColumns): void {
     writeArrayHead(ENTRY_FIELDS);
     writeBytes(sources[2 * entry] as Buffer, placeIn(numbers, column), placeIn(numbers, column + 1));
     writeBytes(sources[2 * entry + 1] as Buffer, placeIn(numbers, column + 2), placeIn(numbers, column + 3));
-    for (let next = column + 4; next < column + COLUMNS; next += 1) writeNumber(numbers[next] as number);
+    const leaseAt = column + COLUMNS - 1;
+    for (let next = column + 4; next < leaseAt; next += 1) writeNumber(numbers[next] as number);
+    writeNumber(shownLease(numbers[leaseAt] as number));
   }
 }
 

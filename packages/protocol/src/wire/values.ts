@@ -52,3 +52,15 @@ export function tuple(value: unknown, length: number, name: string): readonly un
   if (Array.isArray(value) && value.length === length) return value as readonly unknown[];
   throw new ProtocolError(`${name} is ${describe(value)}: an array of ${length} is wanted`);
 }
+
+/** @throws {ProtocolError} it is no boolean. */
+export function boolean(value: unknown, name: string): boolean {
+  if (typeof value === "boolean") return value;
+  throw new ProtocolError(`${name} is ${describe(value)}: a boolean is wanted`);
+}
+
+/** @throws {ProtocolError} it is no safe integer. */
+export function integer(value: unknown, name: string): number {
+  if (Number.isSafeInteger(value)) return value as number;
+  throw new ProtocolError(`${name} is ${describe(value)}: a safe integer is wanted`);
+}
