@@ -8,7 +8,7 @@ export {
 } from "./state/catalog.js";
 export type { Catalog, Route } from "./state/catalog.js";
 export { NO_SESSION } from "./command/command.js";
-export type { Command, Envelope } from "./command/command.js";
+export type { ChosenLease, Command, Envelope } from "./command/command.js";
 export type {
   Compare,
   CompareNumberTarget,
@@ -32,10 +32,13 @@ export {
 } from "./errors.js";
 export { isOneKey, rangeOfKey } from "./bytes/key-range.js";
 export type { LeaseStatus } from "./state/leases.js";
+export type { Alarm } from "./state/alarms.js";
+export type { DueKey, ExpiringKeys } from "./state/expiring-keys.js";
+export type { StreamReads } from "./stream/stream-reads.js";
 export { LogClock } from "./log-clock.js";
-export { LOG_FORMAT, LOG_FORMAT_BASE, demandKnownFormat, formatOf } from "./command/log-format.js";
+export { LOG_FORMAT, LOG_FORMAT_BASE, STREAMS_FORMAT, demandKnownFormat, formatOf } from "./command/log-format.js";
 export type { CommandResult, OpResult, RefusalCode, Refused, TxnOutcome } from "./command/result.js";
-export { DEFAULT_SETTINGS } from "./state/settings.js";
+export { DEFAULT_SETTINGS, DEFAULT_STREAMS_MAX } from "./state/settings.js";
 export type { Settings } from "./state/settings.js";
 export { StateMachine } from "./state-machine.js";
 export type { CommittedEntry, HashPoint, StateMachineOptions } from "./state-machine.js";

@@ -12,7 +12,12 @@ import { load, mustLoad } from "./apply/loading.js";
 import type { LoadedCommand } from "./apply/loading.js";
 import { MachineState } from "./state/machine-state.js";
 import type { MutationBatch, SmallStateSlices, Store } from "@raftkv/store";
-import { HAS_LEASE, WANT_PREVIOUS } from "./command/operation-codec.js";
+import type { Alarm } from "./state/alarms.js";
+import { ExpiringKeys } from "./state/expiring-keys.js";
+import { isDueMark } from "./state/lease-numbers.js";
+import { mayBeReserved } from "./stream/reserved-keys.js";
+import { StreamReads } from "./stream/stream-reads.js";
+import { readPut } from "./command/operation-codec.js";
 import { resultBytes } from "./command/result-codec.js";
 import type { CommandResult } from "./command/result.js";
 import type { Settings } from "./state/settings.js";
@@ -56,6 +61,8 @@ export interface HashPoint {
  * but the store as the entries before left it.
  */
 export class StateMachine {
+  readonly streams: StreamReads;
+  readonly expiring: ExpiringKeys;
   readonly #store: Store;
   readonly #state: MachineState;
   /** Of the entry that is being applied. */
@@ -80,9 +87,14 @@ export class StateMachine {
     this.#state = state;
     this.#term = store.applied.term;
     this.#sliceBytes = sliceBytes;
+    this.streams = new StreamReads(state.streams, store);
+    this.expiring = new ExpiringKeys(store);
     store.attachGroup({
       smallState: () => state.encode(sliceBytes),
-      leaseKeys: (lease, change) => state.leases.keysChanged(lease, change),
+      leaseKeys: (lease, change) => {
+        if (!isDueMark(lease)) state.leases.keysChanged(lease, change);
+        else if (change > 0) this.expiring.marked(lease);
+      },
     });
   }
 
@@ -113,6 +125,15 @@ export class StateMachine {
 
   get leasesCount(): number {
     return this.#state.leases.size;
+  }
+
+  get alarms(): readonly Alarm[] {
+    return this.#state.alarms;
+  }
+
+  /** The 64-bit id behind a key's lease number; 0 for a due time, which is no lease. A handle that is forgotten stands for itself. */
+  leaseIdOf(lease: number): bigint {
+    return isDueMark(lease) ? 0n : (this.#state.leaseIds.idOf(lease) ?? BigInt(lease));
   }
 
   /** All leases, by their ids. `logTimeMs` is the leader's, by default that of the last entry. */
@@ -249,18 +270,22 @@ export class StateMachine {
     if (command?.kind === "hashPart")
       this.#tellHashPoint(index, batch.revision, Uint8Array.from(command.start));
     if (command !== null) {
-      const context = { index, session: this.#reader.session, batch, state };
-      return evaluate(command, { ...context, compactionFloor: this.#store.compactionFloor });
+      const { compactionFloor } = this.#store;
+      const result = evaluate(command, { index, session: this.#reader.session, batch, state, compactionFloor });
+      if (result.kind === "upkeep") this.expiring.expired += result.deleted;
+      return result;
     }
     const reader = this.#reader;
     const flags = reader.byte();
-    if (flags === 0 && state.ownsAllKeys)
-      return { kind: "put", revision: batch.putPlaced(reader.placedPut(), 0), previous: null };
-    const lease = (flags & HAS_LEASE) === 0 ? 0 : reader.varint();
-    const key = reader.blob();
-    const value = reader.blob();
+    if (flags === 0 && state.ownsAllKeys) {
+      const { at } = reader;
+      const placed = reader.placedPut();
+      if (!mayBeReserved(placed, state)) return { kind: "put", revision: batch.putPlaced(placed, 0), previous: null };
+      reader.at = at;
+    }
+    const put = readPut(reader, flags);
     reader.end();
-    return evaluatePut(batch, state, key, value, lease, (flags & WANT_PREVIOUS) !== 0);
+    return evaluatePut(put, batch, state);
   }
 
   #tellHashPoint(index: number, revision: number, start: Uint8Array | null): void {

@@ -102,7 +102,7 @@ export { appendReply, streamChangeReply, streamInfoReply, streamListReply } from
 export { appendRequest, streamChangeRequest, streamInfoRequest, streamListRequest } from "./stream/stream-requests.js";
 export { PLAIN_PUT } from "./transaction/extras.js";
 export { EVERYTHING } from "./transaction/transaction.js";
-export { isReadOnly } from "./transaction/transaction-keys.js";
+export { isReadOnly, writesTwice } from "./transaction/transaction-keys.js";
 export {
   encodeWatchEnd,
   EncodedEvent,

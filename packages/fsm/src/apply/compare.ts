@@ -1,5 +1,6 @@
 import type { Compare } from "@raftkv/protocol/model";
 import { compareBytes } from "../bytes/bytes.js";
+import { isDueMark } from "../state/lease-numbers.js";
 import type { KeyValue } from "@raftkv/store";
 
 /** Whether a compare holds for one key of its range; null: the key is not there, or no key is. */
@@ -14,7 +15,7 @@ export function compareHolds(compare: Compare, entry: KeyValue | null): boolean 
     case "mod":
       return related((entry?.modRevision ?? 0) - compare.operand, compare.relation);
     case "lease":
-      return related((entry?.lease ?? 0) - compare.operand, compare.relation);
+      return related((entry === null || isDueMark(entry.lease) ? 0 : entry.lease) - compare.operand, compare.relation);
   }
 }
 

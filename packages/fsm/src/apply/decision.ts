@@ -1,11 +1,14 @@
-import type { TxnDelete } from "@raftkv/protocol/model";
+import type { TxnAppend, TxnDelete } from "@raftkv/protocol/model";
 import { expire, routeOf } from "./evaluate.js";
 import { invariant } from "@raftkv/store";
 import type { MutationBatch } from "@raftkv/store";
 import { deletionTooLarge } from "./loading.js";
 import type { Loaded, LoadedCommand } from "./loading.js";
 import type { MachineState } from "../state/machine-state.js";
-import type { CommandResult } from "../command/result.js";
+import type { CommandResult, Refused } from "../command/result.js";
+import { StagedAppends } from "../stream/append.js";
+import { streamRange } from "../stream/chunk.js";
+import { streamsKeyAmong } from "../stream/reserved-keys.js";
 import { decideTxn } from "./txn.js";
 
 /**
@@ -36,10 +39,18 @@ export function decide(command: LoadedCommand, context: DecisionContext, loaded:
       return decideDelete(command, context, loaded);
     case "txn":
       return decideTxn(command, context, loaded);
+    case "append":
+      return decideFirstAppend(command, context, loaded);
+    case "streamChange":
+    case "streamUpkeep": {
+      const plan = loaded.streamPlan;
+      invariant(plan !== null, "the change of a stream is planned before it is decided");
+      return { changes: deletions(batch, plan.keys), conclude: () => plan.conclude(batch.revision) };
+    }
     case "leaseRevoke": {
       const keys = keysOf([command.lease], loaded);
       const conclude = (): CommandResult => {
-        state.leases.remove(command.lease);
+        state.endLease(command.lease, batch.revision);
         return { kind: "leaseRevoke", revision: batch.revision, deleted: keys.length };
       };
       return { changes: deletions(batch, keys), conclude };
@@ -48,7 +59,7 @@ export function decide(command: LoadedCommand, context: DecisionContext, loaded:
       // As far as their keys were loaded; the next clock entry takes the others (F5).
       const leases = [...loaded.leases.keys()].filter((id) => state.leases.isDue(id, logTimeMs, renewedMs));
       const keys = keysOf(leases, loaded);
-      return { changes: deletions(batch, keys), conclude: () => expire(leases, keys.length, state) };
+      return { changes: deletions(batch, keys), conclude: () => expire(leases, keys.length, context) };
     }
   }
 }
@@ -60,10 +71,27 @@ function decideDelete(command: TxnDelete, { batch, state }: DecisionContext, loa
   if (refusal !== null) return { changes: [].values(), conclude: () => refusal };
   const { entries } = found;
   const previous = command.wantPrevious ? entries.toArray() : [];
+  let reserved: Refused | null = null;
+  function* changes(): Generator<void, void, void> {
+    reserved = yield* streamsKeyAmong(entries.keys(), state);
+    if (reserved === null) yield* deletions(batch, entries.keys());
+  }
   return {
-    changes: deletions(batch, entries.keys()),
-    conclude: () => ({ kind: "delete", revision: batch.revision, deleted: entries.length, previous }),
+    changes: changes(),
+    conclude: () => reserved ?? { kind: "delete", revision: batch.revision, deleted: entries.length, previous },
   };
+}
+
+/** The append that creates its stream. */
+function decideFirstAppend(append: TxnAppend, { batch, state }: DecisionContext, loaded: Loaded): Decision {
+  const conclude = (): CommandResult => {
+    const appends = new StagedAppends(state);
+    const staged = routeOf(streamRange(append.name), state) ?? appends.stage(append, loaded.occupied.has(append));
+    if ("kind" in staged) return staged;
+    appends.commit();
+    return { kind: "append", revision: batch.put(staged.put.key, staged.put.value), ...staged.appended };
+  };
+  return { changes: [].values(), conclude };
 }
 
 /** What is attached to leases, which ends with them. */

@@ -1,11 +1,19 @@
-import type { KeyRange, TxnDelete } from "@raftkv/protocol/model";
+import type { KeyRange, TxnDelete, TxnIncrement, TxnPut } from "@raftkv/protocol/model";
 import { changedCatalog, wrongRoute } from "../state/catalog-change.js";
-import type { Command } from "../command/command.js";
+import type { ChosenLease, Command } from "../command/command.js";
 import { rangeOfKey } from "../bytes/key-range.js";
 import type { MachineState } from "../state/machine-state.js";
 import type { MutationBatch } from "@raftkv/store";
 import { refused } from "../command/result.js";
 import type { CommandResult, Refused } from "../command/result.js";
+import { invariant } from "@raftkv/store";
+import { ALARMS_MAX } from "../state/alarms.js";
+import type { Alarm } from "../state/alarms.js";
+import { HANDLES_FROM, SPARE_LEASES_FROM, dueMark, isDueMark } from "../state/lease-numbers.js";
+import { evaluateAppend } from "../stream/append.js";
+import { streamRange } from "../stream/chunk.js";
+import { streamsKey } from "../stream/reserved-keys.js";
+import { resolveIncrement, resolvePut } from "./key-writes.js";
 import { evaluateTxn } from "./txn.js";
 
 /** An entry that is being applied: everything that its evaluation may look at (F1). */
@@ -27,13 +35,32 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
   const { batch, index, state } = context;
   switch (command.kind) {
     case "put":
-      return evaluatePut(batch, state, command.key, command.value, command.lease, command.wantPrevious);
+      return evaluatePut(command, batch, state);
+    case "increment":
+      return evaluateIncrement(command, context);
+    case "append": {
+      const stream = state.streams.find(command.name);
+      invariant(stream !== null, "an append that creates its stream is decided");
+      const wrong = state.ownsAllKeys ? null : routeOf(streamRange(command.name), state);
+      return wrong ?? evaluateAppend(command, stream, batch, state.streams);
+    }
+    case "streamChange":
+    case "streamUpkeep":
+      throw new Error(`a ${command.kind} is always decided`);
+    case "expire":
+      return expireKeys(command.keys, context);
+    case "revisionRaise":
+      if (command.revision > batch.revision) batch.raiseRevision(command.revision);
+      if (command.compact) compact(command.revision, context);
+      return { kind: "revisionRaise", revision: batch.revision };
+    case "alarm":
+      return setAlarm(command, command.raise, state);
     case "delete":
       return evaluateDelete(command, context);
     case "txn":
       return evaluateTxn(command, context);
     case "leaseGrant":
-      return grantLease(index, command.ttlMs, state);
+      return grantLease(command.ttlMs, command.chosen ?? null, context);
     case "leaseRevoke":
       // One that is there has keys, or might have.
       return refused("LEASE_NOT_FOUND", { lease: command.lease });
@@ -62,7 +89,7 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
       return { kind: "catalogChange", version: catalog.version };
     }
     case "clock":
-      return expire([], 0, state);
+      return expire([], 0, context);
     case "hashCheck":
     case "hashPart":
       return { kind: "hashCheck" };
@@ -72,32 +99,46 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
   }
 }
 
-/** Also called for a put whose command was never made an object: the commonest entry by far. */
-export function evaluatePut(
-  batch: MutationBatch,
-  state: MachineState,
-  key: Uint8Array,
-  value: Uint8Array,
-  lease: number,
-  wantPrevious: boolean,
-): CommandResult {
-  if (!state.ownsAllKeys) {
-    const wrong = wrongRoute(state.catalog, state.groupId, rangeOfKey(key));
-    if (wrong !== null) return wrong;
-  }
+/** Also called for a put that needs no more of an entry's context: the commonest entry by far. */
+export function evaluatePut(command: TxnPut, batch: MutationBatch, state: MachineState): CommandResult {
+  const put = routeOfKey(command.key, state) ?? resolvePut(command, { keys: batch, state, logTimeMs: state.logTimeMs });
+  if (put.kind === "refused") return put;
+  const { key, value, lease } = put;
   if (lease !== 0) {
-    if (!state.leases.has(lease)) return refused("LEASE_NOT_FOUND", { lease });
     const { leaseKeysMax } = state.settings;
     const isFull = state.leases.keysOf(lease) >= leaseKeysMax;
     if (isFull && batch.peek(key)?.lease !== lease) return refused("TOO_LARGE", { leaseKeysMax });
   }
-  const previous = wantPrevious ? batch.get(key) : null;
+  const previous = put.wantPrevious ? batch.get(key) : null;
   return { kind: "put", revision: batch.put(key, value, lease), previous };
+}
+
+function evaluateIncrement(command: TxnIncrement, { batch, state }: EntryContext): CommandResult {
+  const resolved = routeOfKey(command.key, state) ?? resolveIncrement(command, { keys: batch, state, logTimeMs: state.logTimeMs });
+  if ("kind" in resolved) return resolved;
+  const { key, value, lease } = resolved.put;
+  return { kind: "increment", revision: batch.put(key, value, lease), value: resolved.sum };
+}
+
+function routeOfKey(key: Uint8Array, state: MachineState): Refused | null {
+  return state.ownsAllKeys ? null : routeOf(rangeOfKey(key), state);
+}
+
+/** The leader only names the keys. One that was put anew since it looked stays (F9). */
+function expireKeys(keys: readonly Uint8Array[], { batch, state }: EntryContext): CommandResult {
+  let deleted = 0;
+  for (const key of keys) {
+    const lease = batch.peek(key)?.lease ?? 0;
+    if (isDueMark(lease) && lease <= dueMark(state.logTimeMs) && batch.delete(key)) deleted += 1;
+  }
+  return { kind: "upkeep", deleted };
 }
 
 function evaluateDelete({ range, wantPrevious }: TxnDelete, { batch, state }: EntryContext): CommandResult {
   const wrong = routeOf(range, state);
   if (wrong !== null) return wrong;
+  const reserved = streamsKey(range.start, state);
+  if (reserved !== null && batch.peek(range.start) !== null) return reserved;
   const before = wantPrevious ? batch.get(range.start) : null;
   const deleted = batch.delete(range.start) ? 1 : 0;
   return { kind: "delete", revision: batch.revision, deleted, previous: before === null ? [] : [before] };
@@ -107,11 +148,28 @@ export function routeOf(range: KeyRange, state: MachineState): Refused | null {
   return state.ownsAllKeys ? null : wrongRoute(state.catalog, state.groupId, range);
 }
 
-function grantLease(lease: number, ttlMs: number, state: MachineState): CommandResult {
+function grantLease(ttlMs: number, chosen: ChosenLease | null, { index, state }: EntryContext): CommandResult {
+  const { leases, leaseIds } = state;
+  const lease = chosen?.lease ?? (leases.has(index) ? SPARE_LEASES_FROM + index : index);
+  // Old versions of keys may still show the handle as that of another id.
+  if (chosen !== null && (leases.has(lease) || (leaseIds.idOf(lease) ?? chosen.id) !== chosen.id))
+    return refused("LEASE_EXISTS", { lease });
+  // This is not recorded, and the retry has another index.
+  if (leases.has(lease)) return refused("OVERLOADED", { lease });
   const { leasesMax } = state.settings;
-  if (state.leases.size >= leasesMax) return refused("OVERLOADED", { leasesMax });
-  state.leases.grant(lease, ttlMs, state.logTimeMs);
+  if (leases.size >= leasesMax) return refused("OVERLOADED", { leasesMax });
+  leases.grant(lease, ttlMs, state.logTimeMs);
+  if (chosen !== null && lease >= HANDLES_FROM) leaseIds.granted(lease, chosen.id);
   return { kind: "leaseGrant", lease, ttlMs };
+}
+
+function setAlarm({ member, type }: Alarm, raise: boolean, state: MachineState): CommandResult {
+  const others = state.alarms.filter((alarm) => alarm.member !== member || alarm.type !== type);
+  const stands = others.length < state.alarms.length;
+  if (stands === raise) return { kind: "alarm", changed: false };
+  if (raise && others.length >= ALARMS_MAX) return refused("TOO_LARGE", { alarmsMax: ALARMS_MAX });
+  state.alarms = raise ? [...others, { member, type }] : others;
+  return { kind: "alarm", changed: true };
 }
 
 function openSession(session: number, ttlMs: number, state: MachineState): CommandResult {
@@ -122,8 +180,8 @@ function openSession(session: number, ttlMs: number, state: MachineState): Comma
 }
 
 /** What is due goes (F5): leases, whose keys are deleted, and sessions. */
-export function expire(leases: readonly number[], deleted: number, state: MachineState): CommandResult {
-  for (const lease of leases) state.leases.remove(lease);
+export function expire(leases: readonly number[], deleted: number, { batch, state }: Pick<EntryContext, "batch" | "state">): CommandResult {
+  for (const lease of leases) state.endLease(lease, batch.revision);
   const sessions = state.sessions.due(state.logTimeMs, state.settings.leaseExpiryKeysMax);
   for (const session of sessions) state.sessions.close(session);
   return { kind: "clock", leases, sessions, deleted };
@@ -134,5 +192,6 @@ function compact(revision: number, context: EntryContext): CommandResult {
   if (revision <= compactionFloor) return refused("COMPACTED", { floor: compactionFloor });
   if (revision > batch.revision) return refused("FUTURE_REVISION", { revision: batch.revision });
   batch.compact(revision);
+  context.state.leaseIds.compacted(revision);
   return { kind: "compact", floor: revision };
 }

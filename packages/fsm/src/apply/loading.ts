@@ -1,4 +1,4 @@
-import type { Compare, KeyRange, Txn, TxnDelete, TxnGet, TxnOp } from "@raftkv/protocol/model";
+import type { Compare, KeyRange, Txn, TxnAppend, TxnDelete, TxnGet, TxnOp } from "@raftkv/protocol/model";
 import { compareHolds } from "./compare.js";
 import type { Command } from "../command/command.js";
 import { isOneKey, rangesIntersect, rangeOfKey } from "../bytes/key-range.js";
@@ -7,6 +7,11 @@ import type { MachineState } from "../state/machine-state.js";
 import type { HeldRevision, RangeList, RangeQuery, RangeResult, Store } from "@raftkv/store";
 import { refused } from "../command/result.js";
 import type { Refused } from "../command/result.js";
+import { readSelection } from "./selection.js";
+import { streamRange } from "../stream/chunk.js";
+import { isOccupied } from "../stream/reserved-keys.js";
+import { planStreamCommand } from "../stream/stream-change.js";
+import type { StreamPlan } from "../stream/stream-change.js";
 import { ENTRY_BYTES, entryBytes } from "../command/result-codec.js";
 
 /** Keys of a range that a compare looks at between two answers of the store, and bytes of their values. */
@@ -22,7 +27,7 @@ export type Found = Omit<RangeResult, "revision">;
 export type FoundKeys = Omit<RangeList, "revision">;
 
 /** Commands that may read more than single keys. */
-export type LoadedCommand = Extract<Command, { readonly kind: "delete" | "txn" | "leaseRevoke" | "clock" }>;
+export type LoadedCommand = Extract<Command, { readonly kind: "delete" | "txn" | "leaseRevoke" | "clock" | "append" | "streamChange" | "streamUpkeep" }>;
 
 /** What was read for an entry before the turn in which it is carried out. */
 export interface Loaded {
@@ -36,6 +41,10 @@ export interface Loaded {
   readonly stale: ReadonlySet<TxnDelete | TxnGet>;
   /** Keys attached to the leases that end, in the order in which those end. */
   readonly leases: ReadonlyMap<number, readonly { readonly key: Uint8Array }[]>;
+  /** Appends that would create a stream where ordinary keys stand. */
+  readonly occupied: ReadonlySet<TxnAppend>;
+  /** Of a command that changes a stream. */
+  readonly streamPlan: StreamPlan | null;
   /** There was too much to look at; nothing more was read then. */
   readonly refusal: Refused | null;
 }
@@ -46,7 +55,12 @@ export function mustLoad(command: Command, state: MachineState, logTimeMs: numbe
     case "delete":
       return !isOneKey(command.range);
     case "txn":
-      return hasRange(command);
+      return readsAhead(command, state);
+    case "append":
+      return opReadsAhead(command, state);
+    case "streamChange":
+    case "streamUpkeep":
+      return true;
     case "leaseRevoke":
       return state.leases.has(command.lease);
     case "clock":
@@ -63,11 +77,13 @@ export async function load(
   state: MachineState,
   logTimeMs: number,
 ): Promise<Loaded> {
-  const loader = new Loader(store, state, (query) => store.range({ ...query, isForEntry: true }));
+  const loader = new Loader(store, state, { revision: store.revision, isForEntry: true, range: (query) => store.range({ ...query, isForEntry: true }) });
   if (command.kind === "delete") await loader.delete(command);
   else if (command.kind === "txn") await loader.txn(command);
   else if (command.kind === "leaseRevoke") await loader.lease(command.lease);
-  else await loader.dueLeases(logTimeMs);
+  else if (command.kind === "clock") await loader.dueLeases(logTimeMs);
+  else if (command.kind === "append") await loader.append(command);
+  else loader.streamPlan = await planStreamCommand(command, store, state);
   return loader;
 }
 
@@ -78,8 +94,8 @@ export async function loadReads(
   store: Store,
   state: MachineState,
 ): Promise<Loaded | null> {
-  if (!hasRange(txn)) return null;
-  const loader = new Loader(store, state, (query) => keys.range(query));
+  if (!readsAhead(txn, state)) return null;
+  const loader = new Loader(store, state, { revision: keys.revision, isForEntry: false, range: (query) => keys.range(query) });
   await loader.txn(txn);
   return loader;
 }
@@ -92,8 +108,8 @@ export function deletionTooLarge(found: FoundKeys, state: MachineState): Refused
   return refused("TOO_LARGE", { answerBytesMax });
 }
 
-/** Reads a range of the moment that is asked about. */
-type ReadRange = (query: Omit<RangeQuery, "revision" | "isForEntry">) => Promise<RangeResult>;
+/** The keys of the moment that is asked about. */
+type Present = Pick<HeldRevision, "revision" | "range"> & { readonly isForEntry: boolean };
 
 class Loader implements Loaded {
   readonly branches = new Map<Txn, boolean>();
@@ -101,10 +117,12 @@ class Loader implements Loaded {
   readonly keys = new Map<TxnDelete | TxnGet, FoundKeys>();
   readonly stale = new Set<TxnDelete | TxnGet>();
   readonly leases = new Map<number, readonly { readonly key: Uint8Array }[]>();
+  readonly occupied = new Set<TxnAppend>();
+  streamPlan: StreamPlan | null = null;
   refusal: Refused | null = null;
   readonly #store: Store;
   readonly #state: MachineState;
-  readonly #readRange: ReadRange;
+  readonly #present: Present;
   /** What the operations so far write. */
   readonly #written: KeyRange[] = [];
   /** Keys that gets may still count or pass over: each takes time in which nothing else is applied, and nothing bounds them otherwise (C7). */
@@ -116,10 +134,10 @@ class Loader implements Loaded {
   /** What the entries take that other gets have found so far. */
   #answerBytes = 0;
 
-  constructor(store: Store, state: MachineState, readRange: ReadRange) {
+  constructor(store: Store, state: MachineState, present: Present) {
     this.#store = store;
     this.#state = state;
-    this.#readRange = readRange;
+    this.#present = present;
     const { logFormat, rangeDeleteKeysMax } = state.settings;
     this.#skips = { left: logFormat < SKIPS_FORMAT ? Infinity : rangeDeleteKeysMax };
   }
@@ -137,6 +155,12 @@ class Loader implements Loaded {
       wantPrevious ? { ...query, maxBytes: answerBytesMax } : query,
     );
     this.keys.set(command, found);
+  }
+
+  async append(append: TxnAppend): Promise<void> {
+    const { name } = append;
+    if (this.#state.streams.find(name) === null && (await isOccupied(name, this.#store))) this.occupied.add(append);
+    this.#written.push(streamRange(name));
   }
 
   async lease(lease: number): Promise<void> {
@@ -184,7 +208,7 @@ class Loader implements Loaded {
     let { range } = compare;
     for (;;) {
       const limits = { limit: COMPARE_PAGE_KEYS, maxBytes: COMPARE_PAGE_BYTES };
-      const page = await this.#readRange({ range, keysOnly, ...limits });
+      const page = await this.#present.range({ range, keysOnly, ...limits });
       for (const entry of page.entries) if (!compareHolds(compare, entry)) return false;
       this.#compared += page.entries.length;
       const last = page.entries.at(-1);
@@ -201,8 +225,10 @@ class Loader implements Loaded {
   async #operations(txn: Txn): Promise<void> {
     for (const op of this.branches.get(txn) === true ? txn.then : txn.else) {
       if (this.#isTooMuch || this.refusal !== null) return;
-      if (op.kind === "put") this.#written.push(rangeOfKey(op.key));
+      if (op.kind === "put" || op.kind === "increment") this.#written.push(rangeOfKey(op.key));
       else if (op.kind === "txn") await this.#operations(op);
+      else if (op.kind === "append") await this.append(op);
+      else if (op.kind === "get" && pastOf(op) !== 0) await this.#past(op, pastOf(op));
       else if (!isOneKey(op.range)) await this.#range(op);
       if (op.kind === "delete") this.#written.push(op.range);
     }
@@ -215,7 +241,7 @@ class Loader implements Loaded {
   }
 
   async #range(op: TxnDelete | TxnGet): Promise<void> {
-    const { rangeDeleteKeysMax, answerBytesMax } = this.#state.settings;
+    const { rangeDeleteKeysMax } = this.#state.settings;
     const isStale = this.#written.some((range) => rangesIntersect(range, op.range));
     if (isStale) this.stale.add(op);
     if (op.kind === "delete" || isStale) {
@@ -224,44 +250,57 @@ class Loader implements Loaded {
       const found = await this.#store.rangeForEntry({ range: op.range, keysOnly: true, limit }, needsValues);
       this.#keys += found.entries.length;
       this.keys.set(op, found);
-      return;
+    } else await this.#get(op, this.#present);
+  }
+
+  /** The floor and the revision are the same on every replica, and so is this refusal (F1). */
+  async #past(op: TxnGet, revision: number): Promise<void> {
+    const floor = this.#store.compactionFloor;
+    if (revision > this.#present.revision) this.refusal = refused("FUTURE_REVISION", { revision: this.#present.revision });
+    else if (revision < floor) this.refusal = refused("COMPACTED", { floor });
+    else {
+      const held = this.#store.hold(revision);
+      const { isForEntry } = this.#present;
+      await this.#get(op, { range: (query) => held.range({ ...query, isForEntry }) }).finally(() => held.release());
     }
+  }
+
+  async #get(op: TxnGet, keys: Pick<HeldRevision, "range">): Promise<void> {
+    const { rangeDeleteKeysMax, answerBytesMax } = this.#state.settings;
     // With more entries than that, however small, the answer is too large.
     const entriesMax = Math.floor(answerBytesMax / ENTRY_BYTES) + 1;
-    const limit = op.limit === 0 ? entriesMax : Math.min(op.limit, entriesMax);
-    const query = { ...queryOf(op), limit, maxBytes: answerBytesMax, skips: this.#skips };
-    const found = await this.#readRange(query);
+    const found = await readSelection(op, keys, { entriesMax, bytesMax: answerBytesMax, skips: this.#skips });
     if (this.#skips.left < 0) this.refusal = refused("TOO_LARGE", { rangeDeleteKeysMax });
     for (const entry of found.entries) this.#answerBytes += entryBytes(entry);
     this.ranges.set(op, found);
   }
 }
 
-function queryOf(get: TxnGet): RangeQuery {
-  const { range, limit, order, keysOnly, countOnly, minModRevision, minCreateRevision } = get;
-  const { maxModRevision, maxCreateRevision } = get;
-  return {
-    range,
-    limit,
-    order,
-    keysOnly,
-    countOnly,
-    minModRevision,
-    minCreateRevision,
-    ...(maxModRevision === 0 ? {} : { maxModRevision }),
-    ...(maxCreateRevision === 0 ? {} : { maxCreateRevision }),
-  };
+/** Whether a transaction reads ranges or the past, or may create a stream. */
+function readsAhead(txn: Txn, state: MachineState): boolean {
+  if (txn.compares.some(({ range }) => !isOneKey(range))) return true;
+  for (const op of txn.then) if (opReadsAhead(op, state)) return true;
+  for (const op of txn.else) if (opReadsAhead(op, state)) return true;
+  return false;
 }
 
-function hasRange(txn: Txn): boolean {
-  return (
-    txn.compares.some(({ range }) => !isOneKey(range)) ||
-    txn.then.some(opHasRange) ||
-    txn.else.some(opHasRange)
-  );
+function opReadsAhead(op: TxnOp, state: MachineState): boolean {
+  switch (op.kind) {
+    case "put":
+    case "increment":
+      return false;
+    case "append":
+      return state.streams.find(op.name) === null;
+    case "txn":
+      return readsAhead(op, state);
+    case "get":
+      return pastOf(op) !== 0 || !isOneKey(op.range);
+    case "delete":
+      return !isOneKey(op.range);
+  }
 }
 
-function opHasRange(op: TxnOp): boolean {
-  if (op.kind === "put") return false;
-  return op.kind === "txn" ? hasRange(op) : !isOneKey(op.range);
+/** The revision that a get names; 0 if it reads the present. */
+function pastOf(get: TxnGet): number {
+  return get.extra?.revision ?? 0;
 }

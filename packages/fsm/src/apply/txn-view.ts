@@ -1,6 +1,7 @@
 import type { KeyRange, TxnPut } from "@raftkv/protocol/model";
 import { compareBytes, nameOf } from "../bytes/bytes.js";
 import { rangeContains } from "../bytes/key-range.js";
+import { isDueMark } from "../state/lease-numbers.js";
 import type { FoundKeys } from "./loading.js";
 import type { KeyValue } from "@raftkv/store";
 import type { MutationBatch } from "@raftkv/store";
@@ -60,7 +61,7 @@ export class TxnView {
   leasePuts(): ReadonlyMap<number, number> {
     const puts = new Map<number, number>();
     for (const { put } of this.#written.values()) {
-      if (put !== null && put.lease !== 0) puts.set(put.lease, (puts.get(put.lease) ?? 0) + 1);
+      if (put !== null && put.lease !== 0 && !isDueMark(put.lease)) puts.set(put.lease, (puts.get(put.lease) ?? 0) + 1);
     }
     return puts;
   }

@@ -1,17 +1,23 @@
-import type { Compare, KeyRange, Txn, TxnDelete, TxnGet, TxnPut } from "@raftkv/protocol/model";
+import type { Compare, GetExtra, KeyRange, NestedTxn, Txn, TxnAppend, TxnDelete, TxnGet, TxnIncrement, TxnOp, TxnPut } from "@raftkv/protocol/model";
 import { wrongRoute } from "../state/catalog-change.js";
 import { compareHolds } from "./compare.js";
 import type { Decision, DecisionContext } from "./decision.js";
 import type { EntryContext } from "./evaluate.js";
-import { rangeOfKey } from "../bytes/key-range.js";
+import { rangeContains, rangeOfKey } from "../bytes/key-range.js";
 import { invariant } from "@raftkv/store";
 import type { HeldRevision, KeyValue, Store } from "@raftkv/store";
 import { loadReads } from "./loading.js";
 import type { FoundKeys, Loaded } from "./loading.js";
 import type { MachineState } from "../state/machine-state.js";
-import { refused } from "../command/result.js";
+import { refused, refusedFor } from "../command/result.js";
 import type { CommandResult, OpResult, Refused, TxnOutcome } from "../command/result.js";
 import { entryBytes } from "../command/result-codec.js";
+import { StagedAppends } from "../stream/append.js";
+import { streamRange } from "../stream/chunk.js";
+import { streamsKey, streamsKeyAmong } from "../stream/reserved-keys.js";
+import { resolveIncrement, resolvePut } from "./key-writes.js";
+import type { WriteContext } from "./key-writes.js";
+import { matches, sortEntries } from "./selection.js";
 import { NO_VALUE, TxnView } from "./txn-view.js";
 
 /**
@@ -19,24 +25,27 @@ import { NO_VALUE, TxnView } from "./txn-view.js";
  * nothing refuses it do those reach the batch, at one revision.
  */
 export function evaluateTxn(txn: Txn, { batch, state }: EntryContext): CommandResult {
-  const view = new TxnView(batch);
-  const outcome = atOnce(workOut(txn, view, state, null));
+  const plan = new TxnPlan(new TxnView(batch), state, state.logTimeMs, null);
+  const outcome = atOnce(plan.workOut(txn));
   if ("kind" in outcome) return outcome;
-  view.commit(batch);
+  plan.view.commit(batch);
+  plan.commitAppends();
   return { kind: "txn", revision: batch.revision, ...outcome };
 }
 
 /** One that reads ranges. To work it out may take as long as to write its changes, and is done in the same turns. */
-export function decideTxn(txn: Txn, { batch, state }: DecisionContext, loaded: Loaded): Decision {
+export function decideTxn(txn: Txn, { batch, state, logTimeMs }: DecisionContext, loaded: Loaded): Decision {
+  const plan = new TxnPlan(new TxnView(batch), state, logTimeMs, loaded);
   let outcome: TxnOutcome | Refused | null = null;
   function* changes(): Generator<void, void, void> {
-    const view = new TxnView(batch);
-    outcome = yield* workOut(txn, view, state, loaded);
-    if (!("kind" in outcome)) yield* view.changes(batch);
+    outcome = yield* plan.workOut(txn);
+    if (!("kind" in outcome)) yield* plan.view.changes(batch);
   }
   const conclude = (): CommandResult => {
     invariant(outcome !== null, "a transaction is worked out before it takes effect");
-    return "kind" in outcome ? outcome : { kind: "txn", revision: batch.revision, ...outcome };
+    if ("kind" in outcome) return outcome;
+    plan.commitAppends();
+    return { kind: "txn", revision: batch.revision, ...outcome };
   };
   return { changes: changes(), conclude };
 }
@@ -49,7 +58,7 @@ export async function readTxn(
   state: MachineState,
 ): Promise<CommandResult> {
   const loaded = await loadReads(txn, keys, store, state);
-  const outcome = atOnce(workOut(txn, new TxnView(keys), state, loaded));
+  const outcome = atOnce(new TxnPlan(new TxnView(keys), state, state.logTimeMs, loaded).workOut(txn));
   return "kind" in outcome ? outcome : { kind: "txn", revision: keys.revision, ...outcome };
 }
 
@@ -61,20 +70,6 @@ function atOnce<Result>(steps: Steps<Result>): Result {
     const step = steps.next();
     if (step.done === true) return step.value;
   }
-}
-
-function* workOut(
-  txn: Txn,
-  view: TxnView,
-  state: MachineState,
-  loaded: Loaded | null,
-): Steps<TxnOutcome | Refused> {
-  const wrong = state.ownsAllKeys ? null : wrongRouteOf(txn, state);
-  if (wrong !== null) return wrong;
-  if (loaded !== null && loaded.refusal !== null) return loaded.refusal;
-  const plan = new TxnPlan(view, state, loaded);
-  const outcome = yield* plan.carryOut(txn);
-  return plan.refusal ?? tooManyKeysOfLease(view, state) ?? outcome;
 }
 
 /** Behind the whole of it, no lease that gained keys has more than it may. */
@@ -96,17 +91,34 @@ class TxnPlan {
   refusal: Refused | null = null;
   readonly #state: MachineState;
   readonly #loaded: Loaded | null;
+  readonly #context: WriteContext;
+  #appends: StagedAppends | null = null;
+  /** Keys that ordinary operations have put, or deleted after an append. */
+  readonly #touched: Uint8Array[] = [];
   #answerBytes = 0;
   /** Keys found in ranges that it deletes, or looks at beside its writes. */
   #keys = 0;
 
-  constructor(view: TxnView, state: MachineState, loaded: Loaded | null) {
+  constructor(view: TxnView, state: MachineState, logTimeMs: number, loaded: Loaded | null) {
     this.view = view;
     this.#state = state;
     this.#loaded = loaded;
+    this.#context = { keys: view, state, logTimeMs };
   }
 
-  carryOut(txn: Txn): Steps<TxnOutcome> {
+  *workOut(txn: Txn): Steps<TxnOutcome | Refused> {
+    const state = this.#state;
+    const early = (state.ownsAllKeys ? null : wrongRouteOf(txn, state)) ?? this.#loaded?.refusal ?? null;
+    if (early !== null) return early;
+    const outcome = yield* this.#carryOut(txn);
+    return this.refusal ?? this.#keyOfNewStream() ?? tooManyKeysOfLease(this.view, state) ?? outcome;
+  }
+
+  commitAppends(): void {
+    this.#appends?.commit();
+  }
+
+  #carryOut(txn: Txn): Steps<TxnOutcome> {
     if (this.#loaded !== null) return this.#outcome(txn, this.#loaded.branches);
     const branches = new Map<Txn, boolean>();
     this.#judge(txn, branches);
@@ -130,6 +142,8 @@ class TxnPlan {
     for (const op of succeeded ? txn.then : txn.else) {
       if (op.kind === "txn") results.push({ kind: "txn", ...(yield* this.#outcome(op, branches)) });
       else if (op.kind === "put") results.push(this.#put(op));
+      else if (op.kind === "increment") results.push(this.#increment(op));
+      else if (op.kind === "append") results.push(this.#append(op));
       else results.push(yield* op.kind === "delete" ? this.#delete(op) : this.#get(op));
       if (this.refusal !== null) break;
     }
@@ -137,13 +151,47 @@ class TxnPlan {
   }
 
   #put(op: TxnPut): OpResult {
-    if (op.lease !== 0 && !this.#state.leases.has(op.lease)) {
-      this.refusal = refused("LEASE_NOT_FOUND", { lease: op.lease });
-    }
+    const put = resolvePut(op, this.#context);
+    if (put.kind === "refused") return this.#refuse(put);
     const previous = op.wantPrevious ? this.view.get(op.key) : null;
     if (previous !== null) this.#answer([previous]);
-    this.view.put(op);
+    this.#write(put);
     return { kind: "put", previous };
+  }
+
+  #increment(op: TxnIncrement): OpResult {
+    const resolved = resolveIncrement(op, this.#context);
+    if ("kind" in resolved) return this.#refuse(resolved);
+    this.#write(resolved.put);
+    return { kind: "increment", value: resolved.sum };
+  }
+
+  #append(op: TxnAppend): OpResult {
+    this.#appends ??= new StagedAppends(this.#state);
+    const staged = this.#appends.stage(op, this.#loaded?.occupied.has(op) === true);
+    if ("kind" in staged) return this.#refuse(staged);
+    this.view.put(staged.put);
+    return { kind: "append", ...staged.appended };
+  }
+
+  #write(put: TxnPut): void {
+    this.view.put(put);
+    this.#touched.push(put.key);
+  }
+
+  /** The result is never shown, since the whole transaction is refused. */
+  #refuse(refusal: Refused): OpResult {
+    this.refusal ??= refusal;
+    return { kind: "put", previous: null };
+  }
+
+  /** The streams that the transaction creates were unknown while its other operations were judged (F8). */
+  #keyOfNewStream(): Refused | null {
+    for (const name of this.#appends?.created ?? []) {
+      const range = streamRange(name);
+      if (this.#touched.some((key) => rangeContains(range, key))) return refusedFor("RESERVED_KEY", name);
+    }
+    return null;
   }
 
   *#delete(op: TxnDelete): Steps<OpResult> {
@@ -152,6 +200,7 @@ class TxnPlan {
     if (found !== undefined) {
       this.#lookAt(found);
       if (!wantPrevious && this.#loaded?.stale.has(op) === false) {
+        this.refusal ??= yield* streamsKeyAmong(found.entries.keys(), this.#state);
         this.view.empty(range, found.entries);
         return { kind: "delete", deleted: found.entries.length, previous: [] };
       }
@@ -164,6 +213,8 @@ class TxnPlan {
       if (found !== undefined) yield;
       const entry = wantPrevious ? this.view.get(key) : this.view.peek(key);
       if (entry === null) continue;
+      this.refusal ??= streamsKey(key, this.#state);
+      if (this.#appends !== null) this.#touched.push(key);
       deleted += 1;
       if (wantPrevious) {
         previous.push(entry);
@@ -188,6 +239,7 @@ class TxnPlan {
     const found = this.#loaded?.keys.get(op);
     if (found !== undefined) this.#lookAt(found);
     const keys = found === undefined ? [range.start] : yield* this.view.keys(range, found.entries.keys());
+    if (op.extra !== undefined) return yield* this.#getSorted(op, op.extra, keys);
     if (op.order === "descending") keys.reverse();
     const entries: KeyValue[] = [];
     let count = 0;
@@ -199,13 +251,43 @@ class TxnPlan {
       count += 1;
       if (op.countOnly) continue;
       if (limit !== 0 && entries.length === limit) return { kind: "get", entries, more: true, count: null };
-      const valued = keysOnly ? null : this.view.get(key);
-      const shown = valued ?? { ...entry, key: Uint8Array.from(entry.key), value: NO_VALUE };
-      entries.push(shown);
-      this.#answer([shown]);
+      entries.push(this.#show(entry, keysOnly));
       if (this.refusal !== null) break;
     }
     return { kind: "get", entries, more: false, count };
+  }
+
+  /** Looks at every key, since the first in its order may stand anywhere. */
+  *#getSorted(op: TxnGet, { sortBy, countAll }: GetExtra, keys: readonly Uint8Array[]): Steps<OpResult> {
+    const { answerBytesMax } = this.#state.settings;
+    const matching: KeyValue[] = [];
+    let [all, valueBytes] = [0, 0];
+    for (const key of keys) {
+      const entry = sortBy === "value" ? this.view.get(key) : this.view.peek(key);
+      if (entry === null) continue;
+      all += 1;
+      if (matches(op, entry)) matching.push(entry);
+      valueBytes += entry.value.length;
+      if (valueBytes > answerBytesMax) return this.#refuse(refused("TOO_LARGE", { answerBytesMax }));
+      yield;
+    }
+    const count = countAll ? all : matching.length;
+    if (op.countOnly) return { kind: "get", entries: [], more: false, count };
+    const entries: KeyValue[] = [];
+    for (const entry of sortEntries(matching, op, sortBy)) {
+      if (this.refusal !== null || (op.limit !== 0 && entries.length === op.limit)) break;
+      entries.push(this.#show(entry, op.keysOnly));
+      yield;
+    }
+    return { kind: "get", entries, more: entries.length < matching.length, count };
+  }
+
+  /** The entry as the answer has it. */
+  #show(entry: KeyValue, keysOnly: boolean): KeyValue {
+    const valued = keysOnly ? null : this.view.get(entry.key);
+    const shown = valued ?? { ...entry, key: Uint8Array.from(entry.key), value: NO_VALUE };
+    this.#answer([shown]);
+    return shown;
   }
 
   #lookAt({ entries }: FoundKeys): void {
@@ -221,15 +303,6 @@ class TxnPlan {
   }
 }
 
-function matches(get: TxnGet, entry: KeyValue): boolean {
-  return (
-    entry.modRevision >= get.minModRevision &&
-    (get.maxModRevision === 0 || entry.modRevision <= get.maxModRevision) &&
-    entry.createRevision >= get.minCreateRevision &&
-    (get.maxCreateRevision === 0 || entry.createRevision <= get.maxCreateRevision)
-  );
-}
-
 /** Every key that the transaction may look at or write, in both branches, belongs to the group. */
 function wrongRouteOf(txn: Txn, state: MachineState): Refused | null {
   const wrong = (range: KeyRange): Refused | null => wrongRoute(state.catalog, state.groupId, range);
@@ -239,8 +312,13 @@ function wrongRouteOf(txn: Txn, state: MachineState): Refused | null {
   }
   for (const op of [...txn.then, ...txn.else]) {
     const found =
-      op.kind === "txn" ? wrongRouteOf(op, state) : wrong(op.kind === "put" ? rangeOfKey(op.key) : op.range);
+      op.kind === "txn" ? wrongRouteOf(op, state) : wrong(rangeOf(op));
     if (found !== null) return found;
   }
   return null;
+}
+
+function rangeOf(op: Exclude<TxnOp, NestedTxn>): KeyRange {
+  if (op.kind === "append") return streamRange(op.name);
+  return op.kind === "put" || op.kind === "increment" ? rangeOfKey(op.key) : op.range;
 }

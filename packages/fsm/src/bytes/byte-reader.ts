@@ -50,6 +50,15 @@ export class ByteReader {
     return high === 0 ? low >>> 0 : high * 2 ** 32 + (low >>> 0);
   }
 
+  /** Without a sign. */
+  wide(): bigint {
+    return (BigInt(this.varint()) << 32n) | BigInt(this.varint());
+  }
+
+  signed(): number {
+    return this.byte() === 0 ? this.varint() : -this.varint();
+  }
+
   /** A view of what `ByteWriter.blob` wrote, not a copy. */
   blob(): Uint8Array {
     const length = this.skipBlob();

@@ -50,6 +50,18 @@ export class ByteWriter {
     this.at += 6;
   }
 
+  /** 64 bits with or without a sign, as two varints: the high half, then the low one. */
+  wide(value: bigint): void {
+    this.varint(Number(BigInt.asUintN(32, value >> 32n)));
+    this.varint(Number(BigInt.asUintN(32, value)));
+  }
+
+  /** A safe integer: a byte that is 1 if it is negative, then its amount. */
+  signed(value: number): void {
+    this.byte(value < 0 ? 1 : 0);
+    this.varint(Math.abs(value));
+  }
+
   /** The length as a varint, then the bytes. */
   blob(bytes: Uint8Array): void {
     this.varint(bytes.length);

@@ -3,8 +3,10 @@ import { ByteReader } from "../bytes/byte-reader.js";
 import { ByteWriter } from "../bytes/byte-writer.js";
 import type { Command, Envelope } from "./command.js";
 import { CommandFormatError } from "../errors.js";
-import { LOG_FORMAT, LOG_FORMAT_BASE, demandKnownFormat, formatOf } from "./log-format.js";
-import { readDelete, readPut, readTxn, writeDelete, writePut, writeTxn } from "./operation-codec.js";
+import { LOG_FORMAT, LOG_FORMAT_BASE, STREAMS_FORMAT, demandKnownFormat, formatOf } from "./log-format.js";
+import { readDelete, readIncrement, readPut, readTxn, writeDelete, writeIncrement, writePut, writeTxn } from "./operation-codec.js";
+import { readAppend, readStreamChange, writeAppend, writeStreamChange } from "./stream-codec.js";
+import { readAlarm, writeAlarm } from "../state/alarms.js";
 import { readSettings, writeSettings } from "../state/settings.js";
 import type { PlacedPut } from "@raftkv/store";
 
@@ -28,6 +30,13 @@ export const KINDS = [
   "settingsChange",
   "hashCheck",
   "hashPart",
+  "increment",
+  "append",
+  "streamChange",
+  "streamUpkeep",
+  "expire",
+  "revisionRaise",
+  "alarm",
 ] as const satisfies readonly Command["kind"][];
 
 const KIND_BYTES: ReadonlyMap<Command["kind"], number> = new Map(KINDS.map((kind, i) => [kind, i + 1]));
@@ -77,6 +86,7 @@ export function decode(bytes: Uint8Array): DecodedCommand {
  */
 export class CommandReader extends ByteReader implements Envelope {
   kind: Command["kind"] = "clock";
+  format = LOG_FORMAT_BASE;
   stampMs = 0;
   session = 0;
   number = 0;
@@ -109,6 +119,7 @@ export class CommandReader extends ByteReader implements Envelope {
     const kind = KINDS[number - 1];
     if (kind === undefined) this.fail(`kind ${number} is none of 1 to ${KINDS.length}`);
     this.kind = kind;
+    this.format = format;
     this.stampMs = this.uint48();
     this.session = this.varint();
     if (this.session === 0) {
@@ -169,7 +180,39 @@ function writeCommand(writer: ByteWriter, command: Command): void {
     case "txn":
       writeTxn(writer, command);
       return;
+    case "increment":
+      writeIncrement(writer, command);
+      return;
+    case "append":
+      writeAppend(writer, command);
+      return;
+    case "streamChange":
+      writer.blob(command.name);
+      writer.varint(command.nowMs);
+      writeStreamChange(writer, command.change);
+      return;
+    case "streamUpkeep":
+      writer.blob(command.name);
+      for (const number of [command.nowMs, command.version, command.seq]) writer.varint(number);
+      return;
+    case "expire":
+      writer.varint(command.keys.length);
+      for (const key of command.keys) writer.blob(key);
+      return;
+    case "revisionRaise":
+      writer.varint(command.revision);
+      writer.byte(command.compact ? 1 : 0);
+      return;
+    case "alarm":
+      writer.byte(command.raise ? 1 : 0);
+      writeAlarm(writer, command);
+      return;
     case "leaseGrant":
+      writer.varint(command.ttlMs);
+      if (command.chosen === undefined) return;
+      writer.varint(command.chosen.lease);
+      writer.wide(command.chosen.id);
+      return;
     case "sessionOpen":
       writer.varint(command.ttlMs);
       return;
@@ -202,7 +245,7 @@ function writeCommand(writer: ByteWriter, command: Command): void {
   }
 }
 
-function readCommand(reader: ByteReader, kind: Command["kind"]): Command {
+function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
   switch (kind) {
     case "put":
       return readPut(reader);
@@ -210,7 +253,25 @@ function readCommand(reader: ByteReader, kind: Command["kind"]): Command {
       return readDelete(reader);
     case "txn":
       return readTxn(reader);
-    case "leaseGrant":
+    case "increment":
+      return readIncrement(reader);
+    case "append":
+      return readAppend(reader);
+    case "streamChange":
+      return { kind, name: reader.blob(), nowMs: reader.varint(), change: readStreamChange(reader) };
+    case "streamUpkeep":
+      return { kind, name: reader.blob(), nowMs: reader.varint(), version: reader.varint(), seq: reader.varint() };
+    case "expire":
+      return { kind, keys: readList(reader, () => reader.blob()) };
+    case "revisionRaise":
+      return { kind, revision: reader.varint(), compact: reader.byte() !== 0 };
+    case "alarm":
+      return { kind, raise: reader.byte() !== 0, ...readAlarm(reader) };
+    case "leaseGrant": {
+      const ttlMs = reader.varint();
+      if (reader.format < STREAMS_FORMAT) return { kind, ttlMs };
+      return { kind, ttlMs, chosen: { lease: reader.varint(), id: BigInt.asIntN(64, reader.wide()) } };
+    }
     case "sessionOpen":
       return { kind, ttlMs: reader.varint() };
     case "leaseRevoke":

@@ -1,4 +1,5 @@
-import type { NestedTxn, RouteChange, TxnDelete, TxnPut } from "@raftkv/protocol/model";
+import type { NestedTxn, RouteChange, StreamChange, TxnAppend, TxnDelete, TxnIncrement, TxnPut } from "@raftkv/protocol/model";
+import type { Alarm } from "../state/alarms.js";
 import type { Settings } from "../state/settings.js";
 
 /** What an entry of the log asks the state machine to do. Keys and values are bytes; a number that is 0 is none. */
@@ -6,7 +7,9 @@ export type Command =
   | TxnPut
   | TxnDelete
   | NestedTxn
-  | { readonly kind: "leaseGrant"; readonly ttlMs: number }
+  | TxnIncrement
+  | TxnAppend
+  | { readonly kind: "leaseGrant"; readonly ttlMs: number; readonly chosen?: ChosenLease }
   | { readonly kind: "leaseRevoke"; readonly lease: number }
   | { readonly kind: "leaseKeepAlive"; readonly leases: readonly number[] }
   /** Opens the session that has the index of this entry. It comes without a session itself. */
@@ -27,7 +30,32 @@ export type Command =
   /** Of the leader: all replicas are to be compared as of this entry. Changes nothing. */
   | { readonly kind: "hashCheck" }
   /** The same of a part of the keys: that which begins at `start`. */
-  | { readonly kind: "hashPart"; readonly start: Uint8Array };
+  | { readonly kind: "hashPart"; readonly start: Uint8Array }
+  /** `nowMs` is the leader's wall clock, since log time is no clock. */
+  | { readonly kind: "streamChange"; readonly name: Uint8Array; readonly change: StreamChange; readonly nowMs: number }
+  | StreamUpkeep
+  /** Of the leader: it has found these keys to be due. Those that still are get deleted. */
+  | { readonly kind: "expire"; readonly keys: readonly Uint8Array[] }
+  /** The revision is at least `revision` afterwards, and with `compact` so is the floor. */
+  | { readonly kind: "revisionRaise"; readonly revision: number; readonly compact: boolean }
+  | ({ readonly kind: "alarm"; readonly raise: boolean } & Alarm);
+
+/** A lease id that a client chose, and the number that stands for it: `leaseOfId` in the protocol. */
+export interface ChosenLease {
+  readonly lease: number;
+  readonly id: bigint;
+}
+
+/** Of the leader: trims a stream as its settings demand, deletes chunks behind the trim, and ends it if it is long empty. */
+export interface StreamUpkeep {
+  readonly kind: "streamUpkeep";
+  readonly name: Uint8Array;
+  /** The stream's `version` when `seq` was worked out. With another one nothing is trimmed. */
+  readonly version: number;
+  readonly seq: number;
+  /** The leader's wall clock. */
+  readonly nowMs: number;
+}
 
 /** A command's place in its session, which makes a retry harmless (F3). */
 export interface Envelope {

@@ -1,3 +1,4 @@
+import type { TxnOp } from "@raftkv/protocol/model";
 import type { Command } from "./command.js";
 import { NewerFormatError } from "../errors.js";
 
@@ -12,8 +13,12 @@ import { NewerFormatError } from "../errors.js";
  *   version would forget over a restart what they promised (R8, R19).
  * - 4: a transaction that counts more keys than `rangeDeleteKeysMax`, or passes over them for their revisions, is refused. Older versions would carry it out.
  * - 5: the kind 15, `hashPart`.
+ * - 6: the kinds 16 to 22; puts, gets and grants with more fields; the setting 12; the pieces `streams`, `lease-ids` and `alarms`.
+ *   The keys of streams are reserved.
  */
-export const LOG_FORMAT = 5;
+export const LOG_FORMAT = 6;
+/** From here on there are streams, counters, keys with a due time, and what etcd's clients need. */
+export const STREAMS_FORMAT = 6;
 /** From here on a transaction is refused that would look at too many keys which it does not give. */
 export const SKIPS_FORMAT = 4;
 /** What every version understands, and one that says nothing of it. */
@@ -22,16 +27,37 @@ export const LOG_FORMAT_BASE = 1;
 /** The lowest format that has this command. */
 export function formatOf(command: Command): number {
   switch (command.kind) {
+    case "put":
+    case "txn":
+      return isNewOp(command) ? STREAMS_FORMAT : LOG_FORMAT_BASE;
+    case "leaseGrant":
+      return command.chosen === undefined ? LOG_FORMAT_BASE : STREAMS_FORMAT;
+    case "increment":
+    case "append":
+    case "streamChange":
+    case "streamUpkeep":
+    case "expire":
+    case "revisionRaise":
+    case "alarm":
+      return STREAMS_FORMAT;
     case "hashCheck":
       return 2;
     case "hashPart":
       return 5;
     case "settingsChange":
       // Who does not understand what comes then must not take part from here on.
-      return command.settings.logFormat ?? LOG_FORMAT_BASE;
+      return Math.max(
+        command.settings.logFormat ?? LOG_FORMAT_BASE,
+        command.settings.streamsMax === undefined ? LOG_FORMAT_BASE : STREAMS_FORMAT,
+      );
     default:
       return LOG_FORMAT_BASE;
   }
+}
+
+function isNewOp(op: TxnOp): boolean {
+  if (op.kind === "put" || op.kind === "get") return op.extra !== undefined;
+  return op.kind === "txn" ? op.then.some(isNewOp) || op.else.some(isNewOp) : op.kind !== "delete";
 }
 
 /**

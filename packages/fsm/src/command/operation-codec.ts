@@ -2,15 +2,19 @@ import type {
   Compare,
   KeyRange,
   NestedTxn,
+  PutExtra,
+  SortTarget,
   Txn,
   TxnDelete,
   TxnGet,
+  TxnIncrement,
   TxnOp,
   TxnPut,
 } from "@raftkv/protocol/model";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { isOneKey, rangeOfKey } from "../bytes/key-range.js";
+import { readAppend, writeAppend } from "./stream-codec.js";
 
 /** What stands before a range: how much of it follows. */
 export const ONE_KEY = 0;
@@ -18,15 +22,22 @@ const BOUNDED = 1;
 const UNBOUNDED = 2;
 
 /** Flags of a put and a delete. */
-export const WANT_PREVIOUS = 1;
-export const HAS_LEASE = 2;
+const WANT_PREVIOUS = 1;
+const HAS_LEASE = 2;
+const HAS_PUT_EXTRA = 4;
+
+/** Further flags of a put. */
+const KEEP_VALUE = 1;
+const KEEP_LEASE = 2;
+const ANY_KEY = 4;
 
 /** Flags of a get. */
 const DESCENDING = 1;
 const KEYS_ONLY = 2;
 const COUNT_ONLY = 4;
+const HAS_GET_EXTRA = 8;
 
-const OPS = ["put", "delete", "get", "txn"] as const satisfies readonly TxnOp["kind"][];
+const OPS = ["put", "delete", "get", "txn", "increment", "append"] as const satisfies readonly TxnOp["kind"][];
 const TARGETS = [
   "value",
   "version",
@@ -34,21 +45,45 @@ const TARGETS = [
   "mod",
   "lease",
 ] as const satisfies readonly Compare["target"][];
+const SORT_TARGETS = ["key", "version", "create", "mod", "value"] as const satisfies readonly SortTarget[];
 const RELATIONS = ["=", "!=", "<", ">"] as const satisfies readonly Compare["relation"][];
 
 export function writePut(writer: ByteWriter, put: TxnPut): void {
-  writer.byte((put.wantPrevious ? WANT_PREVIOUS : 0) | (put.lease === 0 ? 0 : HAS_LEASE));
+  const { extra } = put;
+  const flags = (put.wantPrevious ? WANT_PREVIOUS : 0) | (put.lease === 0 ? 0 : HAS_LEASE);
+  writer.byte(extra === undefined ? flags : flags | HAS_PUT_EXTRA);
   if (put.lease !== 0) writer.varint(put.lease);
   writer.blob(put.key);
   writer.blob(put.value);
+  if (extra === undefined) return;
+  writer.varint(extra.ttlMs);
+  writer.byte((extra.keepValue ? KEEP_VALUE : 0) | (extra.keepLease ? KEEP_LEASE : 0) | (extra.anyKey ? ANY_KEY : 0));
 }
 
-export function readPut(reader: ByteReader): TxnPut {
-  const flags = reader.byte();
+/** `flags` is given by a caller that has read them already. */
+export function readPut(reader: ByteReader, flags = reader.byte()): TxnPut {
   const lease = (flags & HAS_LEASE) === 0 ? 0 : reader.varint();
   const key = reader.blob();
   const value = reader.blob();
-  return { kind: "put", key, value, lease, wantPrevious: (flags & WANT_PREVIOUS) !== 0 };
+  const wantPrevious = (flags & WANT_PREVIOUS) !== 0;
+  if ((flags & HAS_PUT_EXTRA) === 0) return { kind: "put", key, value, lease, wantPrevious };
+  return { kind: "put", key, value, lease, wantPrevious, extra: readPutExtra(reader) };
+}
+
+function readPutExtra(reader: ByteReader): PutExtra {
+  const ttlMs = reader.varint();
+  const flags = reader.byte();
+  return { ttlMs, keepValue: (flags & KEEP_VALUE) !== 0, keepLease: (flags & KEEP_LEASE) !== 0, anyKey: (flags & ANY_KEY) !== 0 };
+}
+
+export function writeIncrement(writer: ByteWriter, { key, by, ttlMs }: TxnIncrement): void {
+  writer.blob(key);
+  writer.signed(by);
+  writer.varint(ttlMs);
+}
+
+export function readIncrement(reader: ByteReader): TxnIncrement {
+  return { kind: "increment", key: reader.blob(), by: reader.signed(), ttlMs: reader.varint() };
 }
 
 export function writeDelete(writer: ByteWriter, command: TxnDelete): void {
@@ -99,6 +134,12 @@ function writeOp(writer: ByteWriter, op: TxnOp): void {
     case "txn":
       writeTxn(writer, op);
       return;
+    case "increment":
+      writeIncrement(writer, op);
+      return;
+    case "append":
+      writeAppend(writer, op);
+      return;
   }
 }
 
@@ -114,6 +155,10 @@ function readOp(reader: ByteReader): TxnOp {
       return readGet(reader);
     case "txn":
       return readTxn(reader);
+    case "increment":
+      return readIncrement(reader);
+    case "append":
+      return readAppend(reader);
     default:
       return reader.fail(`operation ${number} is none of 1 to ${OPS.length}`);
   }
@@ -123,7 +168,8 @@ function writeGet(writer: ByteWriter, get: TxnGet): void {
   writer.byte(
     (get.order === "descending" ? DESCENDING : 0) |
       (get.keysOnly ? KEYS_ONLY : 0) |
-      (get.countOnly ? COUNT_ONLY : 0),
+      (get.countOnly ? COUNT_ONLY : 0) |
+(get.extra === undefined ? 0 : HAS_GET_EXTRA),
   );
   writeRange(writer, get.range);
   writer.varint(get.limit);
@@ -131,11 +177,15 @@ function writeGet(writer: ByteWriter, get: TxnGet): void {
   writer.varint(get.maxModRevision);
   writer.varint(get.minCreateRevision);
   writer.varint(get.maxCreateRevision);
+  if (get.extra === undefined) return;
+  writer.varint(get.extra.revision);
+  writer.byte(SORT_TARGETS.indexOf(get.extra.sortBy));
+  writer.byte(get.extra.countAll ? 1 : 0);
 }
 
 function readGet(reader: ByteReader): TxnGet {
   const flags = reader.byte();
-  return {
+  const get: TxnGet = {
     kind: "get",
     range: readRange(reader),
     limit: reader.varint(),
@@ -147,6 +197,10 @@ function readGet(reader: ByteReader): TxnGet {
     minCreateRevision: reader.varint(),
     maxCreateRevision: reader.varint(),
   };
+  if ((flags & HAS_GET_EXTRA) === 0) return get;
+  const revision = reader.varint();
+  const sortBy = SORT_TARGETS[reader.byte()] ?? reader.fail("the target of sorting is none of 0 to 4");
+  return { ...get, extra: { revision, sortBy, countAll: reader.byte() !== 0 } };
 }
 
 function writeCompare(writer: ByteWriter, compare: Compare): void {

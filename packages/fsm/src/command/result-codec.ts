@@ -2,7 +2,8 @@ import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { nameOf } from "../bytes/bytes.js";
 import type { KeyValue } from "@raftkv/store";
-import type { CommandResult, OpResult, RefusalCode, Refused, TxnOutcome } from "./result.js";
+import type { Appended, CommandResult, OpResult, RefusalCode, Refused, TxnOutcome } from "./result.js";
+import { readStreamInfo, writeStreamInfo } from "./stream-codec.js";
 import { DEFAULT_SETTINGS, readSettings, writeSettings } from "../state/settings.js";
 
 /** Their numbers in the checkpoint are their places, from 1; never given twice. */
@@ -23,8 +24,14 @@ const KINDS = [
   "notKept",
   "refused",
   "hashCheck",
+  "increment",
+  "append",
+  "streamChange",
+  "upkeep",
+  "revisionRaise",
+  "alarm",
 ] as const satisfies readonly CommandResult["kind"][];
-const OPS = ["put", "delete", "get", "txn"] as const satisfies readonly OpResult["kind"][];
+const OPS = ["put", "delete", "get", "txn", "increment", "append"] as const satisfies readonly OpResult["kind"][];
 const CODES = [
   "LEASE_NOT_FOUND",
   "SESSION_EXPIRED",
@@ -38,7 +45,18 @@ const CODES = [
   "INVALID_ARGUMENT",
   "WRONG_ROUTE",
   "PREDECESSOR_FAILED",
+  "APPEND_CONDITION",
+  "STREAM_NOT_FOUND",
+  "STREAM_EXISTS",
+  "STREAM_DELETING",
+  "NOT_A_NUMBER",
+  "COUNTER_OVERFLOW",
+  "LEASE_EXISTS",
+  "KEY_NOT_FOUND",
+  "RESERVED_KEY",
 ] as const satisfies readonly RefusalCode[];
+/** Added to the code of a refusal that names a stream. */
+const WITH_STREAM = 0x80;
 
 /** Beside key and value, roughly what an entry takes. */
 export const ENTRY_BYTES = 32;
@@ -123,6 +141,26 @@ export function writeResult(writer: ByteWriter, result: CommandResult): void {
     case "settingsChange":
       writeSettings(writer, result.settings);
       return;
+    case "increment":
+      writer.varint(result.revision);
+      writer.signed(result.value);
+      return;
+    case "append":
+      writer.varint(result.revision);
+      writeAppended(writer, result);
+      return;
+    case "streamChange":
+      writer.varint(result.revision);
+      writer.byte((result.existed ? 1 : 0) | (result.stream === null ? 0 : 2));
+      if (result.stream !== null) writeStreamInfo(writer, result.stream);
+      return;
+    case "upkeep":
+      writer.varint(result.deleted);
+      return;
+    case "alarm":
+      writer.byte(result.changed ? 1 : 0);
+      return;
+    case "revisionRaise":
     case "notKept":
       writer.varint(result.revision);
       return;
@@ -171,6 +209,20 @@ export function readResult(reader: ByteReader): CommandResult {
     }
     case "settingsChange":
       return { kind, settings: { ...DEFAULT_SETTINGS, ...readSettings(reader) } };
+    case "increment":
+      return { kind, revision: reader.varint(), value: reader.signed() };
+    case "append":
+      return { kind, revision: reader.varint(), ...readAppended(reader) };
+    case "streamChange": {
+      const revision = reader.varint();
+      const flags = reader.byte();
+      return { kind, revision, existed: (flags & 1) !== 0, stream: (flags & 2) === 0 ? null : readStreamInfo(reader) };
+    }
+    case "upkeep":
+      return { kind, deleted: reader.varint() };
+    case "alarm":
+      return { kind, changed: reader.byte() !== 0 };
+    case "revisionRaise":
     case "notKept":
       return { kind, revision: reader.varint() };
     case "refused":
@@ -178,6 +230,16 @@ export function readResult(reader: ByteReader): CommandResult {
     default:
       return reader.fail(`result ${number} is none of 1 to ${KINDS.length}`);
   }
+}
+
+function writeAppended(writer: ByteWriter, { first, next, timestampMs }: Appended): void {
+  writer.varint(first);
+  writer.varint(next);
+  writer.varint(timestampMs);
+}
+
+function readAppended(reader: ByteReader): Appended {
+  return { first: reader.varint(), next: reader.varint(), timestampMs: reader.varint() };
 }
 
 function writeOutcome(writer: ByteWriter, outcome: TxnOutcome): void {
@@ -199,6 +261,12 @@ function writeOpResult(writer: ByteWriter, result: OpResult): void {
       writer.varint(result.deleted);
       writeList(writer, result.previous, writeEntry);
       return;
+    case "increment":
+      writer.signed(result.value);
+      return;
+    case "append":
+      writeAppended(writer, result);
+      return;
     case "get":
       writer.byte((result.more ? 1 : 0) | (result.count === null ? 0 : 2));
       if (result.count !== null) writer.varint(result.count);
@@ -218,6 +286,10 @@ function readOpResult(reader: ByteReader): OpResult {
       return { kind, previous: readOptional(reader) };
     case "delete":
       return { kind, deleted: reader.varint(), previous: readList(reader, readEntry) };
+    case "increment":
+      return { kind, value: reader.signed() };
+    case "append":
+      return { kind, ...readAppended(reader) };
     case "get": {
       const flags = reader.byte();
       const count = (flags & 2) === 0 ? null : reader.varint();
@@ -231,19 +303,24 @@ function readOpResult(reader: ByteReader): OpResult {
 }
 
 function writeRefusal(writer: ByteWriter, result: Refused): void {
-  writer.byte(CODES.indexOf(result.code));
+  writer.byte(CODES.indexOf(result.code) + (result.stream === undefined ? 0 : WITH_STREAM));
   writeList(writer, Object.entries(result.facts), (_, [name, value]) => {
     writer.blob(Uint8Array.from(name, (character) => character.charCodeAt(0)));
     writer.varint(value);
   });
+  if (result.stream === undefined) return;
+  writer.blob(result.stream.name);
+  writer.blob(result.stream.fence);
 }
 
 function readRefusal(reader: ByteReader): Refused {
   const number = reader.byte();
-  const code = CODES[number];
+  const code = CODES[number % WITH_STREAM];
   if (code === undefined) reader.fail(`refusal ${number} is none of 0 to ${CODES.length - 1}`);
   const facts = Object.fromEntries(readList(reader, () => [nameOf(reader.blob()), reader.varint()] as const));
-  return { kind: "refused", code, facts };
+  if (number < WITH_STREAM) return { kind: "refused", code, facts };
+  const stream = { name: Uint8Array.from(reader.blob()), fence: Uint8Array.from(reader.blob()) };
+  return { kind: "refused", code, facts, stream };
 }
 
 function writeEntry(writer: ByteWriter, entry: KeyValue): void {

@@ -1,3 +1,4 @@
+import type { StreamInfo } from "@raftkv/protocol/model";
 import type { KeyValue } from "@raftkv/store";
 import type { Settings } from "../state/settings.js";
 
@@ -37,9 +38,24 @@ export type CommandResult =
   /** All of them, as they are now. */
   | { readonly kind: "settingsChange"; readonly settings: Settings }
   | { readonly kind: "hashCheck" }
+  | { readonly kind: "increment"; readonly revision: number; readonly value: number }
+  | ({ readonly kind: "append"; readonly revision: number } & Appended)
+  /** `stream` is as the change has left it; null after a deletion. */
+  | { readonly kind: "streamChange"; readonly revision: number; readonly existed: boolean; readonly stream: StreamInfo | null }
+  /** Of `streamUpkeep` and `expire`: so many keys were deleted. */
+  | { readonly kind: "upkeep"; readonly deleted: number }
+  | { readonly kind: "revisionRaise"; readonly revision: number }
+  | { readonly kind: "alarm"; readonly changed: boolean }
   /** Of a retry: it was carried out at `revision`, and the answer was too large to be kept. */
   | { readonly kind: "notKept"; readonly revision: number }
   | Refused;
+
+/** The records got the numbers in [first, next). */
+export interface Appended {
+  readonly first: number;
+  readonly next: number;
+  readonly timestampMs: number;
+}
 
 export interface TxnOutcome {
   /** All compares held, so `then` was carried out. */
@@ -58,6 +74,8 @@ export type OpResult =
       readonly more: boolean;
       readonly count: number | null;
     }
+  | { readonly kind: "increment"; readonly value: number }
+  | ({ readonly kind: "append" } & Appended)
   | ({ readonly kind: "txn" } & TxnOutcome);
 
 export type RefusalCode =
@@ -78,15 +96,37 @@ export type RefusalCode =
   /** It touches more keys, or its answer takes more bytes, than the settings allow. */
   | "TOO_LARGE"
   | "INVALID_ARGUMENT"
-  | "WRONG_ROUTE";
+  | "WRONG_ROUTE"
+  | "APPEND_CONDITION"
+  | "STREAM_NOT_FOUND"
+  | "STREAM_EXISTS"
+  | "STREAM_DELETING"
+  | "NOT_A_NUMBER"
+  | "COUNTER_OVERFLOW"
+  | "LEASE_EXISTS"
+  | "KEY_NOT_FOUND"
+  /** With the fact `occupied`: ordinary keys stand where a new stream's would. */
+  | "RESERVED_KEY";
 
 /** It changed nothing. `facts` are numbers by name: the lease that was not found, the limit that was met. */
 export interface Refused {
   readonly kind: "refused";
   readonly code: RefusalCode;
   readonly facts: Readonly<Record<string, number>>;
+  /** The stream that it is about, and its fence; a transaction may name several. */
+  readonly stream?: { readonly name: Uint8Array; readonly fence: Uint8Array };
 }
 
 export function refused(code: RefusalCode, facts: Readonly<Record<string, number>> = {}): Refused {
   return { kind: "refused", code, facts };
+}
+
+/** The name is copied: a session keeps the result for longer than the entry's bytes. */
+export function refusedFor(
+  code: RefusalCode,
+  name: Uint8Array,
+  facts: Readonly<Record<string, number>> = {},
+  fence: Uint8Array = new Uint8Array(),
+): Refused {
+  return { kind: "refused", code, facts, stream: { name: Uint8Array.from(name), fence } };
 }

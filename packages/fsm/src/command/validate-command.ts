@@ -41,11 +41,10 @@ export const DEFAULT_COMMAND_LIMITS: CommandLimits = {
 export function validateCommand(command: Command, limits: CommandLimits): void {
   switch (command.kind) {
     case "put":
-      checkKey(command.key, limits);
-      checkValue(command.value, limits);
-      return;
     case "delete":
-      checkRange(command.range, limits);
+    case "increment":
+    case "append":
+      checkOp(command, limits);
       return;
     case "txn":
       checkTxn(command, limits);
@@ -78,6 +77,11 @@ export function validateCommand(command: Command, limits: CommandLimits): void {
     case "clock":
     case "hashCheck":
     case "hashPart":
+    case "streamChange":
+    case "streamUpkeep":
+    case "expire":
+    case "revisionRaise":
+    case "alarm":
       return;
   }
 }
@@ -149,6 +153,12 @@ function checkOp(op: TxnOp, limits: CommandLimits): void {
       checkKey(op.key, limits);
       checkValue(op.value, limits);
       return;
+    case "increment":
+      checkKey(op.key, limits);
+      return;
+    case "append":
+      checkKey(op.name, limits);
+      return;
     case "delete":
     case "get":
       checkRange(op.range, limits);
@@ -198,6 +208,7 @@ function writesOf(ops: readonly TxnOp[]): Writes {
 function writesOfOp(op: TxnOp): Writes {
   switch (op.kind) {
     case "put":
+    case "increment":
       return { puts: new Set([nameOf(op.key)]), deletes: [] };
     case "delete": {
       const { start, end } = op.range;
@@ -208,6 +219,7 @@ function writesOfOp(op: TxnOp): Writes {
       };
     }
     case "get":
+    case "append":
       return { puts: new Set(), deletes: [] };
     case "txn":
       return checkWrites(op);

@@ -1,9 +1,9 @@
 import { written } from "../bytes/byte-writer.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 
-/** Something with an id, in a collection that is in the order of the ids. */
+/** Something in a collection whose places ascend. A place is never given twice. */
 interface Item {
-  readonly id: number;
+  readonly place: number;
 }
 
 /** What one slice holds at least, unless it is the last: a millisecond or two (C5). */
@@ -29,8 +29,8 @@ export class ItemsSample<One extends Item> {
   changing(item: One): void {
     const next = this.#items[this.#at];
     const last = this.#items.at(-1);
-    if (next === undefined || last === undefined || item.id < next.id || item.id > last.id) return;
-    if (!this.#early.has(item.id)) this.#early.set(item.id, this.#written(item));
+    if (next === undefined || last === undefined || item.place < next.place || item.place > last.place) return;
+    if (!this.#early.has(item.place)) this.#early.set(item.place, this.#written(item));
   }
 
   /** How many items there are, then each; at least `sliceBytes` at a time. */
@@ -45,8 +45,8 @@ export class ItemsSample<One extends Item> {
     for (; bytes < sliceBytes; this.#at += 1) {
       const item = this.#items[this.#at];
       if (item === undefined) break;
-      const part = this.#early.get(item.id) ?? this.#written(item);
-      this.#early.delete(item.id);
+      const part = this.#early.get(item.place) ?? this.#written(item);
+      this.#early.delete(item.place);
       parts.push(part);
       bytes += part.length;
     }

@@ -5,6 +5,7 @@ import type { Due } from "./due-queue.js";
 import { ItemsSamples } from "./items-sample.js";
 
 interface Lease extends Due {
+  readonly place: number;
   readonly ttlMs: number;
   /** How many keys are attached. */
   keys: number;
@@ -18,12 +19,13 @@ export interface LeaseStatus {
   readonly remainingMs: number;
 }
 
-/** The leases that are granted, by their ids: the indexes of the entries that granted them. */
+/** The leases that are granted, by their numbers. */
 export class Leases {
-  /** In ascending order: ids come out of the log. */
+  /** In the order in which they were granted. */
   readonly #byId = new Map<number, Lease>();
   readonly #queue = new DueQueue<Lease>();
   readonly #samples = new ItemsSamples(writeLease);
+  #places = 0;
 
   get size(): number {
     return this.#byId.size;
@@ -39,7 +41,7 @@ export class Leases {
   }
 
   grant(id: number, ttlMs: number, logTimeMs: number): void {
-    this.#add({ id, ttlMs, dueMs: logTimeMs + ttlMs, keys: 0, gone: false });
+    this.#add({ id, place: this.#places++, ttlMs, dueMs: logTimeMs + ttlMs, keys: 0, gone: false });
   }
 
   /** How many keys are attached to a lease; 0 when there is no such lease. */
@@ -97,10 +99,10 @@ export class Leases {
 
   /** In ascending order. */
   list(logTimeMs: number): LeaseStatus[] {
-    return Array.from(this.#byId.values(), (lease) => statusOf(lease, logTimeMs));
+    return Array.from(this.#byId.values(), (lease) => statusOf(lease, logTimeMs)).sort((a, b) => a.lease - b.lease);
   }
 
-  /** As they are at the call: how many, then of each, by id: id, time to live, when it falls due, how many keys. */
+  /** As they are at the call: how many, then of each, in the order of granting: id, time to live, when it falls due, how many keys. */
   slices(sliceBytes: number): Generator<Uint8Array, void, void> {
     return this.#samples.take(this.#byId.values(), sliceBytes);
   }
@@ -110,7 +112,7 @@ export class Leases {
       const id = reader.varint();
       const ttlMs = reader.varint();
       const dueMs = reader.varint();
-      this.#add({ id, ttlMs, dueMs, keys: reader.varint(), gone: false });
+      this.#add({ id, place: this.#places++, ttlMs, dueMs, keys: reader.varint(), gone: false });
     }
   }
 

@@ -1,6 +1,10 @@
 import { CATALOG_STATE, FIRST_CATALOG, decodeCatalog, encodeCatalog } from "./catalog.js";
 import type { Catalog } from "./catalog.js";
 import { ownsAllKeys } from "./catalog-change.js";
+import { readAlarms, writeAlarms } from "./alarms.js";
+import type { Alarm } from "./alarms.js";
+import { LeaseIds } from "./lease-ids.js";
+import { Streams } from "../stream/streams.js";
 import { SLICE_BYTES } from "./items-sample.js";
 import { Leases } from "./leases.js";
 import { LOG_FORMAT } from "../command/log-format.js";
@@ -9,15 +13,22 @@ import { DEFAULT_SETTINGS, readSettings, writeSettings } from "./settings.js";
 import type { Settings } from "./settings.js";
 import { decodePiece, encodePiece, pieceHead } from "./small-state.js";
 
+const ALARMS_STATE = "alarms";
 const CLOCK_STATE = "clock";
+const LEASE_IDS_STATE = "lease-ids";
 const LEASES_STATE = "leases";
 const SESSIONS_STATE = "sessions";
 const SETTINGS_STATE = "settings";
+const STREAMS_STATE = "streams";
 
 /** What the state machine knows beside the keys: the same on every replica at one applied index (F3). */
 export class MachineState {
   readonly sessions = new Sessions();
   readonly leases = new Leases();
+  readonly leaseIds = new LeaseIds();
+  readonly streams = new Streams();
+  /** In the order in which they were raised. */
+  alarms: readonly Alarm[] = [];
   settings: Settings = DEFAULT_SETTINGS;
   /** The largest stamp that was applied (F5). */
   logTimeMs = 0;
@@ -40,6 +51,9 @@ export class MachineState {
     decodePiece(SETTINGS_STATE, piece(SETTINGS_STATE), (reader) => {
       this.settings = { ...DEFAULT_SETTINGS, ...readSettings(reader, logFormat) };
     });
+    decodePiece(ALARMS_STATE, piece(ALARMS_STATE), (reader) => (this.alarms = readAlarms(reader)));
+    decodePiece(LEASE_IDS_STATE, piece(LEASE_IDS_STATE), (reader) => this.leaseIds.read(reader));
+    decodePiece(STREAMS_STATE, piece(STREAMS_STATE), (reader) => this.streams.read(reader));
   }
 
   get groupId(): number {
@@ -67,6 +81,12 @@ export class MachineState {
     return lease === null || session === null ? (lease ?? session) : Math.min(lease, session);
   }
 
+  /** `revision` is the store's behind the deletion of the lease's keys. */
+  endLease(lease: number, revision: number): void {
+    this.leases.remove(lease);
+    this.leaseIds.ended(lease, revision, this.settings.leasesMax);
+  }
+
   /** The first entry of a term: nobody could keep anything alive while there was no leader (F5). */
   renewAll(): void {
     this.leases.renewAll(this.logTimeMs);
@@ -78,12 +98,17 @@ export class MachineState {
    * and sessions at a time, while entries go on being applied (C5). To be taken to the end.
    */
   encode(sliceBytes = SLICE_BYTES): Iterable<readonly [name: string, bytes: Uint8Array]> {
+    const { alarms, leaseIds, streams } = this;
+    // A piece of format 6 is left out while it is empty, so that older members have the same pieces until then.
     return slicesOf([
+      [ALARMS_STATE, alarms.length === 0 ? [] : [encodePiece((writer) => writeAlarms(writer, alarms))]],
       [CATALOG_STATE, [encodeCatalog(this.#catalog)]],
       [CLOCK_STATE, [encodePiece((writer) => writer.varint(this.logTimeMs))]],
+      [LEASE_IDS_STATE, leaseIds.size === 0 ? [] : withHead(leaseIds.slices(sliceBytes))],
       [LEASES_STATE, withHead(this.leases.slices(sliceBytes))],
       [SESSIONS_STATE, withHead(this.sessions.slices(sliceBytes))],
       [SETTINGS_STATE, [encodePiece((writer) => writeSettings(writer, this.settings))]],
+      [STREAMS_STATE, streams.wereUsed ? withHead(streams.slices(sliceBytes)) : []],
     ]);
   }
 }

@@ -23,6 +23,10 @@ export class Session implements Due {
     this.ttlMs = ttlMs;
     this.dueMs = dueMs;
   }
+
+  get place(): number {
+    return this.id;
+  }
 }
 
 /** Refusals that are not recorded: a retry under the same number is to be judged anew. */

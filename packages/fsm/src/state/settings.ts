@@ -32,7 +32,11 @@ export interface Settings {
   readonly leaseExpiryKeysMax: number;
   /** No limit: the newest format that a leader may propose commands of; see `LOG_FORMAT`. It never falls. */
   readonly logFormat: number;
+  /** Absent until a leader sets it, since formats before 6 have no such setting; `DEFAULT_STREAMS_MAX` holds then. */
+  readonly streamsMax?: number;
 }
+
+export const DEFAULT_STREAMS_MAX = 100_000;
 
 export const DEFAULT_SETTINGS: Settings = {
   sessionsMax: 100_000,
@@ -61,6 +65,7 @@ const NAMES = [
   "leaseKeysMax",
   "allResultsMax",
   "logFormat",
+  "streamsMax",
 ] as const satisfies readonly (keyof Settings)[];
 
 export const SETTING_NAMES: readonly (keyof Settings)[] = NAMES;

@@ -25,6 +25,17 @@ export function refuseDoubleWrites(txn: Txn): void {
   else for (const op of txn.else) if (op.kind === "txn") refuseDoubleWrites(op);
 }
 
+/** Whether `refuseDoubleWrites` would refuse the transaction. */
+export function writesTwice(txn: Txn): boolean {
+  try {
+    refuseDoubleWrites(txn);
+    return false;
+  } catch (error) {
+    if (error instanceof RequestFault) return true;
+    throw error;
+  }
+}
+
 /** Whether no path through a transaction writes: it is a read then, and can be answered without the log. */
 export function isReadOnly(txn: Txn): boolean {
   return txn.then.every(onlyReads) && txn.else.every(onlyReads);

@@ -1,0 +1,72 @@
+// What a put or an increment comes to, alone and in a transaction: a plain put, or a refusal.
+import type { TxnIncrement, TxnPut } from "@raftkv/protocol/model";
+import { dueMark } from "../state/lease-numbers.js";
+import type { MachineState } from "../state/machine-state.js";
+import { chunkShaped, streamsKey } from "../stream/reserved-keys.js";
+import { refused } from "../command/result.js";
+import type { Refused } from "../command/result.js";
+import type { KeysBefore } from "./txn-view.js";
+
+const MINUS = 0x2d;
+const ZERO = 0x30;
+
+export interface WriteContext {
+  readonly keys: Pick<KeysBefore, "get" | "peek">;
+  readonly state: MachineState;
+  /** Log time with the entry. */
+  readonly logTimeMs: number;
+}
+
+/** The put with the value and the lease number that the key is to have. */
+export function resolvePut(put: TxnPut, { keys, state, logTimeMs }: WriteContext): TxnPut | Refused {
+  const { key, extra, wantPrevious } = put;
+  const reserved = streamsKey(key, state) ?? (extra?.anyKey === true ? null : chunkShaped(key, keys, state));
+  if (reserved !== null) return reserved;
+  let { value, lease } = put;
+  if (extra !== undefined && (extra.keepValue || extra.keepLease)) {
+    const before = extra.keepValue ? keys.get(key) : keys.peek(key);
+    if (before === null) return refused("KEY_NOT_FOUND");
+    if (extra.keepValue) value = before.value;
+    if (extra.keepLease) lease = before.lease;
+  }
+  if (put.lease !== 0 && !state.leases.has(put.lease)) return refused("LEASE_NOT_FOUND", { lease: put.lease });
+  if (extra === undefined) return put;
+  if (extra.ttlMs !== 0) lease = dueMark(logTimeMs + extra.ttlMs);
+  return { kind: "put", key, value, lease, wantPrevious };
+}
+
+/** A counter keeps its lease or its due time. Only the increment that creates it gives it one. */
+export function resolveIncrement(
+  { key, by, ttlMs }: TxnIncrement,
+  { keys, state, logTimeMs }: WriteContext,
+): { readonly put: TxnPut; readonly sum: number } | Refused {
+  const reserved = streamsKey(key, state) ?? chunkShaped(key, keys, state);
+  if (reserved !== null) return reserved;
+  const before = keys.get(key);
+  const found = before === null ? 0 : parseCounter(before.value);
+  if (found === null) return refused("NOT_A_NUMBER");
+  const sum = found + by;
+  if (!Number.isSafeInteger(sum)) return refused("COUNTER_OVERFLOW");
+  const lease = before?.lease ?? (ttlMs === 0 ? 0 : dueMark(logTimeMs + ttlMs));
+  return { put: { kind: "put", key, value: counterText(sum), lease, wantPrevious: false }, sum };
+}
+
+/** Only the text that `counterText` writes is a number, so an increment never rewrites what a user meant as text, such as "007". */
+function parseCounter(text: Uint8Array): number | null {
+  const from = text[0] === MINUS ? 1 : 0;
+  if (text.length === from || (text[from] === ZERO && text.length > 1)) return null;
+  let amount = 0;
+  for (let at = from; at < text.length; at++) {
+    const digit = (text[at] ?? 0) - ZERO;
+    amount = amount * 10 + digit;
+    if (digit < 0 || digit > 9 || amount > Number.MAX_SAFE_INTEGER) return null;
+  }
+  return from === 0 ? amount : -amount;
+}
+
+function counterText(value: number): Uint8Array {
+  const text = String(value);
+  const bytes = new Uint8Array(text.length);
+  for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
+  return bytes;
+}

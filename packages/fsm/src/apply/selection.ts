@@ -1,0 +1,107 @@
+// Which entries of a range a get in a transaction gives, and in which order.
+import type { GetExtra, SortTarget, TxnGet } from "@raftkv/protocol/model";
+import type { HeldRevision, KeyValue, RangeQuery } from "@raftkv/store";
+import { compareBytes } from "../bytes/bytes.js";
+import { rangeOfKey } from "../bytes/key-range.js";
+import type { Found } from "./loading.js";
+import { entryBytes } from "../command/result-codec.js";
+import { NO_VALUE } from "./txn-view.js";
+
+const PAGE = { limit: 1000, maxBytes: 1024 * 1024 };
+
+const ASCENDING: Readonly<Record<SortTarget, (a: KeyValue, b: KeyValue) => number>> = {
+  key: (a, b) => compareBytes(a.key, b.key),
+  version: (a, b) => a.version - b.version,
+  create: (a, b) => a.createRevision - b.createRevision,
+  mod: (a, b) => a.modRevision - b.modRevision,
+  value: (a, b) => compareBytes(a.value, b.value),
+};
+
+/** What reading one get may take. */
+export interface Allowance {
+  readonly entriesMax: number;
+  readonly bytesMax: number;
+  /** Keys that may be looked at and not given. Below 0 the reading ends, and the transaction is refused. */
+  readonly skips: { left: number };
+}
+
+export function matches(get: TxnGet, entry: KeyValue): boolean {
+  return (
+    entry.modRevision >= get.minModRevision &&
+    (get.maxModRevision === 0 || entry.modRevision <= get.maxModRevision) &&
+    entry.createRevision >= get.minCreateRevision &&
+    (get.maxCreateRevision === 0 || entry.createRevision <= get.maxCreateRevision)
+  );
+}
+
+/** Sorts in place. The sort is stable, so equal entries stay in the ascending order of keys in which they were read. */
+export function sortEntries(entries: KeyValue[], { order }: TxnGet, sortBy: SortTarget): KeyValue[] {
+  const compare = ASCENDING[sortBy];
+  return entries.sort(order === "ascending" ? compare : (a, b) => compare(b, a));
+}
+
+/** Reads a get from keys that the transaction has not written. If the answer takes too much, it has `more` and less than the limit. */
+export async function readSelection(get: TxnGet, keys: Pick<HeldRevision, "range">, allowance: Allowance): Promise<Found> {
+  const { extra, range } = get;
+  const { entriesMax, bytesMax, skips } = allowance;
+  const countAll = (): Promise<Found> => keys.range({ range, countOnly: true, skips });
+  if (extra?.countAll === true && get.countOnly) return countAll();
+  const limit = get.limit === 0 ? entriesMax : Math.min(get.limit, entriesMax);
+  const found =
+    extra === undefined || extra.sortBy === "key" || get.countOnly
+      ? await keys.range({ ...queryOf(get), limit, maxBytes: bytesMax, skips })
+      : await readSorted(get, extra, keys, allowance);
+  if (extra?.countAll !== true || skips.left < 0) return found;
+  if (found.count !== null && !hasBounds(get)) return found;
+  return { entries: found.entries, more: found.more, count: (await countAll()).count };
+}
+
+/** Goes through the range in pages, and keeps only the entries that may be among the first. */
+async function readSorted(get: TxnGet, { sortBy }: GetExtra, keys: Pick<HeldRevision, "range">, { bytesMax, skips }: Allowance): Promise<Found> {
+  const keysOnly = get.keysOnly && sortBy !== "value";
+  const limit = get.limit === 0 ? Infinity : get.limit;
+  const kept: KeyValue[] = [];
+  let [count, bytes] = [0, 0];
+  for (let range: TxnGet["range"] | null = get.range; range !== null; ) {
+    const page: Found = await keys.range({ range, keysOnly, ...PAGE });
+    const matching = page.entries.filter((entry) => matches(get, entry));
+    kept.push(...matching);
+    count += matching.length;
+    bytes += bytesOf(matching);
+    skips.left -= page.entries.length;
+    const last = page.entries.at(-1);
+    range = page.more && last !== undefined ? { start: rangeOfKey(last.key).end ?? last.key, end: range.end } : null;
+    if (range === null || kept.length > 2 * limit || bytes > 2 * bytesMax) {
+      sortEntries(kept, get, sortBy).length = Math.min(kept.length, limit);
+      bytes = bytesOf(kept);
+      if (bytes > bytesMax) return { entries: [], more: true, count: null };
+    }
+    if (skips.left < 0) break;
+  }
+  const entries = get.keysOnly ? kept.map((entry) => ({ ...entry, value: NO_VALUE })) : kept;
+  return { entries, more: count > entries.length, count };
+}
+
+function bytesOf(entries: readonly KeyValue[]): number {
+  return entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
+}
+
+function hasBounds(get: TxnGet): boolean {
+  return get.minModRevision + get.maxModRevision + get.minCreateRevision + get.maxCreateRevision > 0;
+}
+
+function queryOf(get: TxnGet): RangeQuery {
+  const { range, limit, order, keysOnly, countOnly, minModRevision, minCreateRevision } = get;
+  const { maxModRevision, maxCreateRevision } = get;
+  return {
+    range,
+    limit,
+    order,
+    keysOnly,
+    countOnly,
+    minModRevision,
+    minCreateRevision,
+    ...(maxModRevision === 0 ? {} : { maxModRevision }),
+    ...(maxCreateRevision === 0 ? {} : { maxCreateRevision }),
+  };
+}

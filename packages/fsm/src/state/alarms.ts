@@ -1,0 +1,31 @@
+import type { ByteReader } from "../bytes/byte-reader.js";
+import type { ByteWriter } from "../bytes/byte-writer.js";
+
+/** An alarm as etcd's API has them. The state machine only keeps the set; that API acts on it. */
+export interface Alarm {
+  /** 64 bits without a sign. */
+  readonly member: bigint;
+  readonly type: number;
+}
+
+export const ALARMS_MAX = 256;
+
+export function writeAlarm(writer: ByteWriter, { member, type }: Alarm): void {
+  writer.wide(member);
+  writer.varint(type);
+}
+
+export function readAlarm(reader: ByteReader): Alarm {
+  return { member: reader.wide(), type: reader.varint() };
+}
+
+export function writeAlarms(writer: ByteWriter, alarms: readonly Alarm[]): void {
+  writer.varint(alarms.length);
+  for (const alarm of alarms) writeAlarm(writer, alarm);
+}
+
+export function readAlarms(reader: ByteReader): Alarm[] {
+  const alarms: Alarm[] = [];
+  for (let left = reader.varint(); left > 0; left--) alarms.push(readAlarm(reader));
+  return alarms;
+}

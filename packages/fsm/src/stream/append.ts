@@ -1,0 +1,119 @@
+import type { TxnAppend, TxnPut } from "@raftkv/protocol/model";
+import type { MutationBatch } from "@raftkv/store";
+import { compareBytes, nameOf } from "../bytes/bytes.js";
+import { HEAD_BYTES, KEY_TAIL_BYTES, chunkKey, countRecords, writeChunk, writeChunkKey } from "./chunk.js";
+import type { ChunkHead, ChunkPlace } from "./chunk.js";
+import type { MachineState } from "../state/machine-state.js";
+import { creationRefusal } from "./reserved-keys.js";
+import { refusedFor } from "../command/result.js";
+import type { Appended, CommandResult, Refused } from "../command/result.js";
+import { startOf } from "./stream.js";
+import type { Stream } from "./stream.js";
+import { NO_FENCE } from "../command/stream-codec.js";
+import type { Streams } from "./streams.js";
+
+/** A lone append's key and chunk are put together here, since the store copies them at once. */
+let scratch = new Uint8Array(64 * 1024);
+
+/** An append by itself, to a stream that exists: the commonest entry after a put. */
+export function evaluateAppend(append: TxnAppend, stream: Stream, batch: MutationBatch, streams: Streams): CommandResult {
+  const refusal = appendRefusal(append, stream, stream.tail.seq);
+  if (refusal !== null) return refusal;
+  const { name, records } = append;
+  const head = headAt(stream.tail, append);
+  const bytes = name.length + KEY_TAIL_BYTES + HEAD_BYTES + records.length;
+  if (bytes > scratch.length) scratch = new Uint8Array(2 * bytes);
+  const keyTo = writeChunkKey(scratch, name, head.seq);
+  writeChunk(scratch, keyTo, head, records);
+  const put = { keySource: scratch, keyFrom: 0, keyTo, valueSource: scratch, valueFrom: keyTo, valueTo: bytes };
+  const revision = batch.putPlaced(put, 0);
+  advance(stream, head.timestampMs, placeBehind(head, records), streams);
+  return { kind: "append", revision, first: head.seq, next: stream.tail.seq, timestampMs: head.timestampMs };
+}
+
+interface Staged {
+  readonly name: Uint8Array;
+  /** Null: the transaction creates it. */
+  readonly stream: Stream | null;
+  /** Of the first chunk that the transaction appends. */
+  readonly timestampMs: number;
+  tail: ChunkPlace;
+}
+
+/** The appends of a transaction. The streams learn of them only once the whole of it is known to pass (F7). */
+export class StagedAppends {
+  readonly #state: MachineState;
+  readonly #staged = new Map<string, Staged>();
+  #created = 0;
+
+  constructor(state: MachineState) {
+    this.#state = state;
+  }
+
+  /** The names of the streams that the transaction creates. */
+  get created(): Uint8Array[] {
+    return [...this.#staged.values()].filter(({ stream }) => stream === null).map(({ name }) => name);
+  }
+
+  /** Returns the put of the chunk, and what the client is told. `occupied`: see `isOccupied`. */
+  stage(append: TxnAppend, occupied: boolean): { readonly put: TxnPut; readonly appended: Appended } | Refused {
+    const { name, records } = append;
+    const stream = this.#state.streams.find(name);
+    const before = this.#staged.get(nameOf(name));
+    const place = before?.tail ?? stream?.tail ?? startOf(0);
+    const isNew = stream === null && before === undefined;
+    const refusal =
+      (isNew ? creationRefusal(name, occupied, this.#created, this.#state) : null) ??
+      appendRefusal(append, stream, place.seq);
+    if (refusal !== null) return refusal;
+    if (isNew) this.#created += 1;
+    const head = headAt(place, append);
+    const { seq, timestampMs } = head;
+    const tail = placeBehind(head, records);
+    if (before === undefined) this.#staged.set(nameOf(name), { name, stream, timestampMs, tail });
+    else before.tail = tail;
+    const value = new Uint8Array(HEAD_BYTES + records.length);
+    writeChunk(value, 0, head, records);
+    return {
+      put: { kind: "put", key: chunkKey(name, seq), value, lease: 0, wantPrevious: false },
+      appended: { first: seq, next: tail.seq, timestampMs },
+    };
+  }
+
+  /** To be called in the turn in which the chunks take effect. */
+  commit(): void {
+    const { streams } = this.#state;
+    for (const { name, stream, timestampMs, tail } of this.#staged.values())
+      advance(stream ?? streams.create(name, 0), timestampMs, tail, streams);
+  }
+}
+
+function appendRefusal({ name, fence, matchSeq }: TxnAppend, stream: Stream | null, next: number): Refused | null {
+  if (stream?.isDeleting === true) return refusedFor("STREAM_DELETING", name);
+  if (stream !== null && isFencedOff(fence, stream))
+    return refusedFor("APPEND_CONDITION", name, { next, fenced: 1 }, stream.fence);
+  if (matchSeq === null || matchSeq === next) return null;
+  return refusedFor("APPEND_CONDITION", name, { next, matchSeq }, stream?.fence ?? NO_FENCE);
+}
+
+function isFencedOff(carried: Uint8Array, { fence, settings }: Stream): boolean {
+  if (fence.length === 0) return false;
+  return carried.length === 0 ? settings.requireFence : compareBytes(carried, fence) !== 0;
+}
+
+/** Timestamps never fall, whatever the clocks of leaders and clients do. */
+function headAt({ seq, offset, ordinal, timestampMs }: ChunkPlace, append: TxnAppend): ChunkHead {
+  const count = countRecords(append.records);
+  return { seq, offset, ordinal, timestampMs: Math.max(timestampMs, append.timestampMs ?? 0), count };
+}
+
+function placeBehind({ seq, offset, ordinal, timestampMs, count }: ChunkHead, records: Uint8Array): ChunkPlace {
+  return { seq: seq + count, offset: offset + records.length, ordinal: ordinal + 1, timestampMs };
+}
+
+/** `timestampMs` is that of the first chunk that is added. */
+function advance(stream: Stream, timestampMs: number, tail: ChunkPlace, streams: Streams): void {
+  streams.changing(stream);
+  if (stream.isEmpty) stream.head = { ...stream.tail, timestampMs };
+  stream.tail = tail;
+}

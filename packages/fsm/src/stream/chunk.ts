@@ -1,0 +1,95 @@
+// The key and the head of a chunk; docs/reference/command-format.md. Clients read them with the protocol's `chunk.ts`.
+import type { KeyRange } from "@raftkv/protocol/model";
+import type { KeyValue } from "@raftkv/store";
+import { ByteReader } from "../bytes/byte-reader.js";
+import { ByteWriter } from "../bytes/byte-writer.js";
+import { CommandFormatError } from "../errors.js";
+
+const CHUNK_FORMAT = 1;
+export const HEAD_BYTES = 23;
+const SEQ_DIGITS = 16;
+/** What a chunk's key has behind the stream's name: a zero byte and the digits. */
+export const KEY_TAIL_BYTES = 1 + SEQ_DIGITS;
+const ZERO = 0x30;
+
+/** Where a chunk stands in its stream, or where the next one will. */
+export interface ChunkPlace {
+  /** The number of its first record. */
+  readonly seq: number;
+  /** The bytes of all records before it, trimmed ones too. */
+  readonly offset: number;
+  /** The number of chunks before it. */
+  readonly ordinal: number;
+  /** Its own; for the next one, the lowest that it may get. */
+  readonly timestampMs: number;
+}
+
+export interface ChunkHead extends ChunkPlace {
+  readonly count: number;
+}
+
+const reader = new ByteReader((message) => new CommandFormatError(`no records: ${message}`));
+
+export function chunkKey(name: Uint8Array, seq: number): Uint8Array {
+  const key = new Uint8Array(name.length + KEY_TAIL_BYTES);
+  writeChunkKey(key, name, seq);
+  return key;
+}
+
+/** Writes it at the start of `target`, and returns its length. */
+export function writeChunkKey(target: Uint8Array, name: Uint8Array, seq: number): number {
+  const { length } = name;
+  target.set(name);
+  target[length] = 0;
+  let rest = seq;
+  for (let at = length + SEQ_DIGITS; at > length; at--) {
+    const digit = rest % 10;
+    target[at] = ZERO + digit;
+    rest = (rest - digit) / 10;
+  }
+  return length + KEY_TAIL_BYTES;
+}
+
+export function seqOf(key: Uint8Array): number {
+  let seq = 0;
+  for (let at = key.length - SEQ_DIGITS; at < key.length; at++) seq = seq * 10 + ((key[at] ?? ZERO) - ZERO);
+  return seq;
+}
+
+export function hasChunkShape(key: Uint8Array): boolean {
+  const nameBytes = key.length - KEY_TAIL_BYTES;
+  if (nameBytes < 1 || key[nameBytes] !== 0 || key.indexOf(0) !== nameBytes) return false;
+  return key.subarray(nameBytes + 1).every((byte) => byte >= ZERO && byte <= ZERO + 9);
+}
+
+/** All keys that begin with the name and a zero byte. They are the stream's while it exists. */
+export function streamRange(name: Uint8Array): KeyRange {
+  return { start: Uint8Array.of(...name, 0), end: Uint8Array.of(...name, 1) };
+}
+
+/** Writes head and records at `at`. */
+export function writeChunk(target: Uint8Array, at: number, head: ChunkHead, records: Uint8Array): void {
+  const writer = new ByteWriter(target, at);
+  writer.byte(CHUNK_FORMAT);
+  for (let shift = 0; shift < 32; shift += 8) writer.byte((head.count >>> shift) & 0xff);
+  writer.uint48(head.timestampMs);
+  writer.uint48(head.offset);
+  writer.uint48(head.ordinal);
+  target.set(records, writer.at);
+}
+
+export function headOf({ key, value }: KeyValue): ChunkHead {
+  reader.open(value, 1);
+  let count = 0;
+  for (let shift = 0; shift < 32; shift += 8) count |= reader.byte() << shift;
+  return { seq: seqOf(key), count, timestampMs: reader.uint48(), offset: reader.uint48(), ordinal: reader.uint48() };
+}
+
+/** It jumps from length to length. The leader has checked them before it proposed the append. */
+export function countRecords(records: Uint8Array): number {
+  reader.open(records);
+  let count = 0;
+  for (; reader.at < records.length; count++)
+    for (let blobs = 2 * reader.varint() + 1; blobs > 0; blobs--) reader.skipBlob();
+  return count;
+}

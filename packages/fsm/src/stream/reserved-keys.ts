@@ -1,0 +1,52 @@
+// The keys of a stream are written by its own commands alone, so that it has no gaps and nothing foreign in it (F8).
+import type { MutationBatch, PlacedPut, Store } from "@raftkv/store";
+import { KEY_TAIL_BYTES, hasChunkShape, streamRange } from "./chunk.js";
+import { STREAMS_FORMAT } from "../command/log-format.js";
+import type { MachineState } from "../state/machine-state.js";
+import { refused, refusedFor } from "../command/result.js";
+import type { Refused } from "../command/result.js";
+import { DEFAULT_STREAMS_MAX } from "../state/settings.js";
+
+/** False for nearly every put, which then needs no view of its key. */
+export function mayBeReserved({ keySource, keyFrom, keyTo }: PlacedPut, state: MachineState): boolean {
+  if (keyTo - keyFrom > KEY_TAIL_BYTES && keySource[keyTo - KEY_TAIL_BYTES] === 0) return true;
+  if (state.streams.size === 0) return false;
+  for (let at = keyFrom; at < keyTo; at++) if (keySource[at] === 0) return true;
+  return false;
+}
+
+/** Refuses to write or delete a key of a stream. */
+export function streamsKey(key: Uint8Array, state: MachineState): Refused | null {
+  const owner = state.streams.ownerOf(key);
+  return owner === null ? null : refusedFor("RESERVED_KEY", owner.name);
+}
+
+/** Refuses to create a key that looks like a chunk. One that an older version stored stays an ordinary key. */
+export function chunkShaped(key: Uint8Array, keys: Pick<MutationBatch, "peek">, state: MachineState): Refused | null {
+  if (!hasChunkShape(key) || state.settings.logFormat < STREAMS_FORMAT) return null;
+  return keys.peek(key) === null ? refused("RESERVED_KEY") : null;
+}
+
+/** Looks at one key with each step, and not at all while there is no stream. */
+export function* streamsKeyAmong(keys: Iterable<Uint8Array>, state: MachineState): Generator<void, Refused | null, void> {
+  if (state.streams.size === 0) return null;
+  for (const key of keys) {
+    const refusal = streamsKey(key, state);
+    if (refusal !== null) return refusal;
+    yield;
+  }
+  return null;
+}
+
+/** Whether ordinary keys stand where a new stream's would. Nothing may be applied meanwhile. */
+export async function isOccupied(name: Uint8Array, store: Store): Promise<boolean> {
+  const found = await store.range({ range: streamRange(name), limit: 1, keysOnly: true, isForEntry: true });
+  return found.entries.length > 0;
+}
+
+/** Why a stream cannot be created, if the same entry creates `others` before it. */
+export function creationRefusal(name: Uint8Array, occupied: boolean, others: number, state: MachineState): Refused | null {
+  if (occupied) return refusedFor("RESERVED_KEY", name, { occupied: 1 });
+  const { streamsMax = DEFAULT_STREAMS_MAX } = state.settings;
+  return state.streams.size + others >= streamsMax ? refused("TOO_LARGE", { streamsMax }) : null;
+}

@@ -1,0 +1,47 @@
+// Finds a chunk without a scan: by one look backwards for a number, by bisection for a time or an offset.
+import { invariant } from "@raftkv/store";
+import type { HeldRevision } from "@raftkv/store";
+import { chunkKey, headOf } from "./chunk.js";
+import type { ChunkHead, ChunkPlace } from "./chunk.js";
+
+export type ChunkSource = Pick<HeldRevision, "get" | "range">;
+
+/** A stream's chunks as they stand at the revision that is read. */
+export interface ChunkSpan {
+  readonly name: Uint8Array;
+  readonly head: ChunkPlace;
+  readonly tail: ChunkPlace;
+}
+
+/** The chunk that holds `seq`: the head for a lower number, the tail for one that no record has yet. */
+export async function chunkHolding(source: ChunkSource, { name, head, tail }: ChunkSpan, seq: number): Promise<ChunkPlace> {
+  if (seq >= tail.seq) return tail;
+  return seq <= head.seq ? head : lookBack(source, name, head.seq, seq);
+}
+
+/** The first chunk for which `holds` is true, as it must be for all behind that one; the tail if there is none. */
+export async function firstChunkWhere(
+  source: ChunkSource,
+  { name, head, tail }: ChunkSpan,
+  holds: (chunk: ChunkPlace) => boolean,
+): Promise<ChunkPlace> {
+  if (holds(head)) return head;
+  let [low, high] = [head.seq, tail];
+  while (low < high.seq) {
+    const chunk = await lookBack(source, name, low, low + Math.floor((high.seq - low) / 2));
+    if (holds(chunk)) high = chunk;
+    else low = chunk.seq + chunk.count;
+  }
+  return high;
+}
+
+/** A chunk begins at `from`, which is not above `seq`. */
+async function lookBack(source: ChunkSource, name: Uint8Array, from: number, seq: number): Promise<ChunkHead> {
+  const end = chunkKey(name, seq);
+  const exact = source.get(end);
+  if (exact !== null) return headOf(exact);
+  const { entries } = await source.range({ range: { start: chunkKey(name, from), end }, order: "descending", limit: 1 });
+  const [before] = entries;
+  invariant(before !== undefined, "the chunks of a stream have no gaps (F7)");
+  return headOf(before);
+}

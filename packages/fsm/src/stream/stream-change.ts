@@ -1,0 +1,137 @@
+// Everything that changes a stream but an append. It is planned while nothing is applied, and takes effect in one turn.
+import type { StreamChange } from "@raftkv/protocol/model";
+import type { Store } from "@raftkv/store";
+import { chunkKey, seqOf, streamRange } from "./chunk.js";
+import type { ChunkPlace } from "./chunk.js";
+import type { Command, StreamUpkeep } from "../command/command.js";
+import type { MachineState } from "../state/machine-state.js";
+import { creationRefusal, isOccupied } from "./reserved-keys.js";
+import { refusedFor } from "../command/result.js";
+import type { CommandResult, Refused } from "../command/result.js";
+import { wrongRoute } from "../state/catalog-change.js";
+import { chunkHolding } from "./seek.js";
+import type { ChunkSource } from "./seek.js";
+import type { Stream } from "./stream.js";
+import type { Streams } from "./streams.js";
+
+/** Chunks that a stream's deletion takes along, so that the name of all but a long one is free at once. */
+const DELETE_CHUNKS_MAX = 10_000;
+/** The same for a trim and for the leader's upkeep: the entries behind one wait for it. */
+const TRIM_CHUNKS_MAX = 1_000;
+
+type ChangeCommand = Extract<Command, { readonly kind: "streamChange" }>;
+export type StreamCommand = ChangeCommand | StreamUpkeep;
+
+export interface StreamPlan {
+  /** The chunks to delete. */
+  readonly keys: readonly Uint8Array[];
+  /** Changes the stream. `revision` is the store's behind the deletions. */
+  readonly conclude: (revision: number) => CommandResult;
+}
+
+export async function planStreamCommand(command: StreamCommand, store: Store, state: MachineState): Promise<StreamPlan> {
+  const stream = state.streams.find(command.name);
+  if (command.kind === "streamUpkeep") return planUpkeep(command, stream, store, state.streams);
+  const { name, change, nowMs } = command;
+  const wrong = state.ownsAllKeys ? null : wrongRoute(state.catalog, state.groupId, streamRange(name));
+  if (wrong !== null) return refusing(wrong);
+  if (change.kind === "create" || change.kind === "fence") {
+    const refusal = await settingRefusal(name, change, stream, store, state);
+    if (refusal !== null) return refusing(refusal);
+    return { keys: [], conclude: (revision) => changed(revision, stream !== null, set(command, change, state.streams)) };
+  }
+  if (stream === null || stream.isDeleting) {
+    if (change.kind === "trim") return refusing(refusedFor("STREAM_NOT_FOUND", name));
+    return { keys: [], conclude: (revision) => changed(revision, false, null) };
+  }
+  const deletes = change.kind === "delete";
+  const wish = { seq: deletes ? stream.tail.seq : change.seq, nowMs, deletes };
+  const trim = await planTrim(stream, wish, deletes ? DELETE_CHUNKS_MAX : TRIM_CHUNKS_MAX, store);
+  const conclude = (revision: number): CommandResult => {
+    trim.carryOut(state.streams);
+    return changed(revision, true, deletes ? null : stream);
+  };
+  return { keys: trim.keys, conclude };
+}
+
+async function planUpkeep({ version, seq, nowMs }: StreamUpkeep, stream: Stream | null, store: Store, streams: Streams): Promise<StreamPlan> {
+  if (stream === null) return { keys: [], conclude: () => ({ kind: "upkeep", deleted: 0 }) };
+  const wish = { seq: version === stream.version ? seq : 0, nowMs, deletes: stream.isAbandoned(nowMs) };
+  const { keys, carryOut } = await planTrim(stream, wish, TRIM_CHUNKS_MAX, store);
+  const conclude = (): CommandResult => {
+    carryOut(streams);
+    return { kind: "upkeep", deleted: keys.length };
+  };
+  return { keys, conclude };
+}
+
+type Setting = Extract<StreamChange, { readonly kind: "create" | "fence" }>;
+
+async function settingRefusal(name: Uint8Array, change: Setting, stream: Stream | null, store: Store, state: MachineState): Promise<Refused | null> {
+  if (stream === null) return creationRefusal(name, await isOccupied(name, store), 0, state);
+  if (stream.isDeleting) return refusedFor("STREAM_DELETING", name);
+  return change.kind === "create" && change.ifExists === "refuse" ? refusedFor("STREAM_EXISTS", name) : null;
+}
+
+function set({ name, nowMs }: ChangeCommand, change: Setting, streams: Streams): Stream {
+  let stream = streams.find(name);
+  if (stream === null) {
+    stream = streams.create(name, change.kind === "create" ? change.startSeq : 0);
+    stream.emptySinceMs = nowMs;
+  }
+  streams.changing(stream);
+  if (change.kind === "fence") stream.fence = Uint8Array.from(change.fence);
+  else {
+    stream.settings = { ...stream.settings, ...change.settings };
+    stream.version = streams.nextVersion();
+  }
+  return stream;
+}
+
+interface Trim {
+  readonly keys: readonly Uint8Array[];
+  readonly carryOut: (streams: Streams) => void;
+}
+
+/** Readers lose the records below `seq` at once. Their chunks go from the oldest on, up to `chunksMax` now. */
+async function planTrim(
+  stream: Stream,
+  { seq, nowMs, deletes }: { readonly seq: number; readonly nowMs: number; readonly deletes: boolean },
+  chunksMax: number,
+  store: Store,
+): Promise<Trim> {
+  const first = Math.max(stream.first, Math.min(seq, stream.tail.seq));
+  const source: ChunkSource = {
+    get: (key) => store.get(key),
+    range: (query) => store.range({ ...query, isForEntry: true }),
+  };
+  const head = first === stream.first ? stream.head : await chunkHolding(source, stream, first);
+  const keys = await chunksBelow(stream, head, chunksMax, store);
+  const carryOut = (streams: Streams): void => {
+    streams.changing(stream);
+    if (first > stream.first && first === stream.tail.seq) stream.emptySinceMs = nowMs;
+    stream.first = first;
+    stream.head = head;
+    stream.swept += keys.length;
+    const last = keys.at(-1);
+    if (last !== undefined) stream.sweptSeq = seqOf(last) + 1;
+    if (deletes) stream.isDeleting = true;
+    if (stream.isDeleting && stream.chunksWaiting === 0) streams.remove(stream);
+  };
+  return { keys, carryOut };
+}
+
+async function chunksBelow(stream: Stream, head: ChunkPlace, limit: number, store: Store): Promise<Uint8Array[]> {
+  if (head.ordinal === stream.swept) return [];
+  const range = { start: chunkKey(stream.name, stream.sweptSeq), end: chunkKey(stream.name, head.seq) };
+  const { entries } = await store.rangeForEntry({ range, limit, keysOnly: true });
+  return [...entries.keys()];
+}
+
+function refusing(refusal: Refused): StreamPlan {
+  return { keys: [], conclude: () => refusal };
+}
+
+function changed(revision: number, existed: boolean, stream: Stream | null): CommandResult {
+  return { kind: "streamChange", revision, existed, stream: stream?.info ?? null };
+}

@@ -1,0 +1,111 @@
+import type { StreamInfo, StreamSeek } from "@raftkv/protocol/model";
+import type { Store } from "@raftkv/store";
+import type { StreamUpkeep } from "../command/command.js";
+import { chunkHolding, firstChunkWhere } from "./seek.js";
+import type { ChunkSource, ChunkSpan } from "./seek.js";
+import type { Stream } from "./stream.js";
+import type { Streams, StreamsQuery } from "./streams.js";
+
+export interface SoughtChunk {
+  /** At this revision the chunks are as `stream` says. */
+  readonly revision: number;
+  readonly stream: StreamInfo | null;
+  /** The first number of the chunk; the stream's next number if there is no such chunk. */
+  readonly chunk: number;
+}
+
+/** What clients and the leader ask about streams, while entries go on being applied. Nothing here changes anything. */
+export class StreamReads {
+  readonly #streams: Streams;
+  readonly #store: Store;
+
+  constructor(streams: Streams, store: Store) {
+    this.#streams = streams;
+    this.#store = store;
+  }
+
+  /** Those that are being deleted count. */
+  get count(): number {
+    return this.#streams.size;
+  }
+
+  /** Chunks of all streams that are trimmed and not deleted yet. */
+  get chunksWaiting(): number {
+    let chunks = 0;
+    for (const stream of this.#streams.all()) chunks += stream.chunksWaiting;
+    return chunks;
+  }
+
+  /** Null if there is no such stream, or it is being deleted. */
+  info(name: Uint8Array): StreamInfo | null {
+    const stream = this.#streams.find(name);
+    return stream === null || stream.isDeleting ? null : stream.info;
+  }
+
+  list(query: StreamsQuery): ReturnType<Streams["list"]> {
+    return this.#streams.list(query);
+  }
+
+  /** Answers as of the call. */
+  async seek(name: Uint8Array, { by, at }: StreamSeek): Promise<SoughtChunk> {
+    const { revision } = this.#store;
+    const stream = this.#streams.find(name);
+    if (stream === null || stream.isDeleting) return { revision, stream: null, chunk: 0 };
+    const { info } = stream;
+    const { seq } = await this.#reading(stream, async (source, span) => {
+      if (by === "seq") return chunkHolding(source, span, at);
+      if (at > span.tail.timestampMs) return span.tail;
+      return firstChunkWhere(source, span, ({ timestampMs }) => timestampMs >= at);
+    });
+    return { revision, stream: info, chunk: seq };
+  }
+
+  /** The names of the streams that the leader has something to do for, at this time of its wall clock. */
+  needingUpkeep(nowMs: number): Uint8Array[] {
+    const names: Uint8Array[] = [];
+    for (const stream of this.#streams.all()) if (needsUpkeep(stream, nowMs)) names.push(stream.name);
+    return names;
+  }
+
+  /** Works out how far the settings trim a stream, so that no replica searches while it applies. Null: nothing is to be done. */
+  async upkeep(name: Uint8Array, nowMs: number): Promise<StreamUpkeep | null> {
+    const stream = this.#streams.find(name);
+    if (stream === null || !needsUpkeep(stream, nowMs)) return null;
+    const { version, settings } = stream;
+    const { keepMs, keepBytes, keepRecords } = settings;
+    const seq = await this.#reading(stream, async (source, span) => {
+      const { tail } = span;
+      const oldestMs = keepMs === 0 ? 0 : nowMs - keepMs;
+      if (tail.timestampMs < oldestMs) return tail.seq;
+      const offsetMin = keepBytes === 0 ? 0 : tail.offset - keepBytes;
+      const kept = await firstChunkWhere(
+        source,
+        span,
+        ({ timestampMs, offset, ordinal }) => timestampMs >= oldestMs && (offset >= offsetMin || ordinal === tail.ordinal - 1),
+      );
+      return Math.max(kept.seq, keepRecords === 0 ? 0 : tail.seq - keepRecords);
+    });
+    return { kind: "streamUpkeep", name, version, seq, nowMs };
+  }
+
+  async #reading<Result>({ name, head, tail }: Stream, read: (source: ChunkSource, span: ChunkSpan) => Promise<Result>): Promise<Result> {
+    const held = this.#store.hold(this.#store.revision);
+    try {
+      return await read(held, { name, head, tail });
+    } finally {
+      held.release();
+    }
+  }
+}
+
+function needsUpkeep(stream: Stream, nowMs: number): boolean {
+  if (stream.chunksWaiting > 0) return true;
+  if (stream.isEmpty) return stream.isAbandoned(nowMs);
+  const { first, head, tail, settings } = stream;
+  const { keepMs, keepBytes, keepRecords } = settings;
+  return (
+    (keepMs !== 0 && head.timestampMs < nowMs - keepMs) ||
+    (keepRecords !== 0 && tail.seq - first > keepRecords) ||
+    (keepBytes !== 0 && tail.offset - head.offset > keepBytes && tail.ordinal - head.ordinal > 1)
+  );
+}

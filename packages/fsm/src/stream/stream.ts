@@ -1,0 +1,114 @@
+import type { StreamInfo, StreamSettings } from "@raftkv/protocol/model";
+import type { ByteReader } from "../bytes/byte-reader.js";
+import type { ByteWriter } from "../bytes/byte-writer.js";
+import type { ChunkPlace } from "./chunk.js";
+import { NO_FENCE, NO_STREAM_SETTINGS, readStreamSettings, writeStreamSettings } from "../command/stream-codec.js";
+
+/** What a stream knows of itself. It changes in the same turn as its chunks (F7), and only after `Streams.changing`. */
+export class Stream {
+  /** Its id, from the counter of all streams. */
+  readonly place: number;
+  readonly name: Uint8Array;
+  /** Taken from that counter anew whenever the settings change. */
+  version: number;
+  settings: StreamSettings = NO_STREAM_SETTINGS;
+  fence: Uint8Array = NO_FENCE;
+  /** Readers see nothing below this number. */
+  first: number;
+  /** The chunk that holds `first`; the same as `tail` while the stream is empty. */
+  head: ChunkPlace;
+  /** Where the next chunk goes. */
+  tail: ChunkPlace;
+  /** No chunk is left below this number. */
+  sweptSeq: number;
+  /** So many chunks were deleted. */
+  swept = 0;
+  /** The leader's wall clock when it was created, or last became empty. */
+  emptySinceMs = 0;
+  /** It is gone for clients, and keeps its name until its chunks are gone too. */
+  isDeleting = false;
+
+  constructor(id: number, name: Uint8Array, startSeq: number) {
+    this.place = id;
+    this.name = Uint8Array.from(name);
+    this.version = id;
+    this.first = startSeq;
+    this.tail = startOf(startSeq);
+    this.head = this.tail;
+    this.sweptSeq = startSeq;
+  }
+
+  get isEmpty(): boolean {
+    return this.first === this.tail.seq;
+  }
+
+  /** Chunks that are trimmed and not deleted yet. */
+  get chunksWaiting(): number {
+    return this.head.ordinal - this.swept;
+  }
+
+  get info(): StreamInfo {
+    const { name, fence, first, head, tail } = this;
+    return {
+      name,
+      fence,
+      ...this.settings,
+      id: this.place,
+      first,
+      next: tail.seq,
+      bytes: tail.offset - head.offset,
+      firstTimestampMs: this.isEmpty ? 0 : head.timestampMs,
+      lastTimestampMs: tail.timestampMs,
+    };
+  }
+
+  /** Whether it is to delete itself at this time of the leader's wall clock. */
+  isAbandoned(nowMs: number): boolean {
+    const { deleteEmptyMs } = this.settings;
+    return deleteEmptyMs !== 0 && this.isEmpty && nowMs - this.emptySinceMs >= deleteEmptyMs;
+  }
+}
+
+export function startOf(seq: number): ChunkPlace {
+  return { seq, offset: 0, ordinal: 0, timestampMs: 0 };
+}
+
+export function writeStream(writer: ByteWriter, stream: Stream): void {
+  writer.varint(stream.place);
+  writer.blob(stream.name);
+  writer.varint(stream.first);
+  writer.varint(stream.version);
+  writeStreamSettings(writer, stream.settings);
+  writer.blob(stream.fence);
+  writePlace(writer, stream.head);
+  writePlace(writer, stream.tail);
+  writer.varint(stream.sweptSeq);
+  writer.varint(stream.swept);
+  writer.varint(stream.emptySinceMs);
+  writer.byte(stream.isDeleting ? 1 : 0);
+}
+
+export function readStream(reader: ByteReader): Stream {
+  const stream = new Stream(reader.varint(), reader.blob(), reader.varint());
+  stream.version = reader.varint();
+  stream.settings = { ...NO_STREAM_SETTINGS, ...readStreamSettings(reader) };
+  stream.fence = Uint8Array.from(reader.blob());
+  stream.head = readPlace(reader);
+  stream.tail = readPlace(reader);
+  stream.sweptSeq = reader.varint();
+  stream.swept = reader.varint();
+  stream.emptySinceMs = reader.varint();
+  stream.isDeleting = reader.byte() !== 0;
+  return stream;
+}
+
+function writePlace(writer: ByteWriter, { seq, offset, ordinal, timestampMs }: ChunkPlace): void {
+  writer.varint(seq);
+  writer.varint(offset);
+  writer.varint(ordinal);
+  writer.varint(timestampMs);
+}
+
+function readPlace(reader: ByteReader): ChunkPlace {
+  return { seq: reader.varint(), offset: reader.varint(), ordinal: reader.varint(), timestampMs: reader.varint() };
+}

@@ -1,0 +1,119 @@
+import type { StreamInfo } from "@raftkv/protocol/model";
+import type { ByteReader } from "../bytes/byte-reader.js";
+import { written } from "../bytes/byte-writer.js";
+import { nameOf } from "../bytes/bytes.js";
+import { ItemsSamples } from "../state/items-sample.js";
+import { Stream, readStream, writeStream } from "./stream.js";
+
+export interface StreamsQuery {
+  readonly prefix: Uint8Array;
+  /** Only names behind this one; null: from the first. */
+  readonly after: Uint8Array | null;
+  readonly limit: number;
+}
+
+/** All streams, as a piece of the small state. */
+export class Streams {
+  /** In the order of their ids. */
+  readonly #byName = new Map<string, Stream>();
+  /** Ascending. It is made by the first listing, and kept in order from then on. */
+  #sorted: string[] | null = null;
+  readonly #samples = new ItemsSamples(writeStream);
+  /** The last id or version that was given. */
+  #counter = 0;
+
+  /** Those that are being deleted count. */
+  get size(): number {
+    return this.#byName.size;
+  }
+
+  get wereUsed(): boolean {
+    return this.#counter > 0;
+  }
+
+  all(): Iterable<Stream> {
+    return this.#byName.values();
+  }
+
+  /** It finds one that is being deleted too. */
+  find(name: Uint8Array): Stream | null {
+    return this.#byName.get(nameOf(name)) ?? null;
+  }
+
+  /** The stream whose name and a zero byte the key begins with. */
+  ownerOf(key: Uint8Array): Stream | null {
+    if (this.#byName.size === 0) return null;
+    const nameBytes = key.indexOf(0);
+    return nameBytes < 1 ? null : this.find(key.subarray(0, nameBytes));
+  }
+
+  create(name: Uint8Array, startSeq: number): Stream {
+    const stream = new Stream(this.nextVersion(), name, startSeq);
+    const text = nameOf(name);
+    this.#byName.set(text, stream);
+    this.#sorted?.splice(firstFrom(this.#sorted, text), 0, text);
+    return stream;
+  }
+
+  nextVersion(): number {
+    this.#counter += 1;
+    return this.#counter;
+  }
+
+  /** To be called before a stream changes. */
+  changing(stream: Stream): void {
+    this.#samples.changing(stream);
+  }
+
+  remove(stream: Stream): void {
+    const text = nameOf(stream.name);
+    this.#byName.delete(text);
+    this.#sorted?.splice(firstFrom(this.#sorted, text), 1);
+  }
+
+  /** By ascending name, without those that are being deleted. */
+  list(query: StreamsQuery): { readonly streams: StreamInfo[]; readonly more: boolean } {
+    const sorted = (this.#sorted ??= [...this.#byName.keys()].sort());
+    const prefix = nameOf(query.prefix);
+    const behind = query.after === null ? "" : `${nameOf(query.after)}\0`;
+    const streams: StreamInfo[] = [];
+    for (let at = firstFrom(sorted, behind > prefix ? behind : prefix); ; at++) {
+      const name = sorted[at];
+      if (name === undefined || !name.startsWith(prefix)) return { streams, more: false };
+      const stream = this.#byName.get(name);
+      if (stream === undefined || stream.isDeleting) continue;
+      if (streams.length === query.limit) return { streams, more: true };
+      streams.push(stream.info);
+    }
+  }
+
+  /** As they are at the call: the counter, how many there are, then each by id. */
+  slices(sliceBytes: number): Iterable<Uint8Array> {
+    const counter = written((writer) => writer.varint(this.#counter));
+    return behindFirst(counter, this.#samples.take(this.#byName.values(), sliceBytes));
+  }
+
+  read(reader: ByteReader): void {
+    this.#counter = reader.varint();
+    for (let left = reader.varint(); left > 0; left--) {
+      const stream = readStream(reader);
+      this.#byName.set(nameOf(stream.name), stream);
+    }
+  }
+}
+
+function* behindFirst(first: Uint8Array, rest: Iterable<Uint8Array>): Generator<Uint8Array, void, void> {
+  yield first;
+  yield* rest;
+}
+
+/** The place of the first name that is not below `name`. */
+function firstFrom(sorted: readonly string[], name: string): number {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((sorted[middle] ?? "") < name) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
