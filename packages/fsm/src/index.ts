@@ -36,7 +36,13 @@ export type { Alarm } from "./state/alarms.js";
 export type { DueKey, ExpiringKeys } from "./state/expiring-keys.js";
 export type { StreamReads } from "./stream/stream-reads.js";
 export { LogClock } from "./log-clock.js";
-export { LOG_FORMAT, LOG_FORMAT_BASE, STREAMS_FORMAT, demandKnownFormat, formatOf } from "./command/log-format.js";
+export {
+  LOG_FORMAT,
+  LOG_FORMAT_BASE,
+  STREAMS_FORMAT,
+  demandKnownFormat,
+  formatOf,
+} from "./command/log-format.js";
 export type { CommandResult, OpResult, RefusalCode, Refused, TxnOutcome } from "./command/result.js";
 export { DEFAULT_SETTINGS, DEFAULT_STREAMS_MAX } from "./state/settings.js";
 export type { Settings } from "./state/settings.js";

@@ -91,6 +91,7 @@ export class StateMachine {
     this.expiring = new ExpiringKeys(store);
     store.attachGroup({
       smallState: () => state.encode(sliceBytes),
+      keysOfLease: (lease) => (isDueMark(lease) ? null : state.leases.keysOf(lease)),
       leaseKeys: (lease, change) => {
         if (!isDueMark(lease)) state.leases.keysChanged(lease, change);
         else if (change > 0) this.expiring.marked(lease);
@@ -271,7 +272,13 @@ export class StateMachine {
       this.#tellHashPoint(index, batch.revision, Uint8Array.from(command.start));
     if (command !== null) {
       const { compactionFloor } = this.#store;
-      const result = evaluate(command, { index, session: this.#reader.session, batch, state, compactionFloor });
+      const result = evaluate(command, {
+        index,
+        session: this.#reader.session,
+        batch,
+        state,
+        compactionFloor,
+      });
       if (result.kind === "upkeep") this.expiring.expired += result.deleted;
       return result;
     }
@@ -280,7 +287,8 @@ export class StateMachine {
     if (flags === 0 && state.ownsAllKeys) {
       const { at } = reader;
       const placed = reader.placedPut();
-      if (!mayBeReserved(placed, state)) return { kind: "put", revision: batch.putPlaced(placed, 0), previous: null };
+      if (!mayBeReserved(placed, state))
+        return { kind: "put", revision: batch.putPlaced(placed, 0), previous: null };
       reader.at = at;
     }
     const put = readPut(reader, flags);

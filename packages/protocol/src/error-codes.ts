@@ -229,7 +229,8 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "the request needs a newer node, or a log format that is not in force until every member is upgraded",
+    meaning:
+      "the request needs a newer node, or a log format that is not in force until every member is upgraded",
   },
   APPEND_CONDITION: {
     wire: 27,
@@ -237,7 +238,8 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "the stream has another next number or another fence than the append expects; the error names both",
+    meaning:
+      "the stream has another next number or another fence than the append expects; the error names both",
   },
   STREAM_NOT_FOUND: {
     wire: 28,
@@ -301,7 +303,8 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "a put or delete would touch keys that are a stream's, or ordinary keys stand where a new stream's would",
+    meaning:
+      "a put or delete would touch keys that are a stream's, or ordinary keys stand where a new stream's would",
   },
   UNKNOWN_GROUP: {
     wire: null,
@@ -310,6 +313,14 @@ export const ERRORS = {
     exitCode: 5,
     fact: null,
     meaning: "a route names a group that the cluster does not have; the catalog is as it was",
+  },
+  STREAM_TRIMMED: {
+    wire: null,
+    retryable: false,
+    outcomeKnown: true,
+    exitCode: 5,
+    fact: null,
+    meaning: "the records that a reader was to get next are trimmed; the error names the first that is kept",
   },
   TLS_FAILED: {
     wire: null,
@@ -341,7 +352,7 @@ export const ERRORS = {
 export type ErrorCode = keyof typeof ERRORS;
 
 /** Those that travel: all but the ones that a client makes for itself. */
-export type WireErrorCode = Exclude<ErrorCode, "TLS_FAILED" | "MIXED_CLUSTERS" | "CLOSED">;
+export type WireErrorCode = Exclude<ErrorCode, "STREAM_TRIMMED" | "TLS_FAILED" | "MIXED_CLUSTERS" | "CLOSED">;
 
 /**
  * These travel as INVALID_ARGUMENT, with their place in here, from 1, as the fact. Older clients cut the connection over a number that they do

@@ -64,7 +64,7 @@ export class RaftKvError extends Error {
   readonly lease: number | null;
   /** With CATALOG_VERSION_CONFLICT and WRONG_ROUTE: the version of the catalog. */
   readonly version: number | null;
-  /** With APPEND_CONDITION: the number that the stream's next record gets. */
+  /** With APPEND_CONDITION: the number that the stream's next record gets. With STREAM_TRIMMED: the first that is kept. */
   readonly nextSeq: number | null;
   /** With APPEND_CONDITION: the stream's fence, if one is set. */
   readonly fence: string | null;

@@ -198,7 +198,9 @@ function limitsFromWire(value: unknown): Limits {
 }
 
 function appendLimitsFromWire([records, bytes, headers]: readonly unknown[]): Pick<Limits, "append"> {
-  return isCount(records) && isCount(bytes) && isCount(headers) ? { append: { records, bytes, headers } } : {};
+  return isCount(records) && isCount(bytes) && isCount(headers)
+    ? { append: { records, bytes, headers } }
+    : {};
 }
 
 function afterMagic(bytes: Buffer, lengthMin: number): readonly unknown[] {

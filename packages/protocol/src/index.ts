@@ -99,7 +99,12 @@ export type * from "./model.js";
 export { leaseOfId, shownLease } from "./lease-numbers.js";
 export * from "./stream/chunk.js";
 export { appendReply, streamChangeReply, streamInfoReply, streamListReply } from "./stream/stream-replies.js";
-export { appendRequest, streamChangeRequest, streamInfoRequest, streamListRequest } from "./stream/stream-requests.js";
+export {
+  appendRequest,
+  streamChangeRequest,
+  streamInfoRequest,
+  streamListRequest,
+} from "./stream/stream-requests.js";
 export { PLAIN_PUT } from "./transaction/extras.js";
 export { EVERYTHING } from "./transaction/transaction.js";
 export { isReadOnly, writesTwice } from "./transaction/transaction-keys.js";

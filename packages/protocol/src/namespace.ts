@@ -10,7 +10,15 @@ import type { WireRequest } from "./request/request-encode.js";
 type Answer = Exclude<Reply, ErrorReply>;
 
 /** Operations whose first field is a key, a stream's name, or a prefix of names. */
-const BEGIN_WITH_KEY: ReadonlySet<unknown> = new Set([Op.put, Op.get, Op.increment, Op.append, Op.streamChange, Op.streamInfo, Op.streamList]);
+const BEGIN_WITH_KEY: ReadonlySet<unknown> = new Set([
+  Op.put,
+  Op.get,
+  Op.increment,
+  Op.append,
+  Op.streamChange,
+  Op.streamInfo,
+  Op.streamList,
+]);
 
 /**
  * The keys below a prefix, as if there were no others and no prefix: requests get it on their way out, and replies lose it on

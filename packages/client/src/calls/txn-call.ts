@@ -131,6 +131,8 @@ function operationFault(op: TxnOp, limits: Limits, depth: number): RaftKvError |
       return rangeFault(op.range, limits);
     case "txn":
       return txnFault(op, limits, depth + 1);
+    default:
+      return null;
   }
 }
 
@@ -157,6 +159,8 @@ function resultsOf(results: readonly TxnOpResult[], branch: Transaction["then"])
         const inner = (result.succeeded ? nested?.then : nested?.else) ?? [];
         return { kind: "txn", succeeded: result.succeeded, results: resultsOf(result.results, inner) };
       }
+      default:
+        throw new TypeError(`the result of an ${result.kind} fits no operation that was sent`);
     }
   });
 }

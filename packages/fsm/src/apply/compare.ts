@@ -15,7 +15,10 @@ export function compareHolds(compare: Compare, entry: KeyValue | null): boolean 
     case "mod":
       return related((entry?.modRevision ?? 0) - compare.operand, compare.relation);
     case "lease":
-      return related((entry === null || isDueMark(entry.lease) ? 0 : entry.lease) - compare.operand, compare.relation);
+      return related(
+        (entry === null || isDueMark(entry.lease) ? 0 : entry.lease) - compare.operand,
+        compare.relation,
+      );
   }
 }
 

@@ -78,7 +78,8 @@ function decideDelete(command: TxnDelete, { batch, state }: DecisionContext, loa
   }
   return {
     changes: changes(),
-    conclude: () => reserved ?? { kind: "delete", revision: batch.revision, deleted: entries.length, previous },
+    conclude: () =>
+      reserved ?? { kind: "delete", revision: batch.revision, deleted: entries.length, previous },
   };
 }
 
@@ -86,7 +87,8 @@ function decideDelete(command: TxnDelete, { batch, state }: DecisionContext, loa
 function decideFirstAppend(append: TxnAppend, { batch, state }: DecisionContext, loaded: Loaded): Decision {
   const conclude = (): CommandResult => {
     const appends = new StagedAppends(state);
-    const staged = routeOf(streamRange(append.name), state) ?? appends.stage(append, loaded.occupied.has(append));
+    const staged =
+      routeOf(streamRange(append.name), state) ?? appends.stage(append, loaded.occupied.has(append));
     if ("kind" in staged) return staged;
     appends.commit();
     return { kind: "append", revision: batch.put(staged.put.key, staged.put.value), ...staged.appended };

@@ -101,7 +101,8 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
 
 /** Also called for a put that needs no more of an entry's context: the commonest entry by far. */
 export function evaluatePut(command: TxnPut, batch: MutationBatch, state: MachineState): CommandResult {
-  const put = routeOfKey(command.key, state) ?? resolvePut(command, { keys: batch, state, logTimeMs: state.logTimeMs });
+  const put =
+    routeOfKey(command.key, state) ?? resolvePut(command, { keys: batch, state, logTimeMs: state.logTimeMs });
   if (put.kind === "refused") return put;
   const { key, value, lease } = put;
   if (lease !== 0) {
@@ -114,7 +115,9 @@ export function evaluatePut(command: TxnPut, batch: MutationBatch, state: Machin
 }
 
 function evaluateIncrement(command: TxnIncrement, { batch, state }: EntryContext): CommandResult {
-  const resolved = routeOfKey(command.key, state) ?? resolveIncrement(command, { keys: batch, state, logTimeMs: state.logTimeMs });
+  const resolved =
+    routeOfKey(command.key, state) ??
+    resolveIncrement(command, { keys: batch, state, logTimeMs: state.logTimeMs });
   if ("kind" in resolved) return resolved;
   const { key, value, lease } = resolved.put;
   return { kind: "increment", revision: batch.put(key, value, lease), value: resolved.sum };
@@ -148,7 +151,11 @@ export function routeOf(range: KeyRange, state: MachineState): Refused | null {
   return state.ownsAllKeys ? null : wrongRoute(state.catalog, state.groupId, range);
 }
 
-function grantLease(ttlMs: number, chosen: ChosenLease | null, { index, state }: EntryContext): CommandResult {
+function grantLease(
+  ttlMs: number,
+  chosen: ChosenLease | null,
+  { index, state }: EntryContext,
+): CommandResult {
   const { leases, leaseIds } = state;
   const lease = chosen?.lease ?? (leases.has(index) ? SPARE_LEASES_FROM + index : index);
   // Old versions of keys may still show the handle as that of another id.
@@ -180,7 +187,11 @@ function openSession(session: number, ttlMs: number, state: MachineState): Comma
 }
 
 /** What is due goes (F5): leases, whose keys are deleted, and sessions. */
-export function expire(leases: readonly number[], deleted: number, { batch, state }: Pick<EntryContext, "batch" | "state">): CommandResult {
+export function expire(
+  leases: readonly number[],
+  deleted: number,
+  { batch, state }: Pick<EntryContext, "batch" | "state">,
+): CommandResult {
   for (const lease of leases) state.endLease(lease, batch.revision);
   const sessions = state.sessions.due(state.logTimeMs, state.settings.leaseExpiryKeysMax);
   for (const session of sessions) state.sessions.close(session);

@@ -29,7 +29,8 @@ export function resolvePut(put: TxnPut, { keys, state, logTimeMs }: WriteContext
     if (extra.keepValue) value = before.value;
     if (extra.keepLease) lease = before.lease;
   }
-  if (put.lease !== 0 && !state.leases.has(put.lease)) return refused("LEASE_NOT_FOUND", { lease: put.lease });
+  if (put.lease !== 0 && !state.leases.has(put.lease))
+    return refused("LEASE_NOT_FOUND", { lease: put.lease });
   if (extra === undefined) return put;
   if (extra.ttlMs !== 0) lease = dueMark(logTimeMs + extra.ttlMs);
   return { kind: "put", key, value, lease, wantPrevious };

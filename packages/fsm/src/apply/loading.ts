@@ -27,7 +27,10 @@ export type Found = Omit<RangeResult, "revision">;
 export type FoundKeys = Omit<RangeList, "revision">;
 
 /** Commands that may read more than single keys. */
-export type LoadedCommand = Extract<Command, { readonly kind: "delete" | "txn" | "leaseRevoke" | "clock" | "append" | "streamChange" | "streamUpkeep" }>;
+export type LoadedCommand = Extract<
+  Command,
+  { readonly kind: "delete" | "txn" | "leaseRevoke" | "clock" | "append" | "streamChange" | "streamUpkeep" }
+>;
 
 /** What was read for an entry before the turn in which it is carried out. */
 export interface Loaded {
@@ -77,7 +80,11 @@ export async function load(
   state: MachineState,
   logTimeMs: number,
 ): Promise<Loaded> {
-  const loader = new Loader(store, state, { revision: store.revision, isForEntry: true, range: (query) => store.range({ ...query, isForEntry: true }) });
+  const loader = new Loader(store, state, {
+    revision: store.revision,
+    isForEntry: true,
+    range: (query) => store.range({ ...query, isForEntry: true }),
+  });
   if (command.kind === "delete") await loader.delete(command);
   else if (command.kind === "txn") await loader.txn(command);
   else if (command.kind === "leaseRevoke") await loader.lease(command.lease);
@@ -95,7 +102,11 @@ export async function loadReads(
   state: MachineState,
 ): Promise<Loaded | null> {
   if (!readsAhead(txn, state)) return null;
-  const loader = new Loader(store, state, { revision: keys.revision, isForEntry: false, range: (query) => keys.range(query) });
+  const loader = new Loader(store, state, {
+    revision: keys.revision,
+    isForEntry: false,
+    range: (query) => keys.range(query),
+  });
   await loader.txn(txn);
   return loader;
 }
@@ -159,7 +170,8 @@ class Loader implements Loaded {
 
   async append(append: TxnAppend): Promise<void> {
     const { name } = append;
-    if (this.#state.streams.find(name) === null && (await isOccupied(name, this.#store))) this.occupied.add(append);
+    if (this.#state.streams.find(name) === null && (await isOccupied(name, this.#store)))
+      this.occupied.add(append);
     this.#written.push(streamRange(name));
   }
 
@@ -256,12 +268,15 @@ class Loader implements Loaded {
   /** The floor and the revision are the same on every replica, and so is this refusal (F1). */
   async #past(op: TxnGet, revision: number): Promise<void> {
     const floor = this.#store.compactionFloor;
-    if (revision > this.#present.revision) this.refusal = refused("FUTURE_REVISION", { revision: this.#present.revision });
+    if (revision > this.#present.revision)
+      this.refusal = refused("FUTURE_REVISION", { revision: this.#present.revision });
     else if (revision < floor) this.refusal = refused("COMPACTED", { floor });
     else {
       const held = this.#store.hold(revision);
       const { isForEntry } = this.#present;
-      await this.#get(op, { range: (query) => held.range({ ...query, isForEntry }) }).finally(() => held.release());
+      await this.#get(op, { range: (query) => held.range({ ...query, isForEntry }) }).finally(() =>
+        held.release(),
+      );
     }
   }
 

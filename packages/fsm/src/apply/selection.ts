@@ -41,7 +41,11 @@ export function sortEntries(entries: KeyValue[], { order }: TxnGet, sortBy: Sort
 }
 
 /** Reads a get from keys that the transaction has not written. If the answer takes too much, it has `more` and less than the limit. */
-export async function readSelection(get: TxnGet, keys: Pick<HeldRevision, "range">, allowance: Allowance): Promise<Found> {
+export async function readSelection(
+  get: TxnGet,
+  keys: Pick<HeldRevision, "range">,
+  allowance: Allowance,
+): Promise<Found> {
   const { extra, range } = get;
   const { entriesMax, bytesMax, skips } = allowance;
   const countAll = (): Promise<Found> => keys.range({ range, countOnly: true, skips });
@@ -57,12 +61,17 @@ export async function readSelection(get: TxnGet, keys: Pick<HeldRevision, "range
 }
 
 /** Goes through the range in pages, and keeps only the entries that may be among the first. */
-async function readSorted(get: TxnGet, { sortBy }: GetExtra, keys: Pick<HeldRevision, "range">, { bytesMax, skips }: Allowance): Promise<Found> {
+async function readSorted(
+  get: TxnGet,
+  { sortBy }: GetExtra,
+  keys: Pick<HeldRevision, "range">,
+  { bytesMax, skips }: Allowance,
+): Promise<Found> {
   const keysOnly = get.keysOnly && sortBy !== "value";
   const limit = get.limit === 0 ? Infinity : get.limit;
   const kept: KeyValue[] = [];
   let [count, bytes] = [0, 0];
-  for (let range: TxnGet["range"] | null = get.range; range !== null; ) {
+  for (let range: TxnGet["range"] | null = get.range; range !== null;) {
     const page: Found = await keys.range({ range, keysOnly, ...PAGE });
     const matching = page.entries.filter((entry) => matches(get, entry));
     kept.push(...matching);
@@ -70,7 +79,10 @@ async function readSorted(get: TxnGet, { sortBy }: GetExtra, keys: Pick<HeldRevi
     bytes += bytesOf(matching);
     skips.left -= page.entries.length;
     const last = page.entries.at(-1);
-    range = page.more && last !== undefined ? { start: rangeOfKey(last.key).end ?? last.key, end: range.end } : null;
+    range =
+      page.more && last !== undefined
+        ? { start: rangeOfKey(last.key).end ?? last.key, end: range.end }
+        : null;
     if (range === null || kept.length > 2 * limit || bytes > 2 * bytesMax) {
       sortEntries(kept, get, sortBy).length = Math.min(kept.length, limit);
       bytes = bytesOf(kept);

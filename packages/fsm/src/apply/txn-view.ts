@@ -61,7 +61,8 @@ export class TxnView {
   leasePuts(): ReadonlyMap<number, number> {
     const puts = new Map<number, number>();
     for (const { put } of this.#written.values()) {
-      if (put !== null && put.lease !== 0 && !isDueMark(put.lease)) puts.set(put.lease, (puts.get(put.lease) ?? 0) + 1);
+      if (put !== null && put.lease !== 0 && !isDueMark(put.lease))
+        puts.set(put.lease, (puts.get(put.lease) ?? 0) + 1);
     }
     return puts;
   }

@@ -1,4 +1,16 @@
-import type { Compare, GetExtra, KeyRange, NestedTxn, Txn, TxnAppend, TxnDelete, TxnGet, TxnIncrement, TxnOp, TxnPut } from "@raftkv/protocol/model";
+import type {
+  Compare,
+  GetExtra,
+  KeyRange,
+  NestedTxn,
+  Txn,
+  TxnAppend,
+  TxnDelete,
+  TxnGet,
+  TxnIncrement,
+  TxnOp,
+  TxnPut,
+} from "@raftkv/protocol/model";
 import { wrongRoute } from "../state/catalog-change.js";
 import { compareHolds } from "./compare.js";
 import type { Decision, DecisionContext } from "./decision.js";
@@ -311,8 +323,7 @@ function wrongRouteOf(txn: Txn, state: MachineState): Refused | null {
     if (found !== null) return found;
   }
   for (const op of [...txn.then, ...txn.else]) {
-    const found =
-      op.kind === "txn" ? wrongRouteOf(op, state) : wrong(rangeOf(op));
+    const found = op.kind === "txn" ? wrongRouteOf(op, state) : wrong(rangeOf(op));
     if (found !== null) return found;
   }
   return null;

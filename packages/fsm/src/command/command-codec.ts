@@ -4,7 +4,16 @@ import { ByteWriter } from "../bytes/byte-writer.js";
 import type { Command, Envelope } from "./command.js";
 import { CommandFormatError } from "../errors.js";
 import { LOG_FORMAT, LOG_FORMAT_BASE, STREAMS_FORMAT, demandKnownFormat, formatOf } from "./log-format.js";
-import { readDelete, readIncrement, readPut, readTxn, writeDelete, writeIncrement, writePut, writeTxn } from "./operation-codec.js";
+import {
+  readDelete,
+  readIncrement,
+  readPut,
+  readTxn,
+  writeDelete,
+  writeIncrement,
+  writePut,
+  writeTxn,
+} from "./operation-codec.js";
 import { readAppend, readStreamChange, writeAppend, writeStreamChange } from "./stream-codec.js";
 import { readAlarm, writeAlarm } from "../state/alarms.js";
 import { readSettings, writeSettings } from "../state/settings.js";
@@ -260,7 +269,13 @@ function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
     case "streamChange":
       return { kind, name: reader.blob(), nowMs: reader.varint(), change: readStreamChange(reader) };
     case "streamUpkeep":
-      return { kind, name: reader.blob(), nowMs: reader.varint(), version: reader.varint(), seq: reader.varint() };
+      return {
+        kind,
+        name: reader.blob(),
+        nowMs: reader.varint(),
+        version: reader.varint(),
+        seq: reader.varint(),
+      };
     case "expire":
       return { kind, keys: readList(reader, () => reader.blob()) };
     case "revisionRaise":

@@ -1,4 +1,12 @@
-import type { NestedTxn, RouteChange, StreamChange, TxnAppend, TxnDelete, TxnIncrement, TxnPut } from "@raftkv/protocol/model";
+import type {
+  NestedTxn,
+  RouteChange,
+  StreamChange,
+  TxnAppend,
+  TxnDelete,
+  TxnIncrement,
+  TxnPut,
+} from "@raftkv/protocol/model";
 import type { Alarm } from "../state/alarms.js";
 import type { Settings } from "../state/settings.js";
 
@@ -32,7 +40,12 @@ export type Command =
   /** The same of a part of the keys: that which begins at `start`. */
   | { readonly kind: "hashPart"; readonly start: Uint8Array }
   /** `nowMs` is the leader's wall clock, since log time is no clock. */
-  | { readonly kind: "streamChange"; readonly name: Uint8Array; readonly change: StreamChange; readonly nowMs: number }
+  | {
+      readonly kind: "streamChange";
+      readonly name: Uint8Array;
+      readonly change: StreamChange;
+      readonly nowMs: number;
+    }
   | StreamUpkeep
   /** Of the leader: it has found these keys to be due. Those that still are get deleted. */
   | { readonly kind: "expire"; readonly keys: readonly Uint8Array[] }

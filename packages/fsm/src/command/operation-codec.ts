@@ -37,7 +37,14 @@ const KEYS_ONLY = 2;
 const COUNT_ONLY = 4;
 const HAS_GET_EXTRA = 8;
 
-const OPS = ["put", "delete", "get", "txn", "increment", "append"] as const satisfies readonly TxnOp["kind"][];
+const OPS = [
+  "put",
+  "delete",
+  "get",
+  "txn",
+  "increment",
+  "append",
+] as const satisfies readonly TxnOp["kind"][];
 const TARGETS = [
   "value",
   "version",
@@ -57,7 +64,9 @@ export function writePut(writer: ByteWriter, put: TxnPut): void {
   writer.blob(put.value);
   if (extra === undefined) return;
   writer.varint(extra.ttlMs);
-  writer.byte((extra.keepValue ? KEEP_VALUE : 0) | (extra.keepLease ? KEEP_LEASE : 0) | (extra.anyKey ? ANY_KEY : 0));
+  writer.byte(
+    (extra.keepValue ? KEEP_VALUE : 0) | (extra.keepLease ? KEEP_LEASE : 0) | (extra.anyKey ? ANY_KEY : 0),
+  );
 }
 
 /** `flags` is given by a caller that has read them already. */
@@ -73,7 +82,12 @@ export function readPut(reader: ByteReader, flags = reader.byte()): TxnPut {
 function readPutExtra(reader: ByteReader): PutExtra {
   const ttlMs = reader.varint();
   const flags = reader.byte();
-  return { ttlMs, keepValue: (flags & KEEP_VALUE) !== 0, keepLease: (flags & KEEP_LEASE) !== 0, anyKey: (flags & ANY_KEY) !== 0 };
+  return {
+    ttlMs,
+    keepValue: (flags & KEEP_VALUE) !== 0,
+    keepLease: (flags & KEEP_LEASE) !== 0,
+    anyKey: (flags & ANY_KEY) !== 0,
+  };
 }
 
 export function writeIncrement(writer: ByteWriter, { key, by, ttlMs }: TxnIncrement): void {
@@ -169,7 +183,7 @@ function writeGet(writer: ByteWriter, get: TxnGet): void {
     (get.order === "descending" ? DESCENDING : 0) |
       (get.keysOnly ? KEYS_ONLY : 0) |
       (get.countOnly ? COUNT_ONLY : 0) |
-(get.extra === undefined ? 0 : HAS_GET_EXTRA),
+      (get.extra === undefined ? 0 : HAS_GET_EXTRA),
   );
   writeRange(writer, get.range);
   writer.varint(get.limit);

@@ -31,7 +31,14 @@ const KINDS = [
   "revisionRaise",
   "alarm",
 ] as const satisfies readonly CommandResult["kind"][];
-const OPS = ["put", "delete", "get", "txn", "increment", "append"] as const satisfies readonly OpResult["kind"][];
+const OPS = [
+  "put",
+  "delete",
+  "get",
+  "txn",
+  "increment",
+  "append",
+] as const satisfies readonly OpResult["kind"][];
 const CODES = [
   "LEASE_NOT_FOUND",
   "SESSION_EXPIRED",
@@ -216,7 +223,12 @@ export function readResult(reader: ByteReader): CommandResult {
     case "streamChange": {
       const revision = reader.varint();
       const flags = reader.byte();
-      return { kind, revision, existed: (flags & 1) !== 0, stream: (flags & 2) === 0 ? null : readStreamInfo(reader) };
+      return {
+        kind,
+        revision,
+        existed: (flags & 1) !== 0,
+        stream: (flags & 2) === 0 ? null : readStreamInfo(reader),
+      };
     }
     case "upkeep":
       return { kind, deleted: reader.varint() };

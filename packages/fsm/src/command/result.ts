@@ -41,7 +41,12 @@ export type CommandResult =
   | { readonly kind: "increment"; readonly revision: number; readonly value: number }
   | ({ readonly kind: "append"; readonly revision: number } & Appended)
   /** `stream` is as the change has left it; null after a deletion. */
-  | { readonly kind: "streamChange"; readonly revision: number; readonly existed: boolean; readonly stream: StreamInfo | null }
+  | {
+      readonly kind: "streamChange";
+      readonly revision: number;
+      readonly existed: boolean;
+      readonly stream: StreamInfo | null;
+    }
   /** Of `streamUpkeep` and `expire`: so many keys were deleted. */
   | { readonly kind: "upkeep"; readonly deleted: number }
   | { readonly kind: "revisionRaise"; readonly revision: number }

@@ -14,11 +14,21 @@ const HAS_REQUIRE_FENCE = 1 << LIMITS.length;
 const INFO_NUMBERS = ["id", "first", "next", "bytes", "firstTimestampMs", "lastTimestampMs"] as const;
 
 export const NO_FENCE = new Uint8Array();
-export const NO_STREAM_SETTINGS: StreamSettings = { keepMs: 0, keepBytes: 0, keepRecords: 0, deleteEmptyMs: 0, requireFence: false };
+export const NO_STREAM_SETTINGS: StreamSettings = {
+  keepMs: 0,
+  keepBytes: 0,
+  keepRecords: 0,
+  deleteEmptyMs: 0,
+  requireFence: false,
+};
 
 export function writeAppend(writer: ByteWriter, append: TxnAppend): void {
   const { matchSeq, fence, timestampMs } = append;
-  writer.byte((matchSeq === null ? 0 : HAS_MATCH) | (fence.length === 0 ? 0 : HAS_FENCE) | (timestampMs === null ? 0 : HAS_TIMESTAMP));
+  writer.byte(
+    (matchSeq === null ? 0 : HAS_MATCH) |
+      (fence.length === 0 ? 0 : HAS_FENCE) |
+      (timestampMs === null ? 0 : HAS_TIMESTAMP),
+  );
   if (matchSeq !== null) writer.varint(matchSeq);
   if (fence.length > 0) writer.blob(fence);
   if (timestampMs !== null) writer.uint48(timestampMs);

@@ -33,9 +33,13 @@ export class ExpiringKeys {
     return earliestMs;
   }
 
-  /** The first keys that fall due in [fromMs, toMs), by time and then by key, while entries go on being applied. */
-  async between(fromMs: number, toMs: number, maxKeys: number): Promise<{ readonly keys: DueKey[]; readonly more: boolean }> {
-    const span = { from: dueMark(fromMs), to: dueMark(toMs) };
+  /** The keys from `from` on that fall due before `toMs`, by time and then by key, while entries go on being applied. */
+  async between(
+    from: DueKey,
+    toMs: number,
+    maxKeys: number,
+  ): Promise<{ readonly keys: DueKey[]; readonly more: boolean }> {
+    const span = { from: dueMark(from.dueMs), fromKey: from.key, to: dueMark(toMs) };
     const { marks, more } = await this.#store.leaseMarks(span, { maxKeys });
     return { keys: marks.map(({ key, lease }) => ({ key, dueMs: lease - DUE_MARKS_FROM })), more };
   }

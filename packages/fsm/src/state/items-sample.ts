@@ -29,7 +29,8 @@ export class ItemsSample<One extends Item> {
   changing(item: One): void {
     const next = this.#items[this.#at];
     const last = this.#items.at(-1);
-    if (next === undefined || last === undefined || item.place < next.place || item.place > last.place) return;
+    if (next === undefined || last === undefined || item.place < next.place || item.place > last.place)
+      return;
     if (!this.#early.has(item.place)) this.#early.set(item.place, this.#written(item));
   }
 

@@ -99,7 +99,9 @@ export class Leases {
 
   /** In ascending order. */
   list(logTimeMs: number): LeaseStatus[] {
-    return Array.from(this.#byId.values(), (lease) => statusOf(lease, logTimeMs)).sort((a, b) => a.lease - b.lease);
+    return Array.from(this.#byId.values(), (lease) => statusOf(lease, logTimeMs)).sort(
+      (a, b) => a.lease - b.lease,
+    );
   }
 
   /** As they are at the call: how many, then of each, in the order of granting: id, time to live, when it falls due, how many keys. */

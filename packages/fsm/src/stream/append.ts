@@ -16,7 +16,12 @@ import type { Streams } from "./streams.js";
 let scratch = new Uint8Array(64 * 1024);
 
 /** An append by itself, to a stream that exists: the commonest entry after a put. */
-export function evaluateAppend(append: TxnAppend, stream: Stream, batch: MutationBatch, streams: Streams): CommandResult {
+export function evaluateAppend(
+  append: TxnAppend,
+  stream: Stream,
+  batch: MutationBatch,
+  streams: Streams,
+): CommandResult {
   const refusal = appendRefusal(append, stream, stream.tail.seq);
   if (refusal !== null) return refusal;
   const { name, records } = append;
@@ -25,7 +30,14 @@ export function evaluateAppend(append: TxnAppend, stream: Stream, batch: Mutatio
   if (bytes > scratch.length) scratch = new Uint8Array(2 * bytes);
   const keyTo = writeChunkKey(scratch, name, head.seq);
   writeChunk(scratch, keyTo, head, records);
-  const put = { keySource: scratch, keyFrom: 0, keyTo, valueSource: scratch, valueFrom: keyTo, valueTo: bytes };
+  const put = {
+    keySource: scratch,
+    keyFrom: 0,
+    keyTo,
+    valueSource: scratch,
+    valueFrom: keyTo,
+    valueTo: bytes,
+  };
   const revision = batch.putPlaced(put, 0);
   advance(stream, head.timestampMs, placeBehind(head, records), streams);
   return { kind: "append", revision, first: head.seq, next: stream.tail.seq, timestampMs: head.timestampMs };
@@ -56,7 +68,10 @@ export class StagedAppends {
   }
 
   /** Returns the put of the chunk, and what the client is told. `occupied`: see `isOccupied`. */
-  stage(append: TxnAppend, occupied: boolean): { readonly put: TxnPut; readonly appended: Appended } | Refused {
+  stage(
+    append: TxnAppend,
+    occupied: boolean,
+  ): { readonly put: TxnPut; readonly appended: Appended } | Refused {
     const { name, records } = append;
     const stream = this.#state.streams.find(name);
     const before = this.#staged.get(nameOf(name));
@@ -88,7 +103,11 @@ export class StagedAppends {
   }
 }
 
-function appendRefusal({ name, fence, matchSeq }: TxnAppend, stream: Stream | null, next: number): Refused | null {
+function appendRefusal(
+  { name, fence, matchSeq }: TxnAppend,
+  stream: Stream | null,
+  next: number,
+): Refused | null {
   if (stream?.isDeleting === true) return refusedFor("STREAM_DELETING", name);
   if (stream !== null && isFencedOff(fence, stream))
     return refusedFor("APPEND_CONDITION", name, { next, fenced: 1 }, stream.fence);
@@ -107,7 +126,10 @@ function headAt({ seq, offset, ordinal, timestampMs }: ChunkPlace, append: TxnAp
   return { seq, offset, ordinal, timestampMs: Math.max(timestampMs, append.timestampMs ?? 0), count };
 }
 
-function placeBehind({ seq, offset, ordinal, timestampMs, count }: ChunkHead, records: Uint8Array): ChunkPlace {
+function placeBehind(
+  { seq, offset, ordinal, timestampMs, count }: ChunkHead,
+  records: Uint8Array,
+): ChunkPlace {
   return { seq: seq + count, offset: offset + records.length, ordinal: ordinal + 1, timestampMs };
 }
 

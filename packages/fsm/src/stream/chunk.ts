@@ -82,7 +82,13 @@ export function headOf({ key, value }: KeyValue): ChunkHead {
   reader.open(value, 1);
   let count = 0;
   for (let shift = 0; shift < 32; shift += 8) count |= reader.byte() << shift;
-  return { seq: seqOf(key), count, timestampMs: reader.uint48(), offset: reader.uint48(), ordinal: reader.uint48() };
+  return {
+    seq: seqOf(key),
+    count,
+    timestampMs: reader.uint48(),
+    offset: reader.uint48(),
+    ordinal: reader.uint48(),
+  };
 }
 
 /** It jumps from length to length. The leader has checked them before it proposed the append. */

@@ -22,13 +22,20 @@ export function streamsKey(key: Uint8Array, state: MachineState): Refused | null
 }
 
 /** Refuses to create a key that looks like a chunk. One that an older version stored stays an ordinary key. */
-export function chunkShaped(key: Uint8Array, keys: Pick<MutationBatch, "peek">, state: MachineState): Refused | null {
+export function chunkShaped(
+  key: Uint8Array,
+  keys: Pick<MutationBatch, "peek">,
+  state: MachineState,
+): Refused | null {
   if (!hasChunkShape(key) || state.settings.logFormat < STREAMS_FORMAT) return null;
   return keys.peek(key) === null ? refused("RESERVED_KEY") : null;
 }
 
 /** Looks at one key with each step, and not at all while there is no stream. */
-export function* streamsKeyAmong(keys: Iterable<Uint8Array>, state: MachineState): Generator<void, Refused | null, void> {
+export function* streamsKeyAmong(
+  keys: Iterable<Uint8Array>,
+  state: MachineState,
+): Generator<void, Refused | null, void> {
   if (state.streams.size === 0) return null;
   for (const key of keys) {
     const refusal = streamsKey(key, state);
@@ -45,7 +52,12 @@ export async function isOccupied(name: Uint8Array, store: Store): Promise<boolea
 }
 
 /** Why a stream cannot be created, if the same entry creates `others` before it. */
-export function creationRefusal(name: Uint8Array, occupied: boolean, others: number, state: MachineState): Refused | null {
+export function creationRefusal(
+  name: Uint8Array,
+  occupied: boolean,
+  others: number,
+  state: MachineState,
+): Refused | null {
   if (occupied) return refusedFor("RESERVED_KEY", name, { occupied: 1 });
   const { streamsMax = DEFAULT_STREAMS_MAX } = state.settings;
   return state.streams.size + others >= streamsMax ? refused("TOO_LARGE", { streamsMax }) : null;

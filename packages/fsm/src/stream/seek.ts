@@ -14,7 +14,11 @@ export interface ChunkSpan {
 }
 
 /** The chunk that holds `seq`: the head for a lower number, the tail for one that no record has yet. */
-export async function chunkHolding(source: ChunkSource, { name, head, tail }: ChunkSpan, seq: number): Promise<ChunkPlace> {
+export async function chunkHolding(
+  source: ChunkSource,
+  { name, head, tail }: ChunkSpan,
+  seq: number,
+): Promise<ChunkPlace> {
   if (seq >= tail.seq) return tail;
   return seq <= head.seq ? head : lookBack(source, name, head.seq, seq);
 }
@@ -36,11 +40,20 @@ export async function firstChunkWhere(
 }
 
 /** A chunk begins at `from`, which is not above `seq`. */
-async function lookBack(source: ChunkSource, name: Uint8Array, from: number, seq: number): Promise<ChunkHead> {
+async function lookBack(
+  source: ChunkSource,
+  name: Uint8Array,
+  from: number,
+  seq: number,
+): Promise<ChunkHead> {
   const end = chunkKey(name, seq);
   const exact = source.get(end);
   if (exact !== null) return headOf(exact);
-  const { entries } = await source.range({ range: { start: chunkKey(name, from), end }, order: "descending", limit: 1 });
+  const { entries } = await source.range({
+    range: { start: chunkKey(name, from), end },
+    order: "descending",
+    limit: 1,
+  });
   const [before] = entries;
   invariant(before !== undefined, "the chunks of a stream have no gaps (F7)");
   return headOf(before);

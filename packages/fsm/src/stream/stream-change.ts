@@ -29,7 +29,11 @@ export interface StreamPlan {
   readonly conclude: (revision: number) => CommandResult;
 }
 
-export async function planStreamCommand(command: StreamCommand, store: Store, state: MachineState): Promise<StreamPlan> {
+export async function planStreamCommand(
+  command: StreamCommand,
+  store: Store,
+  state: MachineState,
+): Promise<StreamPlan> {
   const stream = state.streams.find(command.name);
   if (command.kind === "streamUpkeep") return planUpkeep(command, stream, store, state.streams);
   const { name, change, nowMs } = command;
@@ -38,7 +42,10 @@ export async function planStreamCommand(command: StreamCommand, store: Store, st
   if (change.kind === "create" || change.kind === "fence") {
     const refusal = await settingRefusal(name, change, stream, store, state);
     if (refusal !== null) return refusing(refusal);
-    return { keys: [], conclude: (revision) => changed(revision, stream !== null, set(command, change, state.streams)) };
+    return {
+      keys: [],
+      conclude: (revision) => changed(revision, stream !== null, set(command, change, state.streams)),
+    };
   }
   if (stream === null || stream.isDeleting) {
     if (change.kind === "trim") return refusing(refusedFor("STREAM_NOT_FOUND", name));
@@ -54,7 +61,12 @@ export async function planStreamCommand(command: StreamCommand, store: Store, st
   return { keys: trim.keys, conclude };
 }
 
-async function planUpkeep({ version, seq, nowMs }: StreamUpkeep, stream: Stream | null, store: Store, streams: Streams): Promise<StreamPlan> {
+async function planUpkeep(
+  { version, seq, nowMs }: StreamUpkeep,
+  stream: Stream | null,
+  store: Store,
+  streams: Streams,
+): Promise<StreamPlan> {
   if (stream === null) return { keys: [], conclude: () => ({ kind: "upkeep", deleted: 0 }) };
   const wish = { seq: version === stream.version ? seq : 0, nowMs, deletes: stream.isAbandoned(nowMs) };
   const { keys, carryOut } = await planTrim(stream, wish, TRIM_CHUNKS_MAX, store);
@@ -67,7 +79,13 @@ async function planUpkeep({ version, seq, nowMs }: StreamUpkeep, stream: Stream 
 
 type Setting = Extract<StreamChange, { readonly kind: "create" | "fence" }>;
 
-async function settingRefusal(name: Uint8Array, change: Setting, stream: Stream | null, store: Store, state: MachineState): Promise<Refused | null> {
+async function settingRefusal(
+  name: Uint8Array,
+  change: Setting,
+  stream: Stream | null,
+  store: Store,
+  state: MachineState,
+): Promise<Refused | null> {
   if (stream === null) return creationRefusal(name, await isOccupied(name, store), 0, state);
   if (stream.isDeleting) return refusedFor("STREAM_DELETING", name);
   return change.kind === "create" && change.ifExists === "refuse" ? refusedFor("STREAM_EXISTS", name) : null;
@@ -121,7 +139,12 @@ async function planTrim(
   return { keys, carryOut };
 }
 
-async function chunksBelow(stream: Stream, head: ChunkPlace, limit: number, store: Store): Promise<Uint8Array[]> {
+async function chunksBelow(
+  stream: Stream,
+  head: ChunkPlace,
+  limit: number,
+  store: Store,
+): Promise<Uint8Array[]> {
   if (head.ordinal === stream.swept) return [];
   const range = { start: chunkKey(stream.name, stream.sweptSeq), end: chunkKey(stream.name, head.seq) };
   const { entries } = await store.rangeForEntry({ range, limit, keysOnly: true });

@@ -67,6 +67,13 @@ export class StreamReads {
     return names;
   }
 
+  /** The command that deletes more of a stream's trimmed chunks; null if none waits. */
+  sweep(name: Uint8Array, nowMs: number): StreamUpkeep | null {
+    const stream = this.#streams.find(name);
+    if (stream === null || stream.chunksWaiting === 0) return null;
+    return { kind: "streamUpkeep", name, version: stream.version, seq: 0, nowMs };
+  }
+
   /** Works out how far the settings trim a stream, so that no replica searches while it applies. Null: nothing is to be done. */
   async upkeep(name: Uint8Array, nowMs: number): Promise<StreamUpkeep | null> {
     const stream = this.#streams.find(name);
@@ -81,14 +88,18 @@ export class StreamReads {
       const kept = await firstChunkWhere(
         source,
         span,
-        ({ timestampMs, offset, ordinal }) => timestampMs >= oldestMs && (offset >= offsetMin || ordinal === tail.ordinal - 1),
+        ({ timestampMs, offset, ordinal }) =>
+          timestampMs >= oldestMs && (offset >= offsetMin || ordinal === tail.ordinal - 1),
       );
       return Math.max(kept.seq, keepRecords === 0 ? 0 : tail.seq - keepRecords);
     });
     return { kind: "streamUpkeep", name, version, seq, nowMs };
   }
 
-  async #reading<Result>({ name, head, tail }: Stream, read: (source: ChunkSource, span: ChunkSpan) => Promise<Result>): Promise<Result> {
+  async #reading<Result>(
+    { name, head, tail }: Stream,
+    read: (source: ChunkSource, span: ChunkSpan) => Promise<Result>,
+  ): Promise<Result> {
     const held = this.#store.hold(this.#store.revision);
     try {
       return await read(held, { name, head, tail });

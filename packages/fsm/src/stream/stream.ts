@@ -2,7 +2,12 @@ import type { StreamInfo, StreamSettings } from "@raftkv/protocol/model";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import type { ChunkPlace } from "./chunk.js";
-import { NO_FENCE, NO_STREAM_SETTINGS, readStreamSettings, writeStreamSettings } from "../command/stream-codec.js";
+import {
+  NO_FENCE,
+  NO_STREAM_SETTINGS,
+  readStreamSettings,
+  writeStreamSettings,
+} from "../command/stream-codec.js";
 
 /** What a stream knows of itself. It changes in the same turn as its chunks (F7), and only after `Streams.changing`. */
 export class Stream {
@@ -110,5 +115,10 @@ function writePlace(writer: ByteWriter, { seq, offset, ordinal, timestampMs }: C
 }
 
 function readPlace(reader: ByteReader): ChunkPlace {
-  return { seq: reader.varint(), offset: reader.varint(), ordinal: reader.varint(), timestampMs: reader.varint() };
+  return {
+    seq: reader.varint(),
+    offset: reader.varint(),
+    ordinal: reader.varint(),
+    timestampMs: reader.varint(),
+  };
 }

@@ -1,18 +1,24 @@
 import { NO_SESSION } from "@raftkv/fsm";
 import type { Command, Envelope } from "@raftkv/fsm";
-import { Op } from "@raftkv/protocol";
+import { Op, leaseOfId } from "@raftkv/protocol";
 import type {
+  AppendRequest,
   CatalogChangeRequest,
   CompactRequest,
   DeleteRequest,
+  IncrementRequest,
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
   LeaseRevokeRequest,
   PutRequest,
+  RevisionRaiseRequest,
   SessionCloseRequest,
   SessionKeepAliveRequest,
   SessionOpenRequest,
   SessionPlace,
+  StreamChangeRequest,
+  TxnAppend,
+  TxnOp,
   TxnRequest,
 } from "@raftkv/protocol";
 
@@ -21,6 +27,10 @@ export type WriteRequest =
   | PutRequest
   | DeleteRequest
   | TxnRequest
+  | IncrementRequest
+  | AppendRequest
+  | StreamChangeRequest
+  | RevisionRaiseRequest
   | LeaseGrantRequest
   | LeaseRevokeRequest
   | LeaseKeepAliveRequest
@@ -34,15 +44,32 @@ export type WriteRequest =
 export function commandOf(request: WriteRequest): Command {
   switch (request.op) {
     case Op.put: {
-      const { key, value, lease, wantPrevious } = request;
-      return { kind: "put", key, value, lease, wantPrevious };
+      const { key, value, lease, wantPrevious, extra } = request;
+      if (extra === undefined) return { kind: "put", key, value, lease, wantPrevious };
+      return { kind: "put", key, value, lease, wantPrevious, extra };
     }
+    case Op.increment:
+      return request.increment;
+    case Op.append:
+      return stampedAppend(request.append);
+    case Op.streamChange:
+      return { kind: "streamChange", name: request.name, change: request.change, nowMs: Date.now() };
+    case Op.revisionRaise:
+      return { kind: "revisionRaise", revision: request.revision, compact: request.compact };
     case Op.delete:
       return { kind: "delete", range: request.range, wantPrevious: request.wantPrevious };
     case Op.txn:
-      return { kind: "txn", compares: request.compares, then: request.then, else: request.else };
-    case Op.leaseGrant:
-      return { kind: "leaseGrant", ttlMs: request.ttlMs };
+      return {
+        kind: "txn",
+        compares: request.compares,
+        then: stamped(request.then),
+        else: stamped(request.else),
+      };
+    case Op.leaseGrant: {
+      const { id, ttlMs } = request;
+      if (id === undefined) return { kind: "leaseGrant", ttlMs };
+      return { kind: "leaseGrant", ttlMs, chosen: { lease: leaseOfId(id), id } };
+    }
     case Op.leaseRevoke:
       return { kind: "leaseRevoke", lease: request.lease };
     case Op.leaseKeepAlive:
@@ -60,6 +87,27 @@ export function commandOf(request: WriteRequest): Command {
   }
 }
 
+/** The leader's wall clock travels in the command, so that all replicas give the same timestamp (F1). */
+function stampedAppend({ name, records, matchSeq, fence, timestampMs }: TxnAppend): TxnAppend {
+  const nowMs = Date.now();
+  return {
+    kind: "append",
+    name,
+    records,
+    matchSeq,
+    fence,
+    timestampMs: Math.min(timestampMs ?? nowMs, nowMs),
+  };
+}
+
+function stamped(ops: readonly TxnOp[]): readonly TxnOp[] {
+  if (ops.every(({ kind }) => kind !== "append" && kind !== "txn")) return ops;
+  return ops.map((op) => {
+    if (op.kind === "append") return stampedAppend(op);
+    return op.kind === "txn" ? { ...op, then: stamped(op.then), else: stamped(op.else) } : op;
+  });
+}
+
 /**
  * Where a write stands in its session (F3). What may be done twice without harm has no number there, so nothing of it is
  * kept; keep-alives of leases and the opening of a session take no notice of the frame's session at all.
@@ -75,6 +123,7 @@ export function envelopeOf(request: WriteRequest, place: SessionPlace | null): E
     case Op.sessionKeepAlive:
       return { session, number: 0, answeredBelow, predecessor: 0 };
     case Op.txn:
+    case Op.append:
       return { session, number: request.requestId, answeredBelow, predecessor: request.predecessor };
     default:
       return { session, number: request.requestId, answeredBelow, predecessor: 0 };
@@ -86,7 +135,7 @@ export function needOfSession(request: WriteRequest): string | null {
   if (request.op === Op.sessionClose || request.op === Op.sessionKeepAlive) {
     return "the frame names no session, and this is about one";
   }
-  return request.op === Op.txn && request.predecessor !== 0
+  return (request.op === Op.txn || request.op === Op.append) && request.predecessor !== 0
     ? "a predecessor is a write of the same session, and the frame names none"
     : null;
 }

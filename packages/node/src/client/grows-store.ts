@@ -8,12 +8,20 @@ import type { Command, Op } from "@raftkv/fsm";
 export function growsStore(command: Command): boolean {
   switch (command.kind) {
     case "put":
+    case "increment":
+    case "append":
     case "leaseGrant":
     case "catalogChange":
     case "settingsChange":
       return true;
     case "txn":
       return [...command.then, ...command.else].some(puts);
+    case "streamChange":
+      return command.change.kind === "create" || command.change.kind === "fence";
+    case "streamUpkeep":
+    case "expire":
+    case "revisionRaise":
+    case "alarm":
     case "delete":
     case "leaseRevoke":
     case "leaseKeepAlive":
@@ -30,5 +38,5 @@ export function growsStore(command: Command): boolean {
 
 function puts(op: Op): boolean {
   if (op.kind === "txn") return [...op.then, ...op.else].some(puts);
-  return op.kind === "put";
+  return op.kind !== "get" && op.kind !== "delete";
 }

@@ -1,17 +1,21 @@
 import type { CommandResult, Refused } from "@raftkv/fsm";
 import {
   ERRORS,
+  appendReply,
   catalogChangeReply,
   compactReply,
   deleteReply,
   errorReply,
+  incrementReply,
   leaseGrantReply,
   leaseKeepAliveReply,
   leaseRevokeReply,
   putReply,
+  revisionRaiseReply,
   sessionCloseReply,
   sessionKeepAliveReply,
   sessionOpenReply,
+  streamChangeReply,
   txnReply,
 } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
@@ -33,6 +37,14 @@ export function resultReply(requestId: number, result: CommandResult): WireReply
       return deleteReply(requestId, result.revision, result.deleted, result.previous);
     case "txn":
       return txnReply(requestId, result.revision, result);
+    case "increment":
+      return incrementReply(requestId, result.revision, result.value);
+    case "append":
+      return appendReply(requestId, result.revision, result);
+    case "streamChange":
+      return streamChangeReply(requestId, result.revision, result);
+    case "revisionRaise":
+      return revisionRaiseReply(requestId, result.revision);
     case "leaseGrant":
       return leaseGrantReply(requestId, result.lease, result.ttlMs);
     case "leaseRevoke":
@@ -62,6 +74,8 @@ export function resultReply(requestId: number, result: CommandResult): WireReply
       return refusalReply(requestId, refusalOf(result));
     case "clock":
     case "settingsChange":
+    case "upkeep":
+    case "alarm":
     case "hashCheck":
       throw new InvariantViolation(`no client asks for a ${result.kind}`);
   }
@@ -73,8 +87,30 @@ export function refusalReply(requestId: number, refusal: RequestRefusal): WireRe
 }
 
 /** What the state machine refused, in the words of the protocol. */
-function refusalOf({ code, facts }: Refused): RequestRefusal {
+function refusalOf(refused: Refused): RequestRefusal {
+  const { code, facts } = refused;
   switch (code) {
+    case "APPEND_CONDITION":
+      return conditionRefusal(refused);
+    case "STREAM_NOT_FOUND":
+      return { code, message: `there is no stream ${streamName(refused)}` };
+    case "STREAM_EXISTS":
+      return { code, message: `the stream ${streamName(refused)} exists already` };
+    case "STREAM_DELETING":
+      return {
+        code,
+        message: `the stream ${streamName(refused)} is being deleted: try again once its chunks are gone`,
+      };
+    case "RESERVED_KEY":
+      return { code, message: whyReserved(refused) };
+    case "NOT_A_NUMBER":
+      return { code, message: "the key's value is not the decimal text of a safe integer" };
+    case "COUNTER_OVERFLOW":
+      return { code, message: "the sum would be beyond 2^53 - 1, or its negative" };
+    case "LEASE_EXISTS":
+      return { code, message: "a lease with that id exists already" };
+    case "KEY_NOT_FOUND":
+      return { code, message: "the key is not there, so it has no value or lease to keep" };
     case "LEASE_NOT_FOUND":
       return leaseNotFound(facts["lease"] ?? 0);
     case "SESSION_EXPIRED":
@@ -110,6 +146,29 @@ function refusalOf({ code, facts }: Refused): RequestRefusal {
       return { code, message: `a key belongs to group ${group}`, version: catalogVersion };
     }
   }
+}
+
+function conditionRefusal(refused: Refused): RequestRefusal {
+  const { next = 0, matchSeq } = refused.facts;
+  const fence = Buffer.from(refused.stream?.fence ?? []).toString() || null;
+  const message =
+    matchSeq === undefined
+      ? `the stream ${streamName(refused)} has the fence ${JSON.stringify(fence)}, which the append does not carry`
+      : `the next number of the stream ${streamName(refused)} is ${next}, not ${matchSeq}`;
+  return { code: "APPEND_CONDITION", message, nextSeq: next, fence };
+}
+
+function whyReserved(refused: Refused): string {
+  if (refused.stream === undefined)
+    return "a key of a name, a zero byte and 16 digits is reserved for the chunks of streams";
+  const name = streamName(refused);
+  return "occupied" in refused.facts
+    ? `the stream ${name} cannot be created: there are keys that begin with its name and a zero byte`
+    : `it touches keys of the stream ${name}: append to the stream, trim it or delete it instead`;
+}
+
+function streamName({ stream }: Refused): string {
+  return JSON.stringify(Buffer.from(stream?.name ?? []).toString());
 }
 
 export function leaseNotFound(lease: number): RequestRefusal {

@@ -1,7 +1,16 @@
-import { LOG_FORMAT, LogClock, NO_SESSION, encodedSize, formatOf } from "@raftkv/fsm";
+import {
+  DEFAULT_STREAMS_MAX,
+  LOG_FORMAT,
+  LogClock,
+  NO_SESSION,
+  STREAMS_FORMAT,
+  encodedSize,
+  formatOf,
+} from "@raftkv/fsm";
 import type { Command, CommandResult, Settings, StateMachine } from "@raftkv/fsm";
 import { logIndex, term } from "raft-ts";
 import type { LogIndex, Term } from "raft-ts";
+import { Upkeep } from "./upkeep/upkeep.js";
 import { entryBytes } from "./writes/entry-bodies.js";
 import type { LogProposal } from "./writes/log-proposal.js";
 
@@ -49,7 +58,7 @@ export interface LeaderDutiesOptions {
 /**
  * What a leader does of its own: it tells the time in its entries (F5), proposes a clock entry when a lease or a session
  * falls due, puts its settings into the log when others are there, raises the log's format once every member understands
- * the next one, and has history compacted that is older than it is to be kept.
+ * the next one, has history compacted that is older than it is to be kept, and sees to keys that expire and to streams.
  */
 export class LeaderDuties {
   readonly #options: LeaderDutiesOptions;
@@ -63,6 +72,7 @@ export class LeaderDuties {
   #proposed: LogProposal | null = null;
   /** It is one that raises the log's format. */
   #raises = false;
+  #upkeep: Upkeep | null = null;
 
   constructor(options: LeaderDutiesOptions) {
     this.#options = options;
@@ -97,6 +107,7 @@ export class LeaderDuties {
     this.#clock.deposed();
     this.#opening = null;
     this.#elected = false;
+    this.#upkeep = null;
     this.#proposed = null;
     this.#raises = false;
   }
@@ -115,7 +126,7 @@ export class LeaderDuties {
   next(): LogProposal | null {
     if (!this.#elected || this.#proposed !== null) return null;
     const machine = this.#options.machine();
-    const command = machine === null ? null : this.#dueCommand(machine);
+    const command = machine === null ? null : (this.#dueCommand(machine) ?? this.#dueUpkeep(machine));
     if (command === null) return null;
     const proposal: LogProposal = new OwnProposal(command, () => {
       if (this.#proposed !== proposal) return;
@@ -127,9 +138,16 @@ export class LeaderDuties {
     return proposal;
   }
 
+  #dueUpkeep(machine: StateMachine): Command | null {
+    if (machine.settings.logFormat < STREAMS_FORMAT) return null;
+    if (this.#upkeep?.machine !== machine) this.#upkeep = new Upkeep(machine);
+    return this.#upkeep.next(this.stampMs());
+  }
+
   #dueCommand(machine: StateMachine): Command | null {
-    const { compactionDue, formatOfAll, hashCheckDue, nowMs, settings } = this.#options;
+    const { compactionDue, formatOfAll, hashCheckDue, nowMs } = this.#options;
     if (machine.settings !== this.#settled) {
+      const settings = settingsOf(this.#options.settings, machine.settings);
       if (!isSame(machine.settings, settings)) return { kind: "settingsChange", settings };
       this.#settled = machine.settings;
     }
@@ -149,11 +167,17 @@ export class LeaderDuties {
   }
 }
 
+/** `streamsMax` goes into the log only where it differs from what holds, and not before its format is in force (F10). */
+function settingsOf({ streamsMax, ...older }: Partial<Settings>, inForce: Settings): Partial<Settings> {
+  if (streamsMax === undefined || inForce.logFormat < STREAMS_FORMAT) return older;
+  return streamsMax === (inForce.streamsMax ?? DEFAULT_STREAMS_MAX) ? older : { ...older, streamsMax };
+}
+
 function isSame(a: Settings, b: Partial<Settings>): boolean {
   return (Object.keys(b) as (keyof Settings)[]).every((name) => a[name] === b[name]);
 }
 
 /** Of an entry that a leader proposed of its own. */
 export function isOwn({ kind }: CommandResult): boolean {
-  return kind === "clock" || kind === "settingsChange" || kind === "hashCheck";
+  return kind === "clock" || kind === "settingsChange" || kind === "hashCheck" || kind === "upkeep";
 }

@@ -17,6 +17,11 @@ export function clientLimits(options: NodeOptions): Limits {
     operationsInTxn: options.maxTxnOperations,
     watchesPerConnection: options.maxConnectionWatches,
     rangeEntries: options.maxRangeEntries,
+    append: {
+      records: options.maxAppendRecords,
+      bytes: Math.min(options.maxAppendBytes, clientFrameBytes(options) >> 1),
+      headers: options.maxRecordHeaders,
+    },
   };
 }
 
@@ -47,6 +52,7 @@ export function replicatedSettings(options: NodeOptions): Omit<Settings, "logFor
     leasesMax: options.maxLeases,
     leaseKeysMax: options.maxLeaseKeys,
     leaseExpiryKeysMax: options.maxLeaseExpiryKeys,
+    streamsMax: options.maxStreams,
   };
 }
 

@@ -1,4 +1,36 @@
+import { DEFAULT_STREAMS_MAX } from "@raftkv/fsm";
+import { DEFAULT_APPEND_LIMITS } from "@raftkv/protocol";
+import { KIB, MIB } from "./knob.js";
 import type { Knob } from "./knob.js";
 
-/** These settings limit streams and keys that expire. */
-export const STREAM_KNOBS = {} as const satisfies Readonly<Record<string, Knob>>;
+/** These settings limit streams. */
+export const STREAM_KNOBS = {
+  maxStreams: {
+    default: DEFAULT_STREAMS_MAX,
+    min: 1,
+    max: 1_000_000,
+    unit: "count",
+    description: "streams in the cluster, those that are being deleted included",
+  },
+  maxAppendRecords: {
+    default: DEFAULT_APPEND_LIMITS.records,
+    min: 1,
+    max: 10_000_000,
+    unit: "count",
+    description: "records in one append to a stream",
+  },
+  maxAppendBytes: {
+    default: DEFAULT_APPEND_LIMITS.bytes,
+    min: 1 * KIB,
+    max: 128 * MIB,
+    unit: "bytes",
+    description: "records in one append to a stream, with their headers; half a frame at most",
+  },
+  maxRecordHeaders: {
+    default: DEFAULT_APPEND_LIMITS.headers,
+    min: 1,
+    max: 65_536,
+    unit: "count",
+    description: "headers of one record of a stream",
+  },
+} as const satisfies Readonly<Record<string, Knob>>;

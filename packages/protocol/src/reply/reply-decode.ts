@@ -147,7 +147,14 @@ function toReply(fields: readonly unknown[]): Reply {
     case Op.append: {
       tuple(fields, 6, "the reply to an append");
       const { first, next, timestampMs } = appendedFromWire(fields, 3);
-      return { requestId, op: Op.append, revision: count(fields[2], "the revision"), first, next, timestampMs };
+      return {
+        requestId,
+        op: Op.append,
+        revision: count(fields[2], "the revision"),
+        first,
+        next,
+        timestampMs,
+      };
     }
     case REPLY_ERROR:
       return toErrorReply(requestId, fields);
@@ -309,7 +316,9 @@ function toOpResult(item: unknown): TxnOpResult {
       tuple(fields, 3, "the result of a transaction");
       return { kind: "txn", ...toTxnResult(fields, 1) };
     default:
-      throw new ProtocolError(`a result is of operation ${describe(fields[0])}: 1, 3, 4, 5, 24 and 25 are known`);
+      throw new ProtocolError(
+        `a result is of operation ${describe(fields[0])}: 1, 3, 4, 5, 24 and 25 are known`,
+      );
   }
 }
 
@@ -341,7 +350,10 @@ function toRefusal(fields: readonly unknown[], at: number): Refusal {
 
 function toCondition(fact: unknown): Pick<Refusal, "nextSeq" | "fence"> {
   const [nextSeq, fence] = tuple(fact, 2, "what an append has met");
-  return { nextSeq: count(nextSeq, "the next number"), fence: fence === null ? null : text(fence, "the fence") };
+  return {
+    nextSeq: count(nextSeq, "the next number"),
+    fence: fence === null ? null : text(fence, "the fence"),
+  };
 }
 
 function toRoute(item: unknown): Route {

@@ -67,7 +67,11 @@ export function revisionRaiseReply(requestId: number, revision: number): WireRep
   return [requestId, Op.revisionRaise, revision];
 }
 
-export function expiryListReply(requestId: number, keys: readonly ExpiringKey[], next: Uint8Array | null): WireReply {
+export function expiryListReply(
+  requestId: number,
+  keys: readonly ExpiringKey[],
+  next: Uint8Array | null,
+): WireReply {
   return [requestId, Op.expiryList, keys.map(({ key, remainingMs }) => [key, remainingMs]), next];
 }
 

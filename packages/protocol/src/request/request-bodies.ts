@@ -11,12 +11,26 @@ import {
   WATCH_WANTS_PREVIOUS,
   WRITE_WANTS_PREVIOUS,
 } from "../op.js";
-import { RequestFault, wantArray, wantBoolean, wantBytes, wantCount, wantId, wantTuple } from "./request-fault.js";
+import {
+  RequestFault,
+  wantArray,
+  wantBoolean,
+  wantBytes,
+  wantCount,
+  wantId,
+  wantTuple,
+} from "./request-fault.js";
 import type { RouteChange } from "../model.js";
 import type { ClientRequest, PutRequest, WatchRequest } from "./request.js";
 import { wantAppend, wantStreamChange, wantStreamName } from "../stream/stream-requests.js";
 import { wantPutExtra } from "../transaction/extras.js";
-import { TxnReader, selectionFromWire, wantIncrement, wantKey, wantRange } from "../transaction/transaction-decode.js";
+import {
+  TxnReader,
+  selectionFromWire,
+  wantIncrement,
+  wantKey,
+  wantRange,
+} from "../transaction/transaction-decode.js";
 
 /** How many fields a request with an operation has, number, operation and deadline included. By operation. */
 export const FIELDS: readonly (number | undefined)[] = [
@@ -133,7 +147,13 @@ function toRareBody(
 ): ClientRequest {
   switch (op) {
     case Op.streamChange:
-      return { requestId, op, deadlineMs, name: wantStreamName(fields[3]), change: wantStreamChange(fields[4]) };
+      return {
+        requestId,
+        op,
+        deadlineMs,
+        name: wantStreamName(fields[3]),
+        change: wantStreamChange(fields[4]),
+      };
     case Op.streamInfo: {
       const by = wantCount(fields[5], "what is sought by", 1) === 0 ? "seq" : "time";
       const seek = { by, at: wantCount(fields[6], "what is sought") } as const;

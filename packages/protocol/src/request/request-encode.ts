@@ -41,11 +41,22 @@ export function putRequest(
 }
 
 /** @param ttlMs counts only if the increment creates the key; 0: none. */
-export function incrementRequest(id: number, deadlineMs: number, key: Uint8Array, by: number, ttlMs = 0): WireRequest {
+export function incrementRequest(
+  id: number,
+  deadlineMs: number,
+  key: Uint8Array,
+  by: number,
+  ttlMs = 0,
+): WireRequest {
   return [id, Op.increment, deadlineMs, key, by, ttlMs];
 }
 
-export function revisionRaiseRequest(id: number, deadlineMs: number, revision: number, compact: boolean): WireRequest {
+export function revisionRaiseRequest(
+  id: number,
+  deadlineMs: number,
+  revision: number,
+  compact: boolean,
+): WireRequest {
   return [id, Op.revisionRaise, deadlineMs, revision, compact];
 }
 
@@ -112,7 +123,12 @@ export function txnRequest(id: number, deadlineMs: number, txn: Txn, predecessor
   return [id, Op.txn, deadlineMs, predecessor, ...txnToWire(txn)];
 }
 
-export function leaseGrantRequest(id: number, deadlineMs: number, ttlMs: number, leaseId?: bigint): WireRequest {
+export function leaseGrantRequest(
+  id: number,
+  deadlineMs: number,
+  ttlMs: number,
+  leaseId?: bigint,
+): WireRequest {
   if (leaseId === undefined) return [id, Op.leaseGrant, deadlineMs, ttlMs];
   const chosen = Buffer.allocUnsafe(8);
   chosen.writeBigInt64BE(leaseId);

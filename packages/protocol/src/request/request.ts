@@ -1,4 +1,14 @@
-import type { KeyRange, PutExtra, RangeSelection, RouteChange, StreamChange, StreamSeek, Txn, TxnAppend, TxnIncrement } from "../model.js";
+import type {
+  KeyRange,
+  PutExtra,
+  RangeSelection,
+  RouteChange,
+  StreamChange,
+  StreamSeek,
+  Txn,
+  TxnAppend,
+  TxnIncrement,
+} from "../model.js";
 import type { MembersChange } from "../cluster/members.js";
 import type { Op } from "../op.js";
 

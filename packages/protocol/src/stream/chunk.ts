@@ -89,7 +89,8 @@ export function decodeChunk(value: Uint8Array): {
   while (reader.at < value.length) {
     const headerCount = reader.varint();
     const headers: (readonly [Uint8Array, Uint8Array])[] = [];
-    while (headers.length < headerCount && reader.at < value.length) headers.push([reader.blob(), reader.blob()]);
+    while (headers.length < headerCount && reader.at < value.length)
+      headers.push([reader.blob(), reader.blob()]);
     records.push({ body: reader.blob(), headers });
   }
   if (reader.at !== value.length || records.length !== count)
@@ -98,7 +99,9 @@ export function decodeChunk(value: Uint8Array): {
 }
 
 /** Counts encoded records, and the headers of the one that has most; null if the last record is cut short. */
-export function measureRecords(bytes: Uint8Array): { readonly count: number; readonly headers: number } | null {
+export function measureRecords(
+  bytes: Uint8Array,
+): { readonly count: number; readonly headers: number } | null {
   const reader = new RecordReader(bytes, 0);
   let count = 0;
   let headers = 0;

@@ -65,7 +65,8 @@ export function txnOperations([compares, then, otherwise]: readonly unknown[]): 
 
 /** Whether an operation as it travels, or one within it, is unknown to version 2 of the protocol. */
 export function isOfVersion3(op: readonly unknown[]): boolean {
-  if (op[0] === Op.txn) return (op.slice(2) as (readonly unknown[])[][]).some((ops) => ops.some(isOfVersion3));
+  if (op[0] === Op.txn)
+    return (op.slice(2) as (readonly unknown[])[][]).some((ops) => ops.some(isOfVersion3));
   if (op[0] === Op.put) return op.length > 5;
   return op[0] === Op.range ? op.length > 10 : op[0] !== Op.delete;
 }

@@ -5,13 +5,15 @@ import type { ClientRequest, Limits, NodeIdentity, SessionPlace } from "@raftkv/
 import { performance } from "@raftkv/protocol/timers";
 import { ClientProposal } from "../../group/writes/client-proposal.js";
 import { entryBytes } from "../../group/writes/entry-bodies.js";
-import type { RequestRefusal } from "../../group/writes/log-proposal.js";
+import type { LogProposal, RequestRefusal } from "../../group/writes/log-proposal.js";
 import { FIRST_GROUP } from "../../group/open-group.js";
 import { unavailable } from "../../group/writes/refusals.js";
 import type { WriteAdmission } from "../admission.js";
 import type { Requester } from "../requester.js";
 import { commandOf, envelopeOf, needOfSession } from "../commands.js";
 import type { WriteRequest } from "../commands.js";
+import { FormatGate } from "./format-gate.js";
+import { StateReads } from "./state-reads.js";
 import { LeaderLeaseService } from "./leader-lease-service.js";
 import { MemberService } from "./member-service.js";
 import { Reads } from "../reads/reads.js";
@@ -40,12 +42,16 @@ export interface KeyValueServiceOptions {
 export class KeyValueService {
   readonly #options: KeyValueServiceOptions;
   readonly #reads: Reads;
+  readonly #stateReads: StateReads;
+  readonly #gate: FormatGate;
   readonly #members: MemberService;
   readonly #leaderLeases: LeaderLeaseService;
 
   constructor(options: KeyValueServiceOptions) {
     this.#options = options;
     this.#reads = new Reads(options);
+    this.#stateReads = new StateReads(options);
+    this.#gate = new FormatGate(options.serving);
     this.#members = new MemberService(options);
     this.#leaderLeases = new LeaderLeaseService(options);
   }
@@ -73,6 +79,11 @@ export class KeyValueService {
       case Op.catalog:
         this.#reads.serve(request, requester);
         return;
+      case Op.streamInfo:
+      case Op.streamList:
+      case Op.expiryList:
+        this.#stateReads.serve(request, requester);
+        return;
       case Op.memberList:
       case Op.memberChange:
       case Op.leaderTransfer:
@@ -97,16 +108,25 @@ export class KeyValueService {
     }
   }
 
+  /** Calls `admit` once the log's format in force has the command, or refuses it with NOT_UPGRADED (F10). */
+  whenUpgraded<Proposal extends LogProposal>(proposal: Proposal, admit: (proposal: Proposal) => void): void {
+    this.#gate.pass(proposal, admit);
+  }
+
   /** `hasSpare`: the disk has room for what may go. */
   tick(nowMs: number, hasSpare: boolean): void {
     this.#reads.tick(nowMs, hasSpare);
+    this.#gate.tick(nowMs);
   }
 
   disconnected(requester: Requester & WatchOutlet): void {
     this.#options.admission.disconnected(requester);
     this.#options.watches.disconnected(requester);
     this.#reads.disconnected(requester);
+    this.#stateReads.disconnected(requester);
   }
+
+  readonly #admit = (proposal: ClientProposal): void => this.#options.admission.admit(proposal);
 
   #write(request: WriteRequest, session: SessionPlace | null, requester: Requester): void {
     const { admission, requestTimeoutMs, serving, timings, whyNot } = this.#options;
@@ -124,7 +144,7 @@ export class KeyValueService {
     const envelope = envelopeOf(request, session);
     const waitMs = request.deadlineMs === 0 ? requestTimeoutMs : request.deadlineMs;
     const beganMs = performance.now();
-    admission.admit(
+    this.#gate.pass(
       new ClientProposal({
         bytes: entryBytes(encodedSize(command, envelope)),
         command,
@@ -136,6 +156,7 @@ export class KeyValueService {
         beganMs,
         took: timings.write,
       }),
+      this.#admit,
     );
   }
 
@@ -145,7 +166,7 @@ export class KeyValueService {
     if (request.op === Op.put || request.op === Op.delete) return null;
     const need = session === null ? needOfSession(request) : null;
     if (need !== null) return invalid(need);
-    if (request.op === Op.txn) return null;
+    if (request.op === Op.txn || request.op === Op.append || request.op === Op.increment) return null;
     try {
       validateCommand(command, this.#options.commandLimits);
       return request.op === Op.catalogChange ? unknownGroup(request.routes) : null;

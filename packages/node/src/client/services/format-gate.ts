@@ -1,0 +1,77 @@
+import { STREAMS_FORMAT, formatOf } from "@raftkv/fsm";
+import { performance } from "@raftkv/protocol/timers";
+import type { LogProposal, RequestRefusal } from "../../group/writes/log-proposal.js";
+import { overloaded, unavailable } from "../../group/writes/refusals.js";
+import { readableData } from "../serving.js";
+import type { ServingGroup } from "../serving.js";
+
+/** The members of a new cluster tell their formats within this time, even on a busy machine. */
+const WAIT_MS_MAX = 4_000;
+/** Writes that wait hold no permit yet, so they have a bound of their own (C2). */
+const WAITING_BYTES_MAX = 32 * 1024 * 1024;
+
+const NOT_UPGRADED: RequestRefusal = {
+  code: "NOT_UPGRADED",
+  message: `it needs log format ${STREAMS_FORMAT}, which comes into force once every member is upgraded and connected to the leader`,
+};
+
+interface Waiting {
+  readonly proposal: LogProposal;
+  readonly admit: () => void;
+  readonly untilMs: number;
+}
+
+/**
+ * Keeps commands out of the log that a member might not understand (F10). A new cluster raises its format in its first moments, so such a
+ * command waits for a while before it is refused.
+ */
+export class FormatGate {
+  readonly #serving: () => ServingGroup | null;
+  /** In the order of arrival. */
+  #waiting: Waiting[] = [];
+  #waitingBytes = 0;
+  /** The format never falls. */
+  #isOpen = false;
+
+  constructor(serving: () => ServingGroup | null) {
+    this.#serving = serving;
+  }
+
+  /** Calls `admit` now or later, or refuses the proposal. */
+  pass<Proposal extends LogProposal>(proposal: Proposal, admit: (proposal: Proposal) => void): void {
+    if (this.#isOpen || formatOf(proposal.command) < STREAMS_FORMAT) admit(proposal);
+    else if (this.#waitingBytes > WAITING_BYTES_MAX)
+      proposal.refused(overloaded("too many writes wait for the log's format"));
+    else {
+      const nowMs = performance.now();
+      // The refusal must reach the client before its deadline.
+      const untilMs = nowMs + Math.min(WAIT_MS_MAX, 0.8 * (proposal.expiresAtMs - nowMs));
+      this.#waiting.push({ proposal, admit: () => admit(proposal), untilMs });
+      this.#waitingBytes += proposal.bytes;
+      this.tick(nowMs);
+    }
+  }
+
+  tick(nowMs: number): void {
+    if (this.#isOpen) return;
+    const serving = this.#serving();
+    const data = readableData(serving);
+    this.#isOpen = data !== null && data.machine.settings.logFormat >= STREAMS_FORMAT;
+    // Admission refuses at a node that does not lead, and names the leader.
+    if (this.#isOpen || serving?.group.leads === false)
+      for (const { admit } of this.#take(() => true)) admit();
+    else if (data === null) this.#refuse(() => true, unavailable("this node has no data to write to"));
+    else this.#refuse(({ untilMs }) => untilMs <= nowMs, NOT_UPGRADED);
+  }
+
+  #refuse(which: (waiting: Waiting) => boolean, refusal: RequestRefusal): void {
+    for (const { proposal } of this.#take(which)) proposal.refused(refusal);
+  }
+
+  #take(which: (waiting: Waiting) => boolean): Waiting[] {
+    const taken = this.#waiting.filter(which);
+    if (taken.length > 0) this.#waiting = this.#waiting.filter((waiting) => !which(waiting));
+    for (const { proposal } of taken) this.#waitingBytes -= proposal.bytes;
+    return taken;
+  }
+}

@@ -1,0 +1,131 @@
+import type { DueKey } from "@raftkv/fsm";
+import { Op, expiryListReply, replyBytes, streamInfoReply, streamListReply } from "@raftkv/protocol";
+import type { ExpiryListRequest, StreamInfoRequest, StreamListRequest, WireReply } from "@raftkv/protocol";
+import { LASTING_LEAVE } from "../../group/pending-reads.js";
+import type { ReadLeave, ReadRequest } from "../../group/pending-reads.js";
+import { NOT_SHOWN, notLeader } from "../../group/writes/refusals.js";
+import { isStoreGone } from "../../group/upkeep/store-gone.js";
+import { DeferredReads, TOO_MUCH_UNREAD } from "../reads/deferred-reads.js";
+import type { DeferredReadsOptions } from "../reads/deferred-reads.js";
+import type { Requester } from "../requester.js";
+import { readRefusal } from "../serving.js";
+import type { ServingData } from "../serving.js";
+import { expiryOf } from "../time-left.js";
+
+/** Streams or keys in one reply. */
+const PAGE_MAX = 1_000;
+const PAGE_BYTES_MAX = 1024 * 1024;
+const DUE_BYTES = 8;
+
+type StateRead = StreamInfoRequest | StreamListRequest | ExpiryListRequest;
+
+/** Answers questions about streams and about keys that expire, by the rules of other reads (R18, R19). */
+export class StateReads {
+  readonly #options: DeferredReadsOptions;
+  readonly #deferred: DeferredReads;
+
+  constructor(options: DeferredReadsOptions) {
+    this.#options = options;
+    this.#deferred = new DeferredReads(options);
+  }
+
+  serve(request: StateRead, requester: Requester): void {
+    const serving = this.#options.serving();
+    if (serving === null || !serving.group.hasData) this.#unavailable(request, requester);
+    else if (request.op === Op.expiryList || request.linearizable)
+      serving.group.read(this.#whenGranted(request, requester));
+    else {
+      serving.group.willRead();
+      this.#defer(request, requester, LASTING_LEAVE);
+    }
+  }
+
+  disconnected(requester: Requester): void {
+    this.#deferred.disconnected(requester);
+  }
+
+  #whenGranted(request: StateRead, requester: Requester): ReadRequest {
+    return {
+      expiresAtMs: expiryOf(request.deadlineMs, this.#options),
+      granted: (leave) => this.#defer(request, requester, leave),
+      refused: (isLate) => {
+        if (isLate === true) requester.refused(request.requestId, NOT_SHOWN);
+        else this.#unavailable(request, requester);
+      },
+    };
+  }
+
+  #defer(request: StateRead, requester: Requester, leave: ReadLeave): void {
+    if (requester.closed) return;
+    if (requester.isBehind) requester.refused(request.requestId, TOO_MUCH_UNREAD);
+    else this.#deferred.add(request, requester, async (data) => this.#read(request, data, requester, leave));
+  }
+
+  async #read(request: StateRead, data: ServingData, requester: Requester, leave: ReadLeave): Promise<void> {
+    const { group } = data;
+    // Log time goes on at the leader alone (F5).
+    if (request.op === Op.expiryList && !group.leads) {
+      requester.refused(request.requestId, notLeader(group.leader));
+      return;
+    }
+    try {
+      const reply = await replyTo(request, data);
+      if (leave.holds()) requester.answer(reply, replyBytes(reply));
+      else group.readByMajority(this.#whenGranted(request, requester));
+    } catch (error) {
+      if (!isStoreGone(error)) throw error;
+      this.#unavailable(request, requester);
+    }
+  }
+
+  #unavailable({ requestId }: StateRead, requester: Requester): void {
+    requester.refused(requestId, readRefusal(this.#options.serving(), this.#options.whyNot));
+  }
+}
+
+async function replyTo(request: StateRead, data: ServingData): Promise<WireReply> {
+  const { machine, store } = data;
+  switch (request.op) {
+    case Op.streamInfo: {
+      const sought = await machine.streams.seek(request.name, request.seek);
+      return streamInfoReply(request.requestId, sought.revision, sought);
+    }
+    case Op.streamList: {
+      const { prefix, after } = request;
+      const limit = request.limit === 0 ? PAGE_MAX : Math.min(request.limit, PAGE_MAX);
+      return streamListReply(
+        request.requestId,
+        store.revision,
+        machine.streams.list({ prefix, after, limit }),
+      );
+    }
+    case Op.expiryList:
+      return expiryPage(request, data);
+  }
+}
+
+/** A page is named by its first key's due time and that key. */
+async function expiryPage(
+  { requestId, after }: ExpiryListRequest,
+  { group, machine }: ServingData,
+): Promise<WireReply> {
+  const name = Buffer.from(after ?? new Uint8Array(DUE_BYTES));
+  const from: DueKey = { dueMs: Number(name.readBigUInt64BE()), key: name.subarray(DUE_BYTES) };
+  const { keys } = await machine.expiring.between(from, Infinity, PAGE_MAX + 1);
+  let bytes = 0;
+  const end = keys.findIndex(
+    ({ key }, at) => at === PAGE_MAX || ((bytes += key.length) > PAGE_BYTES_MAX && at > 0),
+  );
+  const next = keys[end];
+  const { logTimeMs } = group;
+  const page = keys
+    .slice(0, end === -1 ? keys.length : end)
+    .map(({ key, dueMs }) => ({ key, remainingMs: Math.max(0, dueMs - logTimeMs) }));
+  return expiryListReply(requestId, page, next === undefined ? null : pageName(next));
+}
+
+function pageName({ dueMs, key }: DueKey): Buffer {
+  const name = Buffer.concat([Buffer.alloc(DUE_BYTES), key]);
+  name.writeBigUInt64BE(BigInt(dueMs));
+  return name;
+}
