@@ -1,5 +1,6 @@
 import { DEFAULT_SETTINGS, FIRST_CATALOG, rangeOfKey } from "@raftkv/fsm";
 import type { Catalog, Command, CommandResult, Envelope, Op, Settings, Txn } from "@raftkv/fsm";
+import { chunkRange } from "@raftkv/protocol";
 import type { KeyRange, KeyValue } from "@raftkv/store";
 import { ModelKeys, intersect, isOne } from "./keys.js";
 import { ModelSession, resultBytes } from "./session.js";
@@ -183,6 +184,8 @@ export class Model {
       case "settingsChange":
         this.settings = { ...this.settings, ...command.settings };
         return { kind: "settingsChange", settings: this.settings };
+      default:
+        throw new Error(`the model does not know ${command.kind}`);
     }
   }
 
@@ -287,7 +290,8 @@ function hex(bytes: Uint8Array | null): string | null {
 function rangesOf(txn: Txn): KeyRange[] {
   const ofOp = (op: Op): KeyRange[] => {
     if (op.kind === "txn") return rangesOf(op);
-    return [op.kind === "put" ? rangeOfKey(op.key) : op.range];
+    if (op.kind === "append") return [chunkRange(op.name)];
+    return [op.kind === "put" || op.kind === "increment" ? rangeOfKey(op.key) : op.range];
   };
   return [...txn.compares.map(({ range }) => range), ...[...txn.then, ...txn.else].flatMap(ofOp)];
 }

@@ -68,6 +68,8 @@ export class ModelTxn {
       }
       case "get":
         return this.#get(op);
+      default:
+        throw new Error(`the model does not know ${op.kind}`);
     }
   }
 
