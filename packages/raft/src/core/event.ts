@@ -59,4 +59,8 @@ export type RaftEvent<P extends Proposal = Proposal> =
       readonly base: LogBase;
     }
   /** The leader's shell is done with sending a snapshot to a peer. Comes once for every `installSnapshot` with data. */
-  | { readonly kind: "snapshotReported"; readonly peer: ServerId; readonly ok: boolean };
+  | { readonly kind: "snapshotReported"; readonly peer: ServerId; readonly ok: boolean }
+  /** The store is damaged: the shell applies nothing more, and keeps the log as it is, until `storeRestored` (R26). */
+  | { readonly kind: "storeDamaged" }
+  /** A snapshot of `index` has taken the damaged store's place: one that `Raft.mayRestoreStore` allowed, or one to `install`. */
+  | { readonly kind: "storeRestored"; readonly index: LogIndex };

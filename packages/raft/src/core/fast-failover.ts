@@ -3,7 +3,7 @@ import { PRIORITY_MAX } from "./options.js";
 import { isVoter } from "./quorum.js";
 import { notQuick } from "./read-round.js";
 import { handleUnreachable } from "./replication.js";
-import { isWitness } from "./state.js";
+import { isWitness, lacksData } from "./state.js";
 import type { RaftState } from "./state.js";
 import type { ServerId } from "./types.js";
 
@@ -22,7 +22,7 @@ export function handleConnectionLost(state: RaftState, peer: ServerId): void {
   if (fastFailoverTicks === 0 || state.role !== "follower" || state.leader !== peer) return;
   if (leaseSettings(state) !== null || isPromised(state)) return;
   state.leaderConnectionLost = true;
-  if (!isVoter(state.log.configuration, id) || isWitness(state, id)) return;
+  if (!isVoter(state.log.configuration, id) || lacksData(state)) return;
   // Everyone sees the same drop in the same moment, and two that ask together would split the votes and wait for a whole
   // timeout after all. So one after the other, the higher priorities first, at random within each one's turn.
   const candidates = successors(state, peer);

@@ -63,6 +63,8 @@ export function tickTransfer(state: RaftState): void {
   transfer.elapsedTicks += 1;
   const gone = !mayLead(state, transfer.to);
   if (!gone && transfer.elapsedTicks < state.options.electionTimeoutTicks) return;
+  const target = state.progress.get(transfer.to);
+  if (transfer.asked && target !== undefined) target.declinedTick = state.ticks;
   state.transfer = null;
   if (transfer.commanded) refuse(state, "expired");
 }
@@ -71,20 +73,26 @@ export function tickTransfer(state: RaftState): void {
 export function handleTimeoutNow(state: RaftState, message: TimeoutNow): void {
   const stale = message.lastLogIndex !== state.log.lastIndex || state.leader !== message.from;
   if (stale || state.role !== "follower" || !isVoter(state.log.configuration, state.options.id)) return;
+  // It would only hand over again, perhaps back to a leader that is damaged as well (R26).
+  if (state.isStoreDamaged) return;
   // No pre-vote, and voters do not wait: the leader itself wants it (§3.10, R4).
   startElection(state, { transfer: true });
 }
 
 /**
  * The voter with data that lacks the least, among those that were heard lately. Of several the next one in the ring of names: two
- * that cannot serve, as their disks are full, would otherwise hand over to each other for good (W12).
+ * that cannot serve, as their disks are full, would otherwise hand over to each other for good (W12). Those that have declined come last.
  */
 export function bestTarget(state: RaftState): ServerId | null {
   const { options, progress, ticks } = state;
   let best: ServerId | null = null;
   let bestMatch = -1;
+  let bestDeclinedTick = Infinity;
   for (const [id, known] of progress) {
     if (!mayLead(state, id) || ticks - known.heardTick >= options.electionTimeoutTicks) continue;
+    if (known.declinedTick > bestDeclinedTick) continue;
+    if (known.declinedTick < bestDeclinedTick) bestMatch = -1;
+    bestDeclinedTick = known.declinedTick;
     const isNext = best === null || comesSooner(options.id, id, best);
     if (known.matchIndex > bestMatch || (known.matchIndex === bestMatch && isNext)) {
       best = id;

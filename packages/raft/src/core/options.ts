@@ -61,6 +61,8 @@ export interface RaftRestart {
   readonly entries: RestartEntries;
   /** Applied durably: the checkpoint's D. Known to be committed. */
   readonly appliedIndex: LogIndex;
+  /** The store cannot be used; `appliedIndex` is the base's index then (R26). */
+  readonly isStoreDamaged?: boolean;
 }
 
 export function checkOptions(options: RaftOptions): void {

@@ -32,6 +32,8 @@ export class Progress {
   askedAgainTick = -Infinity;
   /** The newest confirmation round that this member answered (R18). */
   readRoundAcked = 0;
+  /** The leader's tick at which it was last found not to take over when told to, as with a damaged store; 0: never (R26). */
+  declinedTick = 0;
   readonly inflights: Inflights;
 
   constructor(nextIndex: LogIndex, options: RaftOptions, nowTick: number) {

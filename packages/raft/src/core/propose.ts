@@ -10,6 +10,10 @@ export function handlePropose<P extends Proposal>(state: RaftState<P>, proposals
     reject(state, proposals, state.leader === null ? "noLeader" : "notLeader");
     return;
   }
+  if (state.isStoreDamaged) {
+    reject(state, proposals, "storeDamaged");
+    return;
+  }
   // The target must hold everything when it campaigns, so nothing is added meanwhile (§3.10, R20).
   if (state.transfer !== null) {
     reject(state, proposals, "transferring");

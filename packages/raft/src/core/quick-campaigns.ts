@@ -1,7 +1,7 @@
 import { leaseSettings } from "./lease.js";
 import { PRIORITY_MAX } from "./options.js";
 import { isVoter } from "./quorum.js";
-import { isWitness } from "./state.js";
+import { lacksData } from "./state.js";
 import type { RaftState } from "./state.js";
 
 /**
@@ -16,7 +16,7 @@ export function campaignSoon(state: RaftState): void {
   const { configuration } = state.log;
   const { fastFailoverTicks, id, priority } = state.options;
   if (state.quickCampaigns === 0 || fastFailoverTicks === 0 || leaseSettings(state) !== null) return;
-  if (!isVoter(configuration, id) || isWitness(state, id)) return;
+  if (!isVoter(configuration, id) || lacksData(state)) return;
   const round = new Set([...configuration.voters, ...configuration.outgoing]).size * fastFailoverTicks;
   const soon = fastFailoverTicks + (PRIORITY_MAX - priority) * round + state.random.below(round);
   const at = state.electionElapsedTicks + soon;

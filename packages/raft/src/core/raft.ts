@@ -1,6 +1,7 @@
 import { countOwnVote, noteOwnDurable } from "./election.js";
 import type { Proposal, RaftEvent } from "./event.js";
 import { handleConnectionLost } from "./fast-failover.js";
+import { handleStoreDamaged, handleStoreRestored, mayRestoreStore } from "./healing.js";
 import { invariant, unreachable } from "./invariant.js";
 import { advanceTransfer, handleTransferLeadership } from "./leadership-transfer.js";
 import { clockSeen, leaseHolds } from "./lease.js";
@@ -114,6 +115,12 @@ export class Raft<P extends Proposal = Proposal> {
       case "snapshotReported":
         handleSnapshotReported(state, event.peer, event.ok);
         break;
+      case "storeDamaged":
+        handleStoreDamaged(state);
+        break;
+      case "storeRestored":
+        handleStoreRestored(state, event.index);
+        break;
       default:
         unreachable(event);
     }
@@ -172,6 +179,11 @@ export class Raft<P extends Proposal = Proposal> {
   /** Whether chunks of a snapshot that `from` began to send in `sentTerm` are to be taken in (R23). */
   expectsSnapshot(from: ServerId, sentTerm: Term): boolean {
     return expectsSnapshot(this.#state, from, sentTerm);
+  }
+
+  /** Whether a snapshot of `index` may take the place of the damaged store now, with the log left as it is (R26). */
+  mayRestoreStore(index: LogIndex): boolean {
+    return mayRestoreStore(this.#state, index);
   }
 
   /** A follower with data that has nothing to do: `ready()` would give null. False also where only `ready()` itself can tell. */

@@ -69,6 +69,7 @@ export interface ReadGrant {
  * - `overloaded`: the cap on uncommitted bytes is reached (R14).
  * - `transferring`: leadership is being handed over (R20).
  * - `witness`: this server leads, but only until a data member has caught up (R24).
+ * - `storeDamaged`: the same, of a server whose store is damaged (R26).
  * Nothing was appended in any of them.
  */
 export type RejectionReason =
@@ -77,7 +78,8 @@ export type RejectionReason =
   | "leadershipLost"
   | "overloaded"
   | "transferring"
-  | "witness";
+  | "witness"
+  | "storeDamaged";
 
 export type Rejection<P extends Proposal> =
   | {

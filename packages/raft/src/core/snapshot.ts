@@ -2,19 +2,19 @@ import { advanceCommit } from "./commit-index.js";
 import { invariant } from "./invariant.js";
 import type { InstallSnapshot } from "./messages.js";
 import type { Progress } from "./progress.js";
-import { isWitness } from "./state.js";
+import { isWitness, lacksData } from "./state.js";
 import type { RaftState } from "./state.js";
 import { logIndex, term } from "./types.js";
 import type { LogBase, LogIndex, ServerId, Term } from "./types.js";
 
 /**
  * What the member needs next is compacted: it gets a snapshot (§5.3). Not before it was heard lately, for the data would
- * go nowhere; and a witness, which has none, leaves it to the data member that it hands over to (R24).
+ * go nowhere; and a leader without data leaves it to the member that it hands over to (R24, R26).
  */
 export function sendSnapshot(state: RaftState, peer: ServerId, progress: Progress): void {
   const { log, options } = state;
   const withData = !isWitness(state, peer);
-  if (withData && isWitness(state, options.id)) return;
+  if (withData && lacksData(state)) return;
   if (state.ticks - progress.heardTick >= options.electionTimeoutTicks) return;
   progress.becomeSnapshot(log.base.index);
   state.outbox.send({

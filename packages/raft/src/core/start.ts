@@ -33,6 +33,7 @@ export function startState<P extends Proposal>(options: RaftOptions, restart: Ra
     commitIndex: restart.appliedIndex,
     appliedIndex: restart.appliedIndex,
     applyFrom: logIndex(restart.appliedIndex + 1),
+    isStoreDamaged: restart.isStoreDamaged ?? false,
     durableTerm: currentTerm,
     durableVote: votedFor,
     ticks: 0,

@@ -48,6 +48,9 @@ export interface RaftState<P extends Proposal = Proposal> {
   /** The first entry that was not handed out for applying. */
   applyFrom: LogIndex;
 
+  /** The store serves and applies nothing until a snapshot has taken its place (R26). */
+  isStoreDamaged: boolean;
+
   /** Term and vote as they are known to be on disk. */
   durableTerm: Term;
   durableVote: ServerId | null;
@@ -101,10 +104,10 @@ export function restartElectionTimer(state: RaftState): void {
 
 /** Draws a timeout anew and lets the time that has passed count. */
 export function drawElectionTimeout(state: RaftState): void {
-  const { electionTimeoutTicks, id, priority } = state.options;
+  const { electionTimeoutTicks, priority } = state.options;
   // Whoever should rather not lead lets the others try first; it is as late as its priority is low, but not for ever.
-  // A witness would only hand over again (R24).
-  const handicap = (PRIORITY_MAX - priority + (isWitness(state, id) ? 1 : 0)) * electionTimeoutTicks;
+  // A server without data would only hand over again (R24, R26).
+  const handicap = (PRIORITY_MAX - priority + (lacksData(state) ? 1 : 0)) * electionTimeoutTicks;
   // Half of it is room enough for two not to ask at one time (thesis §9.3), and a new leader is there within two of it, the votes included.
   const spread = Math.ceil(electionTimeoutTicks / 2);
   state.electionTimeoutTicks = electionTimeoutTicks + handicap + state.random.below(spread);
@@ -139,6 +142,11 @@ export function trackMembers(state: RaftState): void {
       state.progress.set(id, new Progress(logIndex(state.log.lastIndex + 1), state.options, state.ticks));
     }
   }
+}
+
+/** Whether this server has no store to apply to or to send: it is a witness, or its store is damaged (R24, R26). */
+export function lacksData(state: RaftState): boolean {
+  return state.isStoreDamaged || isWitness(state, state.options.id);
 }
 
 /** Whether this server votes and stores the log, and has no data (R24). */

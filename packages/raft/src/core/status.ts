@@ -38,6 +38,8 @@ export interface RaftStatus {
   readonly durableVote: ServerId | null;
   readonly commitIndex: LogIndex;
   readonly appliedIndex: LogIndex;
+  /** It waits for a snapshot to take the place of its store (R26). */
+  readonly isStoreDamaged: boolean;
   readonly uncommittedBytes: number;
   readonly configuration: Configuration;
   readonly configurationIndex: LogIndex;
@@ -76,6 +78,7 @@ export function raftStatus(state: RaftState): RaftStatus {
     durableVote: state.durableVote,
     commitIndex: state.commitIndex,
     appliedIndex: state.appliedIndex,
+    isStoreDamaged: state.isStoreDamaged,
     uncommittedBytes: state.uncommittedBytes,
     configuration: log.configuration,
     configurationIndex: log.configurationIndex,

@@ -2,31 +2,38 @@ import { askToCampaign, startTransfer } from "./leadership-transfer.js";
 import type { Progress } from "./progress.js";
 import { members } from "./quorum.js";
 import { becomeFollower } from "./role.js";
-import { isWitness } from "./state.js";
+import { isWitness, lacksData } from "./state.js";
 import type { RaftState } from "./state.js";
 import { logIndex } from "./types.js";
 import type { LogIndex, ServerId } from "./types.js";
 
-/** A witness leads only to bring a data member up to date, and hands over to the first voter that is (R24). */
+/**
+ * A witness leads only to bring a data member up to date, and hands over to the first voter that is (R24). So does a server
+ * whose store is damaged (R26). A voter that has declined may be damaged too, so it is asked again only after all others.
+ */
 export function handOverFromWitness(state: RaftState): void {
-  if (state.transfer !== null || !isWitness(state, state.options.id)) return;
+  if (state.transfer !== null || !lacksData(state)) return;
+  let declined: readonly [ServerId, Progress] | null = null;
   let isOfUse = false;
   let isTooLate = false;
   for (const [voter, known] of heardVoters(state)) {
-    if (isWitness(state, voter)) continue;
+    if (voter === state.options.id || isWitness(state, voter)) continue;
     if (known.matchIndex === state.log.lastIndex) {
-      startTransfer(state, voter, { commanded: false });
-      return;
-    }
-    if (known.nextIndex > state.log.base.index) isOfUse = true;
+      if (known.declinedTick === 0) {
+        startTransfer(state, voter, { commanded: false });
+        return;
+      }
+      if (declined === null || known.declinedTick < declined[1].declinedTick) declined = [voter, known];
+    } else if (known.nextIndex > state.log.base.index) isOfUse = true;
     else isTooLate = true;
   }
   if (isTooLate && !isOfUse) leaveToOtherWitness(state);
+  if (declined !== null && state.role === "leader") startTransfer(state, declined[0], { commanded: false });
 }
 
 /**
  * What the data members lack is not in this log: it was compacted elsewhere, and this witness got the base alone. Another
- * witness may have it, so each gets its turn; not before an election timeout, for there may be none that has.
+ * witness, or a member whose store is damaged, may have it, so each gets its turn; not before an election timeout, for there may be none that has.
  */
 function leaveToOtherWitness(state: RaftState): void {
   const { log, options, progress, ticks } = state;
@@ -34,9 +41,8 @@ function leaveToOtherWitness(state: RaftState): void {
   const wonTick = progress.get(options.id)?.heardTick ?? ticks;
   if (ticks - wonTick < options.electionTimeoutTicks) return;
   const witnesses = heardVoters(state)
-    .filter(
-      ([id, { matchIndex }]) => id !== options.id && isWitness(state, id) && matchIndex === log.lastIndex,
-    )
+    .filter(([id, { declinedTick }]) => isWitness(state, id) || declinedTick > 0)
+    .filter(([id, { matchIndex }]) => id !== options.id && matchIndex === log.lastIndex)
     .map(([id]) => id)
     .sort();
   const next = witnesses.find((id) => id > options.id) ?? witnesses[0];

@@ -1,4 +1,4 @@
-import type { SnapshotTask } from "../../dist/core/index.js";
+import type { LogIndex, SnapshotTask } from "../../dist/core/index.js";
 import type { Observer } from "./checks/observed.js";
 import type { Context } from "./context.js";
 import type { SimEntry } from "./entry.js";
@@ -28,7 +28,10 @@ export class ApplyQueue {
   readonly #host: ApplyHost;
   readonly #work: Work[] = [];
   #isRunning = false;
+  #wasRestored = false;
   #persisted = 0;
+  /** The last entry that the core handed out. */
+  #lastIndex = 0;
 
   constructor(context: Context, random: Random, host: ApplyHost) {
     this.#context = context;
@@ -37,8 +40,19 @@ export class ApplyQueue {
   }
 
   apply(entries: readonly SimEntry[]): void {
+    this.#lastIndex = entries.at(-1)?.index ?? this.#lastIndex;
     this.#work.push({ kind: "apply", entries });
     this.#next();
+  }
+
+  get isInstalling(): boolean {
+    return this.#work.some(({ kind }) => kind === "install");
+  }
+
+  /** A snapshot has replaced the damaged store: what was handed out behind it is applied from the log (R26). */
+  restored(index: number): void {
+    this.#wasRestored = true;
+    if (index < this.#lastIndex) this.apply(this.#host.server.memory.slice(index + 1, this.#lastIndex + 1));
   }
 
   install(task: Extract<SnapshotTask, { kind: "install" }>, afterWrite: number): void {
@@ -71,7 +85,10 @@ export class ApplyQueue {
   #apply(entries: readonly SimEntry[]): void {
     const { observer, requests, server } = this.#host;
     const { machine } = server;
+    if (server.store.isDamaged) return;
     for (const entry of entries) {
+      // A restored store may be ahead of what was queued for the damaged one, or wait for what lies before that.
+      if (this.#wasRestored && entry.index !== machine.appliedIndex + 1) continue;
       if (server.isWitness) {
         machine.appliedIndex = entry.index;
         requests.applied(entry, null);
@@ -89,6 +106,10 @@ export class ApplyQueue {
     if (server.isWitness) {
       server.machine = new Machine(null);
       server.machine.appliedIndex = index;
-    } else server.machine = new Machine(server.store.install(index).machine);
+      return;
+    }
+    const wasDamaged = server.store.isDamaged;
+    server.machine = new Machine(server.store.install(index).machine);
+    if (wasDamaged) server.arrive({ kind: "storeRestored", index: index as LogIndex });
   }
 }

@@ -26,7 +26,7 @@ export class Checkpoints {
   run(isAlive: () => boolean): void {
     this.#context.after(this.#random.wait(this.#context.parameters.checkpointMicros), () => {
       if (!isAlive()) return;
-      if (!this.#server.isWitness) this.#take();
+      if (!this.#server.isWitness && !this.#server.store.isDamaged) this.#take();
       this.run(isAlive);
     });
   }

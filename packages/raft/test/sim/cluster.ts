@@ -7,6 +7,7 @@ import { Context } from "./context.js";
 import type { CoreModule } from "./core.js";
 import { nameServer, numberOf, startOfLog } from "./entry.js";
 import type { SimBase } from "./entry.js";
+import { Healing } from "./healing.js";
 import { ModelLog } from "./model-log.js";
 import { Network } from "./network.js";
 import type { Packet } from "./packet.js";
@@ -27,6 +28,7 @@ export class Cluster {
   readonly servers = new Map<ServerId, SimServer>();
   readonly history = new HistoryRecorder();
   readonly oracle: Oracle;
+  readonly healing: Healing;
   readonly #around: Surroundings;
   readonly #random: Random;
   #attempts = 0;
@@ -39,6 +41,7 @@ export class Cluster {
     this.context = context;
     this.#random = context.random("cluster");
     this.oracle = new Oracle(context, this.servers);
+    this.healing = new Healing(this);
     this.network = new Network(context, (packet) => this.#deliver(packet));
     this.#around = {
       context,

@@ -27,6 +27,7 @@ export const FAULTS = {
   drift: "a server's clock runs up to 10 % fast or slow",
   slowDisk: "a disk is 10 to 100 times slower for a while",
   syncFailure: "an fsync fails, and the server dies of it (W1)",
+  storeDamage: "a store is found damaged, and heals from a snapshot of another server (R26)",
   clientLoss: "a client's request or its answer is lost",
 } as const satisfies Readonly<Record<string, string>>;
 

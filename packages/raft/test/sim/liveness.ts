@@ -22,7 +22,8 @@ export async function demandProgress(cluster: Cluster): Promise<number> {
   network.heal();
   // The majority is chosen by the configurations that there are; no other comes up behind its back.
   for (const server of cluster.present()) server.forgetCommands();
-  const healed = chooseHealed(cluster, random);
+  // A damaged store needs a whole one, wherever that is (R26).
+  const healed = cluster.healing.settle() ? cluster.present() : chooseHealed(cluster, random);
   for (const server of cluster.present()) {
     if (healed.includes(server)) revive(server);
     else breakForGood(cluster, server, healed, random.pick(FATES));
@@ -30,7 +31,9 @@ export async function demandProgress(cluster: Cluster): Promise<number> {
   const begin = context.now;
   const electionMicros = parameters.electionTimeoutTicks * parameters.tickMicros;
   // Who is of low priority waits longer; slow disks and networks lengthen everything.
-  const handicap = Math.max(...healed.map(({ isWitness, priority }) => 10 - priority + (isWitness ? 1 : 0)));
+  const handicap = Math.max(
+    ...healed.map(({ isWitness, priority, store }) => 10 - priority + (isWitness || store.isDamaged ? 1 : 0)),
+  );
   const roundMicros =
     (2 + handicap) * electionMicros +
     20 * (parameters.networkMicros + parameters.diskMicros + parameters.applyMicros + parameters.turnMicros);
@@ -143,6 +146,7 @@ function hasConverged(cluster: Cluster, healed: readonly SimServer[]): boolean {
     ({ id, status, machine }) =>
       !members.includes(id) ||
       (status !== null &&
+        !status.isStoreDamaged &&
         status.currentTerm === currentTerm &&
         status.leader === leader.id &&
         status.lastIndex === lastIndex &&
@@ -157,7 +161,7 @@ function stalled(cluster: Cluster, healed: readonly SimServer[], prober: Prober)
   const states = healed.map(({ id, status, machine, life, isWitness }) =>
     status === null
       ? `${id} ${life}`
-      : `${id}${isWitness ? " (witness)" : ""} ${status.role} term ${status.currentTerm} base ${status.base.index} ` +
+      : `${id}${isWitness ? " (witness)" : ""}${status.isStoreDamaged ? " (damaged)" : ""} ${status.role} term ${status.currentTerm} base ${status.base.index} ` +
         `last ${status.lastIndex} commit ${status.commitIndex} applied ${machine.appliedIndex}`,
   );
   const members = leader?.status?.configuration;

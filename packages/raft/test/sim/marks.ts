@@ -66,6 +66,9 @@ export const MARKS = {
   witnessLeads: "a witness wins an election (R24)",
   witnessHandsOver: "a witness hands leadership over (R24)",
   witnessCompacts: "a witness compacts its log (R24)",
+  storeRestored: "a snapshot takes a damaged store's place, and the log stays (R26)",
+  twoStoresDamaged: "two stores are damaged at one time (R26)",
+  damagedLeads: "a server whose store is damaged wins an election (R26)",
 } as const satisfies Readonly<Record<string, string>>;
 
 export type Mark = keyof typeof MARKS;

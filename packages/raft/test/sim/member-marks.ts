@@ -61,6 +61,7 @@ export class MemberMarks {
     if (before.role !== "leader") {
       if (isJoint(after.configuration)) marks.hit("jointFoundByNewLeader");
       if (server.isWitness) marks.hit("witnessLeads");
+      if (after.isStoreDamaged) marks.hit("damagedLeads");
     }
     if (server.isWitness && before.transfer === null && after.transfer !== null)
       marks.hit("witnessHandsOver");

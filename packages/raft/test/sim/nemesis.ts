@@ -23,6 +23,7 @@ const ACTS: Partial<Record<Fault, Act>> = {
   pause: (nemesis) => nemesis.pause(),
   isolatedPause: (nemesis) => nemesis.isolatedPause(),
   slowDisk: (nemesis) => nemesis.slowDisk(),
+  storeDamage: (nemesis) => nemesis.storeDamage(),
 };
 const ACT_NAMES = Object.keys(ACTS) as readonly Fault[];
 
@@ -195,6 +196,10 @@ export class Nemesis {
     this.#later(() => {
       server.log.slowness = 1;
     });
+  }
+
+  storeDamage(): void {
+    this.#cluster.healing.damage();
   }
 
   #partitioned(mayTalk: (from: SimServer, to: SimServer) => boolean): void {

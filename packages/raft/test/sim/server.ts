@@ -10,7 +10,7 @@ import { EntryLog, nameServer } from "./entry.js";
 import type { Command, SimBase, SimEntry } from "./entry.js";
 import type { FoldObserver } from "./folded-log.js";
 import { Machine } from "./machine.js";
-import type { Packet } from "./packet.js";
+import type { Packet, Snapshot } from "./packet.js";
 import type { Random } from "./random.js";
 import { Requests } from "./requests.js";
 import type { Request } from "./requests.js";
@@ -162,6 +162,23 @@ export class SimServer {
     this.#scheduleTurn();
   }
 
+  damageStore(): void {
+    this.store.isDamaged = true;
+    this.arrive({ kind: "storeDamaged" });
+  }
+
+  /** A leader's snapshot is about to be made live. */
+  get isInstalling(): boolean {
+    return this.#applying?.isInstalling === true;
+  }
+
+  restoreStore(snapshot: Snapshot): void {
+    this.store.restore(snapshot);
+    this.machine = new Machine(snapshot.machine);
+    this.arrive({ kind: "storeRestored", index: snapshot.base.index });
+    this.#applying?.restored(snapshot.base.index);
+  }
+
   receive(packet: Packet): void {
     if (this.core === null) return;
     switch (packet.kind) {
@@ -195,8 +212,9 @@ export class SimServer {
 
   request(request: Request): void {
     if (this.core === null) return;
-    // A witness has nothing to read (R24).
-    if (this.isWitness && request.kind === "read") request.answer({ kind: "refused", leader: null });
+    // A witness has nothing to read (R24), and a damaged store must not be read (S12).
+    if ((this.isWitness || this.store.isDamaged) && request.kind === "read")
+      request.answer({ kind: "refused", leader: null });
     else this.arrive(this.#requests.take(request, this.#around.observer.committedIndex));
   }
 
@@ -210,7 +228,8 @@ export class SimServer {
       this.machine.appliedIndex = this.memory.baseIndex;
     } else {
       this.store.recover(this.memory.baseIndex);
-      this.machine = new Machine(this.store.checkpoint.machine);
+      this.machine = new Machine(this.store.isDamaged ? null : this.store.checkpoint.machine);
+      if (this.store.isDamaged) this.machine.appliedIndex = this.memory.baseIndex;
     }
     this.core = new module.Raft<Command>(
       {
@@ -232,6 +251,7 @@ export class SimServer {
         base: this.memory.base,
         entries: this.memory.shapes(),
         appliedIndex: this.machine.appliedIndex as never,
+        isStoreDamaged: this.store.isDamaged,
       },
     );
     const { bootEpoch } = this;
@@ -381,13 +401,14 @@ export class SimServer {
       baseChain: isSnapshot ? this.#bodies.announced(message.base.index, this.memory) : 0,
     });
     if (isSnapshot && message.withData) {
-      this.#snapshots?.begin(to, message.term, message.base, this.store.checkpoint);
+      if (this.store.isDamaged) this.arrive({ kind: "snapshotReported", peer: to, ok: false });
+      else this.#snapshots?.begin(to, message.term, message.base, this.store.checkpoint);
     }
   }
 
   #answerReads(): void {
     const { core, isPaused } = this;
-    if (isPaused || core === null) return;
+    if (isPaused || core === null || this.store.isDamaged) return;
     const again = this.#requests.answerReads(this.machine, (grant) => {
       const holds = core.leaseHolds(grant, this.clockMicros);
       this.#around.observer.answersRead(this, grant, holds);

@@ -99,6 +99,7 @@ describe("a mutant of the core", () => {
     const rules = new Set(MUTANTS.map(({ rule }) => rule));
     // R25 is about directories, which the core has none of.
     for (let rule = 1; rule <= 24; rule += 1) expect([...rules]).to.include(`R${rule}`);
+    expect([...rules]).to.include("R26");
     expect(new Set(MUTANTS.map(({ name }) => name)).size).to.equal(MUTANTS.length);
   });
 

@@ -3,6 +3,8 @@ import type { Snapshot } from "./packet.js";
 
 /** What a server keeps durably beside its log: the checkpoint, and snapshots whose data arrived (S2, S10). */
 export class Store {
+  /** Nothing is applied to it or read from it, also after a restart (S12). */
+  isDamaged = false;
   #checkpoint: Snapshot;
   readonly #kept = new Map<number, Snapshot>();
 
@@ -36,9 +38,14 @@ export class Store {
         `there is none of ${index}`,
       );
     }
-    this.#checkpoint = snapshot;
+    this.restore(snapshot);
     for (const kept of this.#kept.keys()) if (kept <= index) this.#kept.delete(kept);
     return snapshot;
+  }
+
+  restore(snapshot: Snapshot): void {
+    this.#checkpoint = snapshot;
+    this.isDamaged = false;
   }
 
   /** After a crash: the log says whether an installation had begun; if so it is completed (S10). */

@@ -44,7 +44,13 @@ export class MemberChecks {
         () => `${server.id} hands over to ${before.transfer?.to}`,
       );
       check(!server.isWitness, "a witness takes no proposals (R24)", () => server.id);
+      check(
+        !before.isStoreDamaged,
+        "a leader whose store is damaged takes no proposals (R26)",
+        () => server.id,
+      );
     }
+    if (before.isStoreDamaged) this.#damaged(server, event, before, after);
     if (event.kind === "receive" && event.message.kind === "timeoutNow") {
       const { lastLogIndex, term } = event.message;
       if (term < before.currentTerm || (term === before.currentTerm && lastLogIndex !== before.lastIndex)) {
@@ -57,8 +63,24 @@ export class MemberChecks {
     }
   }
 
+  #damaged(server: Observed, event: RaftEvent<Command>, before: RaftStatus, after: RaftStatus): void {
+    if (event.kind !== "receive" || event.message.kind !== "timeoutNow") return;
+    check(
+      after.role !== "candidate" || after.currentTerm === before.currentTerm,
+      "a server whose store is damaged ignores an order to campaign (R26)",
+      () => server.id,
+    );
+  }
+
   /** What the core takes for the members is what the log says, as the shell holds it. */
   turnEnded(server: Observed, status: RaftStatus): void {
+    for (const { id, state } of status.isStoreDamaged ? status.progress : []) {
+      check(
+        state !== "snapshot" || this.#find(id)?.isWitness !== false,
+        "a leader whose store is damaged sends no snapshot (R26)",
+        () => `${server.id} sends one to ${id}`,
+      );
+    }
     check(
       status.configurationIndex === server.memory.configurationIndex,
       "the configuration in force is the latest one in the log (R21)",

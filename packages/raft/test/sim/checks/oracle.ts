@@ -44,6 +44,8 @@ const KINDS: readonly RaftEvent["kind"][] = [
   "snapshotReceived",
   "snapshotReported",
   "readByMajority",
+  "storeDamaged",
+  "storeRestored",
 ];
 const ROLES: readonly RaftStatus["role"][] = ["follower", "preCandidate", "candidate", "leader"];
 

@@ -8,6 +8,8 @@ import { isOnMajority } from "./committed.js";
 const FAST_CAMPAIGNS = 4;
 
 interface Timer {
+  /** Its store was damaged at some time of this wait, which is longer then (R26). */
+  wasDamaged?: boolean;
   /** Ticks since something that must restart the election timer. */
   sinceRestart: number;
   /** Ticks since something that may restart it. */
@@ -150,10 +152,13 @@ export class TimerChecks {
 
   #waits(server: Observed, timer: Timer, after: RaftStatus): void {
     const { voters, outgoing } = after.configuration;
+    timer.wasDamaged = after.isStoreDamaged || (timer.wasDamaged === true && timer.sinceExcuse > 0);
     if (!voters.includes(server.id) && !outgoing.includes(server.id)) return;
     check(
       timer.sinceExcuse <=
-        (2 + 10 - server.priority + (server.isWitness ? 1 : 0)) * this.#electionTimeoutTicks + 1,
+        (2 + 10 - server.priority + (server.isWitness || timer.wasDamaged ? 1 : 0)) *
+          this.#electionTimeoutTicks +
+          1,
       "only a leader's messages and a granted vote restart the election timer (R2, R6)",
       () => `${server.id} has not campaigned for ${timer.sinceExcuse} ticks`,
     );

@@ -207,7 +207,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     "witness keeps leading",
     "witness.ts",
     [
-      "  if (state.transfer !== null || !isWitness(state, state.options.id)) return;\n",
+      "  if (state.transfer !== null || !lacksData(state)) return;\n",
       "  if (state.transfer !== null || state.ticks >= 0) return;\n",
     ],
     "a witness does not hand leadership over",

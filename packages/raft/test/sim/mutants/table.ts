@@ -1,4 +1,5 @@
 import { ELECTION_MUTANTS } from "./elections.js";
+import { HEALING_MUTANTS } from "./healing.js";
 import { LOG_MUTANTS } from "./log.js";
 import { MEMBER_MUTANTS } from "./members.js";
 import type { Mutant } from "./mutant.js";
@@ -11,6 +12,7 @@ export const CORE_MUTANTS: readonly Mutant[] = [
   ...REPLICATION_MUTANTS,
   ...READ_MUTANTS,
   ...MEMBER_MUTANTS,
+  ...HEALING_MUTANTS,
 ];
 
 export const MUTANTS: readonly Mutant[] = [...CORE_MUTANTS, ...LOG_MUTANTS];
