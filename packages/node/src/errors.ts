@@ -93,6 +93,7 @@ const EXIT_CODES: Readonly<Record<string, number>> = {
   WAL_CORRUPT: EXIT.damaged,
   LOG_CORRUPT: EXIT.damaged,
   ENTRIES_LOST: EXIT.damaged,
+  OLDER_COPY: EXIT.damaged,
   WAL_EPOCH: EXIT.damaged,
   STORE_CORRUPT: EXIT.damaged,
   WAL_POISONED: EXIT.storage,

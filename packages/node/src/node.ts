@@ -1,7 +1,7 @@
 import { LOG_FORMAT } from "@raftkv/fsm";
 import { levelFailure } from "@raftkv/store";
 import type { LogWriter } from "raft-ts";
-import { clearInterval, performance, setInterval, type Timer } from "@raftkv/protocol/timers";
+import { clearInterval, performance, setImmediate, setInterval, type Timer } from "@raftkv/protocol/timers";
 import { Frontend } from "./client/frontend.js";
 import { ReplicaDiffersError } from "./errors.js";
 import { DiskSpace } from "./data-dir/disk-space.js";
@@ -182,14 +182,20 @@ export class Node implements RunningNode {
     return this.close();
   }
 
-  /** A node that knows itself broken answers nothing (W1). */
+  /** A node that knows itself broken answers nothing, nor does one that heals (W1, S12). */
   #servingNow(): Serving | null {
-    return this.#failure === null ? this.#serving : null;
+    return this.#failure === null && this.#serving?.group.healing?.isUnderWay !== true ? this.#serving : null;
+  }
+
+  /** Their watches resume at another node. */
+  #sendClientsAway(): void {
+    this.#frontend.listener.disconnect();
   }
 
   #whyNot(): string {
     if (this.#failure !== null) return `this node does not serve: ${this.#failure.message}`;
-    return whyNotFormed(this.#formation);
+    const healing = this.#serving?.group.healing?.reason ?? null;
+    return healing === null ? whyNotFormed(this.#formation) : `this node does not serve for now: ${healing}`;
   }
 
   #statusSource() {
@@ -250,6 +256,7 @@ export class Node implements RunningNode {
       },
       onApplied: () => this.#applied(),
       onFailed: (error) => this.fail(error),
+      onHealing: () => setImmediate(() => this.#sendClientsAway()),
       onDiffers: (error) => this.#quarantine(error),
     });
     this.#formation.begun();
@@ -278,14 +285,15 @@ export class Node implements RunningNode {
 
   #applied(): void {
     this.#frontend.applied();
-    const logFormat = this.#serving?.data?.logFormat ?? this.#formation.logFormat;
+    const logFormat = this.#servingNow()?.data?.logFormat ?? this.#formation.logFormat;
     if (logFormat === this.#formation.logFormat) return;
     this.#formation.logFormatRaised(logFormat);
     this.#logger.info({ logFormat }, `the log has format ${logFormat}`);
   }
 
-  /** A broken log, store or invariant: this node must not serve, vote or acknowledge any more (R17, W1, F4). */
+  /** A broken log, store or invariant: this node must not serve, vote or acknowledge any more (R17, W1, F4). A damaged store heals instead, if it can. */
   fail(error: unknown): void {
+    if (this.#serving?.group.healing?.takes(error) === true) return;
     const failure = levelFailure(this.#options.dataDir, error);
     if (!this.#stopServing(failure)) return;
     // The others see their connections drop, and elect another leader at once.
@@ -300,7 +308,7 @@ export class Node implements RunningNode {
     void this.#sayFarewell();
     try {
       saveQuarantine(this.#options.dataDir, error);
-      this.#frontend.listener.disconnect();
+      this.#sendClientsAway();
     } catch (failed) {
       this.#end.reject(failed);
     }
@@ -346,7 +354,7 @@ export class Node implements RunningNode {
     this.#frontend.forwarding.stop();
     await this.#frontend.listener.close();
     await this.#transport.close();
-    await serving?.data?.replica.close({ checkpoint: hasFailed() ? null : serving.whenLogDurable });
+    await serving?.closeStore({ isClean: !hasFailed() });
     await this.#log.close();
     this.#logger.info("stopped");
     // Without effect when it failed before.

@@ -1,6 +1,7 @@
 import { setFlagsFromString } from "node:v8";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
-import { exitCodeOf } from "./errors.js";
+import { EXIT, exitCodeOf } from "./errors.js";
+import { remedyFor } from "./group/healing/remedy.js";
 import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
 import { startNode } from "./start-node.js";
 import type { NodeParts, RunningNode } from "./running-node.js";
@@ -35,7 +36,9 @@ export async function runNode(options: NodeOptions, parts: NodeParts = {}): Prom
     process.on("uncaughtException", reject);
     process.on("unhandledRejection", reject);
   });
-  const node = await Promise.race([startNode(options, parts), crash]);
+  const node = await Promise.race([startNode(options, parts), crash]).catch((error: unknown) => {
+    throw withRemedy(error, options);
+  });
   const stop = new Promise<"signal">((resolve) => {
     for (const signal of ["SIGTERM", "SIGINT"] as const) process.on(signal, () => resolve("signal"));
   });
@@ -43,10 +46,18 @@ export async function runNode(options: NodeOptions, parts: NodeParts = {}): Prom
     await Promise.race([stop, node.ended, crash]);
     await Promise.race([stopped(node), crash]);
   } catch (error) {
-    process.stderr.write(`error: ${visibleLines(describe(error))}\n`);
+    process.stderr.write(`error: ${visibleLines(describe(withRemedy(error, options)))}\n`);
     process.exit(exitCodeOf(error));
   }
   process.exit(0);
+}
+
+/** Starting again does not help with damaged data, so the last message says what does. */
+function withRemedy(error: unknown, options: NodeOptions): unknown {
+  if (!(error instanceof Error) || exitCodeOf(error) !== EXIT.damaged) return error;
+  // The message about an older copy has its own remedy.
+  if (!("code" in error && error.code === "OLDER_COPY")) error.message += `; ${remedyFor(options)}`;
+  return error;
 }
 
 /** A typed error says what happened; of a bug it is asked where. */

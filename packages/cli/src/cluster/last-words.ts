@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 
 const TAIL_BYTES = 16_000;
-const LINE_CHARACTERS_MAX = 300;
+const LINE_CHARACTERS_MAX = 1_000;
 const PINO_ERROR_LEVEL = 50;
 
 /** A line in the style `text`, as `plainLine` of packages/node writes it: time, level, place, message, and fields behind a tab. */

@@ -25,6 +25,8 @@ export interface GroupHost extends LeadershipOptions, Pick<MembersOptions, "plac
   readonly onApplied: () => void;
   /** The node must end: an invariant is broken, or the log or the store has failed (R17, W1, F4). */
   readonly onFailed: (error: unknown) => void;
+  /** The store is damaged, and heals: clients must go elsewhere meanwhile (S12). */
+  readonly onHealing: () => void;
   /** See `HashChecksOptions`. */
   readonly onDiffers: (error: ReplicaDiffersError) => void;
 }

@@ -9,6 +9,7 @@ import { VERSION } from "../version.js";
 import { Readers } from "./readers.js";
 import { CatchUp } from "./catch-up.js";
 import type { GroupHost } from "./group-host.js";
+import { Healing } from "./healing/healing.js";
 import { LeaderDuties } from "./leader-duties.js";
 import { Leadership } from "./leadership.js";
 import { formatOfAll } from "./log-format.js";
@@ -55,6 +56,8 @@ export interface GroupLoop extends Pick<ApplierOptions, "onResult" | "onApplied"
   readonly onPersisted: (write: StorageWrite) => void;
   /** A snapshot has brought everything up to `index`. */
   readonly onInstalled: (index: LogIndex) => void;
+  /** The store is damaged, and nothing that waits for it will be answered from it. */
+  readonly onHealing: () => void;
   /** Stops the loop and tells the host; once the group has stopped, the error is ignored. */
   readonly onFailed: (error: unknown) => void;
 }
@@ -75,6 +78,8 @@ export interface GroupParts {
   readonly readers: Readers;
   /** Null at a witness (R24). */
   readonly data: GroupData | null;
+  /** Null at a witness. */
+  readonly healing: Healing | null;
   readonly applier: Applies;
   readonly checkpointer: Checkpointer;
   readonly snapshotTasks: SnapshotTasks;
@@ -84,7 +89,7 @@ export interface GroupParts {
 export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: GroupLoop): GroupParts {
   const { id: group, log, logger, options } = host;
   const { appliedIndex, pace, raft, replica } = recovered;
-  const { isStopped, onApplied, onFailed, onInstalled, onPersisted, onResult, step } = loop;
+  const { isStopped, onApplied, onFailed, onPersisted, onResult, step } = loop;
 
   const writes = new PendingWrites();
   const reads = new PendingReads({ leaseHolds: (grant) => raft.leaseHolds(grant, monotonicMicros()) });
@@ -106,7 +111,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
   // One throttle covers both ways of catching up, by entries and by a snapshot.
   const cpuThrottle = new CpuThrottle();
   const data = replica === null ? null : assembleData(host, { raft, replica, outgoing, cpuThrottle, step });
-  const applier =
+  const applier: Applies =
     replica === null
       ? new WitnessApplier(appliedIndex, onApplied)
       : new Applier({
@@ -118,18 +123,27 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
           onTook: (tookMs) => host.timings.apply.observe(tookMs),
           onResult,
           onApplied,
-          onFailed,
+          onFailed: (error) => {
+            if (healing?.takes(error) !== true) onFailed(error);
+          },
         });
+  const healing = data === null ? null : assembleHealing(host, loop, { raft, data, applier });
   const checkpointer = assembleCheckpointer(host, { raft, data, applier, step });
   const snapshots = data?.snapshots ?? null;
+  const onInstalled = (index: LogIndex): void => {
+    healing?.replaced(index);
+    loop.onInstalled(index);
+  };
   const snapshotTasks = new SnapshotTasks({ log, applier, snapshots, isStopped, onInstalled, onFailed });
-  const unapplied = (): number => raft.status().commitIndex - applier.appliedIndex;
+  // A damaged store applies nothing, and the log must go on all the same (R26).
+  const unapplied = (): number =>
+    healing?.isUnderWay === true ? 0 : raft.status().commitIndex - applier.appliedIndex;
   const catchUp = new CatchUp({ pace, cpuThrottle, unapplied, logger }, loop.receive);
 
   const leadership = new Leadership(host);
   const ofAll = (): number | null => formatOfAll(raft, host.logFormatOf);
   const duties = new LeaderDuties({
-    machine: () => replica?.machine ?? null,
+    machine: () => (replica?.damage === null ? replica.machine : null),
     settings: replicatedSettings(options),
     formatOfAll: ofAll,
     hashCheckDue: (nowMs) => data?.hashChecks.due(nowMs) ?? null,
@@ -161,6 +175,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
     reads,
     readers,
     data,
+    healing,
     applier,
     checkpointer,
     snapshotTasks,
@@ -177,6 +192,7 @@ function assembleData(
   const { outgoing, cpuThrottle, raft, replica, step } = parts;
   const snapshots = new GroupSnapshots({
     group,
+    self: serverId(host.record.serverId),
     raft,
     replica,
     cpuThrottle,
@@ -211,6 +227,29 @@ function assembleData(
   replica.onHashCheck = (point) => hashChecks.begin(point);
   const retention = new HistoryRetention({ keepMs: options.historyKeepMs, store: () => replica.store });
   return new GroupData({ replica, snapshots, hashChecks, retention });
+}
+
+function assembleHealing(
+  { logger, onFailed: onDamage, options, record }: GroupHost,
+  { isStopped, onFailed, onHealing, onInstalled, step }: GroupLoop,
+  { applier, data, raft }: Pick<GroupParts, "raft" | "applier"> & { readonly data: GroupData },
+): Healing {
+  const { replica, snapshots } = data;
+  replica.onDamage = onDamage;
+  return new Healing({
+    self: serverId(record.serverId),
+    raft,
+    replica,
+    applier,
+    snapshots,
+    idleMs: options.snapshotIdleMs,
+    logger,
+    step,
+    isStopped,
+    onBegun: onHealing,
+    onInstalled,
+    onFailed,
+  });
 }
 
 /** Builds the checkpointer, and the compaction of the log that follows each checkpoint (W5). */

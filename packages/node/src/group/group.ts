@@ -5,6 +5,7 @@ import { setImmediate } from "@raftkv/protocol/timers";
 import type { GroupHost } from "./group-host.js";
 import { assembleGroup } from "./group-parts.js";
 import type { GroupParts, RecoveredGroup } from "./group-parts.js";
+import type { Healing } from "./healing/healing.js";
 import { incoming } from "./incoming.js";
 import { isOwn } from "./leader-duties.js";
 import type { Leadership } from "./leadership.js";
@@ -26,6 +27,8 @@ export class Group {
   readonly members: Members;
   /** Null at a witness (R24). */
   readonly data: GroupData | null;
+  /** Null at a witness. */
+  readonly healing: Healing | null;
   readonly #host: GroupHost;
   readonly #parts: GroupParts;
   #turnScheduled = false;
@@ -43,10 +46,12 @@ export class Group {
       onResult: (index, term, result) => this.#answer(index, term, result),
       onApplied: (index, entries, bytes) => this.#applied(index, entries, bytes),
       onInstalled: (index) => this.#installed(index),
+      onHealing: () => this.#healingBegan(),
       onFailed: (error) => this.#fail(error),
     });
     this.members = this.#parts.members;
     this.data = this.#parts.data;
+    this.healing = this.#parts.healing;
   }
 
   get status(): RaftStatus {
@@ -170,13 +175,18 @@ export class Group {
 
   /** Takes a message about the data of a snapshot (R23). */
   snapshotMessage(from: ServerId, message: SnapshotMessage): void {
-    if (!this.#stopped) this.data?.snapshots.message(from, message);
+    if (this.#stopped) return;
+    this.data?.snapshots.message(from, message);
+    this.healing?.message(from, message);
   }
 
   /** Steps any other event: from a connection, an operator, or another part of the node. */
   happened(event: RaftEvent<LogProposal>): void {
     const { catchUp, raft } = this.#parts;
-    if (event.kind === "connectionLost") catchUp.connectionLost(event.peer);
+    if (event.kind === "connectionLost") {
+      catchUp.connectionLost(event.peer);
+      this.healing?.connectionLost(event.peer);
+    }
     // These events mostly leave the core idle, and a turn for each would cost a follower three turns a batch.
     const isDone = event.kind === "applied" || event.kind === "persisted" || event.kind === "tick";
     this.#step(() => raft.step(event, monotonicMicros()), isDone);
@@ -203,6 +213,7 @@ export class Group {
     }
     this.#parts.checkpointer.tick(nowMs);
     this.data?.tick(nowMs);
+    this.healing?.tick(nowMs);
     this.members.tick(nowMs);
     this.#parts.writes.tick(nowMs);
     this.#parts.reads.tick(nowMs);
@@ -226,6 +237,13 @@ export class Group {
     await this.#parts.applier.stop();
     this.#abandon();
     await this.#parts.checkpointer.idle();
+  }
+
+  /** Other members apply the writes that wait, the one that met the damage too: this one cannot say with what result (C1). */
+  #healingBegan(): void {
+    this.#parts.writes.abandon();
+    this.#parts.reads.abandon();
+    this.#host.onHealing();
   }
 
   #abandon(): void {

@@ -8,11 +8,13 @@ import { DataDirectoryError } from "../errors.js";
 import { OpeningLines } from "../log-lines/opening-lines.js";
 import { Group } from "./group.js";
 import type { GroupHost } from "./group-host.js";
+import { openReplica } from "./healing/open-replica.js";
+import { RunMark } from "./healing/run-mark.js";
 import { demandKnownFormats } from "./log-format.js";
 import { paceOf, raftOptions } from "./raft-options.js";
 import type { GroupData } from "./replica/group-data.js";
 import { durable, recover } from "./replica/recovery.js";
-import { Replica } from "./replica/replica.js";
+import type { Replica } from "./replica/replica.js";
 import type { LogProposal } from "./writes/log-proposal.js";
 
 /** The one group that a node hosts today. */
@@ -22,8 +24,8 @@ export interface OpenedGroup {
   readonly group: Group;
   /** Null at a witness (R24). */
   readonly data: GroupData | null;
-  /** Resolves once this node's own log is durable up to everything appended so far (S2). */
-  readonly whenLogDurable: () => Promise<void>;
+  /** Closes the store of the group that has stopped; a clean stop makes a checkpoint first. */
+  readonly closeStore: (how: { readonly isClean: boolean }) => Promise<void>;
 }
 
 /**
@@ -41,8 +43,15 @@ export async function openGroup(host: GroupHost): Promise<OpenedGroup> {
       `${options.dataDir} has no log of group ${id}, which was begun there`,
     );
   }
-  const replica = isWitness(record) ? null : await openReplica(host);
+  const directory = join(options.dataDir, "groups", String(id));
+  const runMark = new RunMark(directory);
+  let replica: Replica | null = null;
+  const closeStore: OpenedGroup["closeStore"] = async ({ isClean }) => {
+    await replica?.close({ checkpoint: isClean ? () => durable(log) : null });
+    runMark.end({ isClean });
+  };
   try {
+    if (!isWitness(record)) replica = await replicaOf(host, directory, runMark);
     const restart = await (replica === null ? recoverWitness(host) : recoverReplica(host, replica));
     const core = raftOptions(options, record, log.epoch);
     const group = new Group(host, {
@@ -51,15 +60,15 @@ export async function openGroup(host: GroupHost): Promise<OpenedGroup> {
       replica,
       appliedIndex: restart.appliedIndex,
     });
-    return { group, data: group.data, whenLogDurable: () => durable(log) };
+    return { group, data: group.data, closeStore };
   } catch (error) {
-    await replica?.close({ checkpoint: null });
+    await closeStore({ isClean: false });
     throw error;
   }
 }
 
-function openReplica({ id, log, logFormat, logger, onFailed, options }: GroupHost): Promise<Replica> {
-  const directory = join(options.dataDir, "groups", String(id));
+function replicaOf(host: GroupHost, directory: string, runMark: RunMark): Promise<Replica> {
+  const { id, log, logFormat, logger, onFailed, options, record } = host;
   createDirectory(directory);
   const lines = new OpeningLines(logger);
   const storeOptions = {
@@ -76,7 +85,9 @@ function openReplica({ id, log, logFormat, logger, onFailed, options }: GroupHos
       ),
     onOpening: (records: number) => lines.store(records),
   };
-  return Replica.open(directory, storeOptions, log.recovered(id)?.base ?? null, logFormat);
+  const logBase = log.recovered(id)?.base ?? null;
+  const hasOthers = record.members.some(({ name, witness }) => name !== record.name && !witness);
+  return openReplica({ directory, storeOptions, logBase, logFormat, hasOthers, runMark, logger });
 }
 
 /** The entries behind the checkpoint will be applied again, so this node must understand all of them. */
@@ -86,6 +97,7 @@ async function recoverReplica(host: GroupHost, replica: Replica): Promise<RaftRe
   const restart = await recover(id, log, record, appliedIndex);
   const unapplied = { from: logIndex(appliedIndex + 1), to: restart.entries.to };
   await demandKnownFormats(log, id, unapplied, host.logFormat);
+  if (replica.damage !== null) return { ...restart, isStoreDamaged: true };
   const lastIndex = restart.entries.to - 1;
   logger.info(
     {

@@ -20,6 +20,7 @@ import type { Replica } from "../group/replica/replica.js";
 import type { Logger } from "../log-lines/logger.js";
 import type { CpuThrottle } from "../pace/cpu-throttle.js";
 import { Bandwidth } from "./bandwidth.js";
+import { ASKED, SnapshotGiver } from "./giver.js";
 import { SnapshotReceiver } from "./receiver.js";
 import { handOut } from "./hand-out.js";
 import type { TakePiece } from "./hand-out.js";
@@ -28,6 +29,7 @@ import { SnapshotSender } from "./sender.js";
 
 export interface GroupSnapshotsOptions {
   readonly group: GroupId;
+  readonly self: ServerId;
   readonly raft: Raft<LogProposal>;
   readonly replica: Replica;
   /** Slows down the receiving of a snapshot while processors are short. */
@@ -60,6 +62,9 @@ export class GroupSnapshots {
   readonly #bandwidth: Bandwidth;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
+  readonly #giver: SnapshotGiver;
+  /** The core has asked for a leader's snapshot, which is neither installed nor discarded yet. */
+  #isAnnounced = false;
   #saving = 0;
 
   constructor(options: GroupSnapshotsOptions) {
@@ -68,32 +73,74 @@ export class GroupSnapshots {
     this.#bandwidth = new Bandwidth(bytesPerSecond);
     const send = (to: ServerId, message: Omit<SnapshotMessage, "group" | "kind"> & SnapshotBody): void =>
       options.sendBytes(to, encodeSnapshotMessage({ group, ...message }));
-    this.#sender = new SnapshotSender({
+    const sending = {
       bandwidth: this.#bandwidth,
       idleMs,
       openSnapshot: () => replica.openSnapshot(),
-      baseAt: (index) => raft.baseAt(index),
-      announce,
+      baseAt: (index: LogIndex) => raft.baseAt(index),
       send,
-      reported: (peer, ok) => step({ kind: "snapshotReported", peer, ok }),
       logger,
+    };
+    this.#sender = new SnapshotSender({
+      ...sending,
+      announce,
+      reported: (peer, ok) => step({ kind: "snapshotReported", peer, ok }),
+    });
+    this.#giver = new SnapshotGiver({
+      ...sending,
+      self: options.self,
+      logBase: () => raft.status().base,
+      appliedIndex: () => (replica.store === null ? null : replica.appliedIndex),
     });
     this.#receiver = new SnapshotReceiver({
       directory: replica.directory,
       storeOptions: replica.storeOptions,
-      expects: (from, term) => raft.expectsSnapshot(from, term),
+      expects: (from, term) => term === ASKED || raft.expectsSnapshot(from, term),
       hasRoom,
       cpuThrottle: options.cpuThrottle,
       send,
-      onReceived: (received) => step({ kind: "snapshotReceived", ...received }),
+      onReceived: (received) => {
+        if (received.term !== ASKED) step({ kind: "snapshotReceived", ...received });
+      },
       logger,
     });
   }
 
   get counts(): SnapshotCounts {
-    const { sent, sentBytes } = this.#sender;
+    const sent = this.#sender.sent + this.#giver.sender.sent;
+    const sentBytes = this.#sender.sentBytes + this.#giver.sender.sentBytes;
     const { received, receivedBytes } = this.#receiver;
     return { sent, sentBytes, received, receivedBytes };
+  }
+
+  /** Whether a leader's snapshot is on its way that the log cannot do without, or is about to be installed. */
+  get awaitsLeader(): boolean {
+    if (!this.#isAnnounced) return false;
+    const { commitIndex, incomingSnapshot } = this.#options.raft.status();
+    return incomingSnapshot === null || incomingSnapshot.index > commitIndex;
+  }
+
+  /** See `SnapshotReceiver.given`. */
+  get given(): LogBase | null {
+    return this.#receiver.given;
+  }
+
+  get isTakingIn(): boolean {
+    return this.#receiver.isTakingIn;
+  }
+
+  /** Asks a member for a snapshot of `index` or later, in place of whatever was being received (R26). */
+  ask(from: ServerId, index: LogIndex, nowMs: number): void {
+    const base = { ...this.#options.raft.status().base, index };
+    this.#isAnnounced = false;
+    this.#receiver.discard();
+    this.#receiver.begin({ kind: "receive", from, term: ASKED, base }, nowMs);
+  }
+
+  /** Nobody is sent anything more of this store (S12). */
+  storeDamaged(): void {
+    this.#sender.stop();
+    this.#giver.sender.stop();
   }
 
   /** See `SnapshotSender.coveredFor`. */
@@ -109,10 +156,12 @@ export class GroupSnapshots {
   message(from: ServerId, message: SnapshotMessage): void {
     const nowMs = performance.now();
     this.#sender.received(from, message, nowMs);
+    this.#giver.received(from, message, nowMs);
     this.#receiver.message(from, message, nowMs);
   }
 
   task(task: Exclude<SnapshotTask, { kind: "install" }>): void {
+    this.#isAnnounced = task.kind === "receive";
     if (task.kind === "receive") this.#receiver.begin(task, performance.now());
     else this.#receiver.discard();
   }
@@ -124,11 +173,14 @@ export class GroupSnapshots {
    * up. Returns whether it took place.
    */
   install(base: LogBase, mayBegin: () => Promise<boolean>): Promise<boolean> {
-    const { logger, replica } = this.#options;
+    const { logger, raft, replica } = this.#options;
     return this.#receiver.install(async () => {
       if (!(await mayBegin())) return false;
       const startMs = performance.now();
       await replica.exchange();
+      // The streams of the store that was closed cannot go on.
+      this.#giver.sender.stop();
+      this.#isAnnounced = raft.status().incomingSnapshot !== null;
       invariant(
         replica.appliedIndex === base.index,
         "the store that was installed is the one that the log names",
@@ -144,6 +196,7 @@ export class GroupSnapshots {
 
   tick(nowMs: number): void {
     this.#sender.tick(nowMs);
+    this.#giver.sender.tick(nowMs);
     this.#receiver.tick(nowMs);
   }
 
@@ -174,6 +227,7 @@ export class GroupSnapshots {
 
   async stop(): Promise<void> {
     this.#sender.stop();
+    this.#giver.sender.stop();
     await this.#receiver.stop();
   }
 }

@@ -5,6 +5,7 @@ import type { LogBase, ServerId, SnapshotTask, Term } from "raft-ts";
 import { delay as pause } from "@raftkv/protocol/timers";
 import type { Logger } from "../log-lines/logger.js";
 import type { CpuThrottle } from "../pace/cpu-throttle.js";
+import { ASKED } from "./giver.js";
 
 /** A leader that is silent for so long is asked again: chunks, or the question, may be lost. */
 const FETCH_AGAIN_MS = 500;
@@ -45,6 +46,8 @@ interface Incoming {
   /** Null until LevelDB was created. */
   writer: SnapshotWriter | null;
   queued: number;
+  /** Steps that are queued or running. */
+  unfinished: number;
   hurriedMs: number;
 }
 
@@ -80,9 +83,20 @@ export class SnapshotReceiver {
     return this.#receivedBytes;
   }
 
-  /** The core wants a snapshot: what was taken in of another one is void. */
+  /** What the snapshot covers that this node asked for, while it is whole and waits to be installed. */
+  get given(): LogBase | null {
+    return this.#whole?.wanted.term === ASKED ? this.#whole.base : null;
+  }
+
+  /** Whether chunks wait for the disk, or are being written. */
+  get isTakingIn(): boolean {
+    return (this.#incoming?.unfinished ?? 0) > 0;
+  }
+
+  /** A snapshot is wanted: what was taken in of another one is void. */
   begin(wanted: Wanted, nowMs: number): void {
     this.#wanted = wanted;
+    if (this.given !== null) this.#whole = null;
     const incoming = this.#incoming;
     const { from, term, base } = wanted;
     // A stream that reaches far enough goes on.
@@ -146,11 +160,12 @@ export class SnapshotReceiver {
     await this.#work;
   }
 
-  #fetch({ from, term }: Wanted, nowMs: number): void {
+  #fetch({ base, from, term }: Wanted, nowMs: number): void {
     if (nowMs < this.#againMs || !this.#options.hasRoom(0)) return;
     this.#fetchedMs = nowMs;
     const { transfer = 0, writer = null } = this.#incoming ?? {};
-    this.#options.send(from, { kind: "fetch", term, transfer, next: writer?.next ?? 0 });
+    const next = term === ASKED && transfer === 0 ? base.index : (writer?.next ?? 0);
+    this.#options.send(from, { kind: "fetch", term, transfer, next });
   }
 
   #begun(wanted: Wanted, message: SnapshotMessage & { kind: "begin" }, nowMs: number): void {
@@ -162,6 +177,7 @@ export class SnapshotReceiver {
       base: message.base,
       writer: null,
       queued: 0,
+      unfinished: 0,
       hurriedMs: nowMs,
     };
     this.#incoming = incoming;
@@ -228,6 +244,7 @@ export class SnapshotReceiver {
   /** Queues a step of `incoming`, which does nothing once that was dropped; a step that fails drops it. */
   #take(incoming: Incoming, step: () => Promise<void>): void {
     incoming.queued += 1;
+    incoming.unfinished += 1;
     void this.#queue(async () => {
       incoming.queued -= 1;
       if (this.#incoming !== incoming || this.#isLeft) return;
@@ -241,7 +258,7 @@ export class SnapshotReceiver {
         );
         if (this.#incoming === incoming) this.#drop();
       }
-    });
+    }).then(() => (incoming.unfinished -= 1));
   }
 
   #drop(): void {

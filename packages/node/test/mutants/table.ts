@@ -16,7 +16,7 @@ const watches = mutantsIn("watch/watches.ts", "watch/watch-states");
 /** Errors that show only where there are two of something: two openings, reads, members, leaders, snapshots, holds or watches. */
 export const MUTANTS: readonly Mutant[] = [
   opening("S3", "the store stays open after a failed opening, and a second opening cannot lock it", [
-    "await replica?.close({ checkpoint: null });",
+    "await closeStore({ isClean: false });",
     "",
   ]),
   reads("R18", "a read whose index is applied lets all others go that wait", [

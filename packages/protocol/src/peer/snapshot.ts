@@ -16,6 +16,9 @@ import type { StateHashMessage } from "./state-hash.js";
  * - `chunk`: the bytes of one chunk, as the store made it, and its number.
  * - `ack`: the follower has taken in everything before the chunk `next`.
  * - `done`: it has installed the snapshot.
+ *
+ * A member whose store is damaged asks any other member, with the term 0 (R26). Its `fetch` of transfer 0 has in `next` the
+ * least index that the snapshot must cover, and a `done` of transfer 0 is the other's refusal.
  */
 export type SnapshotMessage = {
   readonly group: GroupId;

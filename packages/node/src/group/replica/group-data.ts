@@ -22,9 +22,9 @@ export class GroupData {
     this.retention = parts.retention;
   }
 
-  /** In force, as far as it is applied here. */
+  /** In force, as far as it is applied here; 0 while the store is damaged. */
   get logFormat(): number {
-    return this.replica.machine.settings.logFormat;
+    return this.replica.damage === null ? this.replica.machine.settings.logFormat : 0;
   }
 
   tick(nowMs: number): void {

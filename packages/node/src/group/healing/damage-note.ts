@@ -1,0 +1,46 @@
+import { existsSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { StoreCorruptError } from "@raftkv/store";
+import { replaceFileDurably } from "../../data-dir/durable-file.js";
+
+function pathIn(directory: string): string {
+  return join(directory, "damaged.json");
+}
+
+/**
+ * Keeps the store in `directory` from serving after a restart (S12). The note names the store's generation, 0 if that is not
+ * known, so the rename that installs a snapshot also ends the note's effect.
+ */
+export function saveDamageNote(directory: string, generation: number, damage: StoreCorruptError): void {
+  const { expected, file, found } = damage;
+  replaceFileDurably(
+    pathIn(directory),
+    `${JSON.stringify({ generation, file, expected, found }, null, 2)}\n`,
+  );
+}
+
+/**
+ * Returns the damage that was noted for this store, or null. A note that cannot be read counts for any store.
+ * @param generation the one that the checkpoint names; null without a readable checkpoint.
+ */
+export function readDamageNote(directory: string, generation: number | null): StoreCorruptError | null {
+  const path = pathIn(directory);
+  if (!existsSync(path)) return null;
+  const note = parsed(readFileSync(path, "utf8"));
+  if (typeof note["generation"] !== "number")
+    return new StoreCorruptError(path, "a note of the store's damage", "one that cannot be read");
+  if (generation !== null && note["generation"] !== generation) return null;
+  return new StoreCorruptError(String(note["file"]), String(note["expected"]), String(note["found"]));
+}
+
+export function removeDamageNote(directory: string): void {
+  rmSync(pathIn(directory), { force: true });
+}
+
+function parsed(text: string): Readonly<Record<string, unknown>> {
+  try {
+    return (JSON.parse(text) ?? {}) as Record<string, unknown>;
+  } catch {
+    return {};
+  }
+}

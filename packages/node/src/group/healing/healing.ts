@@ -1,0 +1,193 @@
+import { StoreCorruptError, levelFailure } from "@raftkv/store";
+import type { SnapshotMessage } from "@raftkv/protocol";
+import { logIndex } from "raft-ts";
+import type { LogBase, LogIndex, Raft, RaftEvent, ServerId } from "raft-ts";
+import { performance } from "@raftkv/protocol/timers";
+import type { Logger } from "../../log-lines/logger.js";
+import type { GroupSnapshots } from "../../snapshot/group-snapshots.js";
+import { ASKED, isRefusal } from "../../snapshot/giver.js";
+import type { Applies } from "../replica/applier.js";
+import { dataMembers } from "../replica/hash-reports.js";
+import type { Replica } from "../replica/replica.js";
+import type { LogProposal } from "../writes/log-proposal.js";
+import { removeDamageNote, saveDamageNote } from "./damage-note.js";
+import { Sources } from "./sources.js";
+
+/** The log says again after this time that the store is not whole yet. */
+const REMIND_MS = 30_000;
+
+export interface HealingOptions {
+  readonly self: ServerId;
+  readonly raft: Raft<LogProposal>;
+  readonly replica: Replica;
+  readonly applier: Applies;
+  readonly snapshots: GroupSnapshots;
+  readonly idleMs: number;
+  readonly logger: Logger;
+  readonly step: (event: RaftEvent<LogProposal>) => void;
+  readonly isStopped: () => boolean;
+  /** Nothing is applied or read from now on, so waiting requests and watches must be ended. */
+  readonly onBegun: () => void;
+  /** Everything up to `index` is there, and can be read. */
+  readonly onInstalled: (index: LogIndex) => void;
+  readonly onFailed: (error: unknown) => void;
+}
+
+/**
+ * Replaces a damaged store with a snapshot of another member, while the core goes on voting and acknowledging (R26, S12). The
+ * snapshot is fetched beside the damaged store, waits until this server's own log has reached its index, and is made live by a
+ * rename. A snapshot that a leader sends because this server is behind goes first, and heals as well.
+ */
+export class Healing {
+  readonly #options: HealingOptions;
+  readonly #sources: Sources;
+  #damage: StoreCorruptError | null = null;
+  /** Readers of the store that was replaced last may still report this. */
+  #healedDamage: StoreCorruptError | null = null;
+  /** Resolves when the batch that was being applied has ended. */
+  #suspended = Promise.resolve();
+  #isInstalling = false;
+  #beganMs = 0;
+  #remindedMs = 0;
+  #healed = 0;
+
+  constructor(options: HealingOptions) {
+    this.#options = options;
+    const { idleMs, raft, replica } = options;
+    this.#sources = new Sources({
+      members: () => this.#others(),
+      leader: () => raft.status().leader,
+      idleMs,
+    });
+    if (replica.damage !== null && raft.status().isStoreDamaged) this.#begin(replica.damage);
+  }
+
+  /** Why this node serves nothing at present; null while its store is whole. */
+  get reason(): string | null {
+    if (this.#damage === null) return null;
+    return `its store is damaged, and heals from a snapshot of another member: ${this.#damage.message}`;
+  }
+
+  get isUnderWay(): boolean {
+    return this.#damage !== null;
+  }
+
+  /** Stores that were replaced since the start. */
+  get healed(): number {
+    return this.#healed;
+  }
+
+  /** Returns true if `error` is damage of the store that is healed, from now on or already. Any other error ends the node. */
+  takes(error: unknown): boolean {
+    const { isStopped, onBegun, onFailed, replica, step } = this.#options;
+    const damage = levelFailure(replica.directory, error);
+    if (!(damage instanceof StoreCorruptError) || isStopped()) return false;
+    if (this.#damage !== null || damage === this.#healedDamage) return true;
+    if (this.#others().length === 0) return false;
+    try {
+      this.#begin(damage);
+    } catch (failure) {
+      onFailed(failure);
+      return true;
+    }
+    step({ kind: "storeDamaged" });
+    onBegun();
+    return true;
+  }
+
+  tick(nowMs: number): void {
+    const { onFailed, replica, snapshots } = this.#options;
+    // A store that was opened a moment ago may have found damage before anybody listened.
+    const damage = this.#damage ?? replica.damage;
+    if (damage === null || this.#isInstalling) return;
+    if (!this.takes(damage) || this.#others().length === 0) {
+      onFailed(damage);
+      return;
+    }
+    this.#remind(nowMs);
+    if (snapshots.awaitsLeader) return;
+    const { given } = snapshots;
+    if (given === null || given.index < this.#leastIndex()) this.#ask(nowMs);
+    else if (this.#options.raft.mayRestoreStore(given.index)) this.#install(given).catch(onFailed);
+  }
+
+  message(from: ServerId, message: SnapshotMessage): void {
+    if (message.term !== ASKED) return;
+    if (isRefusal(message)) this.#sources.lost(from);
+    else if (message.kind === "begin" || message.kind === "chunk")
+      this.#sources.heard(from, performance.now());
+  }
+
+  connectionLost(peer: ServerId): void {
+    this.#sources.lost(peer);
+  }
+
+  /** A snapshot of `index` has taken the place of the store, damaged or not. */
+  replaced(index: LogIndex): void {
+    if (this.#damage === null) return;
+    const { applier, logger, replica, step } = this.#options;
+    removeDamageNote(replica.directory);
+    this.#healedDamage = this.#damage;
+    this.#damage = null;
+    this.#healed += 1;
+    step({ kind: "storeRestored", index });
+    applier.resume(index);
+    const tookMs = Math.round(performance.now() - this.#beganMs);
+    logger.info({ index, tookMs }, `the store is whole again at index ${index}, after ${tookMs} ms`);
+  }
+
+  #begin(damage: StoreCorruptError): void {
+    const { applier, logger, replica, snapshots } = this.#options;
+    this.#damage = damage;
+    this.#beganMs = performance.now();
+    this.#remindedMs = this.#beganMs;
+    this.#suspended = applier.suspend();
+    this.#sources.reset();
+    replica.damaged(damage);
+    snapshots.storeDamaged();
+    logger.error({ code: damage.code }, `this node does not serve for now: ${this.reason}`);
+    saveDamageNote(replica.directory, replica.generation, damage);
+  }
+
+  /** A snapshot below this index would take back what readers have seen, or leave a gap before the log. */
+  #leastIndex(): LogIndex {
+    const { applier, raft, replica } = this.#options;
+    return logIndex(Math.max(raft.status().appliedIndex, applier.appliedIndex, replica.appliedIndex));
+  }
+
+  #others(): ServerId[] {
+    const { raft, self } = this.#options;
+    return dataMembers(raft.configuration).filter((member) => member !== self);
+  }
+
+  #ask(nowMs: number): void {
+    const { snapshots } = this.#options;
+    // The source is not to blame while its chunks wait for this node's disk.
+    if (snapshots.isTakingIn) return;
+    const source = this.#sources.next(nowMs);
+    if (source !== null) snapshots.ask(source, this.#leastIndex(), nowMs);
+  }
+
+  async #install(base: LogBase): Promise<void> {
+    const { isStopped, onInstalled, snapshots } = this.#options;
+    this.#isInstalling = true;
+    const isInstalled = await snapshots.install(base, async () => {
+      await this.#suspended;
+      return !isStopped();
+    });
+    this.#isInstalling = false;
+    if (!isInstalled) return;
+    this.replaced(base.index);
+    onInstalled(base.index);
+  }
+
+  #remind(nowMs: number): void {
+    if (nowMs - this.#remindedMs < REMIND_MS) return;
+    this.#remindedMs = nowMs;
+    const index = this.#leastIndex();
+    this.#options.logger.warn(
+      { index },
+      `the store is not whole yet: it takes room for a second copy, and a member of this version with a whole store at index ${index} or later`,
+    );
+  }
+}
