@@ -1,8 +1,7 @@
 import { asBuffer } from "./bytes/bytes.js";
 import type { PlacedPut } from "./memory/change-memory.js";
-import { invariant, undoneVersion } from "./bytes/errors.js";
+import { invariant } from "./bytes/errors.js";
 import type { EmptyRevisions } from "./check/empty-revisions.js";
-import type { Database } from "./disk/database.js";
 import type { History } from "./read/history.js";
 import { changeOf } from "./record/key-value.js";
 import type { Change, KeyValue } from "./record/key-value.js";
@@ -13,12 +12,11 @@ import { keyValueOf, valued } from "./read/range.js";
 import { attachedKey } from "./record/record-keys.js";
 import type { Memtables } from "./memory/memtable.js";
 import { isDeletion } from "./record/version.js";
-import type { CheckpointMarks, Version } from "./record/version.js";
+import type { CheckpointMarks } from "./record/version.js";
 import type { WriteQueue } from "./disk/write-queue.js";
 
 /** The parts of the store that a batch changes. Nothing else changes them while the batch is open. */
 export interface BatchTarget {
-  readonly database: Database;
   readonly emptyRevisions: EmptyRevisions;
   readonly latest: LatestVersions;
   readonly memtables: Memtables;
@@ -99,14 +97,14 @@ export class MutationBatch {
   /** A key as the batch stands now, with everything so far in it; null when it is not there. Key and value are copies: a session may keep them for long. */
   get(key: Uint8Array): KeyValue | null {
     const bytes = asBuffer(key);
-    const latest = this.#latest(bytes);
+    const latest = this.#target.latest.get(bytes);
     return latest === null || isDeletion(latest) ? null : valued(this.#target, latest, Buffer.from(bytes));
   }
 
   /** As `get`, with an empty value. */
   peek(key: Uint8Array): KeyValue | null {
     const bytes = asBuffer(key);
-    const latest = this.#latest(bytes);
+    const latest = this.#target.latest.get(bytes);
     return latest === null || isDeletion(latest) ? null : keyValueOf(latest, bytes, NOTHING);
   }
 
@@ -117,15 +115,16 @@ export class MutationBatch {
 
   /** As `put`, for a key and a value that lie within larger buffers. Both are copied. */
   putPlaced(put: PlacedPut, lease: number): number {
-    this.#lookUpBefore(put);
+    this.#target.latest.lookUpBefore(put);
     return this.#change(put, true, lease);
   }
 
   /** Deletes a key. False, and no revision is taken, when it is not there. */
   delete(key: Uint8Array): boolean {
     const deleted = placed(key, NOTHING);
-    this.#lookUpBefore(deleted);
-    if (this.#target.latest.before.version === 0) return false;
+    const { latest } = this.#target;
+    latest.lookUpBefore(deleted);
+    if (latest.before.version === 0) return false;
     this.#change(deleted, false, 0);
     return true;
   }
@@ -163,34 +162,6 @@ export class MutationBatch {
     invariant(revision > position.revision && Number.isSafeInteger(revision), "the revision rises");
     emptyRevisions.add(position.revision + 1, revision);
     position.revision = revision;
-  }
-
-  #latest(key: Buffer): Version | null {
-    const latest = this.#target.latest.get(key);
-    if (latest !== null && this.#mayBeAhead(latest.modRevision)) this.#expectOwn(key, latest.modRevision);
-    return latest;
-  }
-
-  #lookUpBefore(put: PlacedPut): void {
-    const { latest } = this.#target;
-    latest.lookUpBefore(put);
-    const { modRevision } = latest.before;
-    if (this.#mayBeAhead(modRevision))
-      this.#expectOwn(asBuffer(put.keySource.subarray(put.keyFrom, put.keyTo)), modRevision);
-  }
-
-  /** Whether a version of this revision is newer than the entries before this one. */
-  #mayBeAhead(modRevision: number): boolean {
-    return modRevision > this.#position.revision - (this.#changedInEntry ? 1 : 0);
-  }
-
-  /** Nothing is built on a version that the return to the checkpoint should have undone (S13). */
-  #expectOwn(key: Buffer, modRevision: number): void {
-    const { database, memtables } = this.#target;
-    const isOwn =
-      modRevision <= memtables.newest &&
-      (modRevision <= memtables.flushedRevision || memtables.find(key) !== null);
-    if (!isOwn) throw undoneVersion(database.location, key, modRevision);
   }
 
   /** Makes the changes that were written ahead take effect, in one step. */

@@ -1,4 +1,5 @@
 import { asBuffer } from "../bytes/bytes.js";
+import { undoneVersion } from "../bytes/errors.js";
 import type { PlacedPut } from "./change-memory.js";
 import type { Database } from "../disk/database.js";
 import { Entry, KEY_BYTES_MAX } from "./header-cache.js";
@@ -124,6 +125,7 @@ export class LatestVersions {
    * stale: nothing else is applied in between, and the entry's own changes are found first, in the memtable.
    */
   hold(version: Version): void {
+    this.#expectUpTo(version, this.#memtables.newest);
     this.#held.set(version.key, version);
   }
 
@@ -219,6 +221,15 @@ export class LatestVersions {
 
   #lookUp(key: Buffer): Version | null {
     const bytes = this.#database.getSync(latestKey(key));
-    return bytes === undefined ? null : decodeRecord(key.toString("latin1"), bytes, this.#database.location);
+    if (bytes === undefined) return null;
+    const version = decodeRecord(key.toString("latin1"), bytes, this.#database.location);
+    this.#expectUpTo(version, this.#memtables.flushedRevision);
+    return version;
+  }
+
+  /** A newer version is one that the return to the checkpoint missed. Nothing may be built on it (S13). */
+  #expectUpTo({ key, modRevision }: Version, revision: number): void {
+    if (modRevision > revision)
+      throw undoneVersion(this.#database.location, Buffer.from(key, "latin1"), modRevision);
   }
 }

@@ -76,6 +76,26 @@ describe("The collection of compacted history", function () {
     });
   });
 
+  it("S8: keeps the deletions of the floor's own revision for a watch, until the floor rises", async () => {
+    const directory = await makeDirectory();
+    const both: Operation = {
+      kind: "txn",
+      operations: ["b", "a"].map((key) => ({ kind: "delete", key: bytes(key) })),
+    };
+    const operations = [put("a"), put("b"), both, compact, put("c"), compact];
+    for (const to of [4, 6]) {
+      const store = await openWithGroup(directory);
+      await applyTo(store, operations, to);
+      await store.checkpoint(durableNow);
+      await whenCollected(store);
+      const model = modelOf(operations.slice(0, to));
+      const { changes } = await store.changes(model.floor, { maxChanges: 1, maxBytes: 1, fromFloor: true });
+      expect(changes).to.deep.equal(model.changes.filter(({ revision }) => revision === model.floor));
+      await collectAndClose(store);
+      expectRecords(await dumpRecords(directory), model);
+    }
+  });
+
   it("S4: goes by the floor in the D file, not by one that a return takes back", async () => {
     const directory = await makeDirectory();
     const operations = [put("a"), put("a"), put("a"), compact];

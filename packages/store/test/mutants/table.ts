@@ -1,10 +1,12 @@
 import { mutant, noticedBy } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
+import { MUTANTS_OF_CHECKS } from "./checks.js";
 import { MUTANTS_OF_TABLES } from "./tables.js";
 import { MUTANTS_OF_TWO } from "./two-at-once.js";
 
 /** At least one for each rule S that is the store's own; S10 has the snapshots' tests. */
 export const MUTANTS: readonly Mutant[] = [
+  ...MUTANTS_OF_CHECKS,
   ...MUTANTS_OF_TABLES,
   ...MUTANTS_OF_TWO,
   mutant(
@@ -264,7 +266,7 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("S4", "deletions are never collected", "collection/collection-window.ts", [
-    '    this.#dead.add(modRevision, change);\n    deletions.set(change.key.toString("latin1"), modRevision);\n',
+    '    if (modRevision < this.#floor) this.#dead.add(modRevision, change);\n    deletions.set(change.key.toString("latin1"), modRevision);\n',
     "",
   ]),
   mutant("S4", "a read looks for a deletion that was collected", "read/history.ts", [
@@ -351,8 +353,8 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("S8", "the list of changes begins at the floor", "readable-store.ts", [
-    "if (fromRevision <= floor) throw",
-    "if (fromRevision < floor) throw",
+    "? floor : floor + 1;",
+    "? floor : floor;",
   ]),
   mutant("S8", "collection does not wait for reads of older revisions", "collection/collector.ts", [
     "recorded()?.floor ?? 0, pins.lowest, this",

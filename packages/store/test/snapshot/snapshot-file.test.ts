@@ -1,7 +1,14 @@
+import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { SnapshotFileError, SnapshotFileParser, encodeAbout, inspectSnapshot } from "@raftkv/store";
+import {
+  EtcdTrailer,
+  SnapshotFileError,
+  SnapshotFileParser,
+  encodeAbout,
+  inspectSnapshot,
+} from "@raftkv/store";
 import type { Store } from "@raftkv/store";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { applyInSplits, openWithGroup, randomLog } from "../support/log.js";
@@ -53,6 +60,28 @@ function damageOf(bytes: Buffer, random: Random): SnapshotFileError {
 describe("A saved snapshot (S10)", function () {
   this.timeout(60_000);
   afterEach(removeDirectories);
+
+  it("may end with the zeros and the digest that etcdctl demands, if they are whole", async () => {
+    await withSeeds(1, async (random) => {
+      const root = await makeDirectory();
+      const store = await openWithGroup(join(root, "source"));
+      await applyInSplits(store, randomLog(random, 20), 20, random);
+      const { path, bytes } = await save(store, join(root, "file"));
+      await store.close();
+      const trailer = new EtcdTrailer();
+      trailer.add(bytes);
+      const padded = Buffer.concat([bytes, trailer.bytes()]);
+      expect(padded.length % 512).to.equal(32);
+      expect(padded.subarray(-32)).to.deep.equal(
+        createHash("sha256").update(padded.subarray(0, -32)).digest(),
+      );
+      writeFileSync(path, padded);
+      expect((await inspectSnapshot(path)).index).to.equal(20);
+      const otherDigest = Buffer.concat([padded.subarray(0, -32), Buffer.alloc(32)]);
+      for (const bad of [padded.subarray(0, -1), otherDigest, Buffer.concat([padded, Buffer.alloc(1)])])
+        expect(damageOf(bad, random).found).to.equal("bytes behind the last chunk");
+    });
+  });
 
   it("has the hashes that the store had, whatever was put, deleted, compacted or collected", async () => {
     await withSeeds(5, async (random) => {

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { CompactedError } from "@raftkv/store";
+import { CompactedError, StoreCorruptError } from "@raftkv/store";
 import type { ChangeList, KeyRange, KeyValue, RangeQuery, Store } from "@raftkv/store";
 import { KEYS, LEASES } from "./log.js";
 import type { Model } from "./model.js";
@@ -105,6 +105,7 @@ async function expectChanges(store: Store, model: Model, random: Random): Promis
   expectEqual(found, expected, `from ${from}`);
   if (compactionFloor > 0) {
     const refused = await store.changes(compactionFloor, limit).catch((error: unknown) => error);
+    if (refused instanceof StoreCorruptError) throw refused;
     expect(refused).to.be.instanceOf(CompactedError).with.property("floor", compactionFloor);
   }
 }

@@ -1,5 +1,6 @@
 import { Store } from "@raftkv/store";
-import type { MutationBatch } from "@raftkv/store";
+import type { AttachedGroup, MutationBatch, StoreOptions } from "@raftkv/store";
+import type { StoreDisk } from "../../dist/options.js";
 import type { KeyOperation, Operation } from "./model.js";
 import { Model } from "./model.js";
 import type { Random } from "./random.js";
@@ -136,10 +137,17 @@ export async function applyInSplits(
 }
 
 /** With a group whose small state is the applied index, as a byte string under the name `index`. */
-export async function openWithGroup(...args: Parameters<typeof Store.open>): Promise<Store> {
-  const [directory, options, disk] = args;
+export async function openWithGroup(
+  directory: string,
+  options?: Partial<StoreOptions>,
+  disk?: StoreDisk,
+  group: Partial<AttachedGroup> = {},
+): Promise<Store> {
   const store = await Store.open(directory, { inlineValueBytesMax: TEST_INLINE_BYTES_MAX, ...options }, disk);
-  store.attachGroup({ smallState: () => new Map([["index", Buffer.from(`${store.applied.index}`)]]) });
+  store.attachGroup({
+    smallState: () => new Map([["index", Buffer.from(`${store.applied.index}`)]]),
+    ...group,
+  });
   return store;
 }
 

@@ -1,0 +1,240 @@
+import { cp, readFile, readdir, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import {
+  Store,
+  StoreCorruptError,
+  installSnapshot,
+  receiveSnapshot,
+  settleSnapshot,
+  verifyStoreFiles,
+} from "@raftkv/store";
+import type { Checkpoint, StoreOptions } from "@raftkv/store";
+import { expect } from "chai";
+import { MARK, attachedKey, changeKey } from "../../dist/record/record-keys.js";
+import { makeDirectory, removeDirectories } from "../support/directory.js";
+import { whenCollected } from "../support/expect-records.js";
+import { applyTo, durableNow, openWithGroup } from "../support/log.js";
+import type { KeyOperation, Operation } from "../support/model.js";
+import { editRecords, locationOf } from "../support/raw-records.js";
+
+const bytes = (text: string): Buffer => Buffer.from(text);
+const put = (key: string, lease = 0): KeyOperation => ({
+  kind: "put",
+  key: bytes(key),
+  value: Buffer.alloc(100, key),
+  lease,
+});
+const ALL = { maxChanges: Infinity, maxBytes: Infinity };
+const LEASE = 7;
+
+/** The floor is 3. Revision 4 has three changes, whose order is not that of their keys; 8 to 15 are a pack. */
+const LOG: Operation[] = [
+  put("old"),
+  put("replaced"),
+  put("leased", LEASE),
+  { kind: "compact", behind: 0 },
+  { kind: "txn", operations: [put("b"), put("c"), put("a")] },
+  put("replaced"),
+  ...Array.from({ length: 11 }, (_, i) => put(`key-${i + 6}`)),
+];
+
+async function damageOf(read: () => unknown): Promise<StoreCorruptError> {
+  try {
+    await read();
+  } catch (error) {
+    if (error instanceof StoreCorruptError) return error;
+    throw error;
+  }
+  throw new Error("the damage was not noticed");
+}
+
+/** Sends a snapshot of `store` into `directory`, and leaves it there to be installed. */
+async function send(
+  store: Store,
+  directory: string,
+  change?: (head: Checkpoint) => Checkpoint,
+): Promise<Checkpoint> {
+  const [reader, writer] = [await store.openSnapshot(), await receiveSnapshot(directory)];
+  while (!writer.complete) await writer.add((await reader.chunk(writer.next)) ?? Buffer.alloc(0));
+  await reader.close();
+  return writer.finish(change);
+}
+
+describe("A store with a damaged or missing record", function () {
+  this.timeout(60_000);
+  let original = "";
+  const opened: Store[] = [];
+  before(async () => {
+    original = join(await makeDirectory(), "1");
+    const store = await openWithGroup(original);
+    await applyTo(store, LOG, LOG.length);
+    await store.checkpoint(durableNow);
+    await whenCollected(store);
+    await store.close({ checkpoint: durableNow });
+  });
+  afterEach(() => Promise.all(opened.splice(0).map((store) => store.close())));
+  after(removeDirectories);
+
+  async function copy(): Promise<string> {
+    const directory = join(await makeDirectory(), "1");
+    await cp(original, directory, { recursive: true });
+    return directory;
+  }
+
+  async function open(directory: string, options: Partial<StoreOptions> = {}): Promise<Store> {
+    const store = await openWithGroup(directory, options, undefined, {
+      keysOfLease: (lease) => (lease === LEASE ? 1 : null),
+    });
+    opened.push(store);
+    return store;
+  }
+
+  async function without(key: Buffer, directory?: string, options?: Partial<StoreOptions>): Promise<Store> {
+    const target = directory ?? (await copy());
+    await editRecords(target, (_, batch) => batch.del(key));
+    return open(target, options);
+  }
+
+  it("S11: does not serve a value that lies under another key, and names key and revision", async () => {
+    const directory = await copy();
+    await editRecords(directory, (records, batch) => {
+      const [, ofB = MARK] = records.find(([key]) => key.equals(changeKey(4, bytes("b")))) ?? [];
+      batch.put(changeKey(4, bytes("a")), ofB);
+    });
+    const store = await open(directory);
+    const damage = await damageOf(() => store.get(bytes("a")));
+    expect(damage).to.deep.include({ keys: [bytes("a")], revisions: { from: 4, to: 4 } });
+    expect(damage.message).to.include('the change of the key "a" at revision 4 with its checksum');
+  });
+
+  it("S13: lists no changes past one that is missing, whichever of its revision it is", async () => {
+    const missing = [
+      [4, "a", 4],
+      [4, "b", 4],
+      [5, "replaced", 5],
+      [8, "", 15],
+      [16, "key-16", 16],
+    ] as const;
+    for (const [from, key, to] of missing) {
+      const store = await without(changeKey(from, bytes(key)));
+      expect((await damageOf(() => store.changes(4, ALL))).revisions).to.deep.equal({ from, to });
+    }
+  });
+
+  it("S13: ends no snapshot that lacks a record which a read could need", async () => {
+    const missing = [
+      changeKey(1, bytes("old")),
+      changeKey(2, bytes("replaced")),
+      changeKey(16, bytes("key-16")),
+      attachedKey(LEASE, bytes("leased")),
+    ];
+    for (const key of missing) {
+      const store = await without(key);
+      expect(await damageOf(() => store.verify())).to.equal(store.damage);
+    }
+  });
+
+  it("S13: gives no keys of a lease that are fewer than the group counts", async () => {
+    const mark = attachedKey(LEASE, bytes("leased"));
+    const [one, other] = [await without(mark), await without(mark)];
+    expect((await damageOf(() => one.loadLease(LEASE))).message).to.include("1 keys of lease 7");
+    await damageOf(() => other.keysOfLease(LEASE, { maxKeys: 10, maxBytes: 1_000 }));
+  });
+
+  /** Its tables have the latest version of `key` at revision 17, behind the checkpoint. */
+  async function behindCheckpoint(key: string): Promise<string> {
+    const directory = await copy();
+    const store = await openWithGroup(directory);
+    await applyTo(store, [...LOG, put(key)], LOG.length + 1);
+    await store.checkpoint(() => Promise.reject(new Error("the log is behind"))).catch(() => undefined);
+    await store.close();
+    return directory;
+  }
+
+  it("S13: does not take a missing change below the floor for a deletion when it returns to its checkpoint", async () => {
+    const directory = await behindCheckpoint("old");
+    const damage = await damageOf(() => without(changeKey(1, bytes("old")), directory));
+    expect(damage.keys).to.deep.equal([bytes("old")]);
+  });
+
+  it("S13: builds nothing on a latest version that the return could not undo", async () => {
+    const directory = await behindCheckpoint("old");
+    const loading = await without(changeKey(17, bytes("old")), directory);
+    await damageOf(() => loading.rangeForEntry({ range: { start: bytes("old"), end: null } }));
+    await loading.close();
+    const store = await open(directory);
+    store.fail(await damageOf(() => applyTo(store, [...LOG, put("old")], LOG.length + 1)));
+  });
+
+  it("S14: says so once, in place of a failure, and serves nothing from then on", async () => {
+    const told: unknown[] = [];
+    const options = {
+      onDamage: (error: unknown) => void told.push(error),
+      onFailure: () => void told.push("failure"),
+    };
+    const store = await without(changeKey(1, bytes("old")), undefined, options);
+    expect(store.get(bytes("a"))).to.include({ modRevision: 4 });
+    const damage = await damageOf(() => store.get(bytes("old")));
+    for (const use of [
+      () => store.get(bytes("a")),
+      () => store.hash(),
+      () => store.beginBatch(),
+      () => store.checkpoint(durableNow),
+    ])
+      expect(await damageOf(use)).to.equal(damage);
+    expect(told).to.deep.equal([damage]);
+  });
+
+  it("S14: gives way to a snapshot, even if its checkpoint cannot be read", async () => {
+    const directory = await copy();
+    await writeFile(join(directory, "checkpoint"), "damaged");
+    const { index, term } = await send(await open(await copy()), directory);
+    expect(await readdir(directory)).to.include("store-1");
+    await damageOf(() => settleSnapshot(directory, { index: index - 1, term }));
+    expect(await settleSnapshot(directory, { index, term })).to.equal(true);
+    await (await open(directory)).verify();
+  });
+
+  it("S13: notices the same after it came as a snapshot, but not in revisions that a restore skipped", async () => {
+    const directory = join(await makeDirectory(), "1");
+    await send(await open(await copy()), directory, (head) => ({ ...head, revision: 1_000 }));
+    await installSnapshot(directory);
+    const restored = await open(directory);
+    await applyTo(restored, [...LOG, put("new")], LOG.length + 1);
+    await restored.checkpoint(durableNow);
+    expect((await restored.changes(4, ALL)).changes).to.have.length(16);
+    await restored.verify();
+    await restored.close();
+    const store = await without(changeKey(4, bytes("a")), directory);
+    await damageOf(() => store.changes(4, ALL));
+  });
+
+  it("S13: is not one whose direct write changed no key, also after the next opening", async () => {
+    const directory = await makeDirectory();
+    const before = await Store.open(directory);
+    await before.applyMutations([]);
+    await before.applyMutations([put("a"), put("b"), put("a")]);
+    await before.close();
+    const { changes } = await (await open(directory)).changes(1, ALL);
+    expect(changes.map(({ revision, sub }) => [revision, sub])).to.deep.equal([
+      [2, 0],
+      [2, 1],
+    ]);
+  });
+
+  it("is found without LevelDB where a table is damaged or gone, and a table that LevelDB never finished is none", async () => {
+    const directory = await copy();
+    const location = await locationOf(directory);
+    const file = join(location, (await readdir(location)).find((name) => name.endsWith(".ldb")) ?? "");
+    await writeFile(join(location, "999999.ldb"), "unfinished");
+    await verifyStoreFiles(directory);
+    const table = await readFile(file);
+    table[5] = (table[5] ?? 0) ^ 1;
+    await writeFile(file, table);
+    expect((await damageOf(() => verifyStoreFiles(directory))).message).to.include(
+      `${file}: expected the data block at byte 0`,
+    );
+    await rm(file);
+    expect(await damageOf(() => verifyStoreFiles(directory))).to.include({ file });
+  });
+});

@@ -1,0 +1,75 @@
+import { mutant, noticedBy } from "./mutant.js";
+import type { Mutant } from "./mutant.js";
+
+/** Of the rules by which damage is noticed. */
+export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
+  ...noticedBy(
+    "check/missing-records",
+    mutant("S11", "damage passes since no checksum is compared", "check/checked-level.ts", [
+      "=== readUint32(stored, length)) return value;",
+      "+ readUint32(stored, length) >= 0) return value;",
+    ]),
+    mutant(
+      "S13",
+      "damage passes since the changes of a revision are not counted",
+      "check/revision-tally.ts",
+      ["if (this.#found !== this.#expected) {", "if (this.#expected === null) {"],
+    ),
+    mutant("S13", "damage passes for a revision without changes", "check/revision-tally.ts", [
+      "if (from > last) return;",
+      "if (from > 0) return;",
+    ]),
+    mutant("S13", "damage passes at the end of a list of changes", "read/change-list.ts", [
+      "        tally.end(revision);\n",
+      "",
+    ]),
+    mutant("S13", "damage passes into a snapshot below the floor", "check/records-audit.ts", [
+      "if (version !== 1) this.#expectChange(key, previous);",
+      "if (version < 0) this.#expectChange(key, previous);",
+    ]),
+    mutant("S13", "damage passes into a snapshot as a key without its mark", "check/records-audit.ts", [
+      "if (lease === 0 || this.#marks",
+      "if (lease >= 0 || this.#marks",
+    ]),
+    mutant("S13", "damage passes for a lease with fewer keys", "readable-store.ts", [
+      "found >= counted) return;",
+      "found >= 0) return;",
+    ]),
+    mutant(
+      "S13",
+      "damage passes for a collected deletion in a return",
+      "checkpoint/return-to-checkpoint.ts",
+      ["revision !== 0 && (alive", "revision < 0 && (alive"],
+    ),
+    mutant("S13", "damage passes as a latest version that was not undone", "memory/latest-versions.ts", [
+      "    this.#expectUpTo(version, this.#memtables.flushedRevision);\n",
+      "",
+    ]),
+    mutant("S13", "damage is seen in the empty revisions of a checkpoint", "store.ts", [
+      "      ...parts.emptyRevisions.ofCheckpoint(position.floor),\n",
+      "",
+    ]),
+    mutant("S14", "damage that a read found is told to that reader alone", "store.ts", [
+      "    this.fail(told);\n",
+      "",
+    ]),
+  ),
+  ...noticedBy(
+    "collection/collection",
+    mutant("S8", "the floor's own deletions are collected", "collection/collection-window.ts", [
+      "if (modRevision < this.#floor)",
+      "if (modRevision <= this.#floor)",
+    ]),
+    mutant("S8", "the floor's own deletions stay when it rises", "collection/collection-window.ts", [
+      "      if (version === 0) this.#dead.add(modRevision, change);\n",
+      "",
+    ]),
+  ),
+  ...noticedBy(
+    "checkpoint/upgrade-format",
+    mutant("S11", "damage of an older format gets a checksum", "checkpoint/upgrade-format.ts", [
+      "await verifyLevelFiles(location, options.onOpening);",
+      "void verifyLevelFiles;",
+    ]),
+  ),
+];
