@@ -78,6 +78,9 @@ export class Node implements RunningNode {
       onConnectionLost: (peer) => this.#serving?.group.happened({ kind: "connectionLost", peer }),
       onUnreachable: (peer) => this.#serving?.group.happened({ kind: "unreachable", peer }),
       onRemoved: () => this.#removed(),
+      status: () => this.#serving?.group.status ?? null,
+      recovered: { currentTerm: this.term, lastIndex: log.recovered(FIRST_GROUP)?.lastIndex ?? 0 },
+      onFailed: (error) => this.fail(error),
     });
     const traffic = new ClientTraffic();
     this.#space = new DiskSpace({
@@ -278,6 +281,7 @@ export class Node implements RunningNode {
     this.#ticker = setInterval(() => {
       const nowMs = performance.now();
       opened.group.tick(nowMs, clock.take(nowMs));
+      this.#transport.tick(nowMs);
       handOver.tick(nowMs, this.#space.admits && !opened.group.isStalled);
       this.#frontend.tick(nowMs, this.#space.hasSpare);
     }, this.#options.tickMs);
@@ -345,6 +349,7 @@ export class Node implements RunningNode {
       const takeNoMore = (): void => this.#frontend.admission.close();
       await leave(serving.group, { electionTimeoutMs, transport: this.#transport, hasFailed, takeNoMore });
       takeNoMore();
+      this.#transport.tellFloor();
       await this.#frontend.forwarding.drain();
     }
     if (this.#ticker !== null) clearInterval(this.#ticker);

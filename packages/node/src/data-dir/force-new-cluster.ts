@@ -158,6 +158,7 @@ async function carryOut(
     membersIndex: own.index,
     removed: false,
     unfinished: false,
+    olderCopy: undefined,
   };
   saveRecord(dataDir, { ...forced, unfinished: true });
   const recovered = log.recovered(FIRST_GROUP);

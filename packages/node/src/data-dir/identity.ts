@@ -1,7 +1,9 @@
 import { createHash, randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { checkedJson, parseCheckedJson } from "./checked-json.js";
 import { replaceFileDurably, syncDirectory } from "./durable-file.js";
+import { OlderCopyError } from "./older-copy.js";
 import { DataDirectoryError } from "../errors.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { InitialMember, NodeOptions } from "../settings/options.js";
@@ -53,6 +55,8 @@ export interface NodeRecord {
   readonly removed: boolean;
   /** A new cluster was being made of it by force, and the log may not say so yet. */
   readonly unfinished: boolean;
+  /** How the directory was found to be an older copy (R27); absent if it was not. */
+  readonly olderCopy?: string | undefined;
 }
 
 function recordPath(dataDir: string): string {
@@ -71,6 +75,7 @@ export function checkDataDirectory(options: NodeOptions): void {
       throw new ConfigurationError("--name", name, `"${record.name}", whose data ${dataDir} holds`);
     if (record.removed) throw removedError(name);
     if (record.unfinished) throw unfinishedError(dataDir);
+    if (record.olderCopy !== undefined) throw new OlderCopyError(dataDir, record, record.olderCopy);
     if (options.witness && !isWitness(record)) {
       throw new ConfigurationError("--witness", "true", `left out: ${dataDir} holds a member with data`);
     }
@@ -141,7 +146,18 @@ export function openRecord(options: NodeOptions, logHoldsData: boolean): NodeRec
   const record = asStarted(found, options);
   // Who is to form the cluster is on disk before anybody is told.
   if (record.clusterId === null) saveRecord(dataDir, record);
+  else if (!readFields(recordPath(dataDir)).isChecked) addChecksum(dataDir, found);
   return record;
+}
+
+/** A full disk keeps no node from starting: the next start tries again. */
+function addChecksum(dataDir: string, record: NodeRecord): void {
+  try {
+    saveRecord(dataDir, record);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code !== "ENOSPC" && code !== "EDQUOT") throw error;
+  }
 }
 
 /** No other server ever had it (R25). */
@@ -239,18 +255,21 @@ function listed(
 }
 
 export function saveRecord(dataDir: string, record: NodeRecord): void {
-  replaceFileDurably(recordPath(dataDir), `${JSON.stringify(record, null, 2)}\n`);
+  replaceFileDurably(recordPath(dataDir), checkedJson(record));
+}
+
+function readFields(path: string): ReturnType<typeof parseCheckedJson> {
+  try {
+    return parseCheckedJson(readFileSync(path, "utf8"));
+  } catch (error) {
+    throw new DataDirectoryError("DAMAGED", `${path} cannot be read: ${(error as Error).message}`);
+  }
 }
 
 /** @throws {DataDirectoryError} the file cannot be understood, or a newer version wrote it. */
 function readRecord(dataDir: string): NodeRecord {
   const path = recordPath(dataDir);
-  let record: Partial<NodeRecord>;
-  try {
-    record = JSON.parse(readFileSync(path, "utf8")) as Partial<NodeRecord>;
-  } catch (error) {
-    throw new DataDirectoryError("DAMAGED", `${path} cannot be read: ${(error as Error).message}`);
-  }
+  const record: Partial<NodeRecord> = readFields(path).fields;
   if (record.format !== FORMAT) {
     throw new DataDirectoryError(
       "FOREIGN_DATA",
@@ -265,8 +284,7 @@ function readRecord(dataDir: string): NodeRecord {
     Array.isArray(members) &&
     members.every(isMember);
   if (!sound) throw new DataDirectoryError("DAMAGED", `${path} lacks name, serverId, clusterId or members`);
-  // The other fields may be missing. A node rewrites the file only when something in it changes, so a directory that is in use
-  // can still hold the form of the version that made it.
+  // The other fields are missing in the files of older versions.
   return {
     ...(record as NodeRecord),
     begun: record.begun === true,

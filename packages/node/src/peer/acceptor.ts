@@ -74,6 +74,7 @@ export interface AcceptorOptions {
   readonly onGreeted: (peer: PeerHello) => void;
   /** A frame of a peer that is who it says. Throws a typed error when it cannot be trusted: the connection is cut (C6). */
   readonly onFrame: (peer: PeerHello, bytes: Buffer, back: WayBack) => void;
+  readonly onPing: (peer: PeerHello, data: Buffer) => void;
   /** The last connection of this lane from that peer is gone. */
   readonly onLost: (peer: PeerHello) => void;
 }
@@ -219,6 +220,9 @@ export class PeerAcceptor {
       } catch (error) {
         cut((error as Error).message);
       }
+    });
+    socket.on("ping", (data) => {
+      if (peer !== null && !isOver) this.#options.onPing(peer, data);
     });
     socket.on("error", (error) => cut(error.message));
     socket.on("close", () => {

@@ -215,6 +215,11 @@ export class Formation {
     if (!this.#record.removed) this.#save({ ...this.#record, removed: true });
   }
 
+  /** The directory does not start again, since the members that remember more may be away by then (R27). */
+  foundOlder(evidence: string): void {
+    if (this.#record.olderCopy === undefined) this.#save({ ...this.#record, olderCopy: evidence });
+  }
+
   /**
    * Judges what a peer says of itself, and records it durably before anything is answered.
    * @param address where this node dialled it; null when it is the one that dialled.

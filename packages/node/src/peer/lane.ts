@@ -146,6 +146,11 @@ export class LaneConnection {
     return true;
   }
 
+  /** Sends a ping with this data, if there is a connection. */
+  ping(data: Buffer): void {
+    if (this.#up && this.#socket?.readyState === WebSocket.OPEN) this.#socket.ping(data);
+  }
+
   /** Gives up the connection, if there is one, for a new one with a new handshake. */
   redial(): void {
     this.#retryMs = RETRY_MS_MIN;

@@ -77,6 +77,11 @@ export class MemberLane {
     return this.#serving?.send(frame) ?? false;
   }
 
+  /** See `LaneConnection.ping`. */
+  ping(data: Buffer): void {
+    this.#serving?.ping(data);
+  }
+
   /** See `LaneConnection.redial`. */
   redial(): void {
     for (const connection of this.#connections.values()) connection.redial();

@@ -1,15 +1,26 @@
 import { serverId } from "raft-ts";
 import type { ServerId } from "raft-ts";
-import { LANES, decodeDataMessage, decodePeerFrame } from "@raftkv/protocol";
+import {
+  LANES,
+  decodeDataMessage,
+  decodeFloorPing,
+  decodePeerFrame,
+  encodeFloorPing,
+} from "@raftkv/protocol";
 import type {
   Lane,
+  LogFloor,
   PackedFrame,
   PeerFrame,
   PeerHello,
+  PeerIdentity,
   SnapshotMessage,
   StateHashMessage,
 } from "@raftkv/protocol";
-import type { Formation } from "./formation.js";
+import { Floors } from "./floors.js";
+import type { FloorsOptions } from "./floors.js";
+import type { Formation, PeerRefusal } from "./formation.js";
+import { OlderCopyError } from "../data-dir/older-copy.js";
 import type { HostPort } from "../settings/host-port.js";
 import type { MemberRecord } from "../data-dir/identity.js";
 import { largestWriteBytes } from "../group/inflight-bytes.js";
@@ -23,12 +34,15 @@ import type { ForwardEnds } from "./forward-lane.js";
 import { MemberLane } from "./member-lane.js";
 import type { Dialling } from "./member-lane.js";
 
+/** A floor that has risen is told to the others at most so often. */
+const TELL_FLOOR_MS = 250;
+
 /** What one frame between members may hold: ample for Raft's largest message and for the largest single entry. */
 function peerFrameBytesMax(options: NodeOptions): number {
   return Math.max(64 * 1024 * 1024, 2 * largestWriteBytes(options));
 }
 
-export interface TransportOptions {
+export interface TransportOptions extends Pick<FloorsOptions, "status" | "recovered"> {
   readonly options: NodeOptions;
   readonly formation: Formation;
   readonly logger: Logger;
@@ -42,6 +56,8 @@ export interface TransportOptions {
   readonly onUnreachable: (peer: ServerId) => void;
   /** A member said that this server was removed. */
   readonly onRemoved: () => void;
+  /** This node must end, and take part no more. */
+  readonly onFailed: (error: unknown) => void;
 }
 
 /** The lanes to one member. */
@@ -61,12 +77,24 @@ export class PeerTransport {
   readonly #certificates: LiveCertificates | null;
   readonly #acceptor: PeerAcceptor;
   readonly #links = new Map<string, Link>();
+  readonly #floors: Floors;
+  #toldFloor: LogFloor | null = null;
+  #toldAtMs = 0;
   #closed = false;
+  #closing: Promise<unknown> | null = null;
 
   constructor(transportOptions: TransportOptions) {
     this.#options = transportOptions;
     const { options, formation, logger, onConnectionLost } = transportOptions;
     this.#certificates = LiveCertificates.ofPeerAddress(options, logger);
+    this.#floors = new Floors({
+      ...transportOptions,
+      dataDir: options.dataDir,
+      serverId: formation.record.serverId,
+      isMember: (id) => formation.member(id) !== null,
+      onNotSaved: ({ message }) =>
+        logger.debug({ error: message }, `floors.json was not written: ${message}`),
+    });
     this.#acceptor = new PeerAcceptor({
       listen: options.listenPeer,
       certificates: this.#certificates,
@@ -77,8 +105,8 @@ export class PeerTransport {
       },
       logRepeatMs: options.logRepeatMs,
       logger,
-      identity: () => formation.identity(),
-      meet: (peer) => formation.meet(peer),
+      identity: () => this.#identity(),
+      meet: (peer) => this.#meet(peer, null),
       onMisdirected: (peer) => formation.overhear(peer),
       onGreeted: ({ lane, name }) => {
         if (lane !== "forward") this.#links.get(name)?.lanes[lane].hurry();
@@ -89,9 +117,15 @@ export class PeerTransport {
         if (peer.lane === "forward") transportOptions.forwarding().onCalls(bytes, back);
         else this.#received(peer, bytes);
       },
+      onPing: (peer, data) => {
+        const floor = decodeFloorPing(peer.serverId, data);
+        if (floor !== null && formation.member(peer.serverId) !== null) this.#floors.heard(floor);
+      },
       // Heartbeats come over the control lane: its end is the first sign of a leader that died (R4).
       onLost: (peer) => {
-        if (peer.lane === "control") onConnectionLost(serverId(peer.serverId));
+        if (peer.lane !== "control") return;
+        if (this.#closing === null) void this.#floors.save();
+        onConnectionLost(serverId(peer.serverId));
       },
     });
   }
@@ -145,6 +179,21 @@ export class PeerTransport {
     }
   }
 
+  tick(nowMs: number): void {
+    if (nowMs - this.#toldAtMs < TELL_FLOOR_MS) return;
+    this.#toldAtMs = nowMs;
+    this.tellFloor();
+    this.#floors.tick(nowMs);
+  }
+
+  /** Tells the others this server's floor, if it has risen (R27). */
+  tellFloor(): void {
+    const floor = this.#floors.own();
+    if (floor === this.#toldFloor) return;
+    this.#toldFloor = floor;
+    for (const { lanes } of this.#links.values()) lanes.control.ping(encodeFloorPing(floor));
+  }
+
   /** What has come to the peer address. */
   get accepted(): AcceptedPeers {
     return this.#acceptor;
@@ -187,7 +236,29 @@ export class PeerTransport {
   async close(): Promise<void> {
     this.leave();
     for (const { lanes } of this.#links.values()) lanes.snapshot.close();
-    await this.#acceptor.close();
+    this.#closing ??= Promise.all([this.#floors.save(), this.#acceptor.close()]);
+    await this.#closing;
+  }
+
+  #identity(): PeerIdentity {
+    return { ...this.#options.formation.identity(), floors: this.#floors.all() };
+  }
+
+  /** An older copy ends here, before a vote of it reaches a member that remembers more (R27). */
+  #meet(peer: PeerIdentity, address: string | null): PeerRefusal | null {
+    const { formation, onFailed, options } = this.#options;
+    const refusal = formation.meet(peer, address);
+    const evidence = refusal === null ? this.#floors.meet(peer) : null;
+    if (evidence === null) return refusal;
+    try {
+      formation.foundOlder(evidence);
+    } finally {
+      onFailed(new OlderCopyError(options.dataDir, formation.record, evidence));
+    }
+    return {
+      code: "OLDER_COPY",
+      message: `the data directory of ${options.name} is an older copy: ${evidence}`,
+    };
   }
 
   #link(member: MemberRecord): void {
@@ -240,8 +311,8 @@ export class PeerTransport {
       frameBytesMax: peerFrameBytesMax(options),
       certificates: this.#certificates,
       logger,
-      identity: () => formation.identity(),
-      meet: (peer, address) => formation.meet(peer, address)?.message ?? null,
+      identity: () => this.#identity(),
+      meet: (peer, address) => this.#meet(peer, address)?.message ?? null,
       onRefused: (code) => {
         if (code === "REMOVED") onRemoved();
       },
@@ -259,6 +330,8 @@ export class PeerTransport {
         logger.debug({ peer: member.name, lane }, `connected to ${member.name}`);
         if (lane === "control") this.#tellIfMoved(member.name, address);
         forward()?.found(address, version);
+        // The floor in the hello may be older than the one that the others were told since.
+        this.#toldFloor = null;
       },
       onDown: () => {
         logger.info({ peer: member.name, lane }, `lost the connection to ${member.name}`);

@@ -78,7 +78,7 @@ describe("a data directory that is not what its node left", function () {
     await nodes.stop(away);
     rmSync(dataDir, { recursive: true });
     cpSync(older, dataDir, { recursive: true });
-    expect((await refusal(away)).message).to.match(/log ends at index \d+, and this server had acknowledged/);
+    expect((await refusal(away)).message).to.match(/older copy.*, and n\d remembers/);
   });
 
   it("is refused when the last segment of its log is cut short, however long ago that was synced (W4)", async () => {
@@ -172,7 +172,8 @@ describe("a data directory that is not what its node left", function () {
     const { serverId } = await nodes.leader();
     await nodes.stop("n1");
     const path = join(nodes.option("n1").dataDir, "node.json");
-    const text = readFileSync(path, "utf8");
+    // As an older version wrote it: a checksum would notice both before anything else does.
+    const text = readFileSync(path, "utf8").replace(/"checksum": "[^"]*",/u, "");
     writeFileSync(path, text.replaceAll(serverId, `${serverId.slice(1)}0`));
     expect((await refusal("n1")).message).to.contain("node.json");
     writeFileSync(path, text.replace(/"name"(?=[^}]*"peer")/, '"namf"'));

@@ -27,7 +27,7 @@ describe("a node.json of another version (R25)", () => {
     return openRecordOf(directory);
   }
 
-  it("is read without the fields that came later, since no start rewrites it", () => {
+  it("is read without the fields that came later", () => {
     expect(opened({ ...OLDEST, members: [MEMBER] })).to.deep.equal({
       ...OLDEST,
       members: [{ ...MEMBER, witness: false }],

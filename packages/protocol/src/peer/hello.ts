@@ -3,6 +3,8 @@ import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
 import { unpackArray } from "../wire/frame-reader.js";
 import { count, describe, text, tuple } from "../wire/values.js";
+import { floorsFromWire, floorsToWire } from "./floor.js";
+import type { LogFloor } from "./floor.js";
 
 /** Path of the WebSocket upgrade on a node's peer address. */
 export const PEER_PATH = "/v1/peer";
@@ -56,6 +58,8 @@ export interface PeerIdentity {
   readonly restored: string | null;
   /** The newest format of the log's commands that it understands. */
   readonly logFormat: number;
+  /** Its own floor and those that it remembers of the others (R27); absent from a version that keeps none. */
+  readonly floors?: readonly LogFloor[];
 }
 
 /** The first message of the node that dials. */
@@ -73,6 +77,7 @@ export type PeerRefusalCode =
   | "WRONG_KIND"
   | "UNKNOWN_MEMBER"
   | "IDENTITY_CHANGED"
+  | "OLDER_COPY"
   | "WRONG_NODE"
   | "UNSUPPORTED_VERSION";
 
@@ -125,7 +130,7 @@ export function decodePeerWelcome(bytes: Buffer): PeerWelcome {
 
 function identityToWire(identity: PeerIdentity): readonly unknown[] {
   const { clusterId, name, serverId, advertisePeer, advertiseClient, members } = identity;
-  const { membersIndex, restored, logFormat } = identity;
+  const { membersIndex, restored, logFormat, floors } = identity;
   const wire = members.map((member) => [
     member.name,
     member.serverId,
@@ -133,11 +138,12 @@ function identityToWire(identity: PeerIdentity): readonly unknown[] {
     member.client,
     member.witness,
   ]);
-  return [clusterId, name, serverId, advertisePeer, advertiseClient, wire, membersIndex, restored, logFormat];
+  const later = [membersIndex, restored, logFormat, ...(floors === undefined ? [] : [floorsToWire(floors)])];
+  return [clusterId, name, serverId, advertisePeer, advertiseClient, wire, ...later];
 }
 
 function identityFromWire(fields: readonly unknown[]): PeerIdentity {
-  const [members, membersIndex, restored = null, logFormat = LOG_FORMAT_UNSAID] = fields.slice(5);
+  const [members, membersIndex, restored = null, logFormat = LOG_FORMAT_UNSAID, floors] = fields.slice(5);
   if (!Array.isArray(members))
     throw new ProtocolError(`the members are ${describe(members)}: an array is wanted`);
   return {
@@ -150,6 +156,7 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     membersIndex: count(membersIndex, "the members' index"),
     restored: restored === null ? null : text(restored, "the restored snapshot"),
     logFormat: count(logFormat, "the log's format"),
+    ...(floors === undefined ? {} : { floors: floorsFromWire(floors) }),
   };
 }
 

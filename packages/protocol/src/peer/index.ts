@@ -1,3 +1,4 @@
+export { decodeFloorPing, encodeFloorPing, type LogFloor } from "./floor.js";
 export {
   decodeForwardAnswers,
   decodeForwardCalls,

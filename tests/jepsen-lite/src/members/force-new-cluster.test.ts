@@ -84,7 +84,7 @@ describe("a cluster that lost its majority for good (R21, R23, R25)", function (
     const { dataDir } = nodes.option("n1");
     const path = `${dataDir}/node.json`;
     const record = JSON.parse(readFileSync(path, "utf8")) as object;
-    writeFileSync(path, JSON.stringify({ ...record, removed: true }));
+    writeFileSync(path, JSON.stringify({ ...record, checksum: undefined, removed: true }));
     const quarantine = `${dataDir}/quarantine.json`;
     writeFileSync(quarantine, "{}");
     const refusal = await forceNewCluster(dataDir, () => true).catch((error: unknown) => error as Error);
@@ -103,7 +103,7 @@ describe("a cluster that lost its majority for good (R21, R23, R25)", function (
     const { dataDir } = nodes.option("n1");
     const path = `${dataDir}/node.json`;
     const record = JSON.parse(readFileSync(path, "utf8")) as object;
-    writeFileSync(path, JSON.stringify({ ...record, unfinished: true }));
+    writeFileSync(path, JSON.stringify({ ...record, checksum: undefined, unfinished: true }));
     expect(await startNode(nodes.option("n1")).catch((error: unknown) => exitCodeOf(error))).to.equal(2);
     expect(await forceNewCluster(dataDir, () => true)).to.deep.include({ name: "n1" });
     await nodes.start("n1");

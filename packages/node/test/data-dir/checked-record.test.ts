@@ -1,0 +1,63 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "chai";
+import { parseCheckedJson } from "../../dist/data-dir/checked-json.js";
+import { exitCodeOf } from "../../dist/errors.js";
+import { TestNodes } from "../support/nodes.js";
+
+describe("the checksum of node.json (R25)", () => {
+  let nodes: TestNodes;
+  let path: string;
+  let text: string;
+
+  before(async () => {
+    nodes = await TestNodes.create(1);
+    await nodes.startAll();
+    await nodes.leader();
+    await nodes.stop("n1");
+    path = join(nodes.option("n1").dataDir, "node.json");
+    text = readFileSync(path, "utf8");
+  });
+  after(() => nodes.close());
+
+  it("lets no flipped bit change what is read, or make the file look as if it had no checksum", () => {
+    const sound = parseCheckedJson(text);
+    const bytes = Buffer.from(text);
+    let refused = 0;
+    for (let bit = 0; bit < bytes.length * 8; bit += 1) {
+      const flipped = Buffer.from(bytes);
+      flipped.writeUInt8(flipped.readUInt8(bit >> 3) ^ (1 << (bit & 7)), bit >> 3);
+      let read: unknown = sound;
+      try {
+        read = parseCheckedJson(flipped.toString());
+      } catch {
+        refused += 1;
+      }
+      if (read !== sound) expect(read, `bit ${bit}`).to.deep.equal(sound);
+    }
+    expect(refused).to.be.above(bytes.length * 7);
+  });
+
+  it("is not broken by other line ends", () => {
+    expect(parseCheckedJson(text.replaceAll("\n", "\r\n")).isChecked).to.equal(true);
+  });
+
+  it("keeps a node from starting when it does not match", async () => {
+    writeFileSync(path, text.replace('"membersIndex": 0', '"membersIndex": 4'));
+    const error = await nodes.start("n1").catch((failure: unknown) => failure);
+    expect(exitCodeOf(error)).to.equal(76);
+    expect(String(error)).to.contain(path).and.to.contain("checksum");
+  });
+
+  for (const [what, checksum] of [
+    ["that an older version made", undefined],
+    ["that an older version wrote anew, with the field that it does not know", "sha256:0123456789abcdef"],
+  ]) {
+    it(`is added to a file ${what}`, async () => {
+      writeFileSync(path, `${JSON.stringify({ ...(JSON.parse(text) as object), checksum }, null, 2)}\n`);
+      await nodes.start("n1");
+      await nodes.stop("n1");
+      expect(readFileSync(path, "utf8")).to.equal(text);
+    });
+  }
+});

@@ -1,0 +1,68 @@
+import { mutantsIn } from "./mutant.js";
+import type { Mutant } from "./mutant.js";
+
+const forwarder = mutantsIn("forward/forwarder.ts", "forward/forwarder");
+const session = mutantsIn("forward/own-session.ts", "forward/forwarder");
+const asking = mutantsIn("forward/asking-member.ts", "forward/lent-cluster");
+const answered = mutantsIn("forward/answered-writes.ts", "forward/lent-cluster");
+const watchSet = mutantsIn("lent/watch-set.ts", "forward/lent-cluster");
+const floors = mutantsIn("peer/floors.ts", "peer/floors");
+const checked = mutantsIn("data-dir/checked-json.ts", "data-dir/checked-record");
+
+/** Errors in what members do for each other, and in what they know of each other. */
+export const BETWEEN_MEMBERS: readonly Mutant[] = [
+  forwarder("C10", "a forwarded write gets a new number each time that it is sent", [
+    "if (call.session !== this.#session.id) this.#session.add(call);",
+    "this.#session.add(call);",
+  ]),
+  forwarder("C10", "a forwarded write that may be done begins again in a new session", [
+    " || this.#hasLostSession(call)",
+    "",
+  ]),
+  forwarder("C10", "a forwarded write that may be done is refused as not done", [
+    "call.mayBeDone ? UNKNOWN : refusal",
+    "refusal",
+  ]),
+  session("C10", "a forwarded write is confirmed while it still waits", [
+    " && this.#open.get(this.#answeredBelow) === undefined",
+    "",
+  ]),
+  asking("C10", "the leader takes a forwarded write out of its session", [
+    "number === 0 ? NO_SESSION",
+    "number >= 0 ? NO_SESSION",
+  ]),
+  answered("C10", "a member shows its state before it has the forwarded write that it answered", [
+    "if (index > this.#index) this.#index = index;",
+    "",
+  ]),
+  watchSet("F6", "a set of lent watches is called synced while one is behind", [
+    'if (state !== "live") return null;',
+    'if (state === "ended") return null;',
+  ]),
+  watchSet("F6", "a set of lent watches is called synced in the middle of a batch", [
+    "if (watches.isTelling) return null;",
+    "",
+  ]),
+  floors("R27", "a floor counts entries that are not committed", [
+    "Math.min(durableIndex, commitIndex)",
+    "durableIndex",
+  ]),
+  floors("R27", "a floor counts entries that are not synced", [
+    "Math.min(durableIndex, commitIndex)",
+    "commitIndex",
+  ]),
+  floors("R27", "a floor counts entries that a snapshot is replacing", [
+    "durableIndex > base.index",
+    "durableIndex > 0",
+  ]),
+  floors("R27", "a floor counts acknowledgements of what is not committed", [
+    "Math.min(matchIndex, commitIndex)",
+    "matchIndex",
+  ]),
+  floors("R27", "a floor is held against the log as it was opened", ["status() ?? recovered", "recovered"]),
+  floors("R27", "a floor's term is not looked at", ["if (currentTerm < term)", "if (currentTerm < 0)"]),
+  checked("R25", "a checksum under a damaged name passes for none", [
+    " || Object.values(fields).some(looksLikeChecksum)",
+    "",
+  ]),
+];

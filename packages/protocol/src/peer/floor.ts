@@ -1,0 +1,44 @@
+import { ProtocolError } from "../errors.js";
+import { count, describe, text, tuple } from "../wire/values.js";
+
+/** Two unsigned numbers of 64 bits, big-endian. */
+const PING_BYTES = 16;
+
+/** A term and an index that a server has synced, and that it never goes below (R27). */
+export interface LogFloor {
+  readonly serverId: string;
+  readonly term: number;
+  readonly index: number;
+}
+
+export function floorsToWire(floors: readonly LogFloor[]): readonly unknown[] {
+  return floors.map(({ index, serverId, term }) => [serverId, term, index]);
+}
+
+/** @throws {ProtocolError} they are none (C6). */
+export function floorsFromWire(value: unknown): LogFloor[] {
+  if (!Array.isArray(value)) throw new ProtocolError(`the floors are ${describe(value)}: an array is wanted`);
+  return (value as readonly unknown[]).map((floor) => {
+    const [serverId, term, index] = tuple(floor, 3, "a floor");
+    return {
+      serverId: text(serverId, "a floor's server id"),
+      term: count(term, "a floor's term"),
+      index: count(index, "a floor's index"),
+    };
+  });
+}
+
+/** Between handshakes a server's own floor travels as the data of a ping, which members of all versions answer. */
+export function encodeFloorPing({ index, term }: LogFloor): Buffer {
+  const bytes = Buffer.alloc(PING_BYTES);
+  bytes.writeBigUInt64BE(BigInt(term), 0);
+  bytes.writeBigUInt64BE(BigInt(index), 8);
+  return bytes;
+}
+
+/** Null for a ping that carries none. */
+export function decodeFloorPing(serverId: string, bytes: Buffer): LogFloor | null {
+  if (bytes.length !== PING_BYTES) return null;
+  const [term, index] = [Number(bytes.readBigUInt64BE(0)), Number(bytes.readBigUInt64BE(8))];
+  return Number.isSafeInteger(term) && Number.isSafeInteger(index) ? { serverId, term, index } : null;
+}
