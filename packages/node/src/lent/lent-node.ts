@@ -104,7 +104,7 @@ export interface LentRead {
 
 export interface LentWatch {
   readonly range: KeyRange;
-  /** The first revision whose events are wanted; 0 for what comes from now on. */
+  /** The first revision whose events are wanted; 0 for what comes from now on. It may be the compaction floor itself. */
   readonly fromRevision: number;
   readonly wantPrevious: boolean;
   readonly noPut: boolean;

@@ -85,6 +85,7 @@ export class WatchSet implements LentWatches, Outlet {
   #formOf(watchId: number, ownId: number): EventForm<LentEvent> {
     const isOpen = (): boolean => this.#watchers.get(watchId)?.watchId === ownId;
     return {
+      takesFloor: true,
       eventOf: (change, events, wantPrevious) => events.lent(change, wantPrevious),
       bytesOf: lentBytes,
       tell: (events, moreOfRevision) => {

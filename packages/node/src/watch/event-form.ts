@@ -6,6 +6,8 @@ import type { WatchOutlet } from "./watcher.js";
 
 /** How the client of one watch is told things: the part of a watch that depends on the protocol. */
 export interface EventForm<Event = unknown> {
+  /** Whether the watch may still be told the revision up to which history is compacted. */
+  readonly takesFloor: boolean;
   eventOf(change: Change, events: ChangeEvents, wantPrevious: boolean): Event;
   bytesOf(event: Event): number;
   /** `moreOfRevision`: the last transaction goes on in the next call. */
@@ -17,6 +19,7 @@ export interface EventForm<Event = unknown> {
 
 /** The form of the node's own protocol. */
 export class WireForm implements EventForm<EncodedEvent> {
+  readonly takesFloor = false;
   readonly #watchId: number;
   readonly #outlet: WatchOutlet;
 

@@ -79,6 +79,11 @@ export class Watcher {
     return this.#revision;
   }
 
+  /** See `EventForm`. */
+  get takesFloor(): boolean {
+    return this.#form.takesFloor;
+  }
+
   /** Too much of what was sent to its client is unread. */
   get isFull(): boolean {
     return this.outlet.unsentBytes > this.#unsentBytesMax;

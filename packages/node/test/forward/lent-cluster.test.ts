@@ -216,6 +216,25 @@ describe("a node that is lent to another protocol", () => {
     connection.close();
   });
 
+  it("begins a watch at the compacted revision, and ends one that begins below it", async () => {
+    const connection = cluster.connect(follower);
+    await write(connection, put("floor/a"));
+    const revision = revisionOf(await write(connection, put("floor/b")));
+    await write(connection, { kind: "compact", revision });
+    await until("it is compacted here", () =>
+      cluster.node(follower).data()?.store.compactionFloor === revision ? true : null,
+    );
+    const outlet = noting();
+    const ended: number[][] = [];
+    const watches = connection.watches({ ...outlet, compacted: (...end) => void ended.push(end) });
+    watches.open(1, watchOf("floor/", revision - 1));
+    watches.open(2, watchOf("floor/", revision));
+    await until("all is told", () => watches.syncedRevision());
+    expect(ended).to.deep.equal([[1, revision]]);
+    expect(outlet.revisions(2)).to.deep.equal([revision]);
+    connection.close();
+  });
+
   it("hands out a whole snapshot file", async () => {
     const parser = new SnapshotFileParser("the snapshot");
     const refusal = await cluster
