@@ -133,9 +133,7 @@ export class Forwarder {
     if (call === undefined) return;
     if (call instanceof RequestCall || result.kind === "notKept") this.#fail(call, UNKNOWN);
     else if (result.kind === "refused" && result.code === "SESSION_EXPIRED") this.#sessionExpired(call);
-    // The session keeps no note of this refusal, so it says nothing of the other copies.
-    else if (result.kind === "refused" && result.code === "OVERLOADED" && call.mayBeDone)
-      this.#resting.push(call);
+    else if (isToBeSentAgain(call, result)) this.#resting.push(call);
     else this.#succeed(call, result, index);
   }
 
@@ -320,6 +318,15 @@ export class Forwarder {
       return;
     }
   }
+}
+
+/**
+ * The session keeps no note of OVERLOADED, so that says nothing of the other copies. And a session that has too many unconfirmed results
+ * is this node's matter, not the client's: it has room again soon.
+ */
+function isToBeSentAgain({ mayBeDone }: Call, result: CommandResult): boolean {
+  if (result.kind !== "refused" || result.code !== "OVERLOADED") return false;
+  return mayBeDone || "sessionResultsMax" in result.facts || "allResultsMax" in result.facts;
 }
 
 /** Other results are of leases, the floor or alarms, which are looked up without a read: so they are told once they are applied here. */

@@ -1,3 +1,4 @@
+import { queueMicrotask } from "@raftkv/protocol/timers";
 import type { AnsweredWrites } from "../forward/answered-writes.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import { STOPPING } from "../group/writes/refusals.js";

@@ -180,6 +180,12 @@ describe("passing calls to the leader (C10)", () => {
     expect(follower.outcomes).to.deep.equal(["OVERLOADED"]);
   });
 
+  it("sends a write again that its session had no room for", async () => {
+    forwarder.result(first.id, { kind: "refused", code: "OVERLOADED", facts: { sessionResultsMax: 1 } }, 9);
+    forwarder.tick(0);
+    expect(await follower.one()).to.include({ session: 7, number: 1 });
+  });
+
   it("never sends a change of members twice", async () => {
     const replies: unknown[] = [];
     const from = {

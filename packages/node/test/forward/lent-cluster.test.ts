@@ -5,6 +5,7 @@ import type { LentEvent, LentWatch } from "@raftkv/node";
 import { Op, catalogRequest, leaseTimeToLiveRequest, prefixRange } from "@raftkv/protocol";
 import type { Reply, WireRequest } from "@raftkv/protocol";
 import { LentNodes, put, versionOf, write } from "../support/lent-nodes.js";
+import { metric } from "../support/metric.js";
 import { atRest, until } from "../support/nodes.js";
 
 function keysOf(prefix: string, count: number): string[] {
@@ -89,13 +90,15 @@ describe("a node that is lent to another protocol", () => {
     }
   });
 
-  it("carries out once what is sent again over a new connection (F3)", async () => {
+  it("carries out once what is sent again over a new connection, and then gives its permit back (F3, C2)", async () => {
     const keys = keysOf("cut", 20);
     const writes = await unanswered(keys);
     cluster.cutForwardLanes();
     cluster.losesAnswers = false;
     expect(new Set((await Promise.all(writes)).map(revisionOf)).size).to.equal(keys.length);
     await expectOnce(keys, follower);
+    for (const endpoint of cluster.nodes.endpoints)
+      expect(await metric(endpoint, "raftkv_append_inflight_bytes")).to.equal(0);
   });
 
   it("carries out once what a killed leader left unanswered, and what came without a leader (F3)", async () => {
@@ -239,7 +242,7 @@ describe("a node that is lent to another protocol", () => {
     const parser = new SnapshotFileParser("the snapshot");
     const refusal = await cluster
       .node(follower)
-      .saveSnapshot(async (bytes) => void parser.push(Buffer.from(bytes)));
+      .saveSnapshot(async (bytes) => parser.push(Buffer.from(bytes)));
     expect(refusal).to.equal(null);
     parser.end();
     expect(parser.about).to.include({ node: follower });

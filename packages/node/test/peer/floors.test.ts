@@ -125,7 +125,7 @@ describe("an older copy of a data directory (R27)", () => {
     await atRest(nodes);
     const { dataDir } = nodes.option("n1");
     const older = join(nodes.dir, "older");
-    const [floor] = await Promise.all(nodes.names.map((name) => nodes.running.get(name)?.status()));
+    const floor = await nodes.running.get("n1")?.status();
     await Promise.all(nodes.names.map((name) => nodes.kill(name)));
     cpSync(dataDir, older, { recursive: true });
     // The new term is what the copy lacks. Killed members that come back as they were are taken.

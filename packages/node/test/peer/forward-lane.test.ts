@@ -1,0 +1,21 @@
+import { expect } from "chai";
+import { ForwardLane } from "../../dist/peer/forward-lane.js";
+import type { ForwardEnds } from "../../dist/peer/forward-lane.js";
+import type { Dialling } from "../../dist/peer/member-lane.js";
+
+describe("the lane forward", () => {
+  it("is not dialled to a member that is away, or whose version does not know it", () => {
+    const untouched = new Proxy(
+      {},
+      { get: (_target, name) => expect.fail(`it dials, and asks for ${String(name)}`) },
+    );
+    const lane = new ForwardLane(untouched as Dialling, () => untouched as ForwardEnds);
+    expect([lane.open(), lane.isUnknownThere]).to.deep.equal([false, false]);
+    lane.found("127.0.0.1:0", 1);
+    expect([lane.open(), lane.isUnknownThere]).to.deep.equal([false, true]);
+    lane.found("127.0.0.1:0", 2);
+    expect(() => lane.open()).to.throw("it dials");
+    lane.close();
+    expect([lane.open(), lane.isUnknownThere]).to.deep.equal([false, false]);
+  });
+});
