@@ -81,9 +81,9 @@ export class CatchingUp {
       const first = isLast ? this.#last() : this.#watchers.values().next().value;
       const store = this.#options.store();
       if (first === undefined || store === null) return;
-      const from = first.revision;
-      const chunk = await this.#read(store, from);
-      if (chunk !== null) await this.#handOut(from, chunk);
+      const { revision: from, takesFloor: fromFloor } = first;
+      const chunk = await this.#read(store, from, fromFloor);
+      if (chunk !== null) await this.#handOut(from, chunk, fromFloor);
     }
   }
 
@@ -95,13 +95,13 @@ export class CatchingUp {
     return last;
   }
 
-  async #read(store: Pick<Store, "changes">, from: number): Promise<ChangeList | null> {
+  async #read(store: Pick<Store, "changes">, from: number, fromFloor: boolean): Promise<ChangeList | null> {
     try {
-      return await store.changes(from, CHUNK);
+      return await store.changes(from, { ...CHUNK, fromFloor });
     } catch (error) {
       if (!(error instanceof CompactedError)) throw error;
       for (const watcher of this.#watchers) {
-        if (watcher.revision > error.floor) continue;
+        if (watcher.revision > error.floor - (watcher.takesFloor ? 1 : 0)) continue;
         this.remove(watcher);
         this.#options.onCompacted(watcher, error);
       }
@@ -110,7 +110,7 @@ export class CatchingUp {
   }
 
   /** Everything from `from` on, to those who stand there or further on. */
-  async #handOut(from: number, chunk: ChangeList): Promise<void> {
+  async #handOut(from: number, chunk: ChangeList, mayBeFloor: boolean): Promise<void> {
     // What is applied can be read before it may be told.
     const told = this.#options.told();
     const next = Math.min(chunk.nextRevision, told + 1);
@@ -119,6 +119,7 @@ export class CatchingUp {
     let rangesLeft = Math.max(1, Math.floor(NOTED_MAX / changes.length));
     for (const watcher of this.#watchers) {
       if (watcher.revision < from || watcher.revision >= next) continue;
+      if (mayBeFloor && watcher.revision === from && !watcher.takesFloor) continue;
       // The others stay where they are, and have it read once more.
       if (watcher.keys.kind === "key" || rangesLeft-- > 0) here.add(watcher);
     }
