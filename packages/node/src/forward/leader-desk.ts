@@ -22,6 +22,16 @@ const LEADERS_OPS: ReadonlySet<number> = new Set([
   Op.leaderTransfer,
 ]);
 
+/** A leader proposes these of its own accord. */
+const LEADERS_OWN: ReadonlySet<Command["kind"]> = new Set([
+  "clock",
+  "settingsChange",
+  "hashCheck",
+  "hashPart",
+  "expire",
+  "streamUpkeep",
+]);
+
 const NOT_FORWARDED: RequestRefusal = {
   code: "INVALID_ARGUMENT",
   message: "this operation is not passed to the leader",
@@ -37,7 +47,7 @@ export interface Asker {
 
 export interface LeaderDeskOptions {
   readonly admission: Pick<WriteAdmission, "admitForwarded">;
-  readonly service: Pick<KeyValueService, "serve" | "limits">;
+  readonly service: Pick<KeyValueService, "serve" | "limits" | "whenUpgraded">;
   /** Null while the cluster has not formed, and once this node is broken. */
   readonly serving: () => ServingGroup | null;
   readonly whyNot: () => string;
@@ -56,11 +66,15 @@ export class LeaderDesk {
   }
 
   write(id: number, command: Command, envelope: Envelope, expiresAtMs: number): void {
-    const { admission, serving, whyNot } = this.#options;
+    const { service, serving, whyNot } = this.#options;
     const now = serving();
     const refusal = now === null ? unavailable(whyNot()) : refusalOf(command);
     if (refusal !== null) this.#asker.refused(id, refusal);
-    else admission.admitForwarded(new ForwardedProposal(this.#asker, { id, command, envelope, expiresAtMs }));
+    else
+      service.whenUpgraded(
+        new ForwardedProposal(this.#asker, { id, command, envelope, expiresAtMs }),
+        this.#admit,
+      );
   }
 
   /** Serves a frame of the client protocol. @throws {ProtocolError} it is none (C6). */
@@ -73,12 +87,12 @@ export class LeaderDesk {
       else this.#asker.refused(request.requestId, NOT_FORWARDED);
     }
   }
+
+  readonly #admit = (proposal: LogProposal): void => this.#options.admission.admitForwarded(proposal);
 }
 
 function refusalOf({ kind }: Command): RequestRefusal | null {
-  const isLeadersOwn =
-    kind === "clock" || kind === "settingsChange" || kind === "hashCheck" || kind === "hashPart";
-  return isLeadersOwn ? NOT_FORWARDED : null;
+  return LEADERS_OWN.has(kind) ? NOT_FORWARDED : null;
 }
 
 class ForwardedProposal implements LogProposal {
