@@ -1,14 +1,26 @@
 import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { flipBit } from "../../damage/structures.js";
+import type { Structure } from "../../damage/structures.js";
+import { httpGet } from "../../harness/http.js";
 import type { Random } from "../../harness/random.js";
-import { follower, untilOver } from "./nemesis.js";
-import type { Nemesis, Scene } from "./nemesis.js";
+import { until } from "../../harness/until.js";
+import { follower, leaderOrAny, untilOver } from "./nemesis.js";
+import type { Fault, Nemesis, Scene } from "./nemesis.js";
 
 /** How a node says that its data is damaged. */
 const DAMAGED_EXIT = 76;
 /** Of a segment of the log (docs/reference/wal-format.md). */
 const HEADER_BYTES = 512;
 const BATCH_HEADER_BYTES = 48;
+const OF_STORES: readonly Structure[] = [
+  "checkpoint",
+  "manifest",
+  "sorted tables",
+  "LevelDB data blocks",
+  "LevelDB manifest",
+];
+const HEALING = { limitMs: 180_000, everyMs: 200 };
 
 interface Damage {
   readonly file: string;
@@ -19,14 +31,16 @@ interface Damage {
 
 /**
  * A bit of a follower's log flips while it is down. The node must refuse to start: it never votes on what is left of its log
- * (W3). Then the bit flips back, as if the disk had been read wrong, and the node goes on.
+ * (W3). Then the bit flips back, as if the disk had been read wrong, and the node goes on. Every other time the bit is in
+ * any node's store, and stays flipped: the node must heal by itself (S12).
  */
 export const corrupt: Nemesis = {
   name: "corrupt",
   groups: ["processes"],
-  about: "a flipped bit in the log of one node that is down: it must refuse to start",
+  about: "a flipped bit in a node that is down: with a damaged log it must refuse to start, a damaged store must heal",
   lastsMs: [2_000, 6_000],
   async strike(scene) {
+    if (scene.random.chance(0.5)) return damageStore(scene);
     const name = await follower(scene);
     const { damage, label } = await damaged(scene, name);
     if (damage !== null) set(damage);
@@ -40,7 +54,7 @@ export const corrupt: Nemesis = {
   },
 };
 
-/** The same, and nobody mends it: the member is removed, and a new one takes its place, with an empty directory. */
+/** The same of a log, and nobody mends it: the member is removed, and a new one takes its place, with an empty directory. */
 export const replace: Nemesis = {
   name: "replace",
   groups: ["processes", "members"],
@@ -54,6 +68,30 @@ export const replace: Nemesis = {
     return { label: `${label}: ${name} is replaced`, end: () => untilOver(done, scene) };
   },
 };
+
+/** The fault lasts until the store is whole, so that no later one takes the last whole store away. */
+async function damageStore(scene: Scene): Promise<Fault> {
+  const { cluster, random } = scene;
+  const structure = random.pick(OF_STORES);
+  const name = await leaderOrAny(scene);
+  await cluster.kill([name]);
+  const place = await flipBit(cluster.processes.dataDir(name), structure, random).catch(() => null);
+  cluster.start(name);
+  const isWhole = async (): Promise<true | null> => {
+    if (cluster.broken.aborted || scene.over.aborted || !cluster.staying.includes(name)) return true;
+    // The hash reads the latest versions; LevelDB's tables were verified by the start after the kill.
+    const { body } = await httpGet(cluster.processes.endpoint(name), "/v1/status?hash=true");
+    return (JSON.parse(body) as { readonly hash: string | null }).hash === null ? null : true;
+  };
+  const healed = until(`${name} is whole again`, isWhole, HEALING).then(
+    () => undefined,
+    (error: unknown) => cluster.find(`${place}: ${String(error)}`),
+  );
+  return {
+    label: place === null ? `kill -9 of ${name}, which has no ${structure}` : `a flipped ${place}`,
+    end: async () => (await untilOver(healed, scene)) && place !== null,
+  };
+}
 
 /** Kills it, damages its log, and sees it refuse. */
 async function damaged({ cluster, random }: Scene, name: string) {
