@@ -14,6 +14,9 @@ import {
   type Timer,
 } from "@raftkv/protocol/timers";
 import { Door, remoteOf } from "../door/door.js";
+import { GuestEntrance } from "../door/guest-entrance.js";
+import type { Guest } from "../door/guest.js";
+import { PROTOCOLS } from "../door/preface.js";
 import { openFilesMax, withinFiles } from "../settings/file-limit.js";
 import type { HostPort } from "../settings/host-port.js";
 import { createHttpServer } from "../http/http-server.js";
@@ -29,6 +32,7 @@ import { RequestScheduler } from "./scheduling/request-scheduler.js";
 import type { KeyValueService } from "./services/key-value-service.js";
 import { SocketThrottle } from "./scheduling/socket-throttle.js";
 import { ConnectionMonitor } from "./connection-monitor.js";
+import type { MonitoredConnection } from "./connection-monitor.js";
 
 /** How long clients have to take their last replies when the node stops. */
 const GOODBYE_MS = 1_000;
@@ -59,13 +63,12 @@ export interface ClientListenerOptions {
   readonly logger: Logger;
   readonly traffic: ClientTraffic;
   /** Plain HTTP on the same address. */
-  readonly onRequest: (request: IncomingMessage, response: ServerResponse) => void;
+  readonly onRequest: (request: IncomingMessage, response: ServerResponse, guest?: Guest) => void;
 }
 
 /** The client address: the client protocol over WebSocket, and HTTP for people, probes and Prometheus. */
 export class ClientListener {
   readonly #options: ClientListenerOptions;
-  readonly #http: Server;
   readonly #sockets: WebSocketServer;
   readonly #door: Door;
   readonly #lines: RepeatedLines;
@@ -73,6 +76,11 @@ export class ClientListener {
   readonly #monitor: ConnectionMonitor;
   readonly #connections = new Set<ClientConnection>();
   readonly #greeted = new Set<ClientConnection>();
+  /** The node's own connections and the guest's. */
+  readonly #monitored = new Set<MonitoredConnection>();
+  /** Null until it listens. */
+  #http: Server | null = null;
+  #entrance: GuestEntrance | null = null;
   #toFlush: ClientConnection[] = [];
   #flushScheduled = false;
   #looker: Timer | null = null;
@@ -99,7 +107,7 @@ export class ClientListener {
       unreadMs: limits.silenceMs,
       lines: this.#lines,
       onTurnedAway: () => (this.#refused += 1),
-      onRequest,
+      onRequest: (request, response) => onRequest(request, response, this.guest),
       onUpgrade: (request, socket, head) => this.#upgrade(request, socket, head),
       wantsCertificates: certificates?.areWanted ?? false,
     });
@@ -109,11 +117,9 @@ export class ClientListener {
         allUnreadBytesMax: limits.allUnreadBytes,
         partialBytesMax: limits.partialBytes,
       },
-      this.#connections,
+      this.#monitored,
     );
     this.#host = this.#hostOf(service);
-    this.#http = createHttpServer(limits.handshakeMs, certificates);
-    this.#door.guard(this.#http);
     this.#sockets = new WebSocketServer({
       noServer: true,
       perMessageDeflate: false,
@@ -123,7 +129,20 @@ export class ClientListener {
   }
 
   get connections(): number {
-    return this.#greeted.size;
+    return this.#greeted.size + (this.#entrance?.connections ?? 0);
+  }
+
+  get guest(): Guest | undefined {
+    return this.#entrance?.guest;
+  }
+
+  /** It divides the node among all clients, whatever their protocol. */
+  get scheduler(): RequestScheduler {
+    return this.#host.scheduler;
+  }
+
+  get isCrowded(): boolean {
+    return this.#monitor.isCrowded;
   }
 
   get waiting(): number {
@@ -145,8 +164,28 @@ export class ClientListener {
     return this.#options.certificates?.expiresAtMs ?? null;
   }
 
+  /** Lets another protocol be spoken on this address. To be called before `listen`. */
+  lend(guest: Guest): void {
+    this.#entrance = new GuestEntrance(guest, {
+      monitor: this.#monitor,
+      monitored: this.#monitored,
+      throttle: this.#host.socketThrottle,
+      lines: this.#lines,
+      admits: (socket) => {
+        const hasRoom = this.connections < this.#options.limits.connections;
+        if (!hasRoom) this.#turnAway("too many clients", remoteOf(socket));
+        return hasRoom;
+      },
+      onCut: () => (this.#cut += 1),
+    });
+  }
+
   /** Returns the address that it is bound to. */
   async listen(): Promise<HostPort> {
+    const { certificates, limits } = this.#options;
+    const protocols = this.#entrance === null ? undefined : PROTOCOLS;
+    this.#http = createHttpServer(limits.handshakeMs, certificates, protocols);
+    this.#door.guard(this.#http, this.#entrance);
     const bound = await listen(this.#http, this.#options.listen);
     this.#looker = setInterval(() => {
       const nowMs = performance.now();
@@ -164,9 +203,10 @@ export class ClientListener {
   /** Cuts every client without a word. */
   terminate(): void {
     if (this.#looker !== null) clearInterval(this.#looker);
-    this.#http.close();
+    this.#http?.close();
     for (const socket of this.#sockets.clients) socket.terminate();
-    this.#http.closeAllConnections();
+    this.#entrance?.terminate();
+    this.#http?.closeAllConnections();
     this.#door.close();
   }
 
@@ -178,6 +218,7 @@ export class ClientListener {
   /** Sends the connected clients elsewhere; a client that connects later is still told why. */
   disconnect(): void {
     this.flush();
+    this.guest?.goAway();
     for (const socket of this.#sockets.clients) socket.close(CLOSE_GOING_AWAY, "the node does not serve");
   }
 
@@ -185,21 +226,24 @@ export class ClientListener {
   async close(): Promise<void> {
     if (this.#looker !== null) clearInterval(this.#looker);
     this.flush();
-    this.#http.close();
+    this.#http?.close();
     const clients = [...this.#sockets.clients];
     for (const socket of clients) {
       // One whose turn has not come would not hear the answer.
       socket.resume();
       socket.close(CLOSE_GOING_AWAY, "the node stops");
     }
-    const gone = Promise.all(
-      clients.map((socket) => new Promise((resolve) => socket.once("close", resolve))),
-    );
+    this.guest?.goAway();
+    const gone = Promise.all([
+      this.#entrance?.gone(),
+      ...clients.map((socket) => new Promise((resolve) => socket.once("close", resolve))),
+    ]);
     let timer: Timer | undefined;
     await Promise.race([gone, new Promise<void>((resolve) => (timer = setTimeout(resolve, GOODBYE_MS)))]);
     clearTimeout(timer);
     for (const socket of this.#sockets.clients) socket.terminate();
-    this.#http.closeAllConnections();
+    this.#entrance?.terminate();
+    this.#http?.closeAllConnections();
     this.#door.close();
     this.#lines.close();
   }
@@ -233,7 +277,7 @@ export class ClientListener {
     if (request.url !== CLIENT_PATH) {
       this.#turnAway("nothing is upgraded but the client protocol", remote);
       refuseUpgrade(socket, "HTTP/1.1 404 Not Found\r\nconnection: close\r\n\r\n");
-    } else if (this.#greeted.size >= this.#options.limits.connections) {
+    } else if (this.connections >= this.#options.limits.connections) {
       this.#turnAway("too many clients", remote);
       refuseUpgrade(
         socket,
@@ -254,15 +298,17 @@ export class ClientListener {
   #connected(webSocket: WebSocket, socket: Socket, remote: string): void {
     const connection = new ClientConnection(webSocket, socket, remote, this.#host);
     this.#connections.add(connection);
+    this.#monitored.add(connection);
     webSocket.on("close", () => {
       this.#connections.delete(connection);
+      this.#monitored.delete(connection);
       this.#greeted.delete(connection);
     });
   }
 
   /** The limit is checked again, since other connections may have said hello since the upgrade. */
   #admit(connection: ClientConnection): boolean {
-    if (this.#greeted.size >= this.#options.limits.connections) return false;
+    if (this.connections >= this.#options.limits.connections) return false;
     this.#greeted.add(connection);
     this.#door.admitted(connection.socket);
     return true;

@@ -3,8 +3,10 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { Server as TlsServer } from "node:tls";
 import { CERTIFICATE_REFUSED, LinkProgress } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import { HttpThrottle } from "../http/http-throttle.js";
+import type { GuestEntrance } from "./guest-entrance.js";
+import { divertHttp2 } from "./preface.js";
 import { hasBody, refuseUpgrade } from "./refuse-upgrade.js";
 import type { RepeatedLines } from "../log-lines/repeated-lines.js";
 import { certificateFault, handshakeFailure, isOver, isTlsHandshake } from "../tls/who-connects.js";
@@ -36,9 +38,11 @@ interface Asking {
   sinceMs: number;
 }
 
+const TIMED_OUT = "ERR_HTTP_REQUEST_TIMEOUT";
+
 /** What is answered to bytes that are no HTTP, by the parser's code; 400 for all others. */
 const HEAD_ERRORS: Readonly<Record<string, string>> = {
-  ERR_HTTP_REQUEST_TIMEOUT: "408 Request Timeout",
+  [TIMED_OUT]: "408 Request Timeout",
   HPE_HEADER_OVERFLOW: "431 Request Header Fields Too Large",
 };
 
@@ -66,6 +70,9 @@ export class Door {
   /** How many requests of a connection have no answer yet, those among them that are refused. */
   readonly #pipelined = new WeakMap<Socket, number>();
   readonly #httpThrottle = new HttpThrottle();
+  /** The guest's latest call on a connection. */
+  readonly #calls = new WeakMap<Duplex, IncomingMessage>();
+  #entrance: GuestEntrance | null = null;
   #requests = 0;
 
   constructor(options: DoorOptions) {
@@ -73,8 +80,16 @@ export class Door {
   }
 
   /** Before anything is read from it. What it serves comes through here: it must have no other listeners for requests. */
-  guard(server: Server): void {
+  guard(server: Server, entrance: GuestEntrance | null = null): void {
     const { handshakeMs } = this.#options;
+    this.#entrance = entrance;
+    if (entrance !== null) {
+      divertHttp2(server, {
+        withinMs: handshakeMs,
+        onHttp2: (socket, head) => this.#http2(entrance, socket, head),
+        onLate: (socket) => this.#noHttp(Object.assign(new Error("late"), { code: TIMED_OUT }), socket),
+      });
+    }
     server.headersTimeout = handshakeMs;
     server.requestTimeout = handshakeMs;
     const isSecure = server instanceof TlsServer;
@@ -107,6 +122,10 @@ export class Door {
       response.end(`${refusal}\n`);
       return;
     }
+    if (this.#entrance?.guest.isCall(request) === true) {
+      this.#call(this.#entrance, request, response);
+      return;
+    }
     // Whoever watches over the process must not end it for what others ask; this costs no more than a refusal.
     const isHealth = request.url === "/health";
     if (this.#requests >= requestsMax && !isHealth) {
@@ -126,6 +145,33 @@ export class Door {
     response.once("close", () => this.#answered(socket));
     if (isHealth) onRequest(request, response);
     else this.#httpThrottle.add(response, () => onRequest(request, response));
+  }
+
+  #call(entrance: GuestEntrance, request: IncomingMessage, response: ServerResponse): void {
+    const { socket } = request;
+    if (!entrance.admit(socket)) {
+      response.writeHead(503, "Too Many Connections", { connection: "close", "retry-after": "1" });
+      response.end();
+      return;
+    }
+    this.admitted(socket);
+    this.#calls.set(socket, request);
+    entrance.call(request, response);
+  }
+
+  #http2(entrance: GuestEntrance, socket: Socket, head: Buffer): void {
+    this.#withoutHttp.add(socket);
+    const refusal = this.#certificateRefusal(socket);
+    if (refusal !== null) {
+      const timer = setTimeout(() => socket.destroy(), this.#options.handshakeMs);
+      socket.once("close", () => clearTimeout(timer));
+    } else if (entrance.admit(socket)) this.admitted(socket);
+    else {
+      // A connection that fails sends a client of gRPC to another node; one that answers with errors would keep it.
+      socket.destroy();
+      return;
+    }
+    entrance.guest.connect(socket, head, entrance, refusal);
   }
 
   /**
@@ -159,6 +205,11 @@ export class Door {
       this.#options.onTurnedAway();
       this.#options.lines.warn(why, { remote: remoteOf(request.socket) }, `refused a connection: ${why}`);
       refuseUpgrade(socket, "HTTP/1.1 400 Upgrade With A Body\r\nconnection: close\r\n\r\n");
+      return;
+    }
+    if (this.#calls.has(socket)) {
+      // The guest watches over this connection, and would cut it as idle.
+      refuseUpgrade(socket, "HTTP/1.1 400 Upgrade Behind A Call\r\nconnection: close\r\n\r\n");
       return;
     }
     const refusal = this.#certificateRefusal(socket) ?? this.#pageRefusal(request);
@@ -254,6 +305,8 @@ export class Door {
 
   #noHttp(error: NodeJS.ErrnoException, socket: Duplex): void {
     const { lines, onTurnedAway } = this.#options;
+    // The body of a call may be a stream without end. The guest has its own limit for a message that stays unfinished.
+    if (error.code === TIMED_OUT && this.#calls.get(socket)?.complete === false) return;
     const remote = remoteOf(socket as Socket);
     const failure = handshakeFailure(error);
     if (failure !== null) {
@@ -276,7 +329,7 @@ export class Door {
   }
 
   #kindOf(error: NodeJS.ErrnoException): string {
-    if (error.code === "ERR_HTTP_REQUEST_TIMEOUT") return "no request came in time";
+    if (error.code === TIMED_OUT) return "no request came in time";
     if (!isTlsHandshake(error)) return "what came is no HTTP";
     return `TLS came, and this address speaks none without ${CERTIFICATE_FLAGS[this.#options.who]}`;
   }

@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Registry } from "prom-client";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import { whyNotFormed } from "../peer/formation.js";
+import type { Guest } from "../door/guest.js";
 import type { Group } from "../group/group.js";
 import type { GroupSnapshots } from "../snapshot/group-snapshots.js";
 import { codeOf, nodeStatus } from "./status.js";
@@ -26,10 +27,10 @@ export interface HttpRoutesOptions extends StatusSource {
 /** What the client address answers over plain HTTP. */
 export function httpRoutes(
   options: HttpRoutesOptions,
-): (request: IncomingMessage, response: ServerResponse) => void {
+): (request: IncomingMessage, response: ServerResponse, guest?: Guest) => void {
   const inTurn = takingTurns();
-  return (request, response) => {
-    answer(options, inTurn, request, response).catch((error: unknown) => {
+  return (request, response, guest) => {
+    answer(options, inTurn, request, response, guest).catch((error: unknown) => {
       json(response, 500, { error: (error as Error).message });
     });
   };
@@ -40,6 +41,7 @@ async function answer(
   inTurn: ReturnType<typeof takingTurns>,
   request: IncomingMessage,
   response: ServerResponse,
+  guest: Guest | undefined,
 ): Promise<void> {
   const url = targetOf(request);
   if (url === null) {
@@ -55,11 +57,9 @@ async function answer(
   switch (url.pathname) {
     case "/health": {
       const failure = options.failure();
-      json(
-        response,
-        failure === null ? 200 : 503,
-        failure === null ? { status: "ok" } : { status: "failed", ...reasonOf(failure) },
-      );
+      const added = guest?.health(url.searchParams);
+      if (failure === null) json(response, 200, { status: "ok", ...added });
+      else json(response, 503, { status: "failed", ...added, ...reasonOf(failure) });
       return;
     }
     case "/ready": {
@@ -84,6 +84,7 @@ async function answer(
       response.end(await options.metrics.metrics());
       return;
     default:
+      if (guest?.page(request, response) === true) return;
       json(response, 404, {
         error: `there is no ${url.pathname}: /health, /ready, /metrics, /v1/status, /v1/snapshot and /v1/admin/checkpoint are`,
       });

@@ -27,7 +27,11 @@ class Request extends IncomingMessage {
 }
 
 /** The server of one address of a node: over TLS where that has certificates. It serves nobody until a Door guards it. */
-export function createHttpServer(handshakeMs: number, certificates: LiveCertificates | null): Server {
+export function createHttpServer(
+  handshakeMs: number,
+  certificates: LiveCertificates | null,
+  protocols = ["http/1.1"],
+): Server {
   const options = {
     IncomingMessage: Request,
     keepAlive: true,
@@ -35,5 +39,5 @@ export function createHttpServer(handshakeMs: number, certificates: LiveCertific
     connectionsCheckingInterval: Math.max(50, handshakeMs >> 2),
   };
   if (certificates === null) return createServer(options);
-  return certificates.createServer({ ...options, handshakeTimeout: handshakeMs });
+  return certificates.createServer({ ...options, handshakeTimeout: handshakeMs, ALPNProtocols: protocols });
 }
