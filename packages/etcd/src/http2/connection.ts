@@ -1,0 +1,301 @@
+import type { Duplex } from "node:stream";
+import { performance } from "@raftkv/protocol/timers";
+import { ControlBudget } from "./control-budget.js";
+import { ConnectionError, ERROR } from "./errors.js";
+import { FrameReader } from "./frame-reader.js";
+import { FrameWriter } from "./frame-writer.js";
+import {
+  FIRST_WINDOW_BYTES,
+  FLAG,
+  FRAME,
+  FRAME_BYTES_MAX,
+  SETTING,
+  SETTING_BYTES,
+  read31,
+} from "./frames.js";
+import type { Frame } from "./frames.js";
+import { HeaderBlocks } from "./header-blocks.js";
+import type { RequestHead } from "./request-head.js";
+import { SOCKET_BYTES_MAX } from "./sender.js";
+import type { Stream, StreamListener } from "./stream.js";
+import { Streams } from "./streams.js";
+import type { StreamCount } from "./streams.js";
+
+/** The windows of the streams bound what is kept, so the connection's only has to stay out of their way. */
+const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
+/** Headers and acknowledgements know no window. With so much unsent, the frames that would cause more are not read. */
+const UNSENT_BYTES_MAX = 2 * SOCKET_BYTES_MAX;
+/** A frame takes about as long as so many bytes of payload. */
+const FRAME_WORK_BYTES = 128;
+const NOTHING = Buffer.alloc(0);
+
+export interface Http2Limits {
+  readonly streams: number;
+  readonly headerBytes: number;
+  /** What a stream may send before it is granted more. */
+  readonly windowBytes: number;
+  readonly controlFramesPerSecond: number;
+  /** From the preface to the client's settings, and from this side's last frame to the client's close. */
+  readonly handshakeMs: number;
+}
+
+export interface Http2Events {
+  /** It may answer at once. Null: it wants nothing more of the request. */
+  onRequest(stream: Stream, head: RequestHead): StreamListener | null;
+  /** A frame took as much work as so many bytes do. This may call `hold`. */
+  onWork(bytes: number): void;
+  /** Frames wait for `flush`. */
+  onDirty(): void;
+  /** Less may be unsent now. */
+  onProgress(): void;
+  /** The client broke the protocol or a limit, and the connection ends. */
+  onFault(error: ConnectionError): void;
+  /** Anything else was thrown while a frame was handled, and the connection ends. */
+  onBug(error: unknown): void;
+}
+
+/** The server's side of one HTTP/2 connection (RFC 9113), without push and priorities. Responses are made through `streams`. */
+export class Http2Connection {
+  readonly streams: Streams;
+  /** When bytes were last read, by the monotonic clock. */
+  heardAtMs = performance.now();
+  readonly #socket: Duplex;
+  readonly #limits: Http2Limits;
+  readonly #events: Http2Events;
+  readonly #reader = new FrameReader();
+  readonly #writer: FrameWriter;
+  readonly #budget: ControlBudget;
+  readonly #blocks: HeaderBlocks;
+  /** Data that came since the connection's window was last filled up. */
+  #receivedBytes = 0;
+  /** Until then the client must have sent its settings, or closed. */
+  #dueAtMs: number;
+  #hasSettings = false;
+  #pingedAtMs: number | null = null;
+  /** A second GOAWAY may not name a later stream than the first (6.8). */
+  #lastIdTold = Infinity;
+  #isHeld = false;
+  #isPaused = false;
+  #hasEnded = false;
+
+  constructor(socket: Duplex, limits: Http2Limits, count: StreamCount, events: Http2Events) {
+    this.#socket = socket;
+    this.#limits = limits;
+    this.#events = events;
+    this.#dueAtMs = this.heardAtMs + limits.handshakeMs;
+    this.#budget = new ControlBudget(limits.controlFramesPerSecond);
+    this.#writer = new FrameWriter(socket, {
+      onDirty: () => events.onDirty(),
+      onWritten: () => this.#read(null),
+    });
+    this.streams = new Streams({
+      count,
+      writer: this.#writer,
+      budget: this.#budget,
+      streamsMax: limits.streams,
+      windowBytes: limits.windowBytes,
+      onRequest: (stream, head) => events.onRequest(stream, head),
+    });
+    this.#blocks = new HeaderBlocks(this.streams, limits.headerBytes);
+  }
+
+  /** All that waits in this process for the client. */
+  get unsentBytes(): number {
+    return this.#writer.unsentBytes + this.streams.sender.queuedBytes;
+  }
+
+  /** The same without the data of responses that go on, whose writers heed `onWritable`. */
+  get backlogBytes(): number {
+    return this.#writer.unsentBytes + this.streams.sender.endedBytes;
+  }
+
+  /** The memory of frames and headers that are not whole yet. */
+  get partialBytes(): number {
+    return this.#reader.keptBytes + this.#blocks.keptBytes;
+  }
+
+  /** `head` is what was read of the socket already, from the preface on. */
+  start(head: Buffer): void {
+    const { headerBytes, streams, windowBytes } = this.#limits;
+    this.#writer.settings([
+      [SETTING.maxConcurrentStreams, streams],
+      [SETTING.initialWindowSize, windowBytes],
+      [SETTING.maxHeaderListSize, headerBytes],
+    ]);
+    this.#writer.word(FRAME.windowUpdate, 0, CONNECTION_WINDOW_BYTES - FIRST_WINDOW_BYTES);
+    this.#socket.on("data", (chunk: Buffer) => {
+      this.heardAtMs = performance.now();
+      this.#pingedAtMs = null;
+      // What was on its way is read away, or the kernel would reset the connection before the last frames are read.
+      if (this.#hasEnded) this.#events.onWork(chunk.length);
+      else this.#read(chunk);
+    });
+    this.#socket.on("end", () => this.#end());
+    this.#socket.on("error", () => this.destroy());
+    this.#socket.on("close", () => this.destroy());
+    this.#read(head);
+  }
+
+  /** No frame is handled while it is held. */
+  hold(isHeld: boolean): void {
+    this.#isHeld = isHeld;
+    if (isHeld) this.#pauseOrResume();
+    else this.#read(null);
+  }
+
+  flush(): void {
+    this.#writer.flush();
+    if (this.streams.takesNoMore && this.streams.size === 0) this.#end();
+  }
+
+  /** Takes no more streams, and ends when those that are open have. */
+  goAway(why: string): void {
+    if (this.streams.takesNoMore || this.#hasEnded) return;
+    this.streams.takesNoMore = true;
+    this.#sendGoAway(ERROR.none, why);
+  }
+
+  /** To be called now and then. Pings a silent client, and returns why the connection should be cut, if it should. */
+  look(nowMs: number, wasAsleep: boolean, silenceMs: number): string | null {
+    if (this.#hasEnded) {
+      if (nowMs >= this.#dueAtMs) this.destroy();
+    } else if (wasAsleep || this.#isHeld) this.#pingedAtMs = null;
+    else if (!this.#hasSettings) return nowMs >= this.#dueAtMs ? "no settings came in time" : null;
+    else if (this.#pingedAtMs !== null)
+      return nowMs - this.#pingedAtMs >= silenceMs / 2 ? "it is silent" : null;
+    else if (nowMs - this.heardAtMs >= silenceMs / 2) {
+      this.#pingedAtMs = nowMs;
+      this.#writer.frame(FRAME.ping, 0, 0, Buffer.alloc(8));
+    } else if (this.streams.takesNoMore) this.flush();
+    return null;
+  }
+
+  destroy(): void {
+    this.#hasEnded = true;
+    this.#socket.destroy();
+    this.streams.closeAll();
+  }
+
+  get #mayRead(): boolean {
+    return !this.#isHeld && (this.#hasEnded || this.#writer.unsentBytes < UNSENT_BYTES_MAX);
+  }
+
+  #read(chunk: Buffer | null): void {
+    if (!this.#hasEnded) {
+      try {
+        if (chunk !== null || (this.#isPaused && this.#mayRead)) this.#reader.read(chunk, this.#take);
+        this.streams.sender.pump();
+        this.#events.onProgress();
+      } catch (error) {
+        this.#fail(error);
+      }
+    }
+    this.#pauseOrResume();
+  }
+
+  #pauseOrResume(): void {
+    if (this.#isPaused !== this.#mayRead) return;
+    this.#isPaused = !this.#isPaused;
+    if (this.#isPaused) this.#socket.pause();
+    else this.#socket.resume();
+  }
+
+  readonly #take = (frame: Frame): boolean => {
+    const bytes = frame.to - frame.from;
+    this.#events.onWork(FRAME_WORK_BYTES + bytes + this.#handle(frame));
+    if (this.#hasEnded) return false;
+    if (this.#mayRead) return true;
+    // Whole frames may be left, and only a paused connection looks for them.
+    this.#pauseOrResume();
+    return false;
+  };
+
+  /** Returns the work that it took beyond its bytes. */
+  #handle(frame: Frame): number {
+    const { type } = frame;
+    if (!this.#hasSettings && type !== FRAME.settings)
+      throw new ConnectionError(ERROR.protocol, "the first frame is not SETTINGS");
+    if (type === FRAME.headers || type === FRAME.continuation || this.#blocks.isUnfinished) {
+      if (type !== FRAME.headers) this.#budget.spend();
+      // Headers that the table holds cost far less than bytes that are read.
+      return this.#blocks.take(frame) >> 3;
+    }
+    if (type === FRAME.data) this.#data(frame);
+    else this.#control(frame);
+    return 0;
+  }
+
+  #data(frame: Frame): void {
+    this.#receivedBytes += frame.to - frame.from;
+    if (2 * this.#receivedBytes >= CONNECTION_WINDOW_BYTES) {
+      this.#writer.word(FRAME.windowUpdate, 0, this.#receivedBytes);
+      this.#receivedBytes = 0;
+    }
+    this.streams.onData(frame);
+  }
+
+  /** Frames of unknown types are passed over (5.5). So is GOAWAY, which only concerns streams that a server begins. */
+  #control(frame: Frame): void {
+    const { type, flags, streamId, bytes, from, to } = frame;
+    this.#budget.spend();
+    if (type === FRAME.windowUpdate) {
+      const increment = read31(bytes, from);
+      if (streamId !== 0) this.streams.onWindowUpdate(streamId, increment);
+      else if (increment > 0) this.streams.sender.widen(increment);
+      else throw new ConnectionError(ERROR.protocol, "a window is widened by nothing");
+    } else if (type === FRAME.ping) {
+      if ((flags & FLAG.ack) === 0) this.#writer.frame(FRAME.ping, FLAG.ack, 0, bytes.subarray(from, to));
+    } else if (type === FRAME.reset) this.streams.onReset(streamId);
+    else if (type === FRAME.settings) this.#settings(frame);
+    else if (type === FRAME.pushPromise) throw new ConnectionError(ERROR.protocol, "a client may not push");
+    else if (type === FRAME.priority && read31(bytes, from) === streamId)
+      throw new ConnectionError(ERROR.protocol, `stream ${streamId} depends on itself`);
+  }
+
+  #settings({ flags, bytes, from, to }: Frame): void {
+    if ((flags & FLAG.ack) !== 0) {
+      this.streams.settingsAcknowledged();
+      return;
+    }
+    for (let at = from; at < to; at += SETTING_BYTES) {
+      this.#budget.spend();
+      const id = bytes.readUInt16BE(at);
+      const value = bytes.readUInt32BE(at + 2);
+      if (id === SETTING.initialWindowSize) this.streams.setSendWindow(value);
+      else if (id === SETTING.headerTableSize) this.#writer.owesTableSize = true;
+      else if (
+        (id === SETTING.enablePush && value > 1) ||
+        (id === SETTING.maxFrameSize && (value < FRAME_BYTES_MAX || value >= 2 ** 24))
+      )
+        throw new ConnectionError(ERROR.protocol, `the setting ${id} may not be ${value}`);
+    }
+    this.#hasSettings = true;
+    this.#writer.frame(FRAME.settings, FLAG.ack, 0, NOTHING);
+  }
+
+  #fail(error: unknown): void {
+    if (error instanceof ConnectionError) {
+      this.#events.onFault(error);
+      this.#sendGoAway(error.code, error.message);
+    } else {
+      this.#events.onBug(error);
+      this.#sendGoAway(ERROR.internal, "");
+    }
+    this.#end();
+  }
+
+  #sendGoAway(code: number, why: string): void {
+    this.#lastIdTold = Math.min(this.#lastIdTold, this.streams.lastId);
+    this.#writer.goAway(this.#lastIdTold, code, why);
+  }
+
+  #end(): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    this.#dueAtMs = performance.now() + this.#limits.handshakeMs;
+    this.streams.closeAll();
+    this.#writer.flush();
+    this.#socket.end();
+    this.#pauseOrResume();
+  }
+}

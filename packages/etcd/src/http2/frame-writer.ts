@@ -1,0 +1,116 @@
+import type { Writable } from "node:stream";
+import { FLAG, FRAME, FRAME_BYTES_MAX, FRAME_HEAD_BYTES, SETTING_BYTES } from "./frames.js";
+import { NO_TABLE } from "./header-encoder.js";
+
+const NOTHING = Buffer.alloc(0);
+const BUFFER_BYTES_MIN = 256;
+const BUFFER_BYTES_MAX = 128 * 1024;
+
+export interface FrameWriterEvents {
+  /** The first frame since the last `flush` was made. */
+  onDirty(): void;
+  /** The kernel has taken what a `flush` wrote. */
+  onWritten(): void;
+}
+
+/** Lays frames one behind the other, so that all of a turn leave in one write. An idle one holds no buffer. */
+export class FrameWriter {
+  /** The client has named a size for its table of headers, and may insist on hearing ours (RFC 7541, 4.2). */
+  owesTableSize = false;
+  readonly #socket: Writable;
+  readonly #events: FrameWriterEvents;
+  #filled: Buffer[] = [];
+  #filledBytes = 0;
+  #buffer = NOTHING;
+  #at = 0;
+  /** A turn is likely to need as much as the one before. */
+  #nextBytes = BUFFER_BYTES_MIN;
+  readonly #written = (): void => this.#events.onWritten();
+
+  constructor(socket: Writable, events: FrameWriterEvents) {
+    this.#socket = socket;
+    this.#events = events;
+  }
+
+  /** What was made and is still in this process. */
+  get unsentBytes(): number {
+    return this.#filledBytes + this.#at + this.#socket.writableLength;
+  }
+
+  frame(type: number, flags: number, streamId: number, payload: Uint8Array): void {
+    const at = this.#begin(type, flags, streamId, payload.length);
+    this.#buffer.set(payload, at);
+  }
+
+  /** A frame whose payload is one number. */
+  word(type: number, streamId: number, value: number): void {
+    const at = this.#begin(type, 0, streamId, 4);
+    this.#buffer.writeUInt32BE(value, at);
+  }
+
+  headers(streamId: number, headers: Buffer, isEnd: boolean): void {
+    let block = this.owesTableSize ? Buffer.concat([NO_TABLE, headers]) : headers;
+    this.owesTableSize = false;
+    let type: number = FRAME.headers;
+    let flags = isEnd ? FLAG.endStream : 0;
+    while (block.length > FRAME_BYTES_MAX) {
+      this.frame(type, flags, streamId, block.subarray(0, FRAME_BYTES_MAX));
+      block = block.subarray(FRAME_BYTES_MAX);
+      type = FRAME.continuation;
+      flags = 0;
+    }
+    this.frame(type, flags | FLAG.endHeaders, streamId, block);
+  }
+
+  settings(settings: readonly (readonly [id: number, value: number])[]): void {
+    let at = this.#begin(FRAME.settings, 0, 0, settings.length * SETTING_BYTES);
+    for (const [id, value] of settings)
+      at = this.#buffer.writeUInt32BE(value, this.#buffer.writeUInt16BE(id, at));
+  }
+
+  goAway(lastStreamId: number, code: number, why: string): void {
+    const at = this.#begin(FRAME.goAway, 0, 0, 8 + why.length);
+    this.#buffer.writeUInt32BE(lastStreamId, at);
+    this.#buffer.writeUInt32BE(code, at + 4);
+    this.#buffer.write(why, at + 8, "latin1");
+  }
+
+  flush(): void {
+    if (this.#at === 0) return;
+    const filled = this.#filled;
+    const last = this.#buffer.subarray(0, this.#at);
+    const bytes = this.#filledBytes + this.#at;
+    this.#nextBytes = Math.min(BUFFER_BYTES_MAX, BUFFER_BYTES_MIN + bytes);
+    this.#buffer = NOTHING;
+    this.#at = 0;
+    this.#filledBytes = 0;
+    if (filled.length > 0) this.#filled = [];
+    const socket = this.#socket;
+    if (!socket.writable) return;
+    socket.cork();
+    for (const buffer of filled) socket.write(buffer);
+    socket.write(last, this.#written);
+    socket.uncork();
+  }
+
+  /** Writes a frame's head, and returns where its payload goes. */
+  #begin(type: number, flags: number, streamId: number, length: number): number {
+    const bytes = FRAME_HEAD_BYTES + length;
+    if (bytes > this.#buffer.length - this.#at) this.#nextBuffer(bytes);
+    const at = this.#at;
+    this.#buffer.writeUInt32BE((length << 8) | type, at);
+    this.#buffer[at + 4] = flags;
+    this.#buffer.writeUInt32BE(streamId, at + 5);
+    this.#at += bytes;
+    return at + FRAME_HEAD_BYTES;
+  }
+
+  #nextBuffer(bytes: number): void {
+    if (this.#at === 0) this.#events.onDirty();
+    else this.#filled.push(this.#buffer.subarray(0, this.#at));
+    this.#filledBytes += this.#at;
+    this.#buffer = Buffer.allocUnsafe(Math.max(bytes, this.#nextBytes));
+    this.#nextBytes = Math.min(BUFFER_BYTES_MAX, 2 * this.#buffer.length);
+    this.#at = 0;
+  }
+}

@@ -1,0 +1,52 @@
+import type { HeaderField } from "./header-field.js";
+
+export interface RequestHead {
+  readonly method: string;
+  readonly path: string;
+  /** Null when it is not said. */
+  readonly contentLength: number | null;
+  readonly fields: readonly HeaderField[];
+  /** The size of the fields. */
+  readonly bytes: number;
+}
+
+const COLON = 0x3a;
+
+/** Null: the request is malformed (RFC 9113, 8.1.1 and 8.3.1). That includes CONNECT, which this server does not know. */
+export function requestHeadOf(fields: readonly HeaderField[], bytes: number): RequestHead | null {
+  let method = "";
+  let path = "";
+  let contentLength: number | null = null;
+  let pseudoSeen = 0;
+  let isPastPseudo = false;
+  for (const { name, value, isAllowed } of fields) {
+    if (!isAllowed) return null;
+    if (name.charCodeAt(0) !== COLON) {
+      isPastPseudo = true;
+      if (name !== "content-length") continue;
+      if (!/^\d{1,15}$/.test(value) || (contentLength ?? Number(value)) !== Number(value)) return null;
+      contentLength = Number(value);
+      continue;
+    }
+    const bit = pseudoBit(name);
+    if (isPastPseudo || bit === 0 || (pseudoSeen & bit) !== 0) return null;
+    pseudoSeen |= bit;
+    if (bit === PSEUDO.method) method = value;
+    else if (bit === PSEUDO.path) path = value;
+  }
+  if (method === "" || path === "" || (pseudoSeen & PSEUDO.scheme) === 0) return null;
+  return { method, path, contentLength, fields, bytes };
+}
+
+export function areTrailers(fields: readonly HeaderField[]): boolean {
+  return fields.every(({ name, isAllowed }) => isAllowed && name.charCodeAt(0) !== COLON);
+}
+
+const PSEUDO = { method: 1, path: 2, scheme: 4, authority: 8 } as const;
+
+function pseudoBit(name: string): number {
+  if (name === ":method") return PSEUDO.method;
+  if (name === ":path") return PSEUDO.path;
+  if (name === ":scheme") return PSEUDO.scheme;
+  return name === ":authority" ? PSEUDO.authority : 0;
+}

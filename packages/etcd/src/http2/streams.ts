@@ -1,0 +1,206 @@
+import type { ControlBudget } from "./control-budget.js";
+import { ConnectionError, ERROR } from "./errors.js";
+import type { FrameWriter } from "./frame-writer.js";
+import { FIRST_WINDOW_BYTES, FLAG, FRAME, stripPadding } from "./frames.js";
+import type { Frame } from "./frames.js";
+import type { HeaderField } from "./header-field.js";
+import { areTrailers, requestHeadOf } from "./request-head.js";
+import type { RequestHead } from "./request-head.js";
+import { Sender } from "./sender.js";
+import { Stream } from "./stream.js";
+import type { StreamListener } from "./stream.js";
+
+const NOTHING = Buffer.alloc(0);
+
+/** The streams that are open on all connections of a server. */
+export interface StreamCount {
+  open: number;
+}
+
+export interface StreamsOptions {
+  readonly count: StreamCount;
+  readonly writer: FrameWriter;
+  readonly budget: ControlBudget;
+  readonly streamsMax: number;
+  /** What a new stream may send. */
+  readonly windowBytes: number;
+  /** It may answer at once. Null: it wants nothing more of the request. */
+  readonly onRequest: (stream: Stream, head: RequestHead) => StreamListener | null;
+}
+
+/** The streams of one connection, from their headers until they close (RFC 9113, 5.1). Methods for frames throw `ConnectionError`. */
+export class Streams {
+  readonly sender: Sender;
+  /** The highest stream that was begun. */
+  lastId = 0;
+  /** Later streams are passed over: the client has been told to make them elsewhere. */
+  takesNoMore = false;
+  readonly #options: StreamsOptions;
+  readonly #writer: FrameWriter;
+  readonly #open = new Map<number, Stream>();
+  /** Frames that were on their way may still come for the streams that this side has reset, which are none above this one. */
+  #lastResetId = 0;
+  #hasSkippedIds = false;
+  /** A client that has not seen the settings yet may fill the window that the protocol begins with. */
+  #overdraftBytes: number;
+
+  constructor(options: StreamsOptions) {
+    this.#options = options;
+    this.#writer = options.writer;
+    this.#overdraftBytes = Math.max(0, FIRST_WINDOW_BYTES - options.windowBytes);
+    this.sender = new Sender(options.writer, options.budget, (stream) => this.#responseSent(stream));
+  }
+
+  get size(): number {
+    return this.#open.size;
+  }
+
+  /** Begins the response. */
+  respond(stream: Stream, headers: Buffer): void {
+    if (!stream.isClosed) this.#writer.headers(stream.id, headers, false);
+  }
+
+  /** False: the next should wait for `onWritable`. Bytes that are not borrowed must stay as they are. */
+  write(stream: Stream, bytes: Uint8Array, isBorrowed: boolean): boolean {
+    return stream.isClosed || this.sender.write(stream, bytes, isBorrowed);
+  }
+
+  /** Ends the response with trailers, or with its only headers. The stream's listener hears no more. */
+  end(stream: Stream, headers: Buffer): void {
+    stream.listener = null;
+    if (!stream.isClosed) this.sender.end(stream, headers);
+  }
+
+  /** Lets the client send so many bytes from now on. */
+  grant(stream: Stream, bytes: number): void {
+    if (bytes <= stream.receiveWindow || stream.hasRequestEnded || stream.isClosed) return;
+    this.#writer.word(FRAME.windowUpdate, stream.id, bytes - stream.receiveWindow);
+    stream.receiveWindow = bytes;
+  }
+
+  settingsAcknowledged(): void {
+    this.#overdraftBytes = 0;
+  }
+
+  setSendWindow(bytes: number): void {
+    this.#options.budget.spend(this.#open.size >> 4);
+    this.sender.setStreamWindow(bytes, this.#open.values());
+  }
+
+  /** `isSound` is false when its frame makes the stream depend on itself. */
+  onHeaders(id: number, fields: HeaderField[], bytes: number, isEnd: boolean, isSound: boolean): void {
+    if (id % 2 === 0) throw new ConnectionError(ERROR.protocol, `a client may not begin stream ${id}`);
+    if (id <= this.lastId) {
+      this.#onTrailers(id, isEnd && isSound && areTrailers(fields));
+      return;
+    }
+    if (id > this.lastId + 2) this.#hasSkippedIds = true;
+    this.lastId = id;
+    const head = isSound ? requestHeadOf(fields, bytes) : null;
+    if (head === null) this.#refuse(id, ERROR.protocol);
+    else if (this.takesNoMore || this.#open.size >= this.#options.streamsMax)
+      this.#refuse(id, ERROR.refusedStream);
+    else {
+      const stream = new Stream(id, head, this.#options.windowBytes);
+      stream.hasRequestEnded = isEnd;
+      this.#open.set(id, stream);
+      this.#options.count.open += 1;
+      const listener = this.#options.onRequest(stream, head);
+      if (stream.trailers === null) stream.listener = listener;
+      if (isEnd) this.#deliver(stream, NOTHING, 0, 0, true);
+    }
+  }
+
+  onData(frame: Frame): void {
+    const windowBytes = frame.to - frame.from;
+    const isEnd = (frame.flags & FLAG.endStream) !== 0;
+    stripPadding(frame);
+    const stream = this.#find(frame.streamId);
+    if (stream === undefined) {
+      if (frame.streamId > this.#lastResetId) this.#refuse(frame.streamId, ERROR.streamClosed);
+      else this.#options.budget.spend();
+      return;
+    }
+    if (frame.from === frame.to && !isEnd) this.#options.budget.spend();
+    stream.receiveWindow -= windowBytes;
+    if (stream.hasRequestEnded) this.#fault(stream, ERROR.streamClosed);
+    else if (windowBytes > 0 && stream.receiveWindow < -this.#overdraftBytes)
+      this.#fault(stream, ERROR.flowControl);
+    else this.#deliver(stream, frame.bytes, frame.from, frame.to, isEnd);
+  }
+
+  onReset(id: number): void {
+    const stream = this.#find(id);
+    if (stream !== undefined) this.#close(stream);
+  }
+
+  onWindowUpdate(id: number, bytes: number): void {
+    const stream = this.#find(id);
+    if (stream === undefined) return;
+    if (bytes === 0) this.#fault(stream, ERROR.protocol);
+    else if (!this.sender.widenStream(stream, bytes)) this.#fault(stream, ERROR.flowControl);
+  }
+
+  /** The connection has ended. */
+  closeAll(): void {
+    for (const stream of this.#open.values()) this.#close(stream);
+  }
+
+  #onTrailers(id: number, areValid: boolean): void {
+    const stream = this.#open.get(id);
+    if (stream === undefined) {
+      if (id <= this.#lastResetId) this.#options.budget.spend();
+      else if (this.#hasSkippedIds) throw new ConnectionError(ERROR.protocol, `stream ${id} is out of order`);
+      else throw new ConnectionError(ERROR.streamClosed, `headers came for the closed stream ${id}`);
+    } else if (stream.hasRequestEnded) this.#fault(stream, ERROR.streamClosed);
+    else if (areValid) this.#deliver(stream, NOTHING, 0, 0, true);
+    else this.#fault(stream, ERROR.protocol);
+  }
+
+  #deliver(stream: Stream, bytes: Buffer, from: number, to: number, isEnd: boolean): void {
+    stream.hasRequestEnded = isEnd;
+    if (stream.bodyBytesLeft !== null && !stream.isClosed) {
+      stream.bodyBytesLeft -= to - from;
+      if (stream.bodyBytesLeft < 0 || (isEnd && stream.bodyBytesLeft > 0))
+        this.#fault(stream, ERROR.protocol);
+    }
+    stream.listener?.onData(bytes, from, to, isEnd);
+  }
+
+  /** Undefined: it has closed. */
+  #find(id: number): Stream | undefined {
+    if (id > this.lastId || id % 2 === 0)
+      throw new ConnectionError(ERROR.protocol, `a frame came for stream ${id}, which has not begun`);
+    return this.#open.get(id);
+  }
+
+  #responseSent(stream: Stream): void {
+    // The rest of the request is of no use any more (8.1).
+    if (!stream.hasRequestEnded) this.#reset(stream.id, ERROR.none);
+    this.#close(stream);
+  }
+
+  #fault(stream: Stream, code: number): void {
+    this.#close(stream);
+    this.#refuse(stream.id, code);
+  }
+
+  #refuse(id: number, code: number): void {
+    this.#options.budget.spend();
+    this.#reset(id, code);
+  }
+
+  #reset(id: number, code: number): void {
+    this.#lastResetId = Math.max(this.#lastResetId, id);
+    this.#writer.word(FRAME.reset, id, code);
+  }
+
+  #close(stream: Stream): void {
+    const { listener } = stream;
+    stream.isClosed = true;
+    stream.listener = null;
+    if (this.#open.delete(stream.id)) this.#options.count.open -= 1;
+    this.sender.forget(stream);
+    listener?.onReset();
+  }
+}
