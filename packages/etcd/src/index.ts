@@ -3,3 +3,4 @@ export { duplexRoute, route } from "./grpc/call.js";
 export type { Call, Connection, RequestListener, Route } from "./grpc/call.js";
 export { STATUS, StatusError } from "./grpc/status.js";
 export type { Status } from "./grpc/status.js";
+export { EtcdServer } from "./grpc/server.js";

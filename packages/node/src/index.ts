@@ -29,3 +29,4 @@ export { startNode } from "./testing/start-node.js";
 export { startTestCluster } from "./testing/test-cluster.js";
 export type { TestCluster, TestClusterOptions } from "./testing/test-cluster.js";
 export { TestNodes } from "./testing/test-nodes.js";
+export type { Guest, GuestConnection, GuestHost } from "./door/guest.js";

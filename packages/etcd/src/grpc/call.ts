@@ -10,10 +10,12 @@ export interface Connection {
   readonly remote: string;
   /** For its addresses and, if it is a `TLSSocket`, the client's certificate. Services neither read nor write it. */
   readonly socket: Socket;
-  /** The client is behind with reading. Work that makes large replies should wait for `whenDrained`. */
-  readonly isBacklogged: boolean;
-  /** Calls back once, when it is no longer backlogged; never if it closes first. */
-  whenDrained(listener: () => void): void;
+  /** What was sent on all of its calls and is still in this process. */
+  readonly unsentBytes: number;
+  /** The services keep their own things here; null at first. */
+  context: unknown;
+  /** While it is full, none of its requests is handed over, and its client soon has to wait. Pings and cancels go on. */
+  setFull(isFull: boolean): void;
   /** Calls back once, after all of its calls were canceled. */
   whenClosed(listener: () => void): void;
 }
@@ -25,6 +27,10 @@ export interface Call<Response> {
   /** By `performance.now()` of our timers; `Infinity` if the client named none. The transport ends the call then. */
   readonly deadlineMs: number;
   readonly isOver: boolean;
+  /** The size of its latest request, as protobuf. */
+  readonly requestBytes: number;
+  /** What was sent on it and waits for the client to read. */
+  readonly unsentBytes: number;
   /** The call ended, and not by its handler: the client canceled or left, the deadline passed, a request was bad, or the node stops. */
   onCancel: (() => void) | null;
   /** There is room again after `send` returned false. */
@@ -33,6 +39,8 @@ export interface Call<Response> {
   metadata(name: string): string | null;
   /** Sends the only or last response and ends the call. It is encoded before this returns. */
   reply(response: Init<Response> | Encoded): void;
+  /** The same for a response whose encoding is these pieces in a row. They are not copied, and must stay as they are. */
+  replyInPieces(pieces: readonly Uint8Array[]): void;
   /** Sends one response of a stream. False: it was taken, but the next should wait for `onDrain`. */
   send(response: Init<Response> | Encoded): boolean;
   /** Ends a stream with success, behind what was sent. */

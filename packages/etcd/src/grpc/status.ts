@@ -35,3 +35,14 @@ export class StatusError extends Error implements Status {
     this.code = code;
   }
 }
+
+export const DEADLINE_EXCEEDED: Status = {
+  code: STATUS.deadlineExceeded,
+  message: "context deadline exceeded",
+};
+export const SERVER_STOPPED: Status = { code: STATUS.unavailable, message: "etcdserver: server stopped" };
+
+export function messageTooLarge(bytes: number, bytesMax: number): Status {
+  const message = `grpc: received message larger than max (${bytes} vs. ${bytesMax})`;
+  return { code: STATUS.resourceExhausted, message };
+}

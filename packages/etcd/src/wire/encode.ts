@@ -95,7 +95,8 @@ class Writer {
   }
 }
 
-function isDefault({ kind }: Field, value: unknown): boolean {
+/** Such a field is left out, unless it is of a `oneof`. */
+export function isDefault({ kind }: Field, value: unknown): boolean {
   if (kind === "bytes") return (value as Uint8Array).length === 0;
   return value === 0 || value === false || value === "" || value === 0n;
 }

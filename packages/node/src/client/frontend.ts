@@ -22,7 +22,6 @@ import { WriteAdmission } from "./admission.js";
 import type { WriteSpace } from "./admission.js";
 import { KeyValueService } from "./services/key-value-service.js";
 import { ClientListener } from "./listener.js";
-import { RequestScheduler } from "./scheduling/request-scheduler.js";
 
 export interface FrontendOptions extends Pick<LenderOptions, "serving" | "status"> {
   readonly options: NodeOptions;
@@ -101,10 +100,7 @@ export class Frontend {
       onRequest: frontend.onRequest,
     });
     const { admission, service, watches } = this;
-    const scheduler = new RequestScheduler({
-      requests: options.maxInflightRequests,
-      bytes: options.maxInflightBytes,
-    });
+    const { scheduler } = this.listener;
     const { throttle } = scheduler;
     this.forwarding = new Forwarding({
       admission,
@@ -116,8 +112,16 @@ export class Frontend {
       onAnswered: () => this.#borrower?.flush(),
     });
     const { forwarder } = this.forwarding;
-    const parts = { admission, forwarder, limits, scheduler, watches, isCrowded: () => false };
+    const parts = {
+      admission,
+      forwarder,
+      limits,
+      scheduler,
+      watches,
+      isCrowded: () => this.listener.isCrowded,
+    };
     this.#borrower = frontend.lendTo?.(new Lender({ ...frontend, ...parts })) ?? null;
+    if (this.#borrower?.guest !== undefined) this.listener.lend(this.#borrower.guest);
   }
 
   /** Clients know whom else they may ask. */

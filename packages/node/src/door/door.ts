@@ -207,11 +207,6 @@ export class Door {
       refuseUpgrade(socket, "HTTP/1.1 400 Upgrade With A Body\r\nconnection: close\r\n\r\n");
       return;
     }
-    if (this.#calls.has(socket)) {
-      // The guest watches over this connection, and would cut it as idle.
-      refuseUpgrade(socket, "HTTP/1.1 400 Upgrade Behind A Call\r\nconnection: close\r\n\r\n");
-      return;
-    }
     const refusal = this.#certificateRefusal(socket) ?? this.#pageRefusal(request);
     if (refusal === null) this.#options.onUpgrade(request, socket, head);
     else refuseUpgrade(socket, `HTTP/1.1 403 ${refusal}\r\nconnection: close\r\n\r\n`);

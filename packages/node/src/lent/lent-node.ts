@@ -2,6 +2,7 @@ import type { Command, CommandResult } from "@raftkv/fsm";
 import type { KeyRange, LeaderHint, Limits, MemberInfo, Reply, WireRequest } from "@raftkv/protocol";
 import type { Change, KeyValue } from "@raftkv/store";
 import type { ServingData } from "../client/serving.js";
+import type { Guest } from "../door/guest.js";
 import type { ReadLeave } from "../group/pending-reads.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { NodeStatus } from "../http/status.js";
@@ -47,6 +48,8 @@ export interface LentNode {
 
 /** The other protocol, as the node sees it. */
 export interface Borrower {
+  /** It gets the connections and requests that are in its protocol. */
+  readonly guest?: Guest;
   /** Another member leads, or none does. */
   leaderChanged(): void;
   /** Called each tick once the cluster has formed; `nowMs` is monotonic. */

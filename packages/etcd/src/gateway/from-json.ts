@@ -1,0 +1,94 @@
+import { WireError, toId } from "../wire/schema.js";
+import type { Field, Id, MessageType } from "../wire/schema.js";
+
+const BASE64 = /^[\w+/-]*={0,2}$/;
+const INTEGER = /^-?\d{1,20}$/;
+
+/** The fields of a type by their names, and by those names in camelCase. */
+const NAMES = new WeakMap<MessageType<unknown>, ReadonlyMap<string, Field>>();
+
+function fieldsOf(type: MessageType<unknown>): ReadonlyMap<string, Field> {
+  let names = NAMES.get(type);
+  if (names === undefined) {
+    const camelCase = (name: string): string =>
+      name.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+    names = new Map(
+      type.fields.flatMap((field) => [field.name, camelCase(field.name)].map((name) => [name, field])),
+    );
+    NAMES.set(type, names);
+  }
+  return names;
+}
+
+/**
+ * Makes of parsed JSON what `decode` makes of protobuf. Unknown fields are passed over, and null is a field left out. The caller has
+ * bounded its depth.
+ * @throws {WireError}
+ */
+export function fromJson<Message>(type: MessageType<Message>, json: unknown, name = "the request"): Message {
+  if (typeof json !== "object" || Array.isArray(json)) throw invalid(name, json, "an object");
+  const message = { ...type.empty } as Record<string, unknown>;
+  const fields = fieldsOf(type);
+  let chosen: Field | null = null;
+  for (const [key, value] of Object.entries(json ?? {})) {
+    const field = fields.get(key);
+    if (field === undefined || value === null) continue;
+    if (field.isOneOf) {
+      if (chosen !== null) message[chosen.name] = null;
+      chosen = field;
+    }
+    if (!field.isList) message[field.name] = valueOf(field, value);
+    else if (Array.isArray(value)) message[field.name] = value.map((element) => valueOf(field, element));
+    else throw invalid(field.name, value, "a list");
+  }
+  return message as Message;
+}
+
+function valueOf(field: Field, value: unknown): unknown {
+  const { kind, name, names, type } = field;
+  if (type !== null) return fromJson(type(), value, name);
+  switch (kind) {
+    case "bool":
+      if (typeof value === "boolean") return value;
+      throw invalid(name, value, "true or false");
+    case "string":
+      if (typeof value === "string") return value;
+      throw invalid(name, value, "a string");
+    case "bytes":
+      return bytesOf(name, value);
+    case "enum":
+      if (typeof value === "number" && (value | 0) === value) return value;
+      if (typeof value === "string" && names.includes(value)) return names.indexOf(value);
+      throw invalid(name, value, `one of ${names.join(", ")}`);
+    default:
+      return integerOf(field, value);
+  }
+}
+
+/** Takes both alphabets, with or without padding, and the line breaks that the command `base64` makes. */
+function bytesOf(name: string, value: unknown): Buffer {
+  if (typeof value === "string") {
+    const text = value.replace(/[\r\n]/g, "");
+    const hasWholeBytes = text.endsWith("=") ? text.length % 4 === 0 : text.length % 4 !== 1;
+    if (hasWholeBytes && BASE64.test(text)) return Buffer.from(text, "base64");
+  }
+  throw invalid(name, value, "base64");
+}
+
+function integerOf({ kind, name }: Field, value: unknown): Id {
+  const isSigned = kind === "int64" || kind === "signedId";
+  if (Number.isSafeInteger(value) || (typeof value === "string" && INTEGER.test(value))) {
+    const whole = BigInt(value as number | string);
+    const kept = isSigned ? BigInt.asIntN(64, whole) : BigInt.asUintN(kind === "uint32" ? 32 : 64, whole);
+    if (kept === whole) return kind === "signedId" || kind === "unsignedId" ? toId(whole) : Number(whole);
+  }
+  throw invalid(
+    name,
+    value,
+    isSigned ? "a whole number of 64 bits" : "a whole number of 64 bits, not below 0",
+  );
+}
+
+function invalid(name: string, value: unknown, wanted: string): WireError {
+  return new WireError(`${name} is ${JSON.stringify(value).slice(0, 60)}, but must be ${wanted}`);
+}

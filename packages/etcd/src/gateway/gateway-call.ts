@@ -1,0 +1,161 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { ServedCall } from "../grpc/served-call.js";
+import type { ServedRoute } from "../grpc/served-route.js";
+import { STATUS, messageTooLarge } from "../grpc/status.js";
+import type { Status } from "../grpc/status.js";
+import { encodeBorrowed } from "../wire/encode.js";
+import { WireError } from "../wire/schema.js";
+import { fromJson } from "./from-json.js";
+import type { GatewayConnection } from "./gateway-connection.js";
+import { JSON_TYPE, answerError, answerJson, httpStatusOf, streamError } from "./json-errors.js";
+import { JsonReader } from "./json-reader.js";
+import { toJson } from "./to-json.js";
+
+/** A byte of JSON takes so many times the work of a byte of protobuf, and a message as much as so many bytes. */
+const WORK_OF_BYTE = 4;
+const MESSAGE_WORK_BYTES = 1024;
+/** JSON may be so many times as long as protobuf; base64 alone makes it a third longer. */
+const JSON_FACTOR = 2;
+
+/** One call as a request of HTTP/1.1. A stream is a row of JSON objects in the body, and a line and a chunk for each response. */
+export class GatewayCall extends ServedCall {
+  readonly connection: GatewayConnection;
+  readonly isGateway = true;
+  readonly #request: IncomingMessage;
+  readonly #response: ServerResponse;
+  readonly #reader: JsonReader;
+  #hasBodyEnded = false;
+  #wantsRequests = true;
+
+  constructor(
+    connection: GatewayConnection,
+    request: IncomingMessage,
+    response: ServerResponse,
+    served: ServedRoute,
+    deadlineMs: number,
+  ) {
+    super(served, deadlineMs);
+    this.connection = connection;
+    this.#request = request;
+    this.#response = response;
+    this.#reader = new JsonReader(connection.shared.limits.decode);
+  }
+
+  get unsentBytes(): number {
+    return this.#response.writableLength;
+  }
+
+  get keptBytes(): number {
+    return this.#reader.keptBytes;
+  }
+
+  /** Between the messages of a stream a client may be silent for as long as it likes. */
+  get isAwaitingBytes(): boolean {
+    if (this.#hasBodyEnded || this.#request.isPaused()) return false;
+    return this.method.kind !== "duplex" || this.#reader.length > 0;
+  }
+
+  metadata(name: string): string | null {
+    const { headers } = this.#request;
+    const value =
+      headers[`grpc-metadata-${name}`] ?? (name === "authorization" ? headers.authorization : undefined);
+    return typeof value === "string" ? value : null;
+  }
+
+  start(): void {
+    this.#response.on("drain", () => this.drained());
+    this.#request.on("data", (chunk: Buffer) => {
+      if (this.#wantsRequests) this.#reader.append(chunk);
+      this.connection.came(chunk.length, WORK_OF_BYTE * chunk.length);
+      this.pump();
+    });
+    this.#request.on("end", () => {
+      this.#hasBodyEnded = true;
+      this.pump();
+    });
+    this.open();
+  }
+
+  pump(): void {
+    let isWaiting: boolean;
+    try {
+      isWaiting = this.#wantsRequests ? this.#handOverAll() : false;
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error;
+      this.cancel({ code: STATUS.invalidArgument, message: error.message });
+      isWaiting = false;
+    }
+    this.connection.read(this.#request, !isWaiting);
+  }
+
+  protected write(response: unknown): boolean {
+    const json = toJson(this.method.response, response);
+    let hasRoom = true;
+    if (this.method.kind === "unary") answerJson(this.#response, 200, json);
+    else {
+      if (!this.#response.headersSent) this.#response.writeHead(200, JSON_TYPE);
+      hasRoom = this.#response.write(`{"result":${json}}\n`);
+    }
+    this.connection.host.sent(json.length);
+    return hasRoom;
+  }
+
+  protected writePieces(pieces: readonly Uint8Array[]): void {
+    this.write(Buffer.concat(pieces));
+  }
+
+  protected finish(status: Status | null): void {
+    this.#wantNoMore();
+    // The rest of the body is read away: a client that is still sending would not see the answer otherwise.
+    this.connection.read(this.#request, true);
+    const response = this.#response;
+    if (response.writableEnded || this.connection.socket.destroyed) return;
+    if (this.method.kind === "unary" && status !== null) answerError(response, status);
+    else {
+      if (!response.headersSent) response.writeHead(status === null ? 200 : httpStatusOf(status), JSON_TYPE);
+      response.end(status === null ? "" : streamError(status));
+    }
+  }
+
+  /** True: a request waits for its turn. @throws {WireError} */
+  #handOverAll(): boolean {
+    const isDuplex = this.method.kind === "duplex";
+    while (this.#wantsRequests && this.#hasRequest()) {
+      if (!this.mayHandOver()) return true;
+      const json = this.#reader.take();
+      if (!isDuplex) this.#wantNoMore();
+      this.#handOverJson(json);
+    }
+    if (!this.#wantsRequests || !this.#hasBodyEnded) return false;
+    if (this.#reader.length > 0) throw new WireError("unexpected EOF");
+    if (!isDuplex && !this.mayHandOver()) return true;
+    this.#wantNoMore();
+    if (isDuplex) this.requestsEnded();
+    else this.#handOverJson({});
+    return false;
+  }
+
+  #hasRequest(): boolean {
+    const hasObject = this.#reader.hasObject();
+    const bytesMax = JSON_FACTOR * this.connection.shared.limits.messageBytes;
+    if (this.#reader.objectBytes <= bytesMax) return hasObject;
+    this.cancel(
+      messageTooLarge(Number(this.#request.headers["content-length"] ?? this.#reader.length), bytesMax),
+    );
+    return false;
+  }
+
+  #handOverJson(json: unknown): void {
+    const { messageBytes } = this.connection.shared.limits;
+    const request = fromJson(this.method.request, json);
+    const bytes = encodeBorrowed(this.method.request, request, 0).length;
+    this.connection.worked(MESSAGE_WORK_BYTES);
+    if (bytes > messageBytes) this.cancel(messageTooLarge(bytes, messageBytes));
+    else this.handOver(request, bytes);
+  }
+
+  #wantNoMore(): void {
+    this.#wantsRequests = false;
+    this.#reader.clear();
+  }
+}

@@ -1,0 +1,35 @@
+import { STATUS_CODES } from "node:http";
+import type { ServerResponse } from "node:http";
+import type { Status } from "../grpc/status.js";
+
+/** By the status code of gRPC, as the gateway of etcd 3.6 has them. */
+const HTTP_STATUS = [200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401];
+
+export const JSON_TYPE = { "content-type": "application/json" } as const;
+
+export function httpStatusOf({ code }: Status): number {
+  return HTTP_STATUS[code] ?? 500;
+}
+
+export function answerJson(response: ServerResponse, httpStatus: number, json: string): void {
+  response.writeHead(httpStatus, { ...JSON_TYPE, "content-length": Buffer.byteLength(json) });
+  response.end(json);
+}
+
+/** Clients of etcd 3.4 read `error`, newer ones `message`. */
+export function answerError(
+  response: ServerResponse,
+  status: Status,
+  httpStatus = httpStatusOf(status),
+): void {
+  const { code, message } = status;
+  answerJson(response, httpStatus, JSON.stringify({ error: message, code, message }));
+}
+
+/** The last line of a stream that fails, with the fields of both etcd 3.4 and 3.6. */
+export function streamError(status: Status): string {
+  const { code, message } = status;
+  const http = httpStatusOf(status);
+  const error = { code, grpc_code: code, http_code: http, message, http_status: STATUS_CODES[http] };
+  return `${JSON.stringify({ error })}\n`;
+}

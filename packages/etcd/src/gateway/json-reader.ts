@@ -1,0 +1,120 @@
+import { ByteQueue } from "../http2/byte-queue.js";
+import { WireError } from "../wire/schema.js";
+import type { DecodeLimits } from "../wire/schema.js";
+
+const [QUOTE, BACKSLASH, COMMA, OPEN_OBJECT, CLOSE_OBJECT, OPEN_LIST, CLOSE_LIST] = Buffer.from('"\\,{}[]');
+/** White space, and the bytes of a byte order mark. */
+const BETWEEN_VALUES = new Set(Buffer.from(" \t\r\n\uFEFF"));
+/** A comma stands between fields too, which are no parts, so it counts for less than an object or a list. */
+const PARTS_OF_COMMA = 1 / 4;
+const NUMBER_BYTES = new Set(Buffer.from("0123456789+-.eE"));
+/** An integer with so many digits may be past 2^53. */
+const LONG_DIGITS = 16;
+
+/** Cuts a body into its JSON objects, and holds each against the limits before it is parsed. */
+export class JsonReader {
+  readonly #limits: DecodeLimits;
+  readonly #bytes = new ByteQueue();
+  /** How far the first object was scanned; the rest is the scanner's state there. */
+  #at = 0;
+  #depth = 0;
+  #parts = 0;
+  #isInString = false;
+  #isWhole = false;
+  /** Where the number begins that is being scanned. */
+  #numberAt = 0;
+  /** The bounds of long integers, which `JSON.parse` would round. */
+  #longIntegers: number[] = [];
+
+  constructor(limits: DecodeLimits) {
+    this.#limits = limits;
+  }
+
+  get length(): number {
+    return this.#bytes.length;
+  }
+
+  /** The length of the first object, as far as `hasObject` has seen it. */
+  get objectBytes(): number {
+    return this.#at;
+  }
+
+  get keptBytes(): number {
+    return this.#bytes.capacity;
+  }
+
+  append(chunk: Buffer): void {
+    this.#bytes.append(chunk, 0, chunk.length);
+  }
+
+  clear(): void {
+    this.#bytes.clear();
+  }
+
+  /** @throws {WireError} */
+  hasObject(): boolean {
+    if (this.#at === 0) this.#skipToObject();
+    const bytes = this.#bytes.view();
+    let at = this.#at;
+    for (; at < bytes.length && !this.#isWhole; at++) {
+      const byte = bytes[at] as number;
+      if (!this.#isInString) this.#outsideString(bytes, at, byte);
+      else if (byte === BACKSLASH) at += 1;
+      else if (byte === QUOTE) {
+        this.#isInString = false;
+        this.#numberAt = at + 1;
+      }
+    }
+    this.#at = at;
+    return this.#isWhole;
+  }
+
+  /** Takes the object that `hasObject` found. Long integers are strings in it. @throws {WireError} */
+  take(): unknown {
+    const bytes = this.#bytes.view();
+    const bounds = [0, ...this.#longIntegers, this.#at];
+    const text = bounds
+      .slice(1)
+      .map((to, index) => bytes.toString("utf8", bounds[index], to))
+      .join('"');
+    this.#bytes.drop(this.#at);
+    this.#at = 0;
+    this.#parts = 0;
+    this.#numberAt = 0;
+    this.#isWhole = false;
+    this.#longIntegers = [];
+    try {
+      return JSON.parse(text);
+    } catch (error) {
+      throw new WireError(`the request is no JSON: ${(error as Error).message}`);
+    }
+  }
+
+  #skipToObject(): void {
+    const bytes = this.#bytes.view();
+    const at = bytes.findIndex((byte) => !BETWEEN_VALUES.has(byte));
+    if (at >= 0 && bytes[at] !== OPEN_OBJECT) throw new WireError("the request is no JSON object");
+    this.#bytes.drop(at < 0 ? bytes.length : at);
+  }
+
+  #outsideString(bytes: Buffer, at: number, byte: number): void {
+    if (NUMBER_BYTES.has(byte)) return;
+    if (at - this.#numberAt >= LONG_DIGITS && /^-?\d+$/.test(bytes.toString("latin1", this.#numberAt, at)))
+      this.#longIntegers.push(this.#numberAt, at);
+    this.#numberAt = at + 1;
+    if (byte === QUOTE) this.#isInString = true;
+    else if (byte === CLOSE_OBJECT || byte === CLOSE_LIST) this.#isWhole = --this.#depth === 0;
+    else if (byte === COMMA) this.#count(PARTS_OF_COMMA);
+    else if (byte === OPEN_OBJECT || byte === OPEN_LIST) {
+      this.#count(1);
+      if (++this.#depth > this.#limits.depth)
+        throw new WireError(`the message is nested more than ${this.#limits.depth} deep`);
+    }
+  }
+
+  #count(parts: number): void {
+    this.#parts += parts;
+    if (this.#parts > this.#limits.parts)
+      throw new WireError(`the message has more than ${this.#limits.parts} parts`);
+  }
+}

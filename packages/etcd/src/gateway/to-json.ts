@@ -1,0 +1,42 @@
+import { decode } from "../wire/decode.js";
+import { isDefault } from "../wire/encode.js";
+import type { Field, Id, MessageType } from "../wire/schema.js";
+
+/** Writes a message as etcd's gateway does: bytes in base64, 64-bit numbers as strings, enums by name, zeros left out. */
+export function toJson(type: MessageType<unknown>, message: unknown): string {
+  const values = message instanceof Uint8Array ? decode(type, bufferOf(message)) : message;
+  let text = "";
+  for (const field of type.fields) {
+    const value = (values as Readonly<Record<string, unknown>>)[field.name];
+    if (value === undefined || value === null) continue;
+    let json: string;
+    if (field.isList) {
+      const elements = value as readonly unknown[];
+      if (elements.length === 0) continue;
+      json = `[${elements.map((element) => valueOf(field, element)).join(",")}]`;
+    } else if (field.isOneOf || !isDefault(field, value)) json = valueOf(field, value);
+    else continue;
+    text += `${text === "" ? "" : ","}"${field.name}":${json}`;
+  }
+  return `{${text}}`;
+}
+
+function valueOf({ kind, names, type }: Field, value: unknown): string {
+  if (type !== null) return toJson(type(), value);
+  switch (kind) {
+    case "bytes":
+      return `"${bufferOf(value as Uint8Array).toString("base64")}"`;
+    case "enum":
+      return JSON.stringify(names[value as number] ?? value);
+    case "bool":
+    case "string":
+    case "uint32":
+      return JSON.stringify(value);
+    default:
+      return `"${value as Id}"`;
+  }
+}
+
+function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}

@@ -1,0 +1,215 @@
+import { ByteQueue } from "../http2/byte-queue.js";
+import { headerValue } from "../http2/header-field.js";
+import type { RequestHead } from "../http2/request-head.js";
+import type { Stream, StreamListener } from "../http2/stream.js";
+import { decode } from "../wire/decode.js";
+import { encodeBorrowed } from "../wire/encode.js";
+import { WireError } from "../wire/schema.js";
+import type { GrpcConnection } from "./grpc-connection.js";
+import type { LongReceiver } from "./long-messages.js";
+import { PREFIX_BYTES, decompressed } from "./request-message.js";
+import { RESPONSE_HEADERS, trailersOf } from "./response-headers.js";
+import { ServedCall } from "./served-call.js";
+import { CANCELED } from "./served-connection.js";
+import type { ServedRoute } from "./served-route.js";
+import { STATUS, StatusError, messageTooLarge } from "./status.js";
+import type { Status } from "./status.js";
+
+/** The headers of a usual call are shorter, and mostly shared with the connection's table. What is beyond counts as kept. */
+const USUAL_HEADER_BYTES = 1024;
+/** A message takes about as long as so many bytes of it. */
+const MESSAGE_WORK_BYTES = 128;
+
+/** One call on a stream of HTTP/2: it cuts the stream into messages, and asks the client for more as they are handed over. */
+export class GrpcCall extends ServedCall implements StreamListener, LongReceiver {
+  readonly connection: GrpcConnection;
+  readonly isGateway = false;
+  readonly #stream: Stream;
+  readonly #head: RequestHead;
+  /** What has come and was not handed over. Most calls never need it. */
+  #received: ByteQueue | null = null;
+  /** The length of the first message there, with its prefix; of the prefix alone until that is whole. */
+  #wantedBytes = PREFIX_BYTES;
+  #keptBytes = 0;
+  #isLong = false;
+  #hasResponded = false;
+
+  constructor(
+    connection: GrpcConnection,
+    stream: Stream,
+    head: RequestHead,
+    served: ServedRoute,
+    deadlineMs: number,
+  ) {
+    super(served, deadlineMs);
+    this.connection = connection;
+    this.#stream = stream;
+    this.#head = head;
+    this.#countKept();
+  }
+
+  get unsentBytes(): number {
+    return this.#stream.queuedBytes;
+  }
+
+  metadata(name: string): string | null {
+    return headerValue(this.#head.fields, name);
+  }
+
+  onData(bytes: Buffer, from: number, to: number, isEnd: boolean): void {
+    const length = to - from - PREFIX_BYTES;
+    const isAllOfIt =
+      isEnd && this.#received === null && length >= 0 && bytes.readUInt32BE(from + 1) === length;
+    if (isAllOfIt && this.method.kind !== "duplex" && this.#fits(length) && this.mayHandOver()) {
+      this.#message(bytes[from] as number, bytes.subarray(from + PREFIX_BYTES, to));
+      return;
+    }
+    if (this.isOver) return;
+    this.#received ??= new ByteQueue();
+    this.#received.append(bytes, from, to, this.#isLong ? this.#wantedBytes : Infinity);
+    this.pump();
+  }
+
+  onReset(): void {
+    this.cancel(CANCELED);
+  }
+
+  onWritable(): void {
+    this.drained();
+  }
+
+  onRoom(): void {
+    this.#askForMore();
+  }
+
+  pump(): void {
+    const received = this.#received;
+    if (received === null) return;
+    while (this.#hasMessage(received) && this.mayHandOver()) {
+      const bytes = received.view().subarray(0, this.#wantedBytes);
+      received.drop(bytes.length);
+      this.#leaveLong();
+      // Nothing more can come for a call with one request.
+      if (this.method.kind !== "duplex") this.#received = null;
+      this.connection.worked(MESSAGE_WORK_BYTES);
+      this.#message(bytes[0] as number, bytes.subarray(PREFIX_BYTES));
+    }
+    this.#countKept();
+    if (this.#received === null || received.length >= this.#wantedBytes) return;
+    if (!this.#stream.hasRequestEnded) this.#askForMore();
+    else if (received.length === 0 && this.method.kind === "duplex") this.requestsEnded();
+    else this.cancel({ code: STATUS.internal, message: "grpc: the request ended without a whole message" });
+  }
+
+  protected write(response: unknown): boolean {
+    const bytes = encodeBorrowed(this.method.response, response, PREFIX_BYTES);
+    bytes[0] = 0;
+    bytes.writeUInt32BE(bytes.length - PREFIX_BYTES, 1);
+    return this.#writeBytes(bytes, true);
+  }
+
+  protected writePieces(pieces: readonly Uint8Array[]): void {
+    const prefix = Buffer.alloc(PREFIX_BYTES);
+    prefix.writeUInt32BE(
+      pieces.reduce((sum, piece) => sum + piece.length, 0),
+      1,
+    );
+    for (const piece of [prefix, ...pieces]) this.#writeBytes(piece, false);
+  }
+
+  protected finish(status: Status | null): void {
+    this.#received?.clear();
+    this.#received = null;
+    this.#leaveLong();
+    this.#countKept();
+    if (!this.#stream.isClosed)
+      this.connection.streams.end(this.#stream, trailersOf(status, this.#hasResponded));
+  }
+
+  #writeBytes(bytes: Uint8Array, isBorrowed: boolean): boolean {
+    const { streams, host } = this.connection;
+    if (!this.#hasResponded) streams.respond(this.#stream, RESPONSE_HEADERS);
+    this.#hasResponded = true;
+    const hasRoom = streams.write(this.#stream, bytes, isBorrowed);
+    host.sent(bytes.length);
+    return hasRoom;
+  }
+
+  /** Whether the first message is ready to be handed over. The only request of a call is ready when the client has ended. */
+  #hasMessage(received: ByteQueue): boolean {
+    this.#wantedBytes = PREFIX_BYTES;
+    if (received.length < PREFIX_BYTES) return false;
+    const length = received.view().readUInt32BE(1);
+    if (!this.#fits(length)) return false;
+    this.#wantedBytes += length;
+    if (this.method.kind === "duplex") return received.length >= this.#wantedBytes;
+    if (received.length <= this.#wantedBytes)
+      return received.length === this.#wantedBytes && this.#stream.hasRequestEnded;
+    this.cancel({
+      code: STATUS.internal,
+      message: "grpc: more than one request came for a method that takes one",
+    });
+    return false;
+  }
+
+  /** A message that does not fit ends the call. */
+  #fits(bytes: number): boolean {
+    const { messageBytes } = this.connection.shared.limits;
+    if (bytes > messageBytes) this.cancel(messageTooLarge(bytes, messageBytes));
+    return bytes <= messageBytes;
+  }
+
+  #message(flag: number, packed: Buffer): void {
+    const { limits } = this.connection.shared;
+    let bytes = packed;
+    let request: unknown;
+    try {
+      if (flag !== 0) {
+        bytes = decompressed(packed, flag, this.metadata("grpc-encoding"), limits.messageBytes);
+        this.connection.worked(bytes.length);
+      }
+      request = decode(this.method.request, bytes, limits.decode);
+    } catch (error) {
+      if (error instanceof WireError)
+        this.cancel({
+          code: STATUS.internal,
+          message: `grpc: error unmarshalling request: ${error.message}`,
+        });
+      else if (error instanceof StatusError) {
+        this.connection.worked(limits.messageBytes);
+        this.cancel(error);
+      } else throw error;
+      return;
+    }
+    this.handOver(request, bytes.length);
+  }
+
+  #askForMore(): void {
+    const { streams, longMessages, shared } = this.connection;
+    const { windowBytes } = shared.limits.http2;
+    const missingBytes = this.#wantedBytes - (this.#received?.length ?? 0);
+    if (this.#wantedBytes <= windowBytes) {
+      const { receiveWindow } = this.#stream;
+      if (receiveWindow < missingBytes || 2 * receiveWindow < windowBytes)
+        streams.grant(this.#stream, windowBytes);
+      return;
+    }
+    this.#isLong = true;
+    if (longMessages.admits(this, this.#wantedBytes)) streams.grant(this.#stream, missingBytes);
+  }
+
+  #leaveLong(): void {
+    if (!this.#isLong) return;
+    this.#isLong = false;
+    this.connection.longMessages.leave(this);
+  }
+
+  #countKept(): void {
+    const headerBytes = Math.max(0, this.#head.bytes - USUAL_HEADER_BYTES);
+    const bytes = this.isOver ? 0 : headerBytes + (this.#received?.capacity ?? 0);
+    if (bytes === this.#keptBytes) return;
+    const grown = bytes - this.#keptBytes;
+    this.#keptBytes = bytes;
+    this.connection.kept(grown);
+  }
+}

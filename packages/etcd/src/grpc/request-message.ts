@@ -1,0 +1,31 @@
+import { gunzipSync } from "node:zlib";
+import { STATUS, StatusError } from "./status.js";
+
+/** Before each message stand a byte that says whether it is compressed, and its length. */
+export const PREFIX_BYTES = 5;
+
+/**
+ * Unpacks a message whose first byte was not 0. `encoding` is the call's `grpc-encoding`.
+ * @throws {StatusError} with the words of gRPC for Go, which etcd's clients know.
+ */
+export function decompressed(bytes: Buffer, flag: number, encoding: string | null, bytesMax: number): Buffer {
+  if (flag !== 1) throw failure(STATUS.internal, `received unexpected payload format ${flag}`);
+  if (encoding === null || encoding === "identity")
+    throw failure(STATUS.internal, "compressed flag set with identity or empty encoding");
+  if (encoding !== "gzip")
+    throw failure(STATUS.unimplemented, `Decompressor is not installed for grpc-encoding "${encoding}"`);
+  try {
+    return gunzipSync(bytes, { maxOutputLength: bytesMax });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ERR_BUFFER_TOO_LARGE")
+      throw failure(
+        STATUS.resourceExhausted,
+        `received message after decompression larger than max ${bytesMax}`,
+      );
+    throw failure(STATUS.internal, `failed to decompress the received message: ${(error as Error).message}`);
+  }
+}
+
+function failure(code: number, text: string): StatusError {
+  return new StatusError({ code, message: `grpc: ${text}` });
+}

@@ -1,0 +1,128 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import type { Guest, GuestHost, Logger, NodeOptions } from "@raftkv/node";
+import { setImmediate } from "@raftkv/protocol/timers";
+import { GatewayConnection } from "../gateway/gateway-connection.js";
+import { answerJson } from "../gateway/json-errors.js";
+import type { Route } from "./call.js";
+import { GrpcConnection } from "./grpc-connection.js";
+import { serverLimits } from "./limits.js";
+import type { ServedConnection, Shared } from "./served-connection.js";
+import { ServedRoute } from "./served-route.js";
+import { STATUS } from "./status.js";
+
+const GATEWAY_PATH = /^\/v3(?:beta)?\/([^?]*)/;
+
+export interface EtcdServerOptions {
+  readonly routes: readonly Route[];
+  /** The answer of `/version`. */
+  readonly versions: () => object;
+  /** Why etcd would call this member unhealthy; null if it would not. It is asked without a limit, so it must cost next to nothing. */
+  readonly health: (query: URLSearchParams) => string | null;
+  readonly options: NodeOptions;
+  readonly logger: Pick<Logger, "error">;
+}
+
+/** Serves routes by gRPC and as JSON, on the connections that a node's door hands over. */
+export class EtcdServer implements Guest {
+  readonly #options: EtcdServerOptions;
+  readonly #shared: Shared;
+  readonly #byPath = new Map<string, ServedRoute>();
+  readonly #byJsonPath = new Map<string, ServedRoute>();
+  readonly #connections = new Map<Socket, ServedConnection>();
+  #dirty: GrpcConnection[] = [];
+  #isFlushScheduled = false;
+
+  constructor(options: EtcdServerOptions) {
+    this.#options = options;
+    this.#shared = {
+      limits: serverLimits(options.options),
+      streams: { open: 0 },
+      onBug: (error) =>
+        options.logger.error(
+          { error: (error as Error).stack },
+          `a call of etcd's API failed: ${String(error)}`,
+        ),
+    };
+    for (const route of options.routes) {
+      const served = new ServedRoute(route);
+      this.#byPath.set(route.method.path, served);
+      for (const path of route.method.jsonPaths) this.#byJsonPath.set(path, served);
+    }
+  }
+
+  connect(socket: Socket, head: Buffer, host: GuestHost, refusal: string | null): void {
+    const connection = new GrpcConnection(socket, {
+      shared: this.#shared,
+      host,
+      routes: this.#byPath,
+      refusal: refusal === null ? null : { code: STATUS.unauthenticated, message: refusal },
+      onDirty: (dirty) => this.#flushSoon(dirty),
+    });
+    this.#enter(connection).start(head);
+  }
+
+  isCall({ url = "" }: IncomingMessage): boolean {
+    return GATEWAY_PATH.test(url);
+  }
+
+  call(request: IncomingMessage, response: ServerResponse, host: GuestHost): void {
+    const { socket, url = "" } = request;
+    const known = this.#connections.get(socket) as GatewayConnection | undefined;
+    const connection = known ?? this.#enter(new GatewayConnection(socket, this.#shared, host));
+    connection.serve(request, response, this.#byJsonPath.get(GATEWAY_PATH.exec(url)?.[1] ?? ""));
+  }
+
+  page({ url = "" }: IncomingMessage, response: ServerResponse): boolean {
+    const [path, query] = url.split("?");
+    if (path === "/version") answerJson(response, 200, JSON.stringify(this.#options.versions()));
+    else if (path === "/livez" || path === "/readyz") {
+      const reason = this.#options.health(
+        new URLSearchParams(path === "/livez" ? "serializable=true&exclude=NOSPACE" : query),
+      );
+      response.writeHead(reason === null ? 200 : 503, { "content-type": "text/plain" });
+      response.end(`${reason ?? "ok"}\n`);
+    } else return false;
+    return true;
+  }
+
+  health(query: URLSearchParams): Record<string, string> {
+    const reason = this.#options.health(query);
+    return { health: String(reason === null), reason: reason ?? "" };
+  }
+
+  callCounts(): ReturnType<Guest["callCounts"]> {
+    return [...this.#byPath.values()].flatMap((served) => served.counts());
+  }
+
+  goAway(): void {
+    for (const connection of this.#connections.values()) connection.goAway();
+    this.flush();
+  }
+
+  /** Sends what is answered, and does not wait for the end of the turn. */
+  flush(): void {
+    const dirty = this.#dirty;
+    if (dirty.length === 0) return;
+    this.#dirty = [];
+    for (const connection of dirty) connection.flush();
+  }
+
+  #flushSoon(connection: GrpcConnection): void {
+    this.#dirty.push(connection);
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
+    setImmediate(() => {
+      this.#isFlushScheduled = false;
+      this.flush();
+    });
+  }
+
+  #enter<Entering extends ServedConnection>(connection: Entering): Entering {
+    const { host, socket } = connection;
+    this.#connections.set(socket, connection);
+    socket.once("close", () => this.#connections.delete(socket));
+    host.enter(connection);
+    return connection;
+  }
+}

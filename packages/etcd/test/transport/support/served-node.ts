@@ -1,0 +1,104 @@
+import { setTimeout as delay } from "node:timers/promises";
+import {
+  EtcdServer,
+  KV,
+  Lease,
+  Maintenance,
+  PutResponse,
+  StatusError,
+  duplexRoute,
+  encode,
+  route,
+} from "@raftkv/etcd";
+import type { Call, SnapshotResponse } from "@raftkv/etcd";
+import { TestNodes } from "@raftkv/node";
+import type { LentNode, RawNodeOptions } from "@raftkv/node";
+
+/** A node whose door leads to services that only show what the transport did. */
+export class ServedNode {
+  readonly nodes: TestNodes;
+  /** The calls of Compact and Snapshot, which the test answers. */
+  readonly open: Call<SnapshotResponse>[] = [];
+  /** The calls of LeaseKeepAlive. */
+  readonly duplex: Call<unknown>[] = [];
+  /** The ids that those were given. */
+  readonly keptAlive: unknown[] = [];
+  readonly canceled = new Set<unknown>();
+  readonly bugs: string[] = [];
+  unhealthy: string | null = null;
+
+  /** No test here is about time, unless it says so in its settings. */
+  static async start(settings: RawNodeOptions = {}): Promise<ServedNode> {
+    const nodes = await TestNodes.create(1, {
+      handshakeTimeoutMs: 60_000,
+      clientSilenceMs: 120_000,
+      ...settings,
+    });
+    const served = new ServedNode(nodes);
+    nodes.parts.set("n1", {
+      lendTo: (node) => ({ guest: served.#server(node), leaderChanged() {}, tick() {}, flush() {} }),
+    });
+    await nodes.startAll();
+    return served;
+  }
+
+  constructor(nodes: TestNodes) {
+    this.nodes = nodes;
+  }
+
+  get endpoint(): string {
+    return this.nodes.endpoint("n1");
+  }
+
+  get address(): { host: string; port: number } {
+    return this.nodes.option("n1").listenClient;
+  }
+
+  async nextOpen(): Promise<Call<SnapshotResponse>> {
+    await until("a call came", () => this.open.length > 0);
+    return this.open.shift() as Call<SnapshotResponse>;
+  }
+
+  #server({ options }: LentNode): EtcdServer {
+    const keep = (_: unknown, call: Call<unknown>): void => {
+      call.onCancel = () => this.canceled.add(call);
+      this.open.push(call);
+    };
+    return new EtcdServer({
+      options,
+      logger: { error: (_: unknown, line?: string) => void this.bugs.push(line ?? "") },
+      versions: () => ({ etcdserver: "3.6.0" }),
+      health: () => this.unhealthy,
+      routes: [
+        route(KV.Put, ({ key, lease, value }, call) => call.reply({ prev_kv: { key, lease, value } })),
+        route(KV.Range, ({ key, limit, range_end, sort_order }, call) => {
+          const value = Buffer.from(call.metadata(key.toString()) ?? range_end);
+          const header = encode(PutResponse, { header: { revision: sort_order } });
+          call.replyInPieces([header, encode(KV.Range.response, { kvs: [{ value }], count: limit })]);
+        }),
+        route(KV.DeleteRange, ({ key }) => {
+          throw key.length === 0 ? new Error("a bug") : new StatusError({ code: 5, message: key.toString() });
+        }),
+        route(KV.Txn, (_, call) => call.reply({ responses: [{ response_put: {} }] })),
+        route(KV.Compact, keep),
+        route(Maintenance.Snapshot, keep),
+        duplexRoute(Lease.LeaseKeepAlive, (call) => {
+          call.onCancel = () => this.canceled.add(call);
+          this.duplex.push(call);
+          return {
+            onRequest: ({ ID }) => {
+              this.keptAlive.push(ID);
+              call.send({ ID });
+            },
+            onEnd: () => call.end(),
+          };
+        }),
+      ],
+    });
+  }
+}
+
+export async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
+  for (const deadlineMs = performance.now() + 40_000; !(await holds()); await delay(2))
+    if (performance.now() > deadlineMs) throw new Error(`it never happened that ${what}`);
+}
