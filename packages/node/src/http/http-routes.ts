@@ -54,12 +54,15 @@ async function answer(
     json(response, 405, { error: `${request.method} is not answered here: ${allowed[0]} is` });
     return;
   }
+  const healing = options.serving()?.group.healing?.reason ?? null;
   switch (url.pathname) {
     case "/health": {
       const failure = options.failure();
       const added = guest?.health(url.searchParams);
-      if (failure === null) json(response, 200, { status: "ok", ...added });
-      else json(response, 503, { status: "failed", ...added, ...reasonOf(failure) });
+      if (failure !== null) json(response, 503, { status: "failed", ...added, ...reasonOf(failure) });
+      // A liveness probe must not restart a node that heals: its snapshot would begin anew each time.
+      else if (healing !== null) json(response, 200, { status: "healing", ...added, reason: healing });
+      else json(response, 200, { status: "ok", ...added });
       return;
     }
     case "/ready": {
@@ -185,6 +188,8 @@ async function unreadyReason(options: HttpRoutesOptions): Promise<string | null>
   if (serving === null) {
     return whyNotFormed(options.formation);
   }
+  const healing = serving.group.healing?.reason ?? null;
+  if (healing !== null) return healing;
   return (await confirmsRead(serving.group)) ? null : "no leader confirmed a read";
 }
 

@@ -1,5 +1,5 @@
 import type { LeaderLeaseSettings } from "@raftkv/protocol";
-import { StoreClosedError } from "@raftkv/store";
+import { StoreClosedError, StoreCorruptError } from "@raftkv/store";
 import type { StateHash, Store } from "@raftkv/store";
 import type { Formation } from "../peer/formation.js";
 import type { Group } from "../group/group.js";
@@ -49,6 +49,8 @@ export interface NodeStatus {
   readonly leaseRemainingMs: number;
   /** Why it does not serve and never will: it failed, or differs from the other replicas (`REPLICA_DIFFERS`). */
   readonly failure: { readonly code: string; readonly message: string } | null;
+  /** Why it serves nothing until a snapshot has replaced its damaged store; null while the store is whole (S12). */
+  readonly healing: string | null;
   readonly fsmSyncMode: "sync" | "nosync";
   readonly uptimeSeconds: number;
   /** Free under the data directory. */
@@ -87,6 +89,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
   const raft = serving?.group.status ?? null;
   const failure = source.failure();
   const leader = failure === null ? (serving?.group.leader ?? null) : null;
+  const healing = failure === null ? (serving?.group.healing?.reason ?? null) : null;
   const leases = serving?.group.leaderLeases ?? null;
   const checks = serving?.data?.hashChecks.state ?? null;
   const hashed = hash === false ? null : await hashOf(serving?.store ?? null, hash === true ? null : hash);
@@ -112,10 +115,11 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     stateHashIndex: hashed?.appliedIndex ?? null,
     hashComparedIndex: checks?.comparedIndex ?? 0,
     hashAlarm: checks?.alarm ?? null,
-    logFormat: serving?.data?.logFormat ?? null,
+    logFormat: healing === null ? (serving?.data?.logFormat ?? null) : null,
     leaderLeases: leases?.settings ?? null,
     leaseRemainingMs: failure === null ? (leases?.remainingMs ?? 0) : 0,
     failure: failure === null ? null : { code: codeOf(failure), message: failure.message },
+    healing,
     fsmSyncMode: options.fsmSyncMode,
     uptimeSeconds: Math.floor(process.uptime()),
     diskFreeBytes: source.space().freeBytes,
@@ -132,7 +136,7 @@ export function codeOf(failure: Error): string {
 
 type Hashed = Partial<StateHash> & { readonly contents: string; readonly revision: number };
 
-/** Null also when a snapshot took the store's place while it was read, or it has no such revision (any more). */
+/** Null also when a snapshot took the store's place while it was read, it proved damaged, or it has no such revision (any more). */
 async function hashOf(store: Store | null, revision: number | null): Promise<Hashed | null> {
   try {
     if (store === null) return null;
@@ -140,6 +144,7 @@ async function hashOf(store: Store | null, revision: number | null): Promise<Has
     return { contents: (await store.hash(revision)).hash, revision };
   } catch (error) {
     const { code } = error as { readonly code?: unknown };
+    if (error instanceof StoreCorruptError) return null;
     if (error instanceof StoreClosedError || code === "COMPACTED" || code === "FUTURE_REVISION") return null;
     throw error;
   }
