@@ -97,6 +97,11 @@ export class LeaderDuties {
     return this.#options.machine()?.settings.logFormat ?? null;
   }
 
+  /** The newest format that every member understands; null while that is not known. */
+  get formatOfAll(): number | null {
+    return this.#options.formatOfAll();
+  }
+
   /** This server's own no-op was appended. */
   began(index: LogIndex, inTerm: Term): void {
     this.ended();
