@@ -40,6 +40,7 @@ const TASKS = {
   "jepsen:controls": (args) => compiled("tests/jepsen-lite/dist/run/controls/main.js", args),
   "check:appender": (args) => compiled("tests/jepsen-lite/dist/appender/main.js", args),
   "check:crash": (args) => compiled("tests/jepsen-lite/dist/crash/main.js", args),
+  "check:damage": (args) => compiled("tests/jepsen-lite/dist/damage/main.js", args),
   "check:etcd": (args) => compiled("tests/jepsen-lite/dist/etcd/main.js", args),
   "check:exactly-once": (args) => compiled("tests/jepsen-lite/dist/exactly-once/main.js", args),
   "check:hostile": (args) => compiled("tests/jepsen-lite/dist/hostile/main.js", args),

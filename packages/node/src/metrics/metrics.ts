@@ -208,8 +208,8 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
   );
   const machineGauge = (name: string, help: string, read: (machine: StateMachine) => number): void => {
     gauge(registry, name, help, () => {
-      const data = serving()?.data ?? null;
-      return data === null ? 0 : read(data.replica.machine);
+      const { data = null, store = null } = serving() ?? {};
+      return data === null || store === null ? 0 : read(data.replica.machine);
     });
   };
   machineGauge("raftkv_sessions", "Sessions of clients that are open", (machine) => machine.sessionsCount);
@@ -233,6 +233,11 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
   gauge(registry, "raftkv_failed", "1 once this node must not serve any more", () => {
     return source.failure() === null ? 0 : 1;
   });
+  raftGauge("raftkv_store_healing", "1 while the store is damaged and waits for a snapshot", (group) =>
+    group.healing?.isUnderWay === true ? 1 : 0,
+  );
+  const healed = (): number => serving()?.group.healing?.healed ?? 0;
+  counter(registry, "raftkv_store_healed_total", "Damaged stores that a snapshot has replaced", healed);
   const { budget, watches } = source;
   gauge(registry, "raftkv_watches", "Watches that are open", () => watches().size);
   gauge(
