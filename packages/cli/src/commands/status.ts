@@ -22,7 +22,7 @@ function cells({ name, endpoint, status }: NodeRow): readonly Cell[] {
   return [
     name,
     endpoint,
-    status.witness ? `${role} (witness)` : role,
+    status.witness ? `${role} (witness)` : status.healing ? `${role} (healing)` : role,
     term,
     commitIndex,
     appliedIndex,
@@ -67,6 +67,7 @@ function json({ name, endpoint, reachable, reason, status }: NodeRow) {
     leaderLeases: status?.leaderLeases ?? null,
     leaseRemainingMs: status?.leaseRemainingMs ?? null,
     failure: status?.failure ?? null,
+    healing: status?.healing ?? null,
     mode: status?.fsmSyncMode ?? null,
     pid: status?.pid ?? null,
     serverId: status?.serverId ?? null,
@@ -104,6 +105,7 @@ export function statusCommand(parser: Argv, context: Context, chosen: Chosen, he
             const failure = status?.failure ?? null;
             const hashAlarm = status?.hashAlarm ?? null;
             if (failure !== null) context.err.write(`${name} does not serve: ${failure.message}\n`);
+            if (status?.healing) context.err.write(`${name} does not serve for now: ${status.healing}\n`);
             if (hashAlarm !== null) context.err.write(`alarm of ${name}: ${hashAlarm}\n`);
           }
         }
