@@ -44,6 +44,7 @@ const TASKS = {
   "check:etcd": (args) => compiled("tests/jepsen-lite/dist/etcd/main.js", args),
   "check:exactly-once": (args) => compiled("tests/jepsen-lite/dist/exactly-once/main.js", args),
   "check:hostile": (args) => compiled("tests/jepsen-lite/dist/hostile/main.js", args),
+  "check:http2": (args) => compiled("tests/jepsen-lite/dist/hostile/http2/main.js", args),
   "check:members": (args) => compiled("tests/jepsen-lite/dist/members/members-main.js", args),
   "check:rolling": (args) => compiled("tests/jepsen-lite/dist/members/rolling-main.js", args),
   "check:snapshot": (args) => compiled("tests/jepsen-lite/dist/snapshot/main.js", args),
