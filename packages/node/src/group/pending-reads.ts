@@ -1,5 +1,6 @@
 import { ByNumber } from "@raftkv/protocol";
 import type { LogIndex, ReadGrant } from "raft-ts";
+import type { ReadSubject, UnappliedEntries } from "./unapplied-entries.js";
 
 /** The leave to read. */
 export interface ReadLeave {
@@ -20,7 +21,9 @@ const EXPIRY_INTERVAL_MS = 50;
 export interface ReadRequest {
   /** Monotonic milliseconds after which nobody waits for it any more. */
   readonly expiresAtMs?: number;
-  /** The state may be read now: it shows every write that was acknowledged before the read came. */
+  /** What it reads, if that is known. It then waits only for entries that could change its answer (R28). */
+  readonly subject?: ReadSubject | null;
+  /** The state may be read now: it shows every write that was acknowledged before the read came, or all of them that bear on `subject`. */
   granted(leave: ReadLeave): void;
   /** `isLate`: since its time is over. */
   refused(isLate?: boolean): void;
@@ -43,23 +46,33 @@ const NO_READS: TurnOfReads = { readId: null, byMajorityId: null };
 export interface PendingReadsOptions {
   /** See `Raft.leaseHolds`. */
   readonly leaseHolds: (grant: ReadGrant) => boolean;
+  /** Without it every read waits until its index is applied. */
+  readonly unapplied?: UnappliedEntries;
+}
+
+/** Reads that were granted together. */
+interface GrantedReads {
+  readonly grant: ReadGrant;
+  reads: ReadRequest[];
 }
 
 /** Linearizable reads: those of one turn share one read id, and all that wait share one confirmation round (R18). */
 export class PendingReads {
   readonly #leaseHolds: (grant: ReadGrant) => boolean;
+  readonly #unapplied: UnappliedEntries | null;
   #arriving: ReadRequest[] = [];
   /** Reads that no lease may grant. */
   #arrivingByMajority: ReadRequest[] = [];
   #lastReadId = 0;
   readonly #asked = new ByNumber<AskedReads>();
   /** Granted, but their index is not applied yet. Few: one for each turn. */
-  #waiting: { readonly grant: ReadGrant; readonly reads: ReadRequest[] }[] = [];
+  #waiting: GrantedReads[] = [];
   #byLease = 0;
   #leaseEnded = 0;
   #lastExpiryMs = 0;
 
-  constructor({ leaseHolds }: PendingReadsOptions) {
+  constructor({ leaseHolds, unapplied }: PendingReadsOptions) {
+    this.#unapplied = unapplied ?? null;
     this.#leaseHolds = leaseHolds;
   }
 
@@ -96,8 +109,13 @@ export class PendingReads {
     const reads = this.#asked.take(grant.readId)?.reads;
     if (reads === undefined) return;
     if (grant.leaseEndMicros !== null) this.#byLease += reads.length;
-    if (grant.index <= appliedIndex) this.#grant(grant, reads);
-    else this.#waiting.push({ grant, reads });
+    if (grant.index <= appliedIndex) {
+      this.#grant(grant, reads);
+      return;
+    }
+    const granted = { grant, reads };
+    this.#letPass(granted);
+    if (granted.reads.length > 0) this.#waiting.push(granted);
   }
 
   rejected(readId: number): void {
@@ -113,10 +131,14 @@ export class PendingReads {
   }
 
   /**
-   * Refuses those that nobody waits for any more. What they are to show may be long in coming, or never come: no majority answers, or this server's disk has no
+   * Lets reads pass an entry that takes long to apply (R28), and refuses those that nobody waits for any more. What they are to show may be long in coming, or never come: no majority answers, or this server's disk has no
    * room for the entries that it lacks (W12).
    */
   tick(nowMs: number): void {
+    if (this.#waiting.length > 0 && this.#unapplied?.tick() === true) {
+      for (const granted of this.#waiting) this.#letPass(granted);
+      this.#waiting = this.#waiting.filter(({ reads }) => reads.length > 0);
+    }
     if (nowMs - this.#lastExpiryMs < EXPIRY_INTERVAL_MS) return;
     this.#lastExpiryMs = nowMs;
     const late: ReadRequest[] = [];
@@ -151,6 +173,17 @@ export class PendingReads {
     this.#lastReadId += 1;
     this.#asked.set(this.#lastReadId, { readId: this.#lastReadId, reads });
     return this.#lastReadId;
+  }
+
+  /** Grants those that the unapplied entries cannot affect, and leaves the others in `granted`. */
+  #letPass(granted: GrantedReads): void {
+    const mayPass = this.#unapplied?.passing(granted.grant.index) ?? null;
+    if (mayPass === null) return;
+    const passing: ReadRequest[] = [];
+    const staying: ReadRequest[] = [];
+    for (const read of granted.reads) (mayPass(read.subject ?? null) ? passing : staying).push(read);
+    granted.reads = staying;
+    this.#grant(granted.grant, passing);
   }
 
   #grant(grant: ReadGrant, reads: readonly ReadRequest[]): void {

@@ -79,6 +79,7 @@ export class Reads {
     const beganMs = performance.now();
     serving.group.read({
       expiresAtMs: expiryOf(request.deadlineMs, this.#options, beganMs),
+      subject: request.op === Op.get || request.op === Op.range ? request : null,
       granted: (leave) => {
         const tookMs = performance.now() - beganMs;
         this.#options.timings.read.observe(tookMs);
@@ -91,6 +92,11 @@ export class Reads {
   /** Reads that wait until others are read. */
   get waiting(): number {
     return this.#deferred.waiting;
+  }
+
+  /** For the large reads of another protocol, which take turns with these. */
+  get deferred(): DeferredReads {
+    return this.#deferred;
   }
 
   /** See `HeldRevisions`. */
