@@ -1,0 +1,105 @@
+import { shownLease } from "../lease-numbers.js";
+import { ENTRY_FIELDS } from "../op.js";
+import { COLUMNS } from "./key-value-columns.js";
+import type { KeyValueColumns } from "./key-value-columns.js";
+
+/** The values of so many entries are fetched from memory together. */
+const AHEAD = 32;
+const CACHE_LINE_BYTES = 64;
+/** The processor fetches the rest of a longer value by itself, while it is copied. */
+const PREFETCHED_BYTES_MAX = 512;
+/** Longer byte strings are copied by the engine, shorter ones in a loop. */
+const LOOP_BYTES_MAX = 40;
+/** V8 would drop the loads of `prefetch` if their results went nowhere. */
+const PREFETCHED = new Int32Array(1);
+/** `Buffer` is a getter of the global object, which V8 calls each time. */
+const { copy } = Buffer.prototype;
+
+/**
+ * Writes the entries of a range one behind the other at `from`, each as `keyValueToWire` has it, and returns their end.
+ * `target` has room for `WireKeyValues.bytesMax`.
+ */
+export function writeColumns(columns: KeyValueColumns, target: Buffer, from: number): number {
+  const view = new DataView(target.buffer, target.byteOffset, target.length);
+  let at = from;
+  for (let first = 0; first < columns.length; first += AHEAD) {
+    const end = Math.min(first + AHEAD, columns.length);
+    prefetch(columns, first, end);
+    for (let entry = first; entry < end; entry += 1) at = writeEntry(columns, entry, target, view, at);
+  }
+  return at;
+}
+
+/** Values lie where they were written, far apart. The processor waits for these loads all at once, which halves the time of the copies. */
+function prefetch({ numbers, sources }: KeyValueColumns, first: number, end: number): void {
+  let seen = 0;
+  for (let entry = first; entry < end; entry += 1) {
+    const source = sources[2 * entry + 1] as Buffer;
+    const from = placeIn(numbers, entry * COLUMNS + 2);
+    const to = Math.min(placeIn(numbers, entry * COLUMNS + 3), from + PREFETCHED_BYTES_MAX);
+    for (let at = from; at < to; at += CACHE_LINE_BYTES) seen |= source[at] as number;
+    if (to > from) seen |= source[to - 1] as number;
+  }
+  PREFETCHED[0] = seen;
+}
+
+function writeEntry(
+  { numbers, sources }: KeyValueColumns,
+  entry: number,
+  target: Buffer,
+  view: DataView,
+  from: number,
+): number {
+  const column = entry * COLUMNS;
+  target[from] = 0x90 | ENTRY_FIELDS;
+  let at = from + 1;
+  for (let part = 0; part < 2; part += 1) {
+    const start = placeIn(numbers, column + 2 * part);
+    const end = placeIn(numbers, column + 2 * part + 1);
+    const source = sources[2 * entry + part] as Buffer;
+    at = writeBytesHead(view, at, end - start);
+    if (end - start > LOOP_BYTES_MAX) at += copy.call(source, target, at, start, end);
+    else for (let index = start; index < end; index += 1) target[at++] = source[index] as number;
+  }
+  at = writeNumber(view, at, numbers[column + 4] as number);
+  at = writeNumber(view, at, numbers[column + 5] as number);
+  at = writeNumber(view, at, numbers[column + 6] as number);
+  return writeNumber(view, at, shownLease(numbers[column + 7] as number));
+}
+
+/** What comes out of a `Float64Array` is a floating-point number to V8, and so would be every offset that is computed from it. */
+function placeIn(numbers: Float64Array, column: number): number {
+  return (numbers[column] as number) | 0;
+}
+
+function writeBytesHead(view: DataView, at: number, length: number): number {
+  return writeSized(view, at, 0xc4, length);
+}
+
+function writeNumber(view: DataView, at: number, value: number): number {
+  const whole = value >>> 0;
+  if (whole !== value) {
+    view.setUint8(at, 0xcb);
+    view.setFloat64(at + 1, value);
+    return at + 9;
+  }
+  if (whole >= 0x80) return writeSized(view, at, 0xcc, whole);
+  view.setUint8(at, whole);
+  return at + 1;
+}
+
+/** Writes a number in 1, 2 or 4 bytes, behind `token` or one of the two that follow it. */
+function writeSized(view: DataView, at: number, token: number, value: number): number {
+  if (value < 0x1_00) {
+    view.setUint16(at, (token << 8) | value);
+    return at + 2;
+  }
+  if (value < 0x1_00_00) {
+    view.setUint8(at, token + 1);
+    view.setUint16(at + 1, value);
+    return at + 3;
+  }
+  view.setUint8(at, token + 2);
+  view.setUint32(at + 1, value);
+  return at + 5;
+}
