@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { StoreCorruptError, StoreError } from "../bytes/errors.js";
+import { StoreCorruptError } from "../bytes/errors.js";
 import type { FileSystem } from "../disk/file-system.js";
 import { hex } from "./table-format.js";
 import type { TableSize } from "./table-writer.js";
@@ -31,7 +31,6 @@ export function isTableName(name: string): boolean {
 /**
  * Reads the manifest; null when there is none.
  * @throws {StoreCorruptError} it is not what was written.
- * @throws {StoreError} UNKNOWN_FORMAT: a newer version wrote it.
  */
 export async function readManifest(fileSystem: FileSystem, location: string): Promise<Manifest | null> {
   const path = manifestPath(location);
@@ -62,10 +61,9 @@ function decodeManifest(bytes: Buffer, path: string): Manifest {
   const head = HEAD.exec(bytes.toString("latin1", 0, Math.max(0, headEnd)));
   if (head === null) throw new StoreCorruptError(path, "the head of a manifest", "another first line");
   const [, format = "", crc = "", length = ""] = head;
-  if (Number(format) !== MANIFEST_FORMAT) {
-    const message = `${path} has format ${format}, this version reads ${MANIFEST_FORMAT}: it was written by a newer version`;
-    throw new StoreError("UNKNOWN_FORMAT", message);
-  }
+  // No checksum covers this number. A newer store is refused by its checkpoint, which is read first, so another format here is damage.
+  if (Number(format) !== MANIFEST_FORMAT)
+    throw new StoreCorruptError(path, `format ${MANIFEST_FORMAT}`, format);
   const body = bytes.subarray(headEnd + 1);
   if (body.length !== Number(length))
     throw new StoreCorruptError(path, `${length} bytes`, String(body.length));

@@ -243,13 +243,12 @@ describe("Sorted tables", function () {
       flipped[bit >> 3] = (flipped[bit >> 3] ?? 0) ^ (1 << (bit & 7));
       await writeFile(path, flipped);
       const error: unknown = await open(location, false).catch((reason: unknown) => reason);
-      expect(error, `bit ${bit}`).to.have.property("code").that.is.oneOf(["STORE_CORRUPT", "UNKNOWN_FORMAT"]);
+      expect(error, `bit ${bit}`).to.have.property("code", "STORE_CORRUPT");
     }
-    const newer = whole.toString("latin1").replace("raftkv-tables 1 ", "raftkv-tables 2 ");
-    await writeFile(path, newer, "latin1");
-    expect(await open(location, false).catch((reason: unknown) => reason)).to.have.property(
-      "code",
-      "UNKNOWN_FORMAT",
+    const other = whole.toString("latin1").replace("raftkv-tables 1 ", "raftkv-tables 3 ");
+    await writeFile(path, other, "latin1");
+    expect(await open(location, false).catch((reason: unknown) => reason)).to.be.instanceOf(
+      StoreCorruptError,
     );
     await nodeFileSystem.remove(path);
     expect(await open(location, false).catch((reason: unknown) => reason)).to.be.instanceOf(
