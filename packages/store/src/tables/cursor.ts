@@ -5,6 +5,8 @@ import type { Table } from "./table.js";
 
 /** Of a table, at once. */
 const READ_BYTES_MAX = 64 * 1024;
+/** A long scan reads all that it needs of a table at once if that is no more: each way to another thread costs as much as 200 entries. */
+const WHOLE_BYTES_MAX = 512 * 1024;
 
 /** Keys in [from, to), in one order or the other. */
 export interface Span {
@@ -102,6 +104,8 @@ export class TableCursor extends EntryCursor {
     this.#readBytes = options.isLong ? READ_BYTES_MAX : 1;
     this.#blockFrom = Math.max(0, table.blockOf(span.from));
     this.#blockTo = table.blockOf(span.to) + 1;
+    const bytes = table.blockStart(this.#blockTo) - table.blockStart(this.#blockFrom);
+    if (options.isLong && bytes <= WHOLE_BYTES_MAX) this.#readBytes = WHOLE_BYTES_MAX;
   }
 
   override async load(): Promise<void> {

@@ -1,5 +1,8 @@
 import type { FileSystem } from "../disk/file-system.js";
 import { TableCursor } from "./cursor.js";
+import type { EntryPlace } from "./entries.js";
+import { compareKeys } from "./key-order.js";
+import { performance } from "../bytes/timers.js";
 import { MergedCursor } from "./merged-cursor.js";
 import type { Table } from "./table.js";
 import { TableWriter } from "./table-writer.js";
@@ -7,9 +10,29 @@ import type { TableSize } from "./table-writer.js";
 
 /** Entries that one turn of the event loop merges: a quarter of a millisecond (C5). */
 const ENTRIES_PER_TURN = 512;
+/** Filling an entry may read LevelDB, so a merge that does looks at the clock this often, and ends its turn after so long. */
+const ENTRIES_PER_LOOK = 16;
+const TURN_MS = 1;
 /** Behind every key. */
 const END = Buffer.from([0xff]);
 const ALL = { from: Buffer.alloc(0), to: END, reverse: false } as const;
+
+/** Makes larger entries of those that lack a part. */
+export interface EntryFiller {
+  /** The entry that `fill` made last lies in bytes[0, place.to). */
+  readonly bytes: Buffer;
+  readonly place: EntryPlace;
+  /** False: the entry stays as it is. */
+  fill(bytes: Buffer, place: EntryPlace): boolean;
+}
+
+/** The entries of the keys in [from, to) are filled, until that has added `bytesMax`. */
+export interface Filling {
+  readonly from: Buffer;
+  readonly to: Buffer;
+  readonly filler: EntryFiller;
+  readonly bytesMax: number;
+}
 
 export interface Merge {
   /** Newest first. */
@@ -17,28 +40,44 @@ export interface Merge {
   readonly path: string;
   /** There is no older table, in which a removed key could still be. */
   readonly isLast: boolean;
+  readonly filling?: Filling | null;
   /** Waited for after every turn; false: give it up. */
   readonly pause: () => Promise<boolean>;
 }
 
 /** Writes a table of all that the given ones have. Its bytes are durable then, its name is not. Null when it was given up. */
 export async function mergeTables(fileSystem: FileSystem, merge: Merge): Promise<TableSize | null> {
-  const { tables, path, isLast, pause } = merge;
+  const { tables, path, isLast, filling = null, pause } = merge;
   const entriesMax = tables.reduce((sum, { size }) => sum + size.entries, 0);
   const cursors = tables.map((table, rank) => new TableCursor(table, ALL, { rank, isLong: true }));
   const merged = new MergedCursor(cursors, false);
   const writer = await TableWriter.create(fileSystem, path, entriesMax);
+  let fillBytes = filling?.bytesMax ?? 0;
+  let turnEndMs = performance.now() + TURN_MS;
   try {
     for (let entries = 1; ; entries++) {
       if (!merged.isLoaded) await merged.load();
       const entry = merged.current;
       if (entry === null) return await writer.finish();
-      if (!isLast || !entry.place.isRemoval) writer.add(entry.bytes, entry.from, entry.place);
+      if (filling !== null && fillBytes > 0 && fill(filling, entry.bytes, entry.place)) {
+        const { bytes, place } = filling.filler;
+        writer.add(bytes, 0, place);
+        fillBytes -= place.to - (entry.place.to - entry.from);
+      } else if (!isLast || !entry.place.isRemoval) writer.add(entry.bytes, entry.from, entry.place);
       merged.advance();
       if (writer.isFull) await writer.writeOut();
-      if (entries % ENTRIES_PER_TURN === 0 && !(await pause())) return null;
+      const isLate = filling !== null && entries % ENTRIES_PER_LOOK === 0 && performance.now() > turnEndMs;
+      if (entries % ENTRIES_PER_TURN !== 0 && !isLate) continue;
+      if (!(await pause())) return null;
+      turnEndMs = performance.now() + TURN_MS;
     }
   } finally {
     await writer.close();
   }
+}
+
+function fill({ filler, from, to }: Filling, bytes: Buffer, place: EntryPlace): boolean {
+  const { isRemoval, keyFrom, keyTo } = place;
+  if (isRemoval || compareKeys(bytes, keyFrom, keyTo, from, 0, from.length) < 0) return false;
+  return compareKeys(bytes, keyFrom, keyTo, to, 0, to.length) < 0 && filler.fill(bytes, place);
 }
