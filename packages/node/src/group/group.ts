@@ -71,6 +71,11 @@ export class Group {
     return this.#parts.duties.logTimeMs();
   }
 
+  /** The newest format of the log that every member understands; null while that is not known. */
+  get formatOfAll(): number | null {
+    return this.#parts.duties.formatOfAll;
+  }
+
   /** Commands of clients that were applied since the start. */
   get commandsCommitted(): number {
     return this.#committed;
