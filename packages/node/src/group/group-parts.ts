@@ -17,6 +17,7 @@ import { Members } from "./members/members.js";
 import { monotonicMicros } from "./monotonic-clock.js";
 import { Outgoing } from "./outgoing/outgoing.js";
 import { PendingReads } from "./pending-reads.js";
+import { UnappliedEntries } from "./unapplied-entries.js";
 import type { Pace } from "./raft-options.js";
 import { Applier } from "./replica/applier.js";
 import type { ApplierOptions, Applies } from "./replica/applier.js";
@@ -92,7 +93,14 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
   const { isStopped, onApplied, onFailed, onPersisted, onResult, step } = loop;
 
   const writes = new PendingWrites();
-  const reads = new PendingReads({ leaseHolds: (grant) => raft.leaseHolds(grant, monotonicMicros()) });
+  const reads = new PendingReads({
+    leaseHolds: (grant) => raft.leaseHolds(grant, monotonicMicros()),
+    unapplied: new UnappliedEntries({
+      store: () => replica?.store ?? null,
+      commitIndex: () => raft.status().commitIndex,
+      cached: (from, to, maxBytes) => log.cached(group, from, to, maxBytes),
+    }),
+  });
   const readers = new Readers();
   const arriving = new ArrivingWrites(options.batchWaitMs, loop.schedule);
   const bodies = new EntryBodies(group);
