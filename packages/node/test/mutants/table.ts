@@ -4,6 +4,7 @@ import type { Mutant } from "./mutant.js";
 
 const opening = mutantsIn("group/open-group.ts", "group/log-format");
 const reads = mutantsIn("group/pending-reads.ts", "group/pending");
+const unapplied = mutantsIn("group/unapplied-entries.ts", "group/passing-reads");
 const writes = mutantsIn("group/writes/pending-writes.ts", "group/pending");
 const compaction = mutantsIn("group/replica/log-compaction.ts", "group/replica/log-cut");
 const bodies = mutantsIn("group/writes/entry-bodies.ts", "group/writes/entry-bodies");
@@ -12,6 +13,8 @@ const applier = mutantsIn("group/replica/applier.ts", "group/replica/applier");
 const checkpointer = mutantsIn("group/replica/checkpointer.ts", "group/replica/checkpointer");
 const sender = mutantsIn("snapshot/sender.ts", "snapshot/snapshot-sender");
 const holds = mutantsIn("client/reads/held-revisions.ts", "client/held-revisions");
+const healing = mutantsIn("group/healing/healing.ts", "group/healing/healing");
+const reopening = mutantsIn("group/healing/open-replica.ts", "group/healing/healing", "group/healing/alone");
 const watches = mutantsIn("watch/watches.ts", "watch/watch-states");
 
 /** Errors that show only where there are two of something: two openings, reads, members, leaders, snapshots, holds or watches. */
@@ -24,6 +27,19 @@ export const MUTANTS: readonly Mutant[] = [
   reads("R18", "a read whose index is applied lets all others go that wait", [
     "const ready = this.#waiting.filter(({ grant }) => grant.index <= index);",
     "const ready = this.#waiting.some(({ grant }) => grant.index <= index) ? this.#waiting.splice(0) : [];",
+  ]),
+  unapplied("R28", "a get passes a deletion of its own key", [" || this.#ranges.some(isIn);", ";"]),
+  unapplied("R28", "a range passes a deletion, and tells a revision that others know to be over", [
+    "if (key === undefined || changes.has(key)) return false;",
+    "if (key === undefined) return true;\n      if (changes.has(key)) return false;",
+  ]),
+  unapplied("R28", "a get passes the end of its key's lease", [
+    "return !changes.endsLeases || !changes.endsLease(leaseOf(store, key));",
+    "return !changes.endsLeases || leaseOf(store, key) !== null;",
+  ]),
+  unapplied("R28", "a follower judges by entries that are not committed", [
+    "    if (index > this.#options.commitIndex()) return false;\n",
+    "    if (this.#options.commitIndex() < 0) return false;\n",
   ]),
   reads("R19", "reads that go on together are all answered under the last one's lease", [
     "of ready) this.#grant(grant, reads);",
@@ -68,6 +84,18 @@ export const MUTANTS: readonly Mutant[] = [
   sender("R23", "the end of one member's snapshot makes the others be forgotten", [
     "this.#followers.delete(peer);",
     "this.#followers.clear();",
+  ]),
+  healing("S12", "the damaged store serves again after a restart", [
+    "saveDamageNote(replica.directory, replica.generation, damage);",
+    "if (replica.generation < 0) saveDamageNote(replica.directory, 0, damage);",
+  ]),
+  healing("S12", "a store that has healed applies nothing", [
+    "    applier.resume(index);\n",
+    "    applier.hurry();\n",
+  ]),
+  reopening("S12", "the start after a crash does not look for the table that caused it", [
+    "await options.runMark.begin(options.logger);",
+    "",
   ]),
   holds("S8", "a client that is gone keeps all but its first revision held", [
     "?.values() ?? []) held.release();",

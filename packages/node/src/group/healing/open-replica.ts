@@ -30,6 +30,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<Replica>
     const damage = levelFailure(directory, error);
     if (!(damage instanceof StoreCorruptError) || !hasOthers || logBase === null) throw error;
     const { generation = 0, index = 0 } = (await peekCheckpoint(directory)) ?? {};
+    options.runMark.beginUnopened();
     const known = { damage, generation, appliedIndex: Math.max(index, logBase.index) };
     return Replica.unopened(directory, storeOptions, known, logFormat);
   }

@@ -42,6 +42,11 @@ export class RunMark {
     this.#timer.unref();
   }
 
+  /** Marks a run that leaves its damaged store closed, and goes on with the one that replaces it. */
+  beginUnopened(): void {
+    this.#write("");
+  }
+
   /** The store is closed. The mark stays unless the stop was clean. */
   end({ isClean }: { readonly isClean: boolean }): void {
     if (this.#timer !== null) clearTimeout(this.#timer);

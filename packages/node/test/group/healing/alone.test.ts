@@ -1,0 +1,68 @@
+import { existsSync, truncateSync } from "node:fs";
+import { join } from "node:path";
+import { connect } from "@raftkv/client";
+import { exitCodeOf } from "@raftkv/node";
+import { expect } from "chai";
+import { remedyFor } from "../../../dist/group/healing/remedy.js";
+import { ask } from "../../support/http.js";
+import { TestNodes, until } from "../../support/nodes.js";
+import { flipIn, groupDirectory, storeFiles } from "./damage.js";
+
+describe("damage that cannot heal (S12)", () => {
+  let nodes: TestNodes;
+
+  afterEach(() => nodes.close());
+
+  async function written(value: string): Promise<void> {
+    nodes = await TestNodes.create(1, { heartbeatMs: "20", electionTimeoutMs: "100" });
+    await nodes.startAll();
+    const client = await connect({ endpoints: nodes.endpoints, timeoutMs: 30_000 });
+    await client.put("invoice/17", value);
+    await client.close();
+    await ask(nodes.endpoint("n1"), "/v1/admin/checkpoint", "POST");
+  }
+
+  async function failure(): Promise<Error> {
+    const { cause } = await until("n1 ends", () => nodes.failures.get("n1") ?? null);
+    expect(exitCodeOf(cause), String(cause)).to.equal(76);
+    return cause as Error;
+  }
+
+  it("ends a node that is alone, which names the key", async () => {
+    await written(`paid in full${".".repeat(8_000)}`);
+    await nodes.stop("n1");
+    expect(existsSync(join(groupDirectory(nodes, "n1"), "running"))).to.equal(false);
+    flipIn(nodes, "n1", "paid in full");
+    await nodes.start("n1");
+    const client = await connect({ endpoints: nodes.endpoints, timeoutMs: 30_000 });
+    const read = client.get("invoice/17").catch(() => "refused");
+    const ended = failure();
+    await ended.catch(() => undefined);
+    await client.close();
+    const { message } = await ended;
+    expect(await read).to.equal("refused");
+    expect(message).to.contain("invoice/17");
+    expect(remedyFor(nodes.option("n1"))).to.contain("raftkv snapshot restore");
+  });
+
+  it("is named by the start after a crash, if it is a table that would kill the node with SIGBUS", async () => {
+    await written("paid");
+    await nodes.kill("n1");
+    const tables = storeFiles(nodes, "n1", /\.ldb$/);
+    for (const table of tables) truncateSync(table, 0);
+    await nodes.start("n1");
+    const { message } = await failure();
+    expect(tables.filter((table) => message.includes(table))).to.have.length(1);
+    expect(message).to.contain("SIGBUS").and.to.contain("check the disk");
+  });
+
+  it("is answered with the commands that replace the member, also without its node.json", async () => {
+    nodes = await TestNodes.create(3, {}, 1);
+    const { dataDir, listenPeer } = nodes.option("n3");
+    expect(remedyFor(nodes.option("n3"))).to.equal(
+      "replace this member: run `raftkv member remove n3` and " +
+        `\`raftkv member add n3 --peer 127.0.0.1:${listenPeer.port} --witness\`, ` +
+        `move ${dataDir} away, and start the node with --join in place of --init`,
+    );
+  });
+});

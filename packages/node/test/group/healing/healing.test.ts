@@ -1,0 +1,163 @@
+import { existsSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { compare, connect, put } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import type { NodeStatus } from "@raftkv/node";
+import { getRequest } from "@raftkv/protocol";
+import { expect } from "chai";
+import { ask } from "../../support/http.js";
+import { CALM, TestNodes, atRest, until, untilEqual } from "../../support/nodes.js";
+import { RawClient } from "../../support/raw-client.js";
+import { flipIn, groupDirectory, storeFiles } from "./damage.js";
+
+const LIMIT_MS = 40_000;
+
+describe("a damaged store in a cluster of three (R26, S12)", function () {
+  this.timeout(120_000);
+  let nodes: TestNodes;
+  let client: Client;
+
+  before(async () => {
+    nodes = await TestNodes.create(3, { ...CALM, logKeepEntries: "1", logKeepBytes: "1KiB" });
+    await atRest(nodes);
+    client = await connect({ endpoints: nodes.endpoints, timeoutMs: LIMIT_MS });
+  });
+
+  after(async () => {
+    await client.close();
+    await nodes.close();
+  });
+
+  /** Puts a key whose value then lies only in the tables of the stores. Gives the leader first. */
+  async function settled(key: string): Promise<readonly [string, string, string]> {
+    await atRest(nodes);
+    await client.put(key, `the value of ${key}`);
+    for (const filler of ["a", "b", "c"]) await client.put(filler, filler.repeat(1_000));
+    const { name } = await atRest(nodes);
+    for (const endpoint of nodes.endpoints) await ask(endpoint, "/v1/admin/checkpoint", "POST");
+    const [second = "", third = ""] = nodes.names.filter((other) => other !== name);
+    return [name, second, third];
+  }
+
+  const generation = (name: string): string =>
+    storeFiles(nodes, name, /^store-\d+$/)
+      .sort()
+      .join();
+  const status = async (name: string): Promise<NodeStatus | null> =>
+    (await nodes.running.get(name)?.status({ hash: false })) ?? null;
+  /** A snapshot reads the whole store, and is cut off at damage. */
+  const readAll = (name: string): Promise<unknown> =>
+    ask(nodes.endpoint(name), "/v1/snapshot?consistency=serializable").catch(() => null);
+
+  async function untilHealing(name: string): Promise<void> {
+    await until(`${name} heals`, async () => (await status(name))?.healing ?? null, LIMIT_MS);
+  }
+
+  async function untilWhole(key: string): Promise<void> {
+    const { revision } = await client.put("last", key);
+    await untilEqual(nodes, revision);
+    expect((await client.get(key))?.text()).to.equal(`the value of ${key}`);
+    expect([...nodes.failures.keys()]).to.deep.equal([]);
+    for (const name of nodes.names)
+      expect(existsSync(join(groupDirectory(nodes, name), "damaged.json")), name).to.equal(false);
+  }
+
+  it("is replaced when a watch meets the damage, and the watch goes on without a gap", async () => {
+    const { revision } = await client.put("watched", "first");
+    const [leader] = await settled("watched");
+    const before = generation(leader);
+    flipIn(nodes, leader, "the value of watched");
+    const watcher = await connect({ endpoints: [nodes.endpoint(leader)], timeoutMs: LIMIT_MS });
+    const seen: string[] = [];
+    try {
+      for await (const event of watcher.watch("watched", { fromRevision: revision })) {
+        if (event.kind === "put" && seen.push(event.kv.text()) === 2) break;
+      }
+    } finally {
+      await watcher.close();
+    }
+    expect(seen).to.deep.equal(["first", "the value of watched"]);
+    // The watch may have gone to another node, or been served from memory.
+    await readAll(leader);
+    await untilWhole("watched");
+    expect(generation(leader)).to.not.equal(before);
+  });
+
+  it("does not give a wrong answer to the write that meets it at the leader", async () => {
+    const [leader] = await settled("compared");
+    const before = generation(leader);
+    flipIn(nodes, leader, "the value of compared");
+    const holds = compare({ prefix: "compared" }).value.equals("the value of compared");
+    const { succeeded } = await client.txn().if(holds).then(put("once", "1")).commit();
+    expect(succeeded).to.equal(true);
+    expect((await client.get("once"))?.version).to.equal(1);
+    await untilWhole("compared");
+    expect(generation(leader)).to.not.equal(before);
+  });
+
+  it("is not copied: a member that finds its own damage while it sends heals too", async () => {
+    const [leader, follower] = await settled("sent");
+    const before = generation(leader);
+    await nodes.stop(follower);
+    flipIn(nodes, follower, "revision", /^checkpoint$/);
+    flipIn(nodes, leader, "the value of sent");
+    await nodes.start(follower);
+    await until("the follower is whole", async () => ((await status(follower))?.keys === 0 ? null : true));
+    // It may have asked the third member first.
+    await readAll(leader);
+    await untilWhole("sent");
+    expect(generation(leader)).to.not.equal(before);
+  });
+
+  it("loses nothing when two heal at once, and the only whole store has the shorter log", async () => {
+    const [first, second, whole] = await settled("shared");
+    await nodes.stop(whole);
+    await client.put("on two", "acknowledged");
+    await nodes.kill(second);
+    for (const manifest of storeFiles(nodes, second, /MANIFEST/)) rmSync(manifest);
+    flipIn(nodes, first, "the value of shared");
+    await readAll(first);
+    await untilHealing(first);
+    const kept = [generation(first), generation(second)];
+    // The store would open now, and only the note on the disk keeps it from serving.
+    await nodes.stop(first);
+    await Promise.all([nodes.start(first), nodes.start(second)]);
+    await Promise.all([untilHealing(first), untilHealing(second)]);
+    await nodes.leader({ knownBy: 2 });
+
+    const endpoint = nodes.endpoint(first);
+    expect(await ask(endpoint, "/health")).to.have.property("status", 200);
+    expect((await ask(endpoint, "/health")).text).to.contain('"status":"healing"');
+    expect((await ask(endpoint, "/ready")).text).to.contain("heals from a snapshot");
+    expect((await ask(nodes.endpoint(second), "/metrics")).text).to.match(/^raftkv_store_healing\S* 1$/m);
+    const reader = await RawClient.greeted(endpoint);
+    const replies = await reader.ask([getRequest(1, 0, Buffer.from("a"), false)]);
+    reader.close();
+    expect(JSON.stringify([...replies.values()]))
+      .to.contain("UNAVAILABLE")
+      .and.to.contain("heals from a snapshot");
+    expect([generation(first), generation(second)]).to.deep.equal(kept);
+
+    await nodes.start(whole);
+    await untilWhole("shared");
+    expect((await client.get("on two"))?.text()).to.equal("acknowledged");
+    expect((await ask(endpoint, "/metrics")).text).to.match(/^raftkv_store_healed_total\S* 1$/m);
+  });
+
+  it("is replaced by the leader's snapshot when the log is behind as well", async () => {
+    const [, follower] = await settled("behind");
+    await nodes.stop(follower);
+    flipIn(nodes, follower, "raftkv", /^checkpoint$/);
+    await until("the others have compacted what it lacks", async () => {
+      await client.put("more", "x".repeat(2_000));
+      const others = [...nodes.running.keys()].map((name) => nodes.endpoint(name));
+      for (const endpoint of others) await ask(endpoint, "/v1/admin/checkpoint", "POST");
+      const texts = await Promise.all(others.map(async (endpoint) => (await ask(endpoint, "/metrics")).text));
+      const read = (text: string, name: string): number =>
+        Number(new RegExp(`^raftkv_raft_${name}_index\\S* (\\d+)$`, "m").exec(text)?.[1]);
+      return texts.every((text) => read(text, "first") >= read(text, "last")) ? true : null;
+    });
+    await nodes.start(follower);
+    await untilWhole("behind");
+  });
+});
