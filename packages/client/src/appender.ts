@@ -91,8 +91,7 @@ export class Appender {
 
   /** Use `client.appender`. */
   constructor(requests: Requests, options: AppenderOptions) {
-    const size = Math.trunc(options.pipelineSize ?? PIPELINE_SIZE.default);
-    this.pipelineSize = Math.min(PIPELINE_SIZE.max, Math.max(PIPELINE_SIZE.min, size || PIPELINE_SIZE.min));
+    this.pipelineSize = toPipelineSize(options.pipelineSize ?? PIPELINE_SIZE.default);
     this.#requests = requests;
     this.#defaultCallback = toCallback("defaultCallback", options.defaultCallback);
     this.#batchTimeoutMs = toMilliseconds("batchTimeoutMs", options.batchTimeoutMs, 30_000);
@@ -298,6 +297,11 @@ export class Appender {
     });
     await Promise.all(all);
   }
+}
+
+/** A size outside of the allowed ones is taken for the nearest. */
+export function toPipelineSize(size: number): number {
+  return Math.min(PIPELINE_SIZE.max, Math.max(PIPELINE_SIZE.min, Math.trunc(size) || PIPELINE_SIZE.min));
 }
 
 /** Other libraries have promises of their own. */

@@ -11,7 +11,7 @@ export type KindOf<K extends Bytes> = K extends string ? string : Uint8Array;
  * @throws {RaftKvError} INVALID_ARGUMENT for anything but a string or a Uint8Array, and for a string with half of a
  *   surrogate pair: UTF-8 has no form for it, so two different keys would become one.
  */
-export function toBytes(what: "key" | "value", bytes: unknown): Uint8Array {
+export function toBytes(what: string, bytes: unknown): Uint8Array {
   if (typeof bytes === "string") {
     if ((bytes as WellFormedness).isWellFormed()) return Buffer.from(bytes, "utf8");
     throw new RaftKvError("INVALID_ARGUMENT", `the ${what} is a string with half of a surrogate pair in it`);

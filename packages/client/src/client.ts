@@ -6,7 +6,7 @@ import type { AppenderOptions } from "./appender.js";
 import { toBytes } from "./bytes.js";
 import type { Bytes, KindOf } from "./bytes.js";
 import type { Call } from "./calls/call.js";
-import { DeleteCall, GetCall, PutCall } from "./calls/point-calls.js";
+import { deleteCall, getCall, incrementCall, putCall } from "./calls/checked-calls.js";
 import {
   catalogCall,
   catalogChangeCall,
@@ -16,20 +16,13 @@ import {
   leaseTimeToLiveCall,
 } from "./calls/rare-calls.js";
 import { txnCall } from "./calls/txn-call.js";
-import {
-  APPENDER_OPTIONS,
-  ATTACH_OPTIONS,
-  DELETE_OPTIONS,
-  GET_OPTIONS,
-  LEASE_OPTIONS,
-  PUT_OPTIONS,
-  WATCH_OPTIONS,
-} from "./options/client-options.js";
-import type { PutOptions } from "./options/client-options.js";
+import { APPENDER_OPTIONS, ATTACH_OPTIONS, LEASE_OPTIONS } from "./options/client-options.js";
+import type { IncrementOptions, PutOptions } from "./options/client-options.js";
 import type { Channel } from "./transport/channel.js";
 import { Election } from "./recipes/election.js";
 import type { ElectionOptions } from "./recipes/election.js";
-import { checkKeysAndOptions, ownRange, toKeyRange } from "./key-range.js";
+import { listExpiringKeys } from "./expiring-keys.js";
+import type { ExpiringKey } from "./expiring-keys.js";
 import type { Range } from "./key-range.js";
 import { keyFromReply } from "./key-value.js";
 import type { KeyValue } from "./key-value.js";
@@ -37,18 +30,14 @@ import { LeaderLeases } from "./leader-leases.js";
 import type { AttachOptions, Lease, LeaseOptions } from "./lease.js";
 import { acquire, withLock } from "./recipes/lock.js";
 import type { Lock, LockOptions, TryLockOptions } from "./recipes/lock.js";
-import { toLeaseId } from "./operations.js";
 import { NO_OPTIONS } from "./options/option-names.js";
 import {
   HOLDER_OPTIONS,
   REQUEST_OPTIONS,
-  isLinearizable,
-  toCallback,
   toCount,
   toMilliseconds,
   toRoutes,
   toSignal,
-  toSize,
 } from "./options/options.js";
 import type { DeleteOptions, GetOptions, RequestOptions, Settings } from "./options/options.js";
 import { Members } from "./members.js";
@@ -56,15 +45,19 @@ import { NamespacedRequests } from "./requests/namespaced-requests.js";
 import { RangeReader } from "./range-query.js";
 import type { RangeOptions, RangeResult } from "./range-query.js";
 import type { Requests } from "./requests/requests.js";
-import type { Catalog, DeleteResult, LeaseStatus, PutResult } from "./results.js";
+import type { Catalog, DeleteResult, IncrementResult, LeaseStatus, PutResult } from "./results.js";
 import { KeyTurns } from "./recipes/key-turns.js";
 import { transact } from "./recipes/stm.js";
 import type { StmBody } from "./recipes/stm-attempt.js";
+import { streamContext } from "./stream/stream-context.js";
+import type { StreamContext } from "./stream/stream-context.js";
+import { listStreams } from "./stream/stream-info.js";
+import type { StreamInfo } from "./stream/stream-info.js";
+import type { StreamListOptions } from "./stream/stream-options.js";
+import { Stream } from "./stream/stream.js";
 import { Txn } from "./txn.js";
-import { Watch } from "./watch/watch.js";
-import type { WatchOptions } from "./watch/watch.js";
-
-const DEFAULT_QUEUED_BYTES = 16 * 1024 * 1024;
+import { openWatch } from "./watch/open-watch.js";
+import type { Watch, WatchOptions } from "./watch/watch.js";
 
 /** A client and its namespaces have these in common, beside the channel. */
 interface Family {
@@ -88,6 +81,7 @@ export class Client {
   readonly #family: Family;
   readonly #requests: Requests;
   readonly #ranges: RangeReader;
+  readonly #streams: StreamContext;
   /** The members of the cluster, and who leads it. */
   readonly members: Members;
   /** Whether the leader answers reads by leases. */
@@ -103,6 +97,13 @@ export class Client {
     this.#requests = namespace === null ? dispatcher : new NamespacedRequests(dispatcher, namespace);
     this.#ranges = new RangeReader(this.#requests, settings);
     const submit = (call: Call, given: RequestOptions): Promise<unknown> => this.#submit(call, given);
+    this.#streams = streamContext(channel, {
+      requests: this.#requests,
+      namespace,
+      closed: this.#family.closing.signal,
+      submit,
+      stm: this.stm.bind(this),
+    });
     this.members = new Members(submit);
     this.leaderLeases = new LeaderLeases(submit);
   }
@@ -119,9 +120,7 @@ export class Client {
   ): Promise<PutResult<KindOf<K>>> {
     let call: Call;
     try {
-      if (options !== NO_OPTIONS) PUT_OPTIONS.check("put", options, key);
-      const keyAsText = options.previous === true ? typeof key === "string" : null;
-      call = new PutCall(toBytes("key", key), toBytes("value", value), toLeaseId(options.lease), keyAsText);
+      call = putCall(key, value, options);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -136,13 +135,27 @@ export class Client {
   get<K extends Bytes>(key: K, options: GetOptions = NO_OPTIONS): Promise<KeyValue<KindOf<K>> | null> {
     let call: Call;
     try {
-      if (options !== NO_OPTIONS) GET_OPTIONS.check("get", options, key);
-      const revision = toCount("revision", options.revision, 0);
-      call = new GetCall(toBytes("key", key), key, isLinearizable(options.consistency), revision);
+      call = getCall(key, options);
     } catch (error) {
       return Promise.reject(error);
     }
     return this.#submit(call, options) as Promise<KeyValue<KindOf<K>> | null>;
+  }
+
+  /** Adds to the number in a key, 0 if it is missing. @throws {RaftKvError} NOT_A_NUMBER, COUNTER_OVERFLOW; as `put`. */
+  increment(key: Bytes, by: number | IncrementOptions = 1): Promise<IncrementResult> {
+    let call: Call;
+    try {
+      call = incrementCall(key, by);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    return this.#submit(call, typeof by === "number" ? NO_OPTIONS : by) as Promise<IncrementResult>;
+  }
+
+  /** The keys that have a time to live, those first that end first. @throws {RaftKvError} as `get`. */
+  expiringKeys(options: RequestOptions = NO_OPTIONS): AsyncGenerator<ExpiringKey, void, undefined> {
+    return listExpiringKeys(this.#streams.submit, options);
   }
 
   /** Deletes a key, or all keys of a range at one revision. @throws {RaftKvError} as `put`. */
@@ -152,9 +165,7 @@ export class Client {
   ): Promise<DeleteResult<KindOf<K>>> {
     let call: Call;
     try {
-      checkKeysAndOptions("delete", keys, DELETE_OPTIONS, options);
-      const { range, asText } = toKeyRange(keys);
-      call = new DeleteCall(range, options.previous === true ? asText : null);
+      call = deleteCall(keys, options);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -234,27 +245,26 @@ export class Client {
     return new Appender(this.#requests, options);
   }
 
+  /** A durable stream of records. Nothing is sent until it is used. @throws {RaftKvError} INVALID_ARGUMENT. */
+  stream<K extends Bytes>(name: K): Stream<KindOf<K>> {
+    return new Stream(this.#streams, name as Bytes as KindOf<K>);
+  }
+
+  /** The streams whose names begin with a prefix, by name. @throws {RaftKvError} as `get`. */
+  streams<K extends Bytes = string>(
+    names: { readonly prefix: K } = { prefix: "" as K },
+    options: StreamListOptions = NO_OPTIONS,
+  ): AsyncGenerator<StreamInfo<KindOf<K>>, void, undefined> {
+    return listStreams(this.#streams, names, options) as AsyncGenerator<
+      StreamInfo<KindOf<K>>,
+      void,
+      undefined
+    >;
+  }
+
   /** Changes of a key, or of a range of keys. @throws {RaftKvError} INVALID_ARGUMENT; the rest where it is iterated. */
   watch<K extends Bytes>(keys: K | Range<K>, options: WatchOptions = NO_OPTIONS): Watch<KindOf<K>> {
-    checkKeysAndOptions("watch", keys, WATCH_OPTIONS, options);
-    const { range, asText } = toKeyRange(keys);
-    const namespace = this.#namespace;
-    const query = {
-      range: namespace === null ? ownRange(range) : namespace.range(range),
-      wantPrevious: options.previous === true,
-      noPut: options.noPut === true,
-      noDelete: options.noDelete === true,
-    };
-    return new Watch(this.#channel.watches, query, {
-      naming: { asText, prefixBytes: namespace === null ? 0 : namespace.prefix.length },
-      fromRevision: toCount("fromRevision", options.fromRevision, 0),
-      queuedBytesMax: toSize("maxQueuedBytes", options.maxQueuedBytes, DEFAULT_QUEUED_BYTES),
-      signal: toSignal(options.signal),
-      outages: {
-        onDisconnected: toCallback("onDisconnected", options.onDisconnected),
-        onConnected: toCallback("onConnected", options.onConnected),
-      },
-    });
+    return openWatch(this.#channel.watches, this.#namespace, keys, options);
   }
 
   /** Grants a lease that keeps itself alive. @throws {RaftKvError} as `put`. */

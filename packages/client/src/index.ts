@@ -1,6 +1,6 @@
 export { connect } from "./connect.js";
 export { Client } from "./client.js";
-export type { PutOptions } from "./options/client-options.js";
+export type { IncrementOptions, PutOptions } from "./options/client-options.js";
 export { Appender, type AppendCallback, type AppenderOptions } from "./appender.js";
 export { KeyValue, type KeyValueJson } from "./key-value.js";
 export { Lease, type AttachOptions, type LeaseOptions } from "./lease.js";
@@ -15,16 +15,34 @@ export {
 export { Members, type AddMemberOptions, type ForcibleOptions, type MemberListOptions } from "./members.js";
 export { Lock, type LockOptions, type TryLockOptions } from "./recipes/lock.js";
 export { Election, type ElectionOptions, type Leadership } from "./recipes/election.js";
-export { compare, del, get, put } from "./operations.js";
+export { append, compare, del, get, increment, put } from "./operations.js";
 export type {
   Comparable,
   Comparison,
+  IncrementFields,
   Operation,
   OperationResult,
   PutFields,
   Selection,
 } from "./operations.js";
 export type { Stm, StmBody } from "./recipes/stm-attempt.js";
+export type { ExpiringKey } from "./expiring-keys.js";
+export { Stream } from "./stream/stream.js";
+export { StreamReading } from "./stream/reading.js";
+export { StreamWriter, type StreamWriterOptions, type WriterCallback } from "./stream/writer.js";
+export { StreamRecord, recordsOfKey, streamOfKey } from "./stream/records.js";
+export type { NewRecord, RecordHeaders, StreamRecordJson } from "./stream/records.js";
+export type { AppendResult } from "./calls/append-call.js";
+export type { RecordHandler, StreamConsumeOptions } from "./stream/consumer.js";
+export type { StreamPlace, StreamReadOptions, StreamStart } from "./stream/read-plan.js";
+export type { StreamInfo } from "./stream/stream-info.js";
+export type {
+  AppendConditions,
+  StreamAppendOptions,
+  StreamCreateOptions,
+  StreamInfoOptions,
+  StreamListOptions,
+} from "./stream/stream-options.js";
 export { Txn, txn, type TxnResult } from "./txn.js";
 export { Watch, type WatchOptions } from "./watch/watch.js";
 export type { WatchEvent } from "./watch/event-batch.js";
@@ -32,7 +50,7 @@ export type { Bytes, KindOf } from "./bytes.js";
 export type { Range } from "./key-range.js";
 export type { ConnectOptions, DeleteOptions, GetOptions, RequestOptions } from "./options/options.js";
 export type { RangeOptions, RangeResult } from "./range-query.js";
-export type { Catalog, DeleteResult, LeaseStatus, PutResult } from "./results.js";
+export type { Catalog, DeleteResult, IncrementResult, LeaseStatus, PutResult } from "./results.js";
 export type { TlsOptions } from "./transport/tls-options.js";
 export { dialErrorOf, tlsErrorOfAnswer } from "./transport/dial-errors.js";
 export {

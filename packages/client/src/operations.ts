@@ -1,5 +1,13 @@
-import { EVERYTHING, RaftKvError } from "@raftkv/protocol";
-import type { Compare, CompareRelation, RangeSelection, Txn, TxnOp } from "@raftkv/protocol";
+import { EVERYTHING, PLAIN_PUT, RaftKvError } from "@raftkv/protocol";
+import type {
+  Compare,
+  CompareRelation,
+  PutExtra,
+  RangeSelection,
+  Txn,
+  TxnIncrement,
+  TxnOp,
+} from "@raftkv/protocol";
 import { toBytes } from "./bytes.js";
 import type { Bytes, KindOf } from "./bytes.js";
 import { checkKeysAndOptions, checkRangeFields, toKeyRange } from "./key-range.js";
@@ -8,9 +16,14 @@ import type { KeyValue } from "./key-value.js";
 import type { Lease } from "./lease.js";
 import { NO_OPTIONS, OptionNames } from "./options/option-names.js";
 import type { NamesOf } from "./options/option-names.js";
-import { OF_LISTINGS, OF_WRITES, toCount } from "./options/options.js";
+import { OF_LISTINGS, OF_WRITES, toCount, toTtlMs } from "./options/options.js";
+import { refuseOption } from "./options/refusal.js";
+import { toParts } from "./stream/records.js";
+import type { NewRecord } from "./stream/records.js";
+import { CONDITIONS, toFence, toMatchSeq, toStreamName } from "./stream/stream-options.js";
+import type { AppendConditions } from "./stream/stream-options.js";
 
-/** One operation of a transaction or of an appender's batch. Made by `put`, `get` and `del`. */
+/** One operation of a transaction or of an appender's batch. Made by `put`, `get`, `del`, `increment` and `append`. */
 export interface Operation<K extends Bytes = Bytes> {
   readonly op: TxnOp;
   /** Whether keys in its result come back as text. */
@@ -41,13 +54,27 @@ export type OperationResult<K extends Bytes = Bytes> =
       readonly more: boolean;
       readonly count: number | null;
     }
+  | { readonly kind: "increment"; readonly value: number }
+  /** The records got the numbers in [first, next). */
+  | { readonly kind: "append"; readonly first: number; readonly next: number; readonly timestampMs: number }
   | { readonly kind: "txn"; readonly succeeded: boolean; readonly results: readonly OperationResult<K>[] };
 
 export interface PutFields {
   /** The lease that the key ends with. */
   readonly lease?: Lease | number;
+  /** The key ends by itself after this time, unless it is put again. Not beside `lease`. */
+  readonly ttlSeconds?: number;
   /** Whether the result shall have what was there before. */
   readonly previous?: boolean;
+  /** Allows a key that looks like a chunk of a stream, as long as no stream has that name. */
+  readonly anyKey?: boolean;
+}
+
+export interface IncrementFields {
+  /** A safe integer of either sign. 1. */
+  readonly by?: number;
+  /** The time to live of a key that the increment creates. A key that is there keeps its own. */
+  readonly ttlSeconds?: number;
 }
 
 /** Which keys of a range are wanted, and what of them. */
@@ -67,7 +94,8 @@ export interface Selection {
 type GetFields = Selection & { countOnly?: boolean };
 type DeleteFields = { readonly previous?: boolean };
 
-export const PUT_NAMES: NamesOf<PutFields> = { lease: true, previous: true };
+export const PUT_NAMES: NamesOf<PutFields> = { lease: true, ttlSeconds: true, previous: true, anyKey: true };
+export const INCREMENT_NAMES: NamesOf<IncrementFields> = { by: true, ttlSeconds: true };
 export const SELECTION_NAMES: NamesOf<Selection> = {
   limit: true,
   order: true,
@@ -79,6 +107,7 @@ export const SELECTION_NAMES: NamesOf<Selection> = {
 };
 
 const PUT_FIELDS = new OptionNames<PutFields>(PUT_NAMES);
+const INCREMENT_FIELDS = new OptionNames<IncrementFields>(INCREMENT_NAMES);
 const GET_FIELDS = new OptionNames<GetFields>(
   { ...SELECTION_NAMES, countOnly: true },
   { ignores: [...OF_LISTINGS, ...OF_WRITES], mayBeCallback: true },
@@ -102,7 +131,38 @@ export function put<K extends Bytes>(
     lease: toLeaseId(fields.lease),
     wantPrevious: fields.previous === true,
   };
-  return { op, asText: typeof key === "string", nested: null };
+  const extra = toPutExtra(fields);
+  return { op: extra === undefined ? op : { ...op, extra }, asText: typeof key === "string", nested: null };
+}
+
+/** Adds to the number in a key. It counts as a put of that key. @throws {RaftKvError} INVALID_ARGUMENT. */
+export function increment<K extends Bytes>(key: K, by: number | IncrementFields = 1): Operation<KindOf<K>> {
+  return { op: toIncrement(key, by, INCREMENT_FIELDS), asText: typeof key === "string", nested: null };
+}
+
+/** Appends records to a stream. A condition that fails refuses the whole transaction. @throws {RaftKvError} INVALID_ARGUMENT. */
+export function append(
+  stream: Bytes,
+  records: readonly NewRecord[],
+  conditions: AppendConditions = NO_OPTIONS,
+): Operation<never> {
+  CONDITIONS.check("append", conditions);
+  const [{ bytes, timestampMs }, other] = toParts(records);
+  if (other !== undefined) {
+    const message =
+      "the records of one append() in a transaction have one timestampMs: give each time its own append()";
+    throw new RaftKvError("INVALID_ARGUMENT", message);
+  }
+  const [name, matchSeq, fence] = [
+    toStreamName(stream),
+    toMatchSeq(conditions.matchSeq),
+    toFence(conditions.fence),
+  ];
+  return {
+    op: { kind: "append", name, records: bytes, matchSeq, fence, timestampMs },
+    asText: true,
+    nested: null,
+  };
 }
 
 /** @throws {RaftKvError} INVALID_ARGUMENT. */
@@ -129,7 +189,38 @@ export function del<K extends Bytes>(
 /** JavaScript can pass anything as an operation. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function checkOperation(given: Operation): Operation {
   if ((given as Operation | null | undefined)?.op !== undefined) return given;
-  throw new RaftKvError("INVALID_ARGUMENT", "an operation is what put(), get(), del() or txn() makes");
+  throw new RaftKvError(
+    "INVALID_ARGUMENT",
+    "an operation is what put(), get(), del(), increment(), append() or txn() makes",
+  );
+}
+
+/** Gives undefined for a plain put, which nodes of every version understand. @throws {RaftKvError} INVALID_ARGUMENT. */
+export function toPutExtra({ anyKey, lease, ttlSeconds }: PutFields): PutExtra | undefined {
+  let ttlMs = ttlSeconds === undefined || ttlSeconds === null ? 0 : toTtlMs(ttlSeconds);
+  if (ttlMs !== 0 && toLeaseId(lease) !== 0) {
+    refuseOption("a key ends with a lease or after ttlSeconds: give one of them");
+    ttlMs = 0;
+  }
+  return ttlMs === 0 && anyKey !== true ? undefined : { ...PLAIN_PUT, ttlMs, anyKey: anyKey === true };
+}
+
+/** @throws {RaftKvError} INVALID_ARGUMENT. */
+export function toIncrement<Fields extends IncrementFields>(
+  key: Bytes,
+  given: number | Fields,
+  names: OptionNames<Fields>,
+): TxnIncrement {
+  const isFields = typeof given === "object";
+  if (isFields) names.check("increment", given, key);
+  const by = isFields ? (given.by ?? 1) : given;
+  if (!Number.isSafeInteger(by)) {
+    const shown = typeof by === "number" ? by : `a ${typeof by}`;
+    throw new RaftKvError("INVALID_ARGUMENT", `by is ${shown}: a safe integer is wanted`);
+  }
+  const ttlMs = isFields && given.ttlSeconds !== undefined ? toTtlMs(given.ttlSeconds) : 0;
+  // Adding 0 turns -0, which would travel as a float, into 0.
+  return { kind: "increment", key: toBytes("key", key), by: by + 0, ttlMs };
 }
 
 /** @throws {RaftKvError} INVALID_ARGUMENT. */

@@ -18,6 +18,12 @@ export interface DeleteResult<K extends Bytes = Bytes> {
   readonly previous?: readonly KeyValue<K>[];
 }
 
+export interface IncrementResult {
+  /** The sum. */
+  readonly value: number;
+  readonly revision: number;
+}
+
 /** A lease as the cluster sees it. */
 export interface LeaseStatus extends LeaseInfo {
   readonly keys: readonly Uint8Array[];

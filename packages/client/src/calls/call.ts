@@ -1,4 +1,4 @@
-import { RaftKvError, tooLargeMessage } from "@raftkv/protocol";
+import { RaftKvError, appendLimitsOf, tooLargeMessage } from "@raftkv/protocol";
 import type { ErrorReply, KeyRange, Limits, Op, Reply, WireRequest } from "@raftkv/protocol";
 import type { Connection } from "../transport/connection.js";
 import type { Route } from "../transport/leader-finder.js";
@@ -18,6 +18,8 @@ export interface Call {
   readonly isOutsideSessions?: boolean;
   /** A write with more than `SMALL_BYTES`: where there is not room for all, smaller ones go first (C5). */
   readonly isBulk?: boolean;
+  /** A node that speaks an older version of the protocol would not understand it. */
+  readonly isOfVersion3?: boolean;
   /** Refuses here what the node would refuse, so that nothing of it is sent. */
   fault(limits: Limits): RaftKvError | null;
   /** @param predecessor the write that must come before it in the session; 0: none. */
@@ -40,6 +42,17 @@ export function rangeFault({ start, end }: KeyRange, limits: Limits): RaftKvErro
   const bytesMax = limits.keyBytes + 1;
   if (start.length <= bytesMax && (end === null || end.length <= bytesMax)) return null;
   return bytesFault(start, null, limits) ?? (end === null ? null : bytesFault(end, null, limits));
+}
+
+/** @param records are encoded. */
+export function appendBytesFault(records: Uint8Array, limits: Limits): RaftKvError | null {
+  const { bytes } = appendLimitsOf(limits);
+  return records.length > bytes ? appendTooLarge(records.length, "bytes", bytes, "append-bytes") : null;
+}
+
+export function appendTooLarge(found: number, what: string, limit: number, knob: string): RaftKvError {
+  const message = `the append has ${found} ${what}, the cluster takes ${limit} (--max-${knob})`;
+  return new RaftKvError("TOO_LARGE", message, { limit });
 }
 
 function tooLarge(what: "key" | "value", bytes: number, limit: number): RaftKvError {

@@ -1,5 +1,14 @@
-import { Op, deleteRangeRequest, getRequest, putRequest } from "@raftkv/protocol";
-import type { ErrorReply, KeyRange, Limits, RaftKvError, Reply, WireRequest } from "@raftkv/protocol";
+import { Op, deleteRangeRequest, getRequest, incrementRequest, putRequest } from "@raftkv/protocol";
+import type {
+  ErrorReply,
+  KeyRange,
+  Limits,
+  PutExtra,
+  RaftKvError,
+  Reply,
+  TxnIncrement,
+  WireRequest,
+} from "@raftkv/protocol";
 import type { Bytes } from "../bytes.js";
 import { KeyValue, keyValueFromReply } from "../key-value.js";
 import type { Route } from "../transport/leader-finder.js";
@@ -14,8 +23,16 @@ export class PutCall implements Call {
   readonly #lease: number;
   /** Null: the previous key-value is not wanted. Else whether its key is to come back as text. */
   readonly #previousAsText: boolean | null;
+  readonly #extra: PutExtra | undefined;
 
-  constructor(key: Uint8Array, value: Uint8Array, lease: number, previousAsText: boolean | null) {
+  constructor(
+    key: Uint8Array,
+    value: Uint8Array,
+    lease: number,
+    previousAsText: boolean | null,
+    extra?: PutExtra,
+  ) {
+    this.#extra = extra;
     this.#key = key;
     this.#value = value;
     this.#lease = lease;
@@ -38,6 +55,10 @@ export class PutCall implements Call {
     return true;
   }
 
+  get isOfVersion3(): boolean {
+    return this.#extra !== undefined;
+  }
+
   get isBulk(): boolean {
     return this.#key.length + this.#value.length > SMALL_BYTES;
   }
@@ -47,7 +68,15 @@ export class PutCall implements Call {
   }
 
   toWire(id: number, deadlineMs: number): WireRequest {
-    return putRequest(id, deadlineMs, this.#key, this.#value, this.#lease, this.#previousAsText !== null);
+    return putRequest(
+      id,
+      deadlineMs,
+      this.#key,
+      this.#value,
+      this.#lease,
+      this.#previousAsText !== null,
+      this.#extra,
+    );
   }
 
   resultOf(reply: Exclude<Reply, ErrorReply>): unknown {
@@ -104,6 +133,47 @@ export class GetCall implements Call {
     if (reply.value === null) return null;
     // The one copy (J): what the caller keeps must not keep the whole frame alive.
     return new KeyValue(this.#givenKey, new Uint8Array(reply.value), reply);
+  }
+}
+
+export class IncrementCall implements Call {
+  readonly #increment: TxnIncrement;
+
+  constructor(increment: TxnIncrement) {
+    this.#increment = increment;
+  }
+
+  get op(): typeof Op.increment {
+    return Op.increment;
+  }
+
+  get route(): Route {
+    return "write";
+  }
+
+  get isIdempotent(): boolean {
+    return false;
+  }
+
+  get isWrite(): boolean {
+    return true;
+  }
+
+  get isOfVersion3(): boolean {
+    return true;
+  }
+
+  fault(limits: Limits): RaftKvError | null {
+    return bytesFault(this.#increment.key, null, limits);
+  }
+
+  toWire(id: number, deadlineMs: number): WireRequest {
+    const { by, key, ttlMs } = this.#increment;
+    return incrementRequest(id, deadlineMs, key, by, ttlMs);
+  }
+
+  resultOf(reply: Exclude<Reply, ErrorReply>): unknown {
+    return reply.op === Op.increment ? { value: reply.value, revision: reply.revision } : undefined;
   }
 }
 

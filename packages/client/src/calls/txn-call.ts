@@ -3,6 +3,7 @@ import {
   RaftKvError,
   TXN_DEPTH_MAX,
   isReadOnly,
+  needsVersion3,
   requestBytes,
   requestWeight,
   txnRequest,
@@ -11,7 +12,7 @@ import type { ErrorReply, Limits, Reply, Txn, TxnOp, TxnOpResult, WireRequest } 
 import { keyValueFromReply } from "../key-value.js";
 import type { Route } from "../transport/leader-finder.js";
 import type { OperationResult, Transaction } from "../operations.js";
-import { SMALL_BYTES, bytesFault, rangeFault } from "./call.js";
+import { SMALL_BYTES, appendBytesFault, bytesFault, rangeFault } from "./call.js";
 import type { Call } from "./call.js";
 
 /** The call for a transaction that stands alone. */
@@ -22,8 +23,9 @@ export function txnCall(transaction: Transaction): Call {
 /** A transaction, also a batch of an appender. Its result is a `TxnResult`. */
 export class TxnCall implements Call {
   readonly #txn: Transaction;
-  /** Known from `fault` on, which comes before it is sent. */
+  /** These two are known from `fault` on, which comes before it is sent. */
   isBulk = false;
+  isOfVersion3 = false;
 
   constructor(txn: Transaction) {
     this.#txn = txn;
@@ -51,6 +53,7 @@ export class TxnCall implements Call {
     const wire = sizedWire(this);
     const bytes = requestBytes(wire);
     this.isBulk = bytes > SMALL_BYTES;
+    this.isOfVersion3 = needsVersion3(wire);
     return txnSizeFault(wire, bytes, limits);
   }
 
@@ -129,10 +132,12 @@ function operationFault(op: TxnOp, limits: Limits, depth: number): RaftKvError |
     case "get":
     case "delete":
       return rangeFault(op.range, limits);
+    case "increment":
+      return bytesFault(op.key, null, limits);
+    case "append":
+      return appendBytesFault(op.records, limits);
     case "txn":
       return txnFault(op, limits, depth + 1);
-    default:
-      return null;
   }
 }
 
@@ -154,13 +159,14 @@ function resultsOf(results: readonly TxnOpResult[], branch: Transaction["then"])
         const entries = result.entries.map((kv) => keyValueFromReply(kv, asText));
         return { kind: "get", kv: entries[0] ?? null, entries, more: result.more, count: result.count };
       }
+      case "increment":
+      case "append":
+        return result;
       case "txn": {
         const nested = operation?.nested ?? null;
         const inner = (result.succeeded ? nested?.then : nested?.else) ?? [];
         return { kind: "txn", succeeded: result.succeeded, results: resultsOf(result.results, inner) };
       }
-      default:
-        throw new TypeError(`the result of an ${result.kind} fits no operation that was sent`);
     }
   });
 }

@@ -1,7 +1,7 @@
 import type { AppenderOptions } from "../appender.js";
 import type { AttachOptions, LeaseOptions } from "../lease.js";
-import { PUT_NAMES } from "../operations.js";
-import type { PutFields } from "../operations.js";
+import { INCREMENT_NAMES, PUT_NAMES } from "../operations.js";
+import type { IncrementFields, PutFields } from "../operations.js";
 import { OptionNames } from "./option-names.js";
 import type { NamesOf } from "./option-names.js";
 import { GET_NAMES, OF_LISTINGS, OF_WRITES, REQUEST_NAMES } from "./options.js";
@@ -13,6 +13,10 @@ import type { WatchOptions } from "../watch/watch.js";
 export interface PutOptions extends RequestOptions, PutFields {}
 
 export const PUT_OPTIONS = new OptionNames<PutOptions>({ ...REQUEST_NAMES, ...PUT_NAMES });
+
+export interface IncrementOptions extends RequestOptions, IncrementFields {}
+
+export const INCREMENT_OPTIONS = new OptionNames<IncrementOptions>({ ...REQUEST_NAMES, ...INCREMENT_NAMES });
 
 export const GET_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, {
   ignores: [...OF_LISTINGS, ...OF_WRITES, "limit"],

@@ -4,15 +4,20 @@ import type { Bytes, KindOf } from "../bytes.js";
 import type { RecipeClient } from "./recipe-client.js";
 import { KeyValue } from "../key-value.js";
 import type { Lease } from "../lease.js";
-import { compare, del, get, put, toLeaseId } from "../operations.js";
+import { append, compare, del, get, put, toLeaseId } from "../operations.js";
 import type { Operation } from "../operations.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import type { RequestOptions } from "../options/options.js";
+import type { NewRecord } from "../stream/records.js";
+import type { AppendConditions } from "../stream/stream-options.js";
 import type { TxnResult } from "../txn.js";
 
 type StmPutFields = NonNullable<Parameters<Stm["put"]>[2]>;
 
-const PUT_FIELDS = new OptionNames<StmPutFields>({ lease: true }, { ignores: ["previous"] });
+const PUT_FIELDS = new OptionNames<StmPutFields>(
+  { lease: true, ttlSeconds: true },
+  { ignores: ["previous"] },
+);
 
 /** The body of `client.stm` reads and writes through this. */
 export interface Stm {
@@ -22,9 +27,15 @@ export interface Stm {
    */
   get<K extends Bytes>(key: K): Promise<KeyValue<KindOf<K>> | null>;
   /** Takes effect at the commit. @throws {RaftKvError} INVALID_ARGUMENT. */
-  put(key: Bytes, value: Bytes, fields?: { readonly lease?: Lease | number }): void;
+  put(
+    key: Bytes,
+    value: Bytes,
+    fields?: { readonly lease?: Lease | number; readonly ttlSeconds?: number },
+  ): void;
   /** Takes effect at the commit. */
   delete(key: Bytes): void;
+  /** Appends at the commit. A condition that fails then ends `stm` with APPEND_CONDITION. @throws {RaftKvError} INVALID_ARGUMENT. */
+  append(stream: Bytes, records: readonly NewRecord[], conditions?: AppendConditions): void;
 }
 
 export type StmBody<Result> = (tx: Stm) => Promise<Result> | Result;
@@ -39,6 +50,7 @@ export class Attempt implements Stm {
   readonly #reads = new Map<string, KeyValue | null>();
   /** The last write of each key; without a value it is deleted. */
   readonly #writes = new Map<string, { readonly operation: Operation; readonly kv: KeyValue | null }>();
+  readonly #appends: Operation[] = [];
   /** The error of a failed read. It forbids the commit even if the body catches it, and takes the key for missing. */
   #failure: Error | null = null;
   #isOver = false;
@@ -96,7 +108,8 @@ export class Attempt implements Stm {
     const name = this.#nameOf(key);
     const bytes = new Uint8Array(toBytes("value", value));
     const lease = toLeaseId(fields.lease);
-    const operation = put(keyOf(name), bytes, { lease });
+    const { ttlSeconds } = fields;
+    const operation = put(keyOf(name), bytes, ttlSeconds === undefined ? { lease } : { lease, ttlSeconds });
     const facts = { createRevision: 0, modRevision: 0, version: 0, lease };
     this.#writes.set(name, { operation, kv: new KeyValue(key, bytes, facts) });
   }
@@ -106,16 +119,21 @@ export class Attempt implements Stm {
     this.#writes.set(name, { operation: del(keyOf(name)), kv: null });
   }
 
+  append(stream: Bytes, records: readonly NewRecord[], conditions: AppendConditions = NO_OPTIONS): void {
+    this.#refuseIfOver();
+    this.#appends.push(append(stream, records, conditions));
+  }
+
   /** Resolves with false when something that was read has changed, and nothing was written. */
   async commit(options: RequestOptions): Promise<boolean> {
     // All reads were of one revision, so without writes there is nothing to check.
-    if (this.#writes.size === 0) return true;
+    if (this.#writes.size === 0 && this.#appends.length === 0) return true;
     const unchanged = [...this.#reads].map(([name, found]) =>
       compare(keyOf(name)).modRevision.equals(found?.modRevision ?? 0),
     );
     const operations = [...this.#writes.values()].map(({ operation }) => operation);
     const txn = this.#client.txn().if(...unchanged);
-    const { succeeded } = await txn.then(...operations).commit(options);
+    const { succeeded } = await txn.then(...operations, ...this.#appends).commit(options);
     return succeeded;
   }
 
@@ -136,11 +154,14 @@ export class Attempt implements Stm {
 
   /** A key has the same name whether it is given as text or as bytes. */
   #nameOf(key: Bytes): string {
-    if (this.#isOver) {
-      const message = "the transaction is over: its body has to wait for everything that it begins";
-      throw new RaftKvError("INVALID_ARGUMENT", message);
-    }
+    this.#refuseIfOver();
     return Buffer.from(toBytes("key", key)).toString("latin1");
+  }
+
+  #refuseIfOver(): void {
+    if (!this.#isOver) return;
+    const message = "the transaction is over: its body has to wait for everything that it begins";
+    throw new RaftKvError("INVALID_ARGUMENT", message);
   }
 }
 

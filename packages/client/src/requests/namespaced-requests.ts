@@ -60,6 +60,10 @@ class NamespacedCall implements Call {
     return this.#call.isOutsideSessions === true;
   }
 
+  get isOfVersion3(): boolean {
+    return this.#call.isOfVersion3 === true;
+  }
+
   get isBulk(): boolean {
     return this.#call.isBulk === true;
   }

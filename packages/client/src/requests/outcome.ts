@@ -18,6 +18,13 @@ export function unknownOutcome(what: string, cause?: unknown): RaftKvError {
   return new RaftKvError("OUTCOME_UNKNOWN", message, { cause });
 }
 
+/** With what a request ends that the node at `address` is too old for. A copy that another node got may still be carried out (C1). */
+export function notUpgraded({ isOpen }: PendingRequest, address: string): RaftKvError {
+  const message = `${address} is too old for streams, counters and times to live: upgrade every member`;
+  const error = new RaftKvError("NOT_UPGRADED", message);
+  return isOpen ? unknownOutcome("an older node took over", error) : error;
+}
+
 export function closedError(): RaftKvError {
   return new RaftKvError("CLOSED", "the client is closed");
 }

@@ -1,8 +1,9 @@
-import { Op, RaftKvError } from "@raftkv/protocol";
+import { Op, RaftKvError, VERSION_OF_STREAMS } from "@raftkv/protocol";
 import { performance, setImmediate } from "@raftkv/protocol/timers";
 import { brokenError } from "./chain.js";
 import type { Connection } from "../transport/connection.js";
 import type { LeaderFinder, Route } from "../transport/leader-finder.js";
+import { notUpgraded } from "./outcome.js";
 import type { PendingRequest } from "./pending-request.js";
 import type { Session, SessionKeeper } from "./session.js";
 import { Urgency } from "./urgency.js";
@@ -106,6 +107,10 @@ export class SendQueue {
         this.#waiting.push(request);
         continue;
       }
+      if (isTooOld(connection) && request.call.isOfVersion3 === true) {
+        this.#fail(request, notUpgraded(request, connection.address));
+        continue;
+      }
       if (request.id === 0 && !this.#number(request, now)) continue;
       if (op === Op.range) ranges.set(connection, rangesOf(connection) + 1);
       connection.send(request, now);
@@ -164,6 +169,11 @@ export class SendQueue {
     connection.fail(new RaftKvError("UNAVAILABLE", "the node is closing the connection"));
     return null;
   }
+}
+
+/** Such a node would cut the connection over a request that it does not know, or overlook a part of it. */
+function isTooOld({ welcome }: Connection): boolean {
+  return welcome !== null && welcome.version < VERSION_OF_STREAMS;
 }
 
 function rangesIn({ inFlight }: Connection): number {

@@ -102,6 +102,14 @@ export class WatchFeed {
     else tellEnd(consumer, this.#ending.error);
   }
 
+  /** Gives all transactions that wait, at once. */
+  takeWaiting(): readonly Transaction[] {
+    const waiting = this.#queue.map(({ events }) => events);
+    this.#queue = [];
+    this.#queuedBytes = 0;
+    return waiting;
+  }
+
   /** The consumer was given all that it took. */
   gave(): void {
     this.#inHand = 0;

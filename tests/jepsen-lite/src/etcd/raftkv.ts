@@ -253,6 +253,9 @@ function toResponses(results: readonly OperationResult[], request: TxnRequest, s
         const inner = toResponses(result.results, nested, result.succeeded);
         return { response_txn: { succeeded: result.succeeded, responses: inner } };
       }
+      case "increment":
+      case "append":
+        throw new Error(`etcd has no ${result.kind}, so none was sent`);
     }
   });
 }

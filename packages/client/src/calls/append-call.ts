@@ -1,0 +1,125 @@
+import { Op, appendLimitsOf, appendRequest } from "@raftkv/protocol";
+import type { ErrorReply, Limits, RaftKvError, Reply, TxnAppend, WireRequest } from "@raftkv/protocol";
+import type { Part } from "../stream/records.js";
+import type { Route } from "../transport/leader-finder.js";
+import { SMALL_BYTES, appendBytesFault, appendTooLarge } from "./call.js";
+import type { Call } from "./call.js";
+import { TxnCall } from "./txn-call.js";
+
+/** The records of an append got the numbers in [first, next). */
+export interface AppendResult {
+  readonly first: number;
+  readonly next: number;
+  /** That of the last record. */
+  readonly timestampMs: number;
+  /** The store's revision that the append made. */
+  readonly revision: number;
+}
+
+/** Says to which stream records go, and on what conditions. */
+export type AppendTarget = Pick<TxnAppend, "name" | "fence" | "matchSeq">;
+
+/** A call whose result is an `AppendResult`. */
+export interface RecordsCall extends Call {
+  /** Gives the timestamp that the part at an index got, once the call has its result. */
+  timestampOf(index: number, result: AppendResult): number;
+}
+
+/** Makes the call that appends all parts or none. */
+export function appendCall(target: AppendTarget, parts: readonly [Part, ...Part[]]): RecordsCall {
+  return parts.length === 1 ? new AppendCall(target, parts[0]) : new PartsCall(target, parts);
+}
+
+export function appendOp({ name, fence, matchSeq }: AppendTarget, { bytes, timestampMs }: Part): TxnAppend {
+  return { kind: "append", name, records: bytes, matchSeq, fence, timestampMs };
+}
+
+class AppendCall implements RecordsCall {
+  readonly #append: TxnAppend;
+  readonly #part: Part;
+
+  constructor(target: AppendTarget, part: Part) {
+    this.#append = appendOp(target, part);
+    this.#part = part;
+  }
+
+  get op(): typeof Op.append {
+    return Op.append;
+  }
+
+  get route(): Route {
+    return "write";
+  }
+
+  get isIdempotent(): boolean {
+    return false;
+  }
+
+  get isWrite(): boolean {
+    return true;
+  }
+
+  get isOfVersion3(): boolean {
+    return true;
+  }
+
+  get isBulk(): boolean {
+    return this.#part.bytes.length > SMALL_BYTES;
+  }
+
+  fault(limits: Limits): RaftKvError | null {
+    return partFault(this.#part, limits);
+  }
+
+  toWire(id: number, deadlineMs: number, predecessor: number): WireRequest {
+    return appendRequest(id, deadlineMs, this.#append, predecessor);
+  }
+
+  resultOf(reply: Exclude<Reply, ErrorReply>): AppendResult | undefined {
+    if (reply.op !== Op.append) return undefined;
+    const { first, next, timestampMs, revision } = reply;
+    return { first, next, timestampMs, revision };
+  }
+
+  timestampOf(_index: number, result: AppendResult): number {
+    return result.timestampMs;
+  }
+}
+
+/** Records with several timestamps of their own travel as a transaction with an append for each. */
+class PartsCall extends TxnCall implements RecordsCall {
+  readonly #parts: readonly Part[];
+  #timestamps: readonly number[] = [];
+
+  constructor(target: AppendTarget, parts: readonly Part[]) {
+    const behind = { ...target, matchSeq: null };
+    const then = parts.map((part, at) => appendOp(at === 0 ? target : behind, part));
+    super({ txn: { compares: [], then, else: [] }, then: [], else: [] });
+    this.#parts = parts;
+  }
+
+  override fault(limits: Limits): RaftKvError | null {
+    return this.#parts.map((part) => partFault(part, limits)).find(Boolean) ?? super.fault(limits);
+  }
+
+  override resultOf(reply: Exclude<Reply, ErrorReply>): AppendResult | undefined {
+    if (reply.op !== Op.txn) return undefined;
+    const results = reply.results.filter((result) => result.kind === "append");
+    const [head, last] = [results[0], results.at(-1)];
+    if (head === undefined || last === undefined) return undefined;
+    this.#timestamps = results.map(({ timestampMs }) => timestampMs);
+    return { first: head.first, next: last.next, timestampMs: last.timestampMs, revision: reply.revision };
+  }
+
+  timestampOf(index: number, result: AppendResult): number {
+    return this.#timestamps[index] ?? result.timestampMs;
+  }
+}
+
+function partFault({ bytes, count, headers }: Part, limits: Limits): RaftKvError | null {
+  const allowed = appendLimitsOf(limits);
+  if (count > allowed.records) return appendTooLarge(count, "records", allowed.records, "append-records");
+  if (headers > allowed.headers)
+    return appendTooLarge(headers, "headers in one record", allowed.headers, "record-headers");
+  return appendBytesFault(bytes, limits);
+}

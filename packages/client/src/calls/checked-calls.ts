@@ -1,0 +1,43 @@
+import { toBytes } from "../bytes.js";
+import type { Bytes } from "../bytes.js";
+import { checkKeysAndOptions, toKeyRange } from "../key-range.js";
+import type { Range } from "../key-range.js";
+import { toIncrement, toLeaseId, toPutExtra } from "../operations.js";
+import { DELETE_OPTIONS, GET_OPTIONS, INCREMENT_OPTIONS, PUT_OPTIONS } from "../options/client-options.js";
+import type { IncrementOptions, PutOptions } from "../options/client-options.js";
+import { NO_OPTIONS } from "../options/option-names.js";
+import { isLinearizable, toCount } from "../options/options.js";
+import type { DeleteOptions, GetOptions } from "../options/options.js";
+import type { Call } from "./call.js";
+import { DeleteCall, GetCall, IncrementCall, PutCall } from "./point-calls.js";
+
+// Each of these checks the arguments of a method of `Client` and makes its call, or throws INVALID_ARGUMENT.
+
+export function putCall(key: Bytes, value: Bytes, options: PutOptions): Call {
+  if (options === NO_OPTIONS) return new PutCall(toBytes("key", key), toBytes("value", value), 0, null);
+  PUT_OPTIONS.check("put", options, key);
+  const keyAsText = options.previous === true ? typeof key === "string" : null;
+  return new PutCall(
+    toBytes("key", key),
+    toBytes("value", value),
+    toLeaseId(options.lease),
+    keyAsText,
+    toPutExtra(options),
+  );
+}
+
+export function getCall(key: Bytes, options: GetOptions): Call {
+  if (options !== NO_OPTIONS) GET_OPTIONS.check("get", options, key);
+  const revision = toCount("revision", options.revision, 0);
+  return new GetCall(toBytes("key", key), key, isLinearizable(options.consistency), revision);
+}
+
+export function incrementCall(key: Bytes, by: number | IncrementOptions): Call {
+  return new IncrementCall(toIncrement(key, by, INCREMENT_OPTIONS));
+}
+
+export function deleteCall(keys: Bytes | Range, options: DeleteOptions): Call {
+  checkKeysAndOptions("delete", keys, DELETE_OPTIONS, options);
+  const { range, asText } = toKeyRange(keys);
+  return new DeleteCall(range, options.previous === true ? asText : null);
+}

@@ -1,0 +1,50 @@
+import { seqOf } from "./chunk-source.js";
+import type { ChunkSource } from "./chunk-source.js";
+import { recordsOf } from "./records.js";
+import type { StreamRecord } from "./records.js";
+
+/** Reads from the newest record that is wanted down to the oldest that is kept. No page is empty. */
+export async function* backwardPages(
+  source: ChunkSource,
+): AsyncGenerator<readonly StreamRecord[], void, undefined> {
+  const span = await spanOf(source);
+  const lowest = Math.max(0, span.from, source.plan.endSeq + 1, span.to - source.plan.limit);
+  /** Every record from this number on was given. */
+  let to = span.to;
+  for (;;) {
+    const view = await source.look({ by: "seq", at: lowest });
+    const from = Math.max(lowest, view.stream.first);
+    if (to <= from) return;
+    for await (const chunks of source.pages(view, view.chunk, to)) {
+      const page: StreamRecord[] = [];
+      // Trimming takes chunks from the front only, so these have no gap between them.
+      for (const kv of chunks)
+        for (const record of recordsOf(seqOf(kv), kv.value).reverse())
+          if (record.seq >= from && record.seq < to) page.push(record);
+      to -= page.length;
+      source.progressed();
+      if (page.length > 0) yield page;
+    }
+    if (to <= from) return;
+    await source.pause();
+  }
+}
+
+/** Gives the numbers [from, to) that the plan's start leaves. */
+async function spanOf(source: ChunkSource): Promise<{ readonly from: number; readonly to: number }> {
+  const start = source.plan.from;
+  const { chunk, stream } = await source.look(
+    start?.by === "timestampMs" ? { by: "time", at: start.at + 1 } : null,
+  );
+  if (start === null) return { from: 0, to: stream.next };
+  switch (start.by) {
+    case "first":
+      return { from: 0, to: Math.min(stream.next, stream.first + 1) };
+    case "seq":
+      return { from: 0, to: Math.min(stream.next, start.at + 1) };
+    case "timestampMs":
+      return { from: 0, to: chunk };
+    case "last":
+      return { from: stream.next - start.at, to: stream.next };
+  }
+}

@@ -1,0 +1,121 @@
+import { RaftKvError } from "@raftkv/protocol";
+import { OptionNames } from "../options/option-names.js";
+import type { NamesOf } from "../options/option-names.js";
+import { isLinearizable, toCallback, toCount, toMilliseconds, toSignal, toSize } from "../options/options.js";
+import { DEFAULT_QUEUED_BYTES } from "../watch/open-watch.js";
+import type { OutageListener } from "../watch/watch-outage.js";
+import type { WatchOptions } from "../watch/watch.js";
+import { INFO_NAMES, toSwitch } from "./stream-options.js";
+import type { StreamInfoOptions } from "./stream-options.js";
+
+/** A place in a stream: a record's number, or a time. */
+export type StreamPlace = { readonly seq: number } | { readonly timestampMs: number };
+/** `last` chooses the last so many records, and "first" the oldest that is kept. */
+export type StreamStart = StreamPlace | { readonly last: number } | "first";
+
+export interface StreamReadOptions
+  extends StreamInfoOptions, Pick<WatchOptions, "maxQueuedBytes" | "onDisconnected" | "onConnected"> {
+  /** Where the reading begins, inclusive. By default at the first record, or backwards at the last. */
+  readonly from?: StreamStart;
+  /** Where it stops, exclusive. */
+  readonly end?: StreamPlace;
+  /** Most records that are wanted. */
+  readonly limit?: number;
+  /** Most bytes of bodies that are wanted. The first record is given in any case. */
+  readonly maxBytes?: number;
+  readonly order?: "ascending" | "descending";
+  /** Waits for further records, and for the stream itself, through all outages. */
+  readonly follow?: boolean;
+  /** Goes on behind records that were trimmed before they were read, where it would end with STREAM_TRIMMED. */
+  readonly skipTrimmed?: boolean;
+}
+
+/** "first" is the oldest record that is kept from the number `at` on. */
+export interface Start {
+  readonly by: "first" | "seq" | "timestampMs" | "last";
+  readonly at: number;
+}
+
+/** The options of a reading as they were checked. A bound that was not given is infinite. */
+export interface ReadPlan {
+  readonly from: Start | null;
+  readonly endSeq: number;
+  readonly endMs: number;
+  readonly limit: number;
+  readonly maxBytes: number;
+  readonly isBackwards: boolean;
+  readonly follow: boolean;
+  readonly skipTrimmed: boolean;
+  readonly linearizable: boolean;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | null;
+  readonly queuedBytesMax: number;
+  readonly outages: OutageListener;
+  /** The id that the stream must have; null takes the one that is found first. */
+  readonly id: number | null;
+}
+
+export const FOLLOW_NAMES = {
+  ...INFO_NAMES,
+  from: true,
+  end: true,
+  follow: true,
+  skipTrimmed: true,
+  maxQueuedBytes: true,
+  onDisconnected: true,
+  onConnected: true,
+} as const;
+const READ_NAMES: NamesOf<StreamReadOptions> = { ...FOLLOW_NAMES, limit: true, maxBytes: true, order: true };
+const READ_OPTIONS = new OptionNames<StreamReadOptions>(READ_NAMES);
+
+/** @throws {RaftKvError} INVALID_ARGUMENT. */
+export function toReadPlan(options: StreamReadOptions, timeoutMs: number): ReadPlan {
+  READ_OPTIONS.check("read", options);
+  const { order = "ascending" } = options;
+  if (order !== "ascending" && order !== "descending")
+    throw invalid(`order is ${JSON.stringify(order)}: "ascending" and "descending" are allowed`);
+  const isBackwards = order === "descending";
+  const follow = toSwitch("follow", options.follow, false);
+  if (follow && isBackwards) throw invalid("a reading that follows cannot be descending");
+  const end = options.end === undefined ? null : toPlace("end", options.end, ["seq", "timestampMs"]);
+  const noEnd = isBackwards ? -Infinity : Infinity;
+  return {
+    from: toStart(options.from),
+    endSeq: end?.by === "seq" ? end.at : noEnd,
+    endMs: end?.by === "timestampMs" ? end.at : noEnd,
+    limit: toCount("limit", options.limit, 0) || Infinity,
+    maxBytes: toSize("maxBytes", options.maxBytes, Infinity),
+    isBackwards,
+    follow,
+    skipTrimmed: toSwitch("skipTrimmed", options.skipTrimmed, false),
+    // A watch needs a leader anyway, and a node that lags would take a new stream for a deleted one.
+    linearizable: isLinearizable(options.consistency) || follow,
+    timeoutMs: toMilliseconds("timeoutMs", options.timeoutMs, timeoutMs),
+    signal: toSignal(options.signal),
+    queuedBytesMax: toSize("maxQueuedBytes", options.maxQueuedBytes, DEFAULT_QUEUED_BYTES),
+    outages: {
+      onDisconnected: toCallback("onDisconnected", options.onDisconnected),
+      onConnected: toCallback("onConnected", options.onConnected),
+    },
+    id: null,
+  };
+}
+
+function toStart(from: StreamStart | undefined): Start | null {
+  if (from === undefined) return null;
+  return from === "first" ? { by: "first", at: 0 } : toPlace("from", from, ["seq", "timestampMs", "last"]);
+}
+
+function toPlace(name: string, given: object, allowed: readonly Start["by"][]): Start {
+  // JavaScript can pass anything here.
+  const fields = Object.entries(Object(given) as Record<string, number | undefined>);
+  const [[field, value] = ["", 0], ...others] = fields.filter(([, one]) => one !== undefined);
+  const by = allowed.find((one) => one === field);
+  if (by !== undefined && others.length === 0) return { by, at: toCount(`${name}.${by}`, value, 0) };
+  const forms = [...allowed.map((one) => `{ ${one} }`), ...(name === "from" ? ['"first"'] : [])];
+  throw invalid(`${name} is one of ${forms.join(", ")}`);
+}
+
+function invalid(message: string): RaftKvError {
+  return new RaftKvError("INVALID_ARGUMENT", message);
+}

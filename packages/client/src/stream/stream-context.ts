@@ -1,0 +1,30 @@
+import type { Limits, Namespace } from "@raftkv/protocol";
+import type { Call } from "../calls/call.js";
+import type { RequestOptions } from "../options/options.js";
+import type { StmBody } from "../recipes/stm-attempt.js";
+import type { Requests } from "../requests/requests.js";
+import type { Channel } from "../transport/channel.js";
+import type { WatchSet } from "../watch/watch-set.js";
+
+/** What the streams of a client, or of a namespace, work with. */
+export interface StreamContext {
+  readonly requests: Requests;
+  readonly watches: WatchSet;
+  readonly namespace: Namespace | null;
+  /** The `timeoutMs` of `connect`. */
+  readonly timeoutMs: number;
+  /** Aborted when the client is closed. */
+  readonly closed: AbortSignal;
+  /** Gives what the cluster takes; null before the first welcome. */
+  readonly limits: () => Limits | null;
+  readonly submit: (call: Call, options: RequestOptions) => Promise<unknown>;
+  readonly stm: <Result>(body: StmBody<Result>, options: RequestOptions) => Promise<Result>;
+}
+
+/** Completes what a client has of its own with what its channel has. */
+export function streamContext(
+  { finder, settings, watches }: Channel,
+  own: Omit<StreamContext, "watches" | "timeoutMs" | "limits">,
+): StreamContext {
+  return { ...own, watches, timeoutMs: settings.timeoutMs, limits: () => finder.limits };
+}

@@ -1,0 +1,49 @@
+import { RaftKvError } from "@raftkv/protocol";
+import type { StreamInfo as WireInfo, StreamListReply } from "@raftkv/protocol";
+import { toBytes } from "../bytes.js";
+import type { Bytes } from "../bytes.js";
+import { streamListCall } from "../calls/stream-calls.js";
+import { keyFromReply } from "../key-value.js";
+import { isLinearizable, toCount } from "../options/options.js";
+import type { StreamContext } from "./stream-context.js";
+import { LIST_OPTIONS } from "./stream-options.js";
+import type { StreamListOptions } from "./stream-options.js";
+
+/** What a stream knows of itself. A setting that is 0 sets no limit. */
+export interface StreamInfo<K extends Bytes = Bytes> extends Omit<WireInfo, "name" | "fence"> {
+  /** A string or bytes, as the name or the prefix was given. */
+  readonly name: K;
+  readonly fence: string | null;
+}
+
+export function infoFromReply(info: WireInfo, asText: boolean): StreamInfo {
+  const fence = info.fence.length === 0 ? null : Buffer.from(info.fence).toString();
+  return { ...info, name: keyFromReply(info.name, asText), fence };
+}
+
+/** Lists streams by their names, a page at a time. Each page shows them as they are then. */
+export async function* listStreams(
+  context: StreamContext,
+  selection: { readonly prefix: Bytes },
+  options: StreamListOptions,
+): AsyncGenerator<StreamInfo, void, undefined> {
+  // JavaScript can pass anything here.
+  const given = selection as Partial<typeof selection> | null;
+  if (given?.prefix === undefined || Object.keys(given).length > 1)
+    throw new RaftKvError("INVALID_ARGUMENT", "streams() takes { prefix }, and its options behind that");
+  LIST_OPTIONS.check("streams", options);
+  const prefix = new Uint8Array(toBytes("key", given.prefix));
+  const linearizable = isLinearizable(options.consistency);
+  const pageSize = toCount("pageSize", options.pageSize, 0) || Infinity;
+  let left = toCount("limit", options.limit, 0) || Infinity;
+  let after = options.after === undefined ? null : toBytes("key", options.after);
+  while (left > 0) {
+    const wanted = Math.min(left, pageSize);
+    const call = streamListCall({ prefix, after, limit: wanted === Infinity ? 0 : wanted, linearizable });
+    const { more, streams } = (await context.submit(call, options)) as StreamListReply;
+    for (const stream of streams) yield infoFromReply(stream, typeof given.prefix === "string");
+    after = streams.at(-1)?.name ?? null;
+    if (!more || after === null) return;
+    left -= streams.length;
+  }
+}

@@ -1,0 +1,137 @@
+import { FENCE_BYTES_MAX, RaftKvError, STREAM_NAME_BYTES_MAX } from "@raftkv/protocol";
+import type { StreamChange, StreamSettings } from "@raftkv/protocol";
+import { toBytes } from "../bytes.js";
+import type { Bytes } from "../bytes.js";
+import { OptionNames } from "../options/option-names.js";
+import type { NamesOf } from "../options/option-names.js";
+import { REQUEST_NAMES, toCount } from "../options/options.js";
+import type { GetOptions, RequestOptions } from "../options/options.js";
+
+/** An append that misses one of these is refused with APPEND_CONDITION. */
+export interface AppendConditions {
+  /** The number that the first record must get. */
+  readonly matchSeq?: number;
+  /** The token that the stream's fence must have, if one is set. */
+  readonly fence?: string;
+}
+
+export interface StreamAppendOptions extends RequestOptions, AppendConditions {}
+
+/** A setting that is left out stays as it is, and 0 lifts a limit. */
+export interface StreamCreateOptions extends RequestOptions {
+  /** Records that are older are trimmed. */
+  readonly keepMs?: number;
+  /** The oldest appends are trimmed until the records take no more. A text may have a unit: "1GiB". */
+  readonly keepBytes?: number | string;
+  readonly keepRecords?: number;
+  /** The stream deletes itself once it has been empty for this long. */
+  readonly deleteEmptyMs?: number;
+  /** While a fence is set, appends that carry none are refused too. */
+  readonly requireFence?: boolean;
+  /** The number of the first record, if the stream is new. 0. */
+  readonly startSeq?: number;
+  /** A stream that is there gets the settings ("update", the default), or the call ends with STREAM_EXISTS. */
+  readonly ifExists?: "update" | "refuse";
+}
+
+export interface StreamInfoOptions extends RequestOptions, Pick<GetOptions, "consistency"> {}
+
+export interface StreamListOptions extends StreamInfoOptions {
+  /** Most streams that are wanted; all when it is absent. */
+  readonly limit?: number;
+  /** Most streams that are asked for at once. */
+  readonly pageSize?: number;
+  /** Only names behind this one are listed. */
+  readonly after?: Bytes;
+}
+
+export const CONDITION_NAMES: NamesOf<AppendConditions> = { matchSeq: true, fence: true };
+export const INFO_NAMES: NamesOf<StreamInfoOptions> = { ...REQUEST_NAMES, consistency: true };
+
+export const CONDITIONS = new OptionNames<AppendConditions>(CONDITION_NAMES);
+export const APPEND_OPTIONS = new OptionNames<StreamAppendOptions>({ ...REQUEST_NAMES, ...CONDITION_NAMES });
+export const INFO_OPTIONS = new OptionNames<StreamInfoOptions>(INFO_NAMES);
+export const LIST_OPTIONS = new OptionNames<StreamListOptions>({
+  ...INFO_NAMES,
+  limit: true,
+  pageSize: true,
+  after: true,
+});
+const CREATE_OPTIONS = new OptionNames<StreamCreateOptions>({
+  ...REQUEST_NAMES,
+  keepMs: true,
+  keepBytes: true,
+  keepRecords: true,
+  deleteEmptyMs: true,
+  requireFence: true,
+  startSeq: true,
+  ifExists: true,
+});
+
+export const NO_FENCE: Uint8Array = new Uint8Array(0);
+
+/** Gives a copy, since a stream keeps its name. @throws {RaftKvError} INVALID_ARGUMENT, TOO_LARGE. */
+export function toStreamName(given: Bytes): Uint8Array {
+  const name = toBytes("stream's name", given);
+  if (name.length === 0 || name.includes(0))
+    throw invalid("a stream's name is not empty and has no zero byte");
+  return Buffer.from(short("the stream's name", name, STREAM_NAME_BYTES_MAX));
+}
+
+/** An empty token would pass as none, and so pass a fence. @throws {RaftKvError} INVALID_ARGUMENT, TOO_LARGE. */
+export function toFence(token: string | undefined): Uint8Array {
+  if (token === undefined) return NO_FENCE;
+  if (typeof token !== "string" || token === "")
+    throw invalid(
+      `the fence is ${token === "" ? "empty" : typeof token}: a text is wanted, as String(lock.token)`,
+    );
+  return short("the fence", toBytes("fence", token), FENCE_BYTES_MAX);
+}
+
+/** @throws {RaftKvError} INVALID_ARGUMENT. */
+export function toMatchSeq(matchSeq: number | undefined): number | null {
+  return matchSeq === undefined ? null : toCount("matchSeq", matchSeq, 0);
+}
+
+/** @throws {RaftKvError} INVALID_ARGUMENT. */
+export function toSwitch(name: string, value: boolean | undefined, otherwise: boolean): boolean {
+  if (value === undefined) return otherwise;
+  if (typeof value === "boolean") return value;
+  throw invalid(`${name} is ${JSON.stringify(value)}: true or false is wanted`);
+}
+
+/** @throws {RaftKvError} INVALID_ARGUMENT. */
+export function toCreation(options: StreamCreateOptions): StreamChange {
+  CREATE_OPTIONS.check("create", options);
+  const { ifExists = "update", keepBytes, requireFence } = options;
+  if (ifExists !== "update" && ifExists !== "refuse")
+    throw invalid(`ifExists is ${JSON.stringify(ifExists)}: "update" and "refuse" are allowed`);
+  const settings: { -readonly [Name in keyof StreamSettings]?: StreamSettings[Name] } = {};
+  for (const name of ["keepMs", "keepRecords", "deleteEmptyMs"] as const)
+    if (options[name] !== undefined) settings[name] = toCount(name, options[name], 0);
+  if (keepBytes !== undefined) settings.keepBytes = toByteCount(keepBytes);
+  if (requireFence !== undefined) settings.requireFence = toSwitch("requireFence", requireFence, false);
+  return { kind: "create", settings, ifExists, startSeq: toCount("startSeq", options.startSeq, 0) };
+}
+
+/** Reads "1GiB" as 2^30 and "1GB" as 10^9. A bare "1G" could be either, and is refused. */
+function toByteCount(given: number | string): number {
+  if (typeof given !== "string") return toCount("keepBytes", given, 0);
+  const [, digits, scale = "", binary] =
+    /^(\d+(?:\.\d+)?) ?(?:(?:([kmgt])(i)?)?b)?$/.exec(given.trim().toLowerCase()) ?? [];
+  const power = scale === "" ? 0 : "kmgt".indexOf(scale) + 1;
+  const bytes = Math.ceil(Number(digits) * (binary === undefined ? 1000 : 1024) ** power);
+  if (Number.isSafeInteger(bytes)) return bytes;
+  throw invalid(`keepBytes is "${given}": a number of bytes is wanted, as in 1000, 500MB or 1GiB`);
+}
+
+function short(what: string, bytes: Uint8Array, limit: number): Uint8Array {
+  if (bytes.length <= limit) return bytes;
+  throw new RaftKvError("TOO_LARGE", `${what} has ${bytes.length} bytes, the cluster takes ${limit}`, {
+    limit,
+  });
+}
+
+function invalid(message: string): RaftKvError {
+  return new RaftKvError("INVALID_ARGUMENT", message);
+}

@@ -1,0 +1,108 @@
+import type { Part } from "./records.js";
+
+/** The records of one call of `append`. They stay together, whatever batch they go in. */
+export interface Entry<Ticket> {
+  readonly parts: readonly [Part, ...Part[]];
+  readonly ticket: Ticket;
+}
+
+/** The size of a batch, or the most that one may have. */
+export interface BatchSize {
+  readonly records: number;
+  readonly bytes: number;
+  /** A part begins wherever the records' own timestamp changes. */
+  readonly parts: number;
+}
+
+export interface Batch<Ticket> {
+  readonly parts: readonly [Part, ...Part[]];
+  /** For each append: how many records it has, and the index of the part in which it ends. */
+  readonly members: readonly { readonly ticket: Ticket; readonly count: number; readonly lastPart: number }[];
+}
+
+interface Link<Ticket> extends Entry<Ticket> {
+  readonly records: number;
+  readonly bytes: number;
+  next: Link<Ticket> | null;
+}
+
+/** Queues the appends of a writer, and cuts batches from the front. It is a list, since a program may queue a million. */
+export class Unsent<Ticket> {
+  #head: Link<Ticket> | null = null;
+  #last: Link<Ticket> | null = null;
+  #records = 0;
+  #bytes = 0;
+
+  get isEmpty(): boolean {
+    return this.#head === null;
+  }
+
+  /** Whether there is enough for a whole batch. */
+  fills(max: BatchSize): boolean {
+    return this.#records >= max.records || this.#bytes >= max.bytes;
+  }
+
+  add({ parts, ticket }: Entry<Ticket>): void {
+    let [records, bytes] = [0, 0];
+    for (const part of parts) {
+      records += part.count;
+      bytes += part.bytes.length;
+    }
+    const link: Link<Ticket> = { parts, ticket, records, bytes, next: null };
+    if (this.#last === null) this.#head = link;
+    else this.#last.next = link;
+    this.#last = link;
+    this.#records += records;
+    this.#bytes += bytes;
+  }
+
+  /** Takes as many appends as fit, and the first in any case. Null when there is none. */
+  cut(max: BatchSize): Batch<Ticket> | null {
+    const runs: Part[][] = [];
+    const members: Batch<Ticket>["members"][number][] = [];
+    let [records, bytes] = [0, 0];
+    for (let link = this.#head; link !== null; link = this.#head) {
+      const isTooMuch = records + link.records > max.records || bytes + link.bytes > max.bytes;
+      if (members.length > 0 && (isTooMuch || runs.length + link.parts.length > max.parts)) break;
+      for (const part of link.parts) {
+        const run = runs.at(-1);
+        if (run?.[0]?.timestampMs === part.timestampMs) run.push(part);
+        else runs.push([part]);
+      }
+      members.push({ ticket: link.ticket, count: link.records, lastPart: runs.length - 1 });
+      records += link.records;
+      bytes += link.bytes;
+      this.#head = link.next;
+    }
+    if (this.#head === null) this.#last = null;
+    this.#records -= records;
+    this.#bytes -= bytes;
+    const [first, ...others] = runs.map(joined);
+    return first === undefined ? null : { parts: [first, ...others], members };
+  }
+
+  /** Empties the queue, and gives the tickets in their order. */
+  drain(): Ticket[] {
+    const tickets: Ticket[] = [];
+    for (let link = this.#head; link !== null; link = link.next) tickets.push(link.ticket);
+    this.#head = this.#last = null;
+    this.#records = this.#bytes = 0;
+    return tickets;
+  }
+}
+
+function joined(run: readonly Part[]): Part {
+  const first = run[0] as Part;
+  if (run.length === 1) return first;
+  let [count, headers] = [0, 0];
+  for (const part of run) {
+    count += part.count;
+    headers = Math.max(headers, part.headers);
+  }
+  return {
+    bytes: Buffer.concat(run.map(({ bytes }) => bytes)),
+    count,
+    headers,
+    timestampMs: first.timestampMs,
+  };
+}

@@ -1,0 +1,271 @@
+import { DEFAULT_LIMITS, RaftKvError, appendLimitsOf } from "@raftkv/protocol";
+import { clearTimeout, setImmediate, setTimeout } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
+import { toPipelineSize } from "../appender.js";
+import { appendCall } from "../calls/append-call.js";
+import type { AppendResult, AppendTarget, RecordsCall } from "../calls/append-call.js";
+import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
+import { REQUEST_OPTIONS, toCallback, toCount, toMilliseconds, toSize } from "../options/options.js";
+import type { RequestOptions } from "../options/options.js";
+import { patiently } from "../recipes/patience.js";
+import { Chain, brokenError } from "../requests/chain.js";
+import { closedError } from "../requests/outcome.js";
+import { whenAborted } from "../requests/when-aborted.js";
+import { callListener } from "../watch/listener.js";
+import { toParts } from "./records.js";
+import type { NewRecord } from "./records.js";
+import type { StreamContext } from "./stream-context.js";
+import { CONDITION_NAMES, toFence, toMatchSeq } from "./stream-options.js";
+import type { AppendConditions } from "./stream-options.js";
+import { Unsent } from "./unsent.js";
+import type { Batch, BatchSize } from "./unsent.js";
+
+/** Gets the outcome of an append: either the result or the error is null. What it returns is not awaited. */
+export type WriterCallback = (result: AppendResult | null, error: RaftKvError | null) => unknown;
+
+/** `matchSeq` is that of the first record. Each later one must follow it directly, so nobody else may append meanwhile. */
+export interface StreamWriterOptions extends AppendConditions {
+  /** Batches that may be under way at the same time. 8; less than 1 is taken for 1, more than 16 for 16. */
+  readonly pipelineSize?: number;
+  /** How long a batch that is not full waits for more. 0: it leaves at the end of the event loop's turn. */
+  readonly lingerMs?: number;
+  /** Appends are joined up to so many records. By default as many as the cluster takes in one. */
+  readonly maxBatchRecords?: number;
+  /** Appends are joined up to so many bytes. 256 KiB. */
+  readonly maxBatchBytes?: number;
+  /** How long a batch is tried before its outcome is unknown. 30,000 ms. */
+  readonly batchTimeoutMs?: number;
+}
+
+const WRITER_OPTIONS = new OptionNames<StreamWriterOptions>({
+  ...CONDITION_NAMES,
+  pipelineSize: true,
+  lingerMs: true,
+  maxBatchRecords: true,
+  maxBatchBytes: true,
+  batchTimeoutMs: true,
+});
+
+const PIPELINE_SIZE = 8;
+const BATCH_BYTES = 256 * 1024;
+const BATCH_PARTS_MAX = 128;
+const ACCEPTED = Promise.resolve();
+
+interface Ticket {
+  readonly tell: WriterCallback;
+  /** Resolves the promise of an append that found no room. */
+  accept: (() => void) | null;
+}
+
+interface SentBatch extends Pick<Batch<Ticket>, "members"> {
+  readonly call: RecordsCall;
+  outcome: AppendResult | RaftKvError | null;
+}
+
+/**
+ * Appends to one stream in the order of the calls, each append once and whole, over reconnects and changes of the leader.
+ * What is appended in one turn of the event loop, or while the pipeline is full, travels as one batch. The first batch that
+ * fails ends the writer, and nothing is appended unless all before it was (F3).
+ */
+export class StreamWriter {
+  readonly pipelineSize: number;
+  readonly #context: StreamContext;
+  readonly #lingerMs: number;
+  readonly #batchTimeoutMs: number;
+  readonly #batchMax: BatchSize;
+  readonly #chain = new Chain();
+  readonly #unsent = new Unsent<Ticket>();
+  /** The batches whose appends were not told yet, in their order. */
+  readonly #sent: SentBatch[] = [];
+  /** Each waits until so many appends were told. */
+  readonly #flushes: { readonly taken: number; readonly resolve: () => void }[] = [];
+  #target: AppendTarget;
+  #taken = 0;
+  #told = 0;
+  /** The unsent appends have waited long enough, and leave as soon as the pipeline has room. */
+  #isDue = false;
+  #isScheduled = false;
+  #linger: { readonly timer: Timer; readonly forgetClient: () => void } | null = null;
+  #failure: RaftKvError | null = null;
+  #closed = false;
+
+  /** Use `stream.writer`. */
+  constructor(context: StreamContext, name: Uint8Array, options: StreamWriterOptions) {
+    WRITER_OPTIONS.check("writer", options);
+    this.#context = context;
+    this.pipelineSize = toPipelineSize(options.pipelineSize ?? PIPELINE_SIZE);
+    this.#target = { name, fence: toFence(options.fence), matchSeq: toMatchSeq(options.matchSeq) };
+    this.#lingerMs = options.lingerMs === 0 ? 0 : toMilliseconds("lingerMs", options.lingerMs, 0);
+    this.#batchTimeoutMs = toMilliseconds("batchTimeoutMs", options.batchTimeoutMs, 30_000);
+    const limits = context.limits() ?? DEFAULT_LIMITS;
+    const { bytes, records } = appendLimitsOf(limits);
+    this.#batchMax = {
+      records: Math.min(records, toCount("maxBatchRecords", options.maxBatchRecords, 0) || records),
+      bytes: Math.min(bytes, toSize("maxBatchBytes", options.maxBatchBytes, BATCH_BYTES)),
+      parts: Math.min(BATCH_PARTS_MAX, limits.operationsInTxn),
+    };
+  }
+
+  /**
+   * Appends records, which are copied at once. Without a callback it resolves when they are durable. With one it resolves
+   * when the writer has room for more, and the callback is told the outcome. Outcomes are told in the order of the calls.
+   * @throws {RaftKvError} INVALID_ARGUMENT, TOO_LARGE: these records were not taken, and the writer goes on; CLOSED: it was
+   *   closed, or has failed (then with that error as `cause`). Without a callback also as `stream.append`.
+   */
+  append(records: readonly NewRecord[]): Promise<AppendResult>;
+  append(records: readonly NewRecord[], callback: WriterCallback): Promise<void>;
+  append(records: readonly NewRecord[], callback: WriterCallback | null = null): Promise<unknown> {
+    if (callback === null) {
+      return new Promise((resolve, reject) => {
+        this.#take(records, (result, error) => (error === null ? resolve(result) : reject(error)));
+      });
+    }
+    let ticket: Ticket;
+    try {
+      ticket = this.#take(records, toCallback("the callback", callback) ?? callback);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    // A whole batch stays unsent only while the pipeline is full.
+    if (!this.#unsent.fills(this.#batchMax)) return ACCEPTED;
+    return new Promise<void>((resolve) => {
+      ticket.accept = resolve;
+    });
+  }
+
+  /**
+   * Sends what lingers, and resolves when all earlier appends are durable and were told so.
+   * @throws {RaftKvError} what the first batch that failed ended with; TIMEOUT: there is no answer to everything yet.
+   */
+  async flush(options: RequestOptions = NO_OPTIONS): Promise<void> {
+    REQUEST_OPTIONS.check("flush", options);
+    await patiently(this.#settled(), options, notSettled);
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  /**
+   * Takes nothing more, and resolves when every append was told its outcome, good or bad.
+   * @throws {RaftKvError} TIMEOUT: it is closed, and there is no answer to everything yet.
+   */
+  async close(options: RequestOptions = NO_OPTIONS): Promise<void> {
+    REQUEST_OPTIONS.check("close", options);
+    this.#closed = true;
+    await patiently(this.#settled(), options, notSettled);
+  }
+
+  #take(records: readonly NewRecord[], tell: WriterCallback): Ticket {
+    if (this.#closed) throw new RaftKvError("CLOSED", "the writer is closed");
+    if (this.#failure !== null) throw brokenError(this.#failure);
+    if (this.#context.closed.aborted) throw closedError();
+    const parts = toParts(records);
+    // An append that is too large is refused alone, before it can take a batch of others down with it.
+    this.#context.requests.check(appendCall(this.#target, parts));
+    const ticket: Ticket = { tell, accept: null };
+    this.#unsent.add({ parts, ticket });
+    this.#taken += 1;
+    if (this.#unsent.fills(this.#batchMax)) this.#send();
+    this.#schedule();
+    return ticket;
+  }
+
+  #schedule(): void {
+    if (this.#isDue || this.#isScheduled || this.#linger !== null || this.#unsent.isEmpty) return;
+    const due = (): void => this.#sendAll();
+    if (this.#lingerMs > 0) {
+      // The timer must not keep a program alive whose client is closed (C4).
+      this.#linger = {
+        timer: setTimeout(due, this.#lingerMs),
+        forgetClient: whenAborted(this.#context.closed, due),
+      };
+      return;
+    }
+    this.#isScheduled = true;
+    setImmediate(() => {
+      this.#isScheduled = false;
+      due();
+    });
+  }
+
+  #sendAll(): void {
+    this.#isDue = true;
+    this.#send();
+  }
+
+  #send(): void {
+    while (this.#failure === null && this.#sent.length < this.pipelineSize) {
+      const batch =
+        this.#isDue || this.#unsent.fills(this.#batchMax) ? this.#unsent.cut(this.#batchMax) : null;
+      if (batch === null) break;
+      this.#submit(batch);
+    }
+    if (!this.#unsent.isEmpty) return;
+    this.#isDue = false;
+    this.#stopLingering();
+  }
+
+  #stopLingering(): void {
+    if (this.#linger === null) return;
+    clearTimeout(this.#linger.timer);
+    this.#linger.forgetClient();
+    this.#linger = null;
+  }
+
+  #submit({ members, parts }: Batch<Ticket>): void {
+    const sent: SentBatch = { members, call: appendCall(this.#target, parts), outcome: null };
+    const { matchSeq } = this.#target;
+    if (matchSeq !== null)
+      this.#target = { ...this.#target, matchSeq: parts.reduce((sum, { count }) => sum + count, matchSeq) };
+    this.#sent.push(sent);
+    this.#context.requests.submit(sent.call, this.#batchTimeoutMs, null, this.#chain).then(
+      (result) => this.#answered(sent, result as AppendResult),
+      (error: unknown) => {
+        this.#failure ??= error as RaftKvError;
+        this.#answered(sent, error as RaftKvError);
+      },
+    );
+    for (const { ticket } of members) ticket.accept?.();
+  }
+
+  /** Tells the appends of all batches at the front that have their outcome (C3). */
+  #answered(answered: SentBatch, outcome: AppendResult | RaftKvError): void {
+    answered.outcome = outcome;
+    for (let batch = this.#sent[0]; batch !== undefined && batch.outcome !== null; batch = this.#sent[0]) {
+      this.#sent.shift();
+      if (batch.outcome instanceof RaftKvError)
+        for (const { ticket } of batch.members) this.#tell(ticket, null, batch.outcome);
+      else this.#tellAppended(batch, batch.outcome);
+    }
+    if (this.#failure !== null && this.#sent.length === 0) {
+      const error = brokenError(this.#failure);
+      for (const ticket of this.#unsent.drain()) this.#tell(ticket, null, error);
+    }
+    this.#send();
+    while ((this.#flushes[0]?.taken ?? Infinity) <= this.#told) this.#flushes.shift()?.resolve();
+  }
+
+  #tellAppended({ call, members }: SentBatch, result: AppendResult): void {
+    const { revision } = result;
+    let { first } = result;
+    for (const { count, lastPart, ticket } of members) {
+      const timestampMs = call.timestampOf(lastPart, result);
+      this.#tell(ticket, { first, next: first + count, timestampMs, revision }, null);
+      first += count;
+    }
+  }
+
+  #tell(ticket: Ticket, result: AppendResult | null, error: RaftKvError | null): void {
+    ticket.accept?.();
+    callListener(() => void ticket.tell(result, error));
+    this.#told += 1;
+  }
+
+  #settled(): Promise<void> {
+    if (this.#told === this.#taken) return ACCEPTED;
+    this.#sendAll();
+    return new Promise((resolve) => this.#flushes.push({ taken: this.#taken, resolve }));
+  }
+}
+
+function notSettled(waitMs: number): string {
+  return `not every append was answered within ${waitMs} ms: they go on`;
+}

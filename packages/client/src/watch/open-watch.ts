@@ -1,0 +1,38 @@
+import type { Namespace } from "@raftkv/protocol";
+import type { Bytes, KindOf } from "../bytes.js";
+import { checkKeysAndOptions, ownRange, toKeyRange } from "../key-range.js";
+import type { Range } from "../key-range.js";
+import { WATCH_OPTIONS } from "../options/client-options.js";
+import { toCallback, toCount, toSignal, toSize } from "../options/options.js";
+import type { WatchSet } from "./watch-set.js";
+import { Watch } from "./watch.js";
+import type { WatchOptions } from "./watch.js";
+
+export const DEFAULT_QUEUED_BYTES = 16 * 1024 * 1024;
+
+/** Checks the arguments of `client.watch`, and begins the watch. @throws {RaftKvError} INVALID_ARGUMENT. */
+export function openWatch<K extends Bytes>(
+  watches: WatchSet,
+  namespace: Namespace | null,
+  keys: K | Range<K>,
+  options: WatchOptions,
+): Watch<KindOf<K>> {
+  checkKeysAndOptions("watch", keys, WATCH_OPTIONS, options);
+  const { range, asText } = toKeyRange(keys);
+  const query = {
+    range: namespace === null ? ownRange(range) : namespace.range(range),
+    wantPrevious: options.previous === true,
+    noPut: options.noPut === true,
+    noDelete: options.noDelete === true,
+  };
+  return new Watch(watches, query, {
+    naming: { asText, prefixBytes: namespace === null ? 0 : namespace.prefix.length },
+    fromRevision: toCount("fromRevision", options.fromRevision, 0),
+    queuedBytesMax: toSize("maxQueuedBytes", options.maxQueuedBytes, DEFAULT_QUEUED_BYTES),
+    signal: toSignal(options.signal),
+    outages: {
+      onDisconnected: toCallback("onDisconnected", options.onDisconnected),
+      onConnected: toCallback("onConnected", options.onConnected),
+    },
+  });
+}
