@@ -13,7 +13,7 @@ import { sayError } from "./output/output.js";
 const HELP_COLUMNS_MAX = 110;
 
 /** What others have as commands of their own. */
-const KEY_COMMANDS = new Set(["put", "get", "del", "range", "watch", "txn"]);
+const KEY_COMMANDS = new Set(["put", "get", "del", "incr", "range", "watch", "txn"]);
 /** etcdctl has them at `get`. */
 const RANGE_OPTIONS = new Set("--prefix --from-key --limit --keys-only --count-only --order".split(" "));
 
@@ -90,7 +90,7 @@ async function buildParser(
 
 /** Flags that are there or not; the parser would quietly read `--json=yes` as false. */
 const FLAGS = new Set(
-  "json detach init join insecure witness client-cert-auth prefix from-key keys-only count-only prev put delete once learner force yes check control mark-compacted hash listen no-wait".split(
+  "json detach init join insecure witness client-cert-auth prefix from-key keys-only count-only prev put delete once learner force yes check control mark-compacted hash listen no-wait follow backwards verbatim require-fence skip-trimmed clear new chunks".split(
     " ",
   ),
 );

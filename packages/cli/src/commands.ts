@@ -35,9 +35,13 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     const { nodeCommands } = await import("./commands/node.js");
     return nodeCommands;
   }),
-  kv: group("kv", "put, get, delete, list and watch keys; transactions", async () => {
+  kv: group("kv", "put, get, delete, count up, list and watch keys; transactions", async () => {
     const { kvCommands } = await import("./commands/kv.js");
     return kvCommands;
+  }),
+  stream: group("stream", "append to streams of records, read and follow them", async () => {
+    const { streamCommands } = await import("./commands/stream.js");
+    return streamCommands;
   }),
   lease: group("lease", "leases, with which keys end", async () => {
     const { leaseCommands } = await import("./commands/lease.js");

@@ -1,9 +1,8 @@
-import { usageError } from "./errors.js";
-import type { CliError } from "./errors.js";
-import { repeatedField } from "./input/repeated-field.js";
-import { halfPairIn, hasHalfPair } from "./input/text.js";
+import { badLine, bytesIn, countIn, field, fieldsOf } from "./export/line-fields.js";
+import { parseStreamLine } from "./export/stream-lines.js";
+import type { RecordLine, StreamLine } from "./export/stream-lines.js";
+import { counted } from "./input/numbers.js";
 import type { FoundKey } from "./output/key-value-text.js";
-import { textOf } from "./output/output.js";
 
 // An export is JSON lines: a head, a line for each key, and an end, so that one that was cut off is known as such.
 //
@@ -12,25 +11,41 @@ import { textOf } from "./output/output.js";
 //   {"keyBase64":"/w==","value":""}
 //   {"key":"members/me","value":"10.0.0.7","lease":42}
 //   {"end":true,"keys":2}
+//
+// Version 2 adds `ttlMs` to keys, and the lines of streams. Only an export that has either is of that version, so that an
+// older raftkv reads all others, and refuses these instead of keeping a key for ever.
 
 const FORMAT = "raftkv-export";
-const VERSION = 1;
+const VERSIONS = [1, 2];
 
-export function headLine(revision: number, keys: number): string {
-  return `${JSON.stringify({ format: FORMAT, version: VERSION, revision, keys })}\n`;
+export function headLine(revision: number, keys: number, isExtended = false): string {
+  return `${JSON.stringify({ format: FORMAT, version: isExtended ? 2 : 1, revision, keys })}\n`;
 }
 
-export function endLine(keys: number): string {
-  return `${JSON.stringify({ end: true, keys })}\n`;
+/** What the last line counts beside the keys. `leftOut` are chunks of deleted streams, which the head has counted as keys. */
+export interface FurtherCounts {
+  readonly streams: number;
+  readonly records: number;
+  readonly leftOut: number;
 }
 
-function field(name: string, bytes: Uint8Array): Record<string, string> {
-  const text = textOf(bytes);
-  return text === null ? { [`${name}Base64`]: Buffer.from(bytes).toString("base64") } : { [name]: text };
+export function endLine(
+  keys: number,
+  { leftOut = 0, records = 0, streams = 0 }: Partial<FurtherCounts> = {},
+): string {
+  const further = { ...(streams === 0 ? {} : { streams, records }), ...(leftOut === 0 ? {} : { leftOut }) };
+  return `${JSON.stringify({ end: true, keys, ...further })}\n`;
 }
 
-export function entryLine({ key, lease, value }: FoundKey): string {
-  const held = lease === 0 ? {} : { lease };
+/** `2 keys`, or `2 keys and 1 stream with 5 records`. */
+export function contentsOf(counts: Omit<FurtherCounts, "leftOut"> & { readonly keys: number }): string {
+  const streams = ` and ${counted(counts.streams, "stream")} with ${counted(counts.records, "record")}`;
+  return counted(counts.keys, "key") + (counts.streams === 0 ? "" : streams);
+}
+
+/** @param ttlMs what the key has left to live; 0 if it stays. */
+export function entryLine({ key, lease, value }: FoundKey, ttlMs = 0): string {
+  const held = { ...(lease === 0 ? {} : { lease }), ...(ttlMs === 0 ? {} : { ttlMs }) };
   return `${JSON.stringify({ ...field("key", key), ...field("value", value), ...held })}\n`;
 }
 
@@ -43,48 +58,12 @@ export type ExportLine =
       readonly value: Buffer;
       /** The key ended with one. */
       readonly hasLease: boolean;
+      /** 0: the key stays. */
+      readonly ttlMs: number;
     }
-  | { readonly kind: "end"; readonly keys: number };
-
-export function badLine(number: number, what: string): CliError {
-  return usageError(`line ${number} of the export ${what}`, "BAD_INPUT");
-}
-
-type Fields = Readonly<Record<string, unknown>>;
-
-/** Null is as good as no field: `kv get --json` writes both, one of them null. */
-function bytesIn(fields: Fields, name: string, number: number): Buffer {
-  const text = fields[name] ?? null;
-  const base64 = fields[`${name}Base64`] ?? null;
-  if (text !== null && base64 !== null) throw badLine(number, `has both \`${name}\` and \`${name}Base64\``);
-  if (typeof text === "string") {
-    if (!hasHalfPair(text)) return Buffer.from(text);
-    throw badLine(
-      number,
-      `has ${halfPairIn(text)}, in its ${name}: bytes that are no text go in \`${name}Base64\``,
-    );
-  }
-  if (text !== null) throw badLine(number, `has a ${name} that is no text: write it in double quotes`);
-  if (base64 === null)
-    throw badLine(number, `has no ${name}: a text in \`${name}\`, or base64 in \`${name}Base64\`, is wanted`);
-  const bytes = typeof base64 === "string" ? Buffer.from(base64, "base64") : null;
-  if (bytes !== null && bytes.toString("base64") === base64) return bytes;
-  throw badLine(number, `has a \`${name}Base64\` that is no base64 with its padding, as in AP8=`);
-}
-
-function fieldsOf(text: string, number: number): Fields {
-  let fields: unknown;
-  try {
-    fields = JSON.parse(text);
-  } catch (error) {
-    throw badLine(number, `is no JSON: ${(error as Error).message}`);
-  }
-  if (typeof fields !== "object" || fields === null || Array.isArray(fields))
-    throw badLine(number, "is no JSON object");
-  const repeated = repeatedField(text);
-  if (repeated !== null) throw badLine(number, `has the field ${JSON.stringify(repeated)} twice`);
-  return fields as Fields;
-}
+  | StreamLine
+  | RecordLine
+  | ({ readonly kind: "end"; readonly keys: number } & FurtherCounts);
 
 /** @param isFirst no line stands before it but blank ones. @throws {CliError} BAD_INPUT, naming the line. */
 export function parseExportLine(text: string, number: number, isFirst: boolean): ExportLine {
@@ -93,17 +72,31 @@ export function parseExportLine(text: string, number: number, isFirst: boolean):
   if (isFirst) {
     if (format !== FORMAT)
       throw badLine(number, `is not the head of one: {"format":"${FORMAT}",…} is wanted`);
-    if (version !== VERSION)
-      throw badLine(number, `is of version ${JSON.stringify(version)}, this raftkv reads ${VERSION}`);
+    if (!VERSIONS.includes(version as number))
+      throw badLine(
+        number,
+        `is of version ${JSON.stringify(version)}, this raftkv reads ${VERSIONS.join(" and ")}`,
+      );
     if (typeof keys !== "number" || typeof revision !== "number")
       throw badLine(number, "must have numbers, without quotes, in `revision` and `keys`");
     return { kind: "head", revision, keys };
   }
-  if (end === true && typeof keys === "number") return { kind: "end", keys };
+  if (end === true && typeof keys === "number") {
+    const count = (name: string): number => countIn(fields, name, number) ?? 0;
+    return {
+      kind: "end",
+      keys,
+      streams: count("streams"),
+      records: count("records"),
+      leftOut: count("leftOut"),
+    };
+  }
   if (fields["key"] === undefined && fields["keyBase64"] === undefined) {
     if (format === FORMAT) throw badLine(number, "is the head of another export: import one at a time");
     if (end !== undefined)
       throw badLine(number, `is not the end of one: ${endLine(7).trim()} is wanted, with the number of keys`);
+    const ofStream = parseStreamLine(fields, number);
+    if (ofStream !== null) return ofStream;
   }
   const hasLease = (lease ?? 0) !== 0;
   return {
@@ -111,5 +104,6 @@ export function parseExportLine(text: string, number: number, isFirst: boolean):
     key: bytesIn(fields, "key", number),
     value: bytesIn(fields, "value", number),
     hasLease,
+    ttlMs: countIn(fields, "ttlMs", number) ?? 0,
   };
 }

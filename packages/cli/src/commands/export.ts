@@ -6,12 +6,13 @@ import type { Chosen, Context } from "../context.js";
 import { usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { endLine, entryLine, headLine } from "../export-format.js";
+import { contentsOf } from "../export-format.js";
 import { keyRangeOf, keyRangeOptions } from "../input/key-arguments.js";
 import type { KeyArguments } from "../input/key-arguments.js";
-import { counted, wholeNumber } from "../input/numbers.js";
+import { wholeNumber } from "../input/numbers.js";
 import { sayChunk } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
+import { spanOf } from "./kv/chunks.js";
 import { clusterOptions, encodingOption, textOption } from "./options.js";
 
 interface ExportArguments extends ClusterOptions, Omit<KeyArguments, "key"> {
@@ -19,10 +20,7 @@ interface ExportArguments extends ClusterOptions, Omit<KeyArguments, "key"> {
   readonly revision: string | undefined;
 }
 
-const PAGE_KEYS = 1000;
 const SHOWN_FROM_KEYS = 10_000;
-/** Lines are gathered to this many characters: one write each would be most of the work. */
-const CHUNK_CHARACTERS = 64 * 1024;
 
 async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   const { key } = argv;
@@ -36,27 +34,19 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
     format: (total) => `exporting {bar} {percentage}% of ${total} keys`,
   });
   const done = await withClient(context, argv, async (client, timeoutMs) => {
-    const first = await client.getRange(keys, { limit: 1, keysOnly: true, revision: asked, timeoutMs });
-    const revision = asked === 0 ? first.revision : asked;
-    const total = await client.count(keys, { revision, timeoutMs });
-    let chunk = headLine(revision, total);
-    let count = 0;
+    const { ExportLines } = await import("../export/export-lines.js");
+    const lines = new ExportLines(client, timeoutMs);
     try {
-      for await (const kv of client.range(keys, { revision, pageSize: PAGE_KEYS, timeoutMs })) {
-        chunk += entryLine(kv);
-        count += 1;
-        if (chunk.length < CHUNK_CHARACTERS) continue;
-        await sayChunk(context, chunk);
-        chunk = "";
-        progress.at(count, total);
+      for await (const text of lines.pages(spanOf(keys), asked)) {
+        await sayChunk(context, text);
+        progress.at(lines.counts.keys + lines.counts.records, lines.total);
       }
     } finally {
       progress.end();
     }
-    await sayChunk(context, chunk + endLine(count));
-    return { count, revision };
+    return lines;
   });
-  context.err.write(`exported ${counted(done.count, "key")} at revision ${done.revision}\n`);
+  context.err.write(`exported ${contentsOf(done.counts)} at revision ${done.revision}\n`);
   return EXIT.done;
 }
 
@@ -74,7 +64,7 @@ export function exportCommand(parser: Argv, context: Context, chosen: Chosen, he
         .option("revision", textOption("as it stood at that revision", "now"))
         .option("key-encoding", encodingOption("KEY and END"))
         .epilogue(
-          "Revisions and versions begin anew where it is imported, and keys with a lease are left out there.",
+          "Streams whose names are in the range come with it. Revisions and versions begin anew where it is imported, and keys with a lease are left out there.",
         )
         .example("$0 export > all.jsonl", "every key, while writes go on")
         .example("$0 export user/ --prefix | gzip > users.jsonl.gz", "a part of them"),

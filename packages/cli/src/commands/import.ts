@@ -1,6 +1,6 @@
 import { createReadStream, openSync, statSync } from "node:fs";
 import type { Readable } from "node:stream";
-import type { Appender, Operation, RaftKvError } from "@raftkv/client";
+import type { Appender, Client, Operation, RaftKvError } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { unescapeText } from "../input/arguments.js";
 import { withClient } from "../connect/cluster-request.js";
@@ -11,7 +11,10 @@ import { fileArgument } from "../input/directory-argument.js";
 import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
+import { contentsOf } from "../export-format.js";
+import { StreamImport } from "../export/stream-import.js";
 import { ExportReader } from "../input/export-reader.js";
+import type { ExportEntry } from "../input/export-reader.js";
 import { counted, wholeNumber } from "../input/numbers.js";
 import { say, sayJson } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
@@ -46,25 +49,26 @@ function inputOf(context: Context, shielded: string): Readable {
 class Batches {
   readonly #appender: Appender;
   readonly #keysMax: number;
-  readonly #put: (key: Buffer, value: Buffer) => Operation;
+  readonly #put: (entry: ExportEntry) => Operation;
   /** A transaction changes no key twice. */
   readonly #keys = new Set<string>();
   #operations: Operation[] = [];
   #bytes = 0;
   #failure: Error | null = null;
 
-  constructor(appender: Appender, keysMax: number, put: (key: Buffer, value: Buffer) => Operation) {
+  constructor(appender: Appender, keysMax: number, put: (entry: ExportEntry) => Operation) {
     this.#appender = appender;
     this.#keysMax = keysMax;
     this.#put = put;
   }
 
-  async add(key: Buffer, value: Buffer): Promise<void> {
+  async add(entry: ExportEntry): Promise<void> {
+    const { key, value } = entry;
     const name = key.toString("latin1");
     const bytes = key.length + value.length;
     const isFull = this.#operations.length === this.#keysMax || this.#bytes + bytes > BATCH_BYTES;
     if (isFull || this.#keys.has(name)) await this.#append();
-    this.#operations.push(this.#put(key, value));
+    this.#operations.push(this.#put(entry));
     this.#keys.add(name);
     this.#bytes += bytes;
   }
@@ -94,20 +98,40 @@ class Batches {
   }
 }
 
+interface Target {
+  readonly client: Client;
+  readonly batches: Batches;
+}
+
 /**
  * Puts what the reader gives, and tells how many keys that were.
  * @throws {CliError} BAD_INPUT: a line is wrong, or the export was cut off. All before that is put by then, whatever the size of a batch.
  */
-async function putAll(reader: ExportReader, input: Readable, batches: Batches, progress: ProgressBar) {
+async function putAll(
+  reader: ExportReader,
+  input: Readable,
+  { batches, client }: Target,
+  progress: ProgressBar,
+) {
   let keys = 0;
+  let stream: StreamImport | null = null;
   try {
-    for await (const { key, value, isRepeated } of reader.entries(input)) {
-      await batches.add(key, value);
-      if (!isRepeated) keys += 1;
-      progress.at(reader.count, reader.total);
+    for await (const line of reader.entries(input)) {
+      if (line.kind === "record") await stream?.add(line);
+      else if (line.kind === "stream") {
+        await stream?.end();
+        stream = await StreamImport.begin(client, line);
+      } else {
+        await batches.add(line);
+        if (!line.isRepeated) keys += 1;
+        progress.at(reader.count, reader.total);
+      }
     }
+    // The last stream of an export that was cut off gets no fence, which could refuse the rest when the import is repeated.
+    await (reader.isEnded ? stream?.end() : stream?.flush());
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
+    await stream?.flush();
     await batches.end();
     const done = `${counted(keys, "key")} before it ${keys === 1 ? "was" : "were"} put`;
     throw new CliError(error.code, error.exitCode, keys === 0 ? error.message : `${error.message}; ${done}`);
@@ -129,18 +153,25 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
   const warnings: string[] = [];
   const reader = new ExportReader((text) => warnings.push(text));
   const keys = await withClient(context, argv, async (client) => {
-    const { put } = await import("@raftkv/client");
-    const batches = new Batches(client.appender({ pipelineSize: PIPELINE_SIZE }), keysMax, put);
+    const { put, streamOfKey } = await import("@raftkv/client");
+    const putOf = ({ key, ttlMs, value }: ExportEntry): Operation =>
+      // A key from before there were streams may look like a chunk.
+      put(key, value, {
+        anyKey: streamOfKey(key) !== null,
+        ...(ttlMs === 0 ? {} : { ttlSeconds: ttlMs / 1000 }),
+      });
+    const batches = new Batches(client.appender({ pipelineSize: PIPELINE_SIZE }), keysMax, putOf);
     try {
-      return await putAll(reader, input, batches, progress);
+      return await putAll(reader, input, { batches, client }, progress);
     } finally {
       progress.end();
       for (const text of warnings) context.err.write(`warning: ${text}\n`);
     }
   });
   if (reader.withLease > 0) context.err.write(`left out ${counted(reader.withLease, "key")} with a lease\n`);
-  if (argv.json) sayJson(context, { keys });
-  else say(context, `imported ${counted(keys, "key")}`);
+  const { records, streams } = reader;
+  if (argv.json) sayJson(context, streams === 0 ? { keys } : { keys, streams, records });
+  else say(context, `imported ${contentsOf({ keys, streams, records })}`);
   return EXIT.done;
 }
 

@@ -62,6 +62,7 @@ export async function withClient<T>(
       code,
       isExitCode(exitCode) ? exitCode : EXIT.refused,
       hint === null ? message : `${message}; ${hint}`,
+      error.nextSeq === null ? {} : { nextSeq: error.nextSeq, fence: error.fence },
     );
   } finally {
     await client?.close();
@@ -71,6 +72,7 @@ export async function withClient<T>(
 /** The client library speaks of its own options, and to a program. */
 function inFlags(message: string): string {
   return inOptions(message)
+    .replace(/^keepBytes is/, "--keep-bytes is")
     .replace("with clusterId", "with --cluster-id")
     .replace("connect anew", "run the command again");
 }

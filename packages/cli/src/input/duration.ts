@@ -32,3 +32,31 @@ export function formatDuration(durationMs: number): string {
 function hundredths(value: number): number {
   return Math.round(value * 100) / 100;
 }
+
+const DAY_MS = 86_400_000;
+const LONG_UNIT_MS: Readonly<Record<string, number>> = { ...UNIT_MS, d: DAY_MS };
+const LONG_DAYS_MAX = 3650;
+
+/** Reads a time that no timer waits for, and so may be `7d` and up to ten years. Null when the text is none. */
+export function longDurationOf(text: string): number | null {
+  const match = /^(\d+(?:\.\d+)?) ?(ms|s|m|h|d)$/.exec(text.trim());
+  const value = Math.round(Number(match?.[1]) * (LONG_UNIT_MS[match?.[2] ?? ""] ?? 0));
+  return value >= 1 && value <= LONG_DAYS_MAX * DAY_MS ? value : null;
+}
+
+/** Says what `longDurationOf` takes. */
+export const LONG_DURATION = `a time from 1ms to ${LONG_DAYS_MAX}d, in ms, s, m, h or d, as in 30s, 1.5h, 7d`;
+
+/** @throws {CliError} USAGE, naming the option. */
+export function parseLongDuration(option: string, shielded: string): number {
+  const text = unescapeText(shielded);
+  const value = longDurationOf(text);
+  if (value === null) throw usageError(`${option} is "${text}", but must be ${LONG_DURATION}`);
+  return value;
+}
+
+/** Writes a time exactly, in the largest unit that divides it. */
+export function formatLongDuration(durationMs: number): string {
+  const [unit, ms] = Object.entries(LONG_UNIT_MS).findLast(([, one]) => durationMs % one === 0) ?? ["ms", 1];
+  return `${durationMs / ms}${unit}`;
+}

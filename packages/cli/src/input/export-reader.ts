@@ -1,5 +1,8 @@
 import type { Readable } from "node:stream";
-import { badLine, parseExportLine } from "../export-format.js";
+import { parseExportLine } from "../export-format.js";
+import type { FurtherCounts } from "../export-format.js";
+import { badLine } from "../export/line-fields.js";
+import type { RecordLine, StreamLine } from "../export/stream-lines.js";
 import { linesOf } from "./json-lines.js";
 import { counted } from "./numbers.js";
 import { SeenKeys } from "./seen-keys.js";
@@ -8,8 +11,11 @@ import { SeenKeys } from "./seen-keys.js";
 const REPEATS_NAMED = 10;
 
 export interface ExportEntry {
+  readonly kind: "entry";
   readonly key: Buffer;
   readonly value: Buffer;
+  /** 0: the key stays. */
+  readonly ttlMs: number;
   /** An earlier line has this key, which is therefore no further one. */
   readonly isRepeated: boolean;
 }
@@ -22,18 +28,23 @@ export class ExportReader {
   count = 0;
   /** Those of them that are left out. */
   withLease = 0;
+  /** Lines with a stream, and with a record, so far. */
+  streams = 0;
+  records = 0;
   /** Whether the last line was read: without it the export was cut off. */
   isEnded = false;
   readonly #warn: (text: string) => void;
   readonly #seen = new SeenKeys();
   #repeats = 0;
+  /** The number that the next record must have; null before the first stream. */
+  #nextSeq: number | null = null;
 
   constructor(warn: (text: string) => void) {
     this.#warn = warn;
   }
 
   /** What is to be put, in its order. @throws {CliError} BAD_INPUT, naming the line; as `linesOf`. */
-  async *entries(input: Readable): AsyncGenerator<ExportEntry, void, undefined> {
+  async *entries(input: Readable): AsyncGenerator<ExportEntry | StreamLine | RecordLine, void, undefined> {
     let headNumber: number | null = null;
     for await (const { text, number } of linesOf(input)) {
       if (this.isEnded) throw badLine(number, "stands behind the export's end: import one export at a time");
@@ -41,12 +52,20 @@ export class ExportReader {
       if (line.kind === "head") {
         headNumber = number;
         this.total = line.keys;
-      } else if (line.kind === "end") this.#end(line.keys, number);
+      } else if (line.kind === "end") this.#end(line, number);
+      else if (line.kind === "stream" || line.kind === "record") yield this.#inOrder(line, number);
       else {
         this.count += 1;
         // Put without its lease the key would stay for good, and a lock with it; where it is still there, it is somebody's.
         if (line.hasLease) this.withLease += 1;
-        else yield { key: line.key, value: line.value, isRepeated: this.#isRepeated(line.key, number) };
+        else
+          yield {
+            kind: "entry",
+            key: line.key,
+            value: line.value,
+            ttlMs: line.ttlMs,
+            isRepeated: this.#isRepeated(line.key, number),
+          };
       }
     }
     if (this.#repeats > REPEATS_NAMED) this.#warn(`${this.#repeats} lines in all repeat a key`);
@@ -54,14 +73,35 @@ export class ExportReader {
       this.#warn(`line ${headNumber} counts ${counted(this.total, "key")}, but the export has ${this.count}`);
   }
 
-  #end(keys: number, number: number): void {
+  #inOrder(line: StreamLine | RecordLine, number: number): StreamLine | RecordLine {
+    if (line.kind === "stream") {
+      this.streams += 1;
+      this.#nextSeq = line.first;
+      return line;
+    }
+    if (this.#nextSeq === null) throw badLine(number, "is a record, and no stream stands before it");
+    if (line.seq !== this.#nextSeq)
+      throw badLine(number, `has the record ${line.seq} where ${this.#nextSeq} is due: a stream has no gaps`);
+    this.#nextSeq += 1;
+    this.records += 1;
+    return line;
+  }
+
+  #end(line: FurtherCounts & { readonly keys: number }, number: number): void {
     this.isEnded = true;
-    if (keys === this.count) return;
-    throw badLine(
-      number,
-      `counts ${counted(keys, "key")}, but the export has ${this.count}: ` +
-        `if lines were ${keys < this.count ? "added" : "removed"} on purpose, write "keys":${this.count} there and in the head`,
-    );
+    this.total -= line.leftOut;
+    for (const [noun, said, found] of [
+      ["key", line.keys, this.count],
+      ["stream", line.streams, this.streams],
+      ["record", line.records, this.records],
+    ] as const) {
+      if (said === found) continue;
+      throw badLine(
+        number,
+        `counts ${counted(said, noun)}, but the export has ${found}: if lines were ${said < found ? "added" : "removed"} ` +
+          `on purpose, write "${noun}s":${found} there${noun === "key" ? " and in the head" : ""}`,
+      );
+    }
   }
 
   #isRepeated(key: Buffer, number: number): boolean {

@@ -14,3 +14,10 @@ export function wholeNumber(option: string, shielded: string, min = 0): number {
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
+
+/** Reads a whole number with or without a sign, or gives null. Text that is pasted from a page may have U+2212 for the minus. */
+export function signedNumberOf(text: string): number | null {
+  const plain = text.trim().replace(/^\u2212/, "-");
+  // Adding 0 turns -0 into 0.
+  return /^[+-]?\d+$/.test(plain) && Number.isSafeInteger(Number(plain)) ? Number(plain) + 0 : null;
+}

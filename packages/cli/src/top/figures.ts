@@ -47,6 +47,10 @@ export interface ClusterFigures {
   readonly writeP99Ms: number | null;
   readonly readP50Ms: number | null;
   readonly readP99Ms: number | null;
+  /** These three are as the leader has them. */
+  readonly streams: number | null;
+  readonly streamBytes: number | null;
+  readonly recordsPerSecond: number | null;
   readonly nodes: readonly NodeFigures[];
 }
 
@@ -54,13 +58,25 @@ const WRITES = [
   "put",
   "delete",
   "txn",
+  "increment",
+  "append",
+  "streamChange",
   "leaseGrant",
   "leaseRevoke",
   "leaseKeepAlive",
   "compact",
   "catalogChange",
 ];
-const READS = ["get", "range", "leaseTimeToLive", "leaseList", "catalog"];
+const READS = [
+  "get",
+  "range",
+  "leaseTimeToLive",
+  "leaseList",
+  "catalog",
+  "streamInfo",
+  "streamList",
+  "expiryList",
+];
 const ANSWERS = "raftkv_client_answers_total";
 const REFUSALS = "raftkv_client_refusals_total";
 
@@ -92,6 +108,7 @@ const errorsOf: Read = ({ metrics }) => {
   const byCode = metrics?.byLabel(REFUSALS, "code") ?? new Map<string, number>();
   return [...byCode].reduce((total, [code, count]) => (code === "NOT_LEADER" ? total : total + count), 0);
 };
+const recordsOf: Read = ({ metrics }) => metrics?.value("raftkv_stream_records_total") ?? 0;
 const cpuOf: Read = ({ metrics }) => metrics?.value("process_cpu_seconds_total") ?? 0;
 
 function bucketsOf(span: Span | null, name: string): Buckets {
@@ -160,6 +177,7 @@ export function figuresOf(before: readonly NodeSample[], now: readonly NodeSampl
   const lags = lagsOf(leader);
   const latency = (name: string, share: number): number | null =>
     inMs(quantile(bucketsTogether(spans.map((span) => bucketsOf(span, name))), share));
+  const streams = leader?.metrics?.value("raftkv_streams") ?? null;
   const terms = now.flatMap(({ row }) => row.status?.term ?? []);
   return {
     time: new Date().toISOString(),
@@ -175,6 +193,10 @@ export function figuresOf(before: readonly NodeSample[], now: readonly NodeSampl
     writeP99Ms: latency("raftkv_write_seconds", 0.99),
     readP50Ms: latency("raftkv_read_seconds", 0.5),
     readP99Ms: latency("raftkv_read_seconds", 0.99),
+    streams,
+    streamBytes: leader?.metrics?.value("raftkv_stream_bytes") ?? null,
+    recordsPerSecond:
+      leader === undefined || streams === null ? null : perSecond(spanOf(before, leader), recordsOf),
     nodes: now.map((sample, at) => nodeFigures(sample, spans[at] ?? null, lags)),
   };
 }

@@ -91,6 +91,15 @@ function summary(figures: ClusterFigures): readonly string[] {
     `cluster ${clusterId?.slice(0, 8) ?? "not formed"}, ${who} in term ${term ?? UNKNOWN}, ${nodesReached} of ${nodesKnown} nodes up`,
     writes,
     `${reads}, errors/s ${shownCount(errorsPerSecond)}`,
+    ...streamLines(figures),
+  ];
+}
+
+/** A cluster without streams has no line for them. */
+function streamLines({ recordsPerSecond, streamBytes, streams }: ClusterFigures): readonly string[] {
+  if (streams === null || streams === 0) return [];
+  return [
+    `streams ${shownCount(streams)} (${shownBytes(streamBytes)}), records/s ${shownCount(recordsPerSecond)}`,
   ];
 }
 

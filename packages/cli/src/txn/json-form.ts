@@ -64,6 +64,13 @@ function numberIn(fields: Fields, name: string, where: string): number {
   throw badTxn(where, `${name} is ${JSON.stringify(value)}, but must be a whole number`);
 }
 
+function ttlMsIn(fields: Fields, where: string): number {
+  const value = fields["ttlSeconds"] ?? null;
+  if (value === null) return 0;
+  if (typeof value === "number" && value > 0) return Math.max(1, Math.round(value * 1000));
+  throw badTxn(where, `ttlSeconds is ${JSON.stringify(value)}, but must be a number above 0`);
+}
+
 function flagIn(fields: Fields, name: string, where: string): boolean {
   const value = fields[name] ?? false;
   if (typeof value === "boolean") return value;
@@ -89,18 +96,39 @@ function compareIn(value: unknown, where: string): ComparePlan {
 }
 
 function operationIn(value: unknown, where: string): OperationPlan {
-  const op = oneOf((value as Fields | null)?.["op"], "op", ["put", "get", "del", "txn"], where);
+  const op = oneOf(
+    (value as Fields | null)?.["op"],
+    "op",
+    ["put", "get", "del", "incr", "append", "txn"],
+    where,
+  );
   switch (op) {
     case "put": {
-      const names = ["op", "key", "keyBase64", "value", "valueBase64", "lease", "previous"];
+      const names = ["op", "key", "keyBase64", "value", "valueBase64", "lease", "ttlSeconds", "previous"];
       const fields = fieldsOf(value, where, names);
       return {
         op,
         key: required(fields, "key", where),
         value: required(fields, "value", where),
         lease: numberIn(fields, "lease", where),
+        ttlMs: ttlMsIn(fields, where),
         previous: flagIn(fields, "previous", where),
       };
+    }
+    case "incr": {
+      const fields = fieldsOf(value, where, ["op", "key", "keyBase64", "by", "ttlSeconds"]);
+      const by = fields["by"] ?? 1;
+      if (typeof by !== "number" || !Number.isSafeInteger(by))
+        throw badTxn(where, `by is ${JSON.stringify(by)}, but must be a whole number`);
+      return { op, key: required(fields, "key", where), by, ttlMs: ttlMsIn(fields, where) };
+    }
+    case "append": {
+      const fields = fieldsOf(value, where, ["op", "stream", "records"]);
+      const records = listIn(fields, "records", where, (record, at) =>
+        required(fieldsOf(record, at, ["body", "bodyBase64"]), "body", at),
+      );
+      if (records.length === 0) throw badTxn(where, "records is missing, or empty");
+      return { op, stream: required(fields, "stream", where).toString(), records };
     }
     case "get": {
       const names = ["op", ...KEY_FIELDS, "limit", "order", "keysOnly", "countOnly"];

@@ -43,8 +43,12 @@ export type OperationPlan =
       readonly key: Uint8Array;
       readonly value: Uint8Array;
       readonly lease: number;
+      /** 0: none. */
+      readonly ttlMs: number;
       readonly previous: boolean;
     }
+  | { readonly op: "incr"; readonly key: Uint8Array; readonly by: number; readonly ttlMs: number }
+  | { readonly op: "append"; readonly stream: string; readonly records: readonly Uint8Array[] }
   | {
       readonly op: "get";
       readonly keys: Keys;
@@ -78,10 +82,21 @@ function compareOf({ compare }: ClientPackage, plan: ComparePlan) {
     : comparable[plan.target][method](plan.operand);
 }
 
+function ttlOf({ ttlMs }: { readonly ttlMs: number }): { readonly ttlSeconds?: number } {
+  return ttlMs === 0 ? {} : { ttlSeconds: ttlMs / 1000 };
+}
+
 function operationOf(client: ClientPackage, plan: OperationPlan): Operation<Uint8Array> | Txn<Uint8Array> {
   switch (plan.op) {
     case "put":
-      return client.put(plan.key, plan.value, { lease: plan.lease, previous: plan.previous });
+      return client.put(plan.key, plan.value, { lease: plan.lease, ...ttlOf(plan), previous: plan.previous });
+    case "incr":
+      return client.increment(plan.key, { by: plan.by, ...ttlOf(plan) });
+    case "append":
+      return client.append(
+        plan.stream,
+        plan.records.map((body) => ({ body })),
+      );
     case "get":
       return client.get(plan.keys, plan);
     case "del":

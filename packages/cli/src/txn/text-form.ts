@@ -1,3 +1,6 @@
+import { LONG_DURATION, longDurationOf } from "../input/duration.js";
+import { signedNumberOf } from "../input/numbers.js";
+import { textOf } from "../output/output.js";
 import { RELATIONS, TARGETS, badTxn } from "./plan.js";
 import type { ComparePlan, Keys, OperationPlan, Relation, TxnPlan } from "./plan.js";
 
@@ -46,6 +49,13 @@ function numberOfWord(what: string, word: string, where: string): number {
   throw badTxn(where, `${what} is "${text}", but must be a whole number`);
 }
 
+function durationOfWord(what: string, word: string, where: string): number {
+  const text = bytesOfWord(word, where).toString();
+  const value = longDurationOf(text);
+  if (value === null) throw badTxn(where, `${what} is "${text}", but must be ${LONG_DURATION}`);
+  return value;
+}
+
 function compareOf(line: string, where: string): ComparePlan {
   const match = COMPARE.exec(line);
   const [, name = "", key = "", relation = "", operand = ""] = match ?? [];
@@ -75,13 +85,19 @@ interface Words {
   readonly numbers: ReadonlyMap<string, number>;
 }
 
-const TAKES_NUMBER = new Set(["--lease", "--limit"]);
+const TAKES_NUMBER = new Set(["--lease", "--limit", "--ttl"]);
 /** What etcdctl calls them. */
 const OTHER_NAMES: Readonly<Record<string, string>> = { "--prev-kv": "--prev" };
 const ALLOWED: Readonly<
   Record<string, { usage: string; options: readonly string[]; words: readonly [number, number] }>
 > = {
-  put: { usage: "put KEY VALUE [--lease ID] [--prev]", options: ["--lease", "--prev"], words: [2, 2] },
+  put: {
+    usage: "put KEY VALUE [--lease ID] [--prev] [--ttl TIME]",
+    options: ["--lease", "--ttl", "--prev"],
+    words: [2, 2],
+  },
+  incr: { usage: "incr KEY [BY] [--ttl TIME]", options: ["--ttl"], words: [1, 2] },
+  append: { usage: "append STREAM RECORD…", options: [], words: [2, Infinity] },
   get: {
     usage: "get KEY [END] [--prefix | --from-key] [--limit N] [--keys-only] [--count-only]",
     options: ["--prefix", "--from-key", "--limit", "--keys-only", "--count-only"],
@@ -111,7 +127,10 @@ function wordsOf(given: readonly string[], usage: string, options: readonly stri
     if (!options.includes(name) || (rest.length > 0 && !takesNumber))
       throw badTxn(where, `${word} is not allowed here: ${usage}`);
     if (!takesNumber) flags.add(name);
-    else numbers.set(name, numberOfWord(name, rest.length > 0 ? rest.join("=") : (given[++at] ?? ""), where));
+    else {
+      const read = name === "--ttl" ? durationOfWord : numberOfWord;
+      numbers.set(name, read(name, rest.length > 0 ? rest.join("=") : (given[++at] ?? ""), where));
+    }
   }
   return { bytes, flags, numbers };
 }
@@ -132,7 +151,8 @@ function operationOf(line: string, where: string): OperationPlan {
     throw badTxn(where, 'a quote is not closed, or stands within a word: write "a \\" b"');
   const [name = "", ...given] = line.match(WORD) ?? [];
   const allowed = Object.hasOwn(ALLOWED, name) ? ALLOWED[name] : undefined;
-  if (allowed === undefined) throw badTxn(where, `${name} is no operation: there are put, get and del`);
+  if (allowed === undefined)
+    throw badTxn(where, `${name} is no operation: there are put, get, del, incr and append`);
   const words = wordsOf(given, allowed.usage, allowed.options, where);
   const [least, most] = allowed.words;
   if (words.bytes.length < least || words.bytes.length > most) {
@@ -140,9 +160,20 @@ function operationOf(line: string, where: string): OperationPlan {
   }
   const [key = Buffer.alloc(0), value = Buffer.alloc(0)] = words.bytes;
   const previous = words.flags.has("--prev");
+  const ttlMs = words.numbers.get("--ttl") ?? 0;
   switch (name) {
     case "put":
-      return { op: "put", key, value, lease: words.numbers.get("--lease") ?? 0, previous };
+      return { op: "put", key, value, lease: words.numbers.get("--lease") ?? 0, ttlMs, previous };
+    case "incr": {
+      const by = words.bytes.length === 1 ? 1 : signedNumberOf(value.toString());
+      if (by === null) throw badTxn(where, `BY is "${value.toString()}", but must be a whole number`);
+      return { op: "incr", key, by, ttlMs };
+    }
+    case "append": {
+      const stream = textOf(key);
+      if (stream === null) throw badTxn(where, "the name of the stream is no UTF-8 text");
+      return { op: "append", stream, records: words.bytes.slice(1) };
+    }
     case "get":
       return {
         op: "get",

@@ -1,12 +1,20 @@
 import type { Argv } from "yargs";
+import { parseLongDuration } from "../../input/duration.js";
 import { keyRangeOptions } from "../../input/key-arguments.js";
-import { clusterOptions, encodingOption, textOption } from "../options.js";
+import { clusterOptions, encodingOption, flagOption, textOption } from "../options.js";
 
 export const KEY = { type: "string", demandOption: true, describe: "the key: any bytes" } as const;
 export const END = {
   type: "string",
   describe: "where a range ends: the first key that is not in it",
 } as const;
+
+export const CHUNKS = flagOption("also the keys in which streams keep their records");
+
+/** Turns `--ttl` into the option of the client. @throws {CliError} USAGE. */
+export function ttlOf(ttl: string | undefined): { readonly ttlSeconds?: number } {
+  return ttl === undefined ? {} : { ttlSeconds: parseLongDuration("--ttl", ttl) / 1000 };
+}
 
 export function encodingOptions<T>(parser: Argv<T>) {
   return parser

@@ -6,6 +6,7 @@ import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import type { Chosen, Context } from "../../context.js";
 import { findEndpoints } from "../../connect/endpoints.js";
+import { usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
 import { keyValueJson } from "../../output/key-value-text.js";
@@ -13,12 +14,13 @@ import { wholeNumber } from "../../input/numbers.js";
 import { say, sayBytes, sayJson } from "../../output/output.js";
 import { readValue } from "../../input/standard-input.js";
 import { clusterOptions, flagOption, textOption } from "../options.js";
-import { KEY, encodingOptions } from "./options.js";
+import { KEY, encodingOptions, ttlOf } from "./options.js";
 
 interface PutArguments extends ClusterOptions {
   readonly key: string;
   readonly value: string;
   readonly lease: string | undefined;
+  readonly ttl: string | undefined;
   readonly prev: boolean;
   readonly keyEncoding: Encoding;
   readonly valueEncoding: Encoding;
@@ -40,9 +42,12 @@ async function valueOf(context: Context, { endpoints, value, valueEncoding }: Pu
 async function put(context: Context, argv: PutArguments): Promise<ExitCode> {
   const key = argumentBytes("KEY", argv.key, argv.keyEncoding);
   const lease = argv.lease === undefined ? 0 : wholeNumber("--lease", argv.lease, 1);
+  const ttl = ttlOf(argv.ttl);
+  if (lease !== 0 && argv.ttl !== undefined)
+    throw usageError("--lease and --ttl say two things: give one of them");
   const value = await valueOf(context, argv);
   const { revision, previous = null } = await withClient(context, argv, (client, timeoutMs) =>
-    client.put(key, value, { lease, previous: argv.prev, timeoutMs }),
+    client.put(key, value, { lease, ...ttl, previous: argv.prev, timeoutMs }),
   );
   if (argv.json) {
     const before = previous === null ? null : keyValueJson(previous);
@@ -61,6 +66,7 @@ export function putCommand(parser: Argv, context: Context, chosen: Chosen): Argv
     (command) =>
       encodingOptions(clusterOptions(command.positional("key", KEY).positional("value", VALUE)))
         .option("lease", textOption("the number of the lease that the key ends with", "none"))
+        .option("ttl", textOption("how long the key lives: 30s, 7d", "for ever"))
         .option("prev", flagOption("print what was there before, behind the first line"))
         .example("$0 kv put greeting hello", "set `greeting` to `hello`")
         .example("$0 kv put photo - < photo.jpg", "the bytes of a file")
@@ -68,6 +74,7 @@ export function putCommand(parser: Argv, context: Context, chosen: Chosen): Argv
         .example("$0 kv put n -- --force", "behind -- goes a value that begins with a dash")
         .example("printf - | $0 kv put n -", "a lone dash: - reads standard input, also behind --")
         .example("$0 kv put members/me 10.0.0.7 --lease 42", "gone when lease 42 ends; see `lease grant`")
+        .example("$0 kv put session/7 alice --ttl 30m", "gone in half an hour, unless it is put again")
         .example("$0 kv put flags 00ff --value-encoding hex", "two bytes, as hexadecimal digits"),
     (argv) => {
       chosen.action = () => put(context, argv);

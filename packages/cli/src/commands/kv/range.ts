@@ -1,4 +1,4 @@
-import type { Client, RangeOptions } from "@raftkv/client";
+import type { Client, RangeOptions, RangeResult } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { encodedBytes, shownBytes } from "../../input/byte-text.js";
 import { withClient } from "../../connect/cluster-request.js";
@@ -11,10 +11,11 @@ import { keyRangeOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import { keyValueLine, lineOf } from "../../output/key-value-text.js";
 import type { Encodings, FoundKey } from "../../output/key-value-text.js";
-import { wholeNumber } from "../../input/numbers.js";
+import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayChunk, sayJson, sayTable } from "../../output/output.js";
 import { flagOption, textOption } from "../options.js";
-import { rangeOptions, readOptions } from "./options.js";
+import { countOrdinary, ordinaryPages, spanOf, streamsIn } from "./chunks.js";
+import { CHUNKS, rangeOptions, readOptions } from "./options.js";
 import { sayRangePages } from "./range-json.js";
 
 interface RangeArguments extends ClusterOptions, Omit<KeyArguments, "key">, Encodings {
@@ -23,6 +24,7 @@ interface RangeArguments extends ClusterOptions, Omit<KeyArguments, "key">, Enco
   readonly order: "ascending" | "descending";
   readonly keysOnly: boolean;
   readonly countOnly: boolean;
+  readonly chunks: boolean;
   readonly revision: string | undefined;
   readonly consistency: "linearizable" | "serializable";
 }
@@ -70,17 +72,28 @@ async function sayAll(context: Context, found: AsyncIterable<FoundKey>, argv: Ra
 }
 
 async function read(context: Context, client: Client, options: RangeOptions, argv: RangeArguments) {
-  const keys = range(argv);
+  const keys = spanOf(range(argv));
+  const { consistency = "linearizable", revision = 0, timeoutMs = 0 } = options;
+  const streams = argv.chunks ? [] : await streamsIn(client, keys, { consistency, timeoutMs });
+  if (streams.length > 0 && context.err.isTTY === true)
+    context.err.write(
+      `leaving out ${counted(streams.length, "stream")}: see \`raftkv stream list\`, or give --chunks\n`,
+    );
   if (argv.countOnly) {
-    const { consistency = "linearizable", revision = 0, timeoutMs = 0 } = options;
-    const count = await client.count(keys, { consistency, revision, timeoutMs });
+    const count = await countOrdinary(client, keys, streams, { consistency, revision, timeoutMs });
     if (argv.json) sayJson(context, { count });
     else say(context, String(count));
     return;
   }
-  const paged = { ...options, pageSize: PAGE_KEYS };
-  if (argv.json) await sayRangePages(context, client.rangePages(keys, paged));
-  else await sayAll(context, client.range(keys, paged), argv);
+  const pages = ordinaryPages(client, keys, streams, { ...options, pageSize: PAGE_KEYS });
+  if (argv.json) await sayRangePages(context, pages);
+  else await sayAll(context, entriesOf(pages), argv);
+}
+
+async function* entriesOf(
+  pages: AsyncIterable<RangeResult<Uint8Array>>,
+): AsyncGenerator<FoundKey, void, undefined> {
+  for await (const { entries } of pages) yield* entries;
 }
 
 async function rangeAction(context: Context, argv: RangeArguments): Promise<ExitCode> {
@@ -117,6 +130,7 @@ export function rangeCommand(parser: Argv, context: Context, chosen: Chosen): Ar
         } as const)
         .option("keys-only", flagOption("no values"))
         .option("count-only", flagOption("only how many there are"))
+        .option("chunks", CHUNKS)
         .epilogue(
           "In a pipe a line is KEY, a tab, VALUE, as they are; where they may hold tabs or newlines, use --json or the encodings.",
         )

@@ -53,6 +53,9 @@ function resultJson(result: Result): unknown {
       const { count, entries, kind, more } = result;
       return { kind, entries: entries.map(keyValueJson), more, count };
     }
+    case "increment":
+    case "append":
+      return result;
     case "txn":
       return { ...result, results: result.results.map(resultJson) };
   }
@@ -74,6 +77,12 @@ function sayResult(context: Context, result: Result, encodings: Encodings): void
     case "get":
       say(context, `get: ${result.count ?? result.entries.length}`);
       lines(result.entries);
+      return;
+    case "increment":
+      say(context, `incr: ${result.value}`);
+      return;
+    case "append":
+      say(context, `append: ${result.first} to ${result.next - 1}`);
       return;
     case "txn":
       say(context, `txn: ${verdict(result.succeeded)}`);

@@ -1,4 +1,4 @@
-import type { WatchEvent } from "@raftkv/client";
+import type { Client, WatchEvent } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { encodedBytes } from "../../input/byte-text.js";
 import { withClient } from "../../connect/cluster-request.js";
@@ -14,12 +14,13 @@ import type { Encodings } from "../../output/key-value-text.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { bytesFields, sayChunk } from "../../output/output.js";
 import { flagOption, textOption } from "../options.js";
-import { rangeOptions } from "./options.js";
+import { CHUNKS, rangeOptions } from "./options.js";
 
 interface WatchArguments extends ClusterOptions, KeyArguments, Encodings {
   readonly fromRevision: string | undefined;
   readonly count: string | undefined;
   readonly prev: boolean;
+  readonly chunks: boolean;
   readonly put: boolean;
   readonly delete: boolean;
 }
@@ -40,6 +41,23 @@ function eventLine({ key, kv, previous, revision }: Event, argv: WatchArguments)
   return lineOf("put", String(revision), shownKey, encodedBytes(kv.value, valueEncoding), ...before);
 }
 
+/** Gives a test for the events of streams' chunks. An old key may look like one, so the value decides. */
+async function chunkTest(client: Client): Promise<(event: Event) => Promise<boolean>> {
+  const { recordsOfKey, streamOfKey } = await import("@raftkv/client");
+  let lastStream: Uint8Array = new Uint8Array(0);
+  return async ({ key, kv, revision }) => {
+    const name = streamOfKey(key);
+    if (name === null) return false;
+    if (kv !== null) return recordsOfKey(kv) !== null;
+    // A trim deletes thousands of chunks in a row, and only the first is looked up.
+    if (Buffer.compare(name, lastStream) === 0) return true;
+    const before = await client.get(key, { revision: revision - 1 }).catch(() => null);
+    if (before !== null && recordsOfKey(before) === null) return false;
+    lastStream = name;
+    return true;
+  };
+}
+
 async function watch(context: Context, argv: WatchArguments): Promise<ExitCode> {
   const keys = keysOf(argv);
   if (argv.put && argv.delete) throw usageError("--put and --delete exclude each other");
@@ -57,7 +75,9 @@ async function watch(context: Context, argv: WatchArguments): Promise<ExitCode> 
       const revision = await events.started;
       context.err.write(`watching from revision ${fromRevision ?? revision + 1}; Ctrl-C ends it\n`);
     }
+    const isChunk = await chunkTest(client);
     for await (const event of events) {
+      if (!argv.chunks && (await isChunk(event))) continue;
       const line = argv.json ? `${JSON.stringify(eventJson(event, argv.prev))}\n` : eventLine(event, argv);
       await sayChunk(context, line);
       left -= 1;
@@ -81,6 +101,7 @@ export function watchCommand(parser: Argv, context: Context, chosen: Chosen): Ar
         .option("prev", flagOption("what was there before as well"))
         .option("put", flagOption("puts only"))
         .option("delete", flagOption("deletions only"))
+        .option("chunks", CHUNKS)
         .epilogue(
           "A line is `put`, revision, key, value, or `delete`, revision, key, with tabs between; with --json one object a line.",
         )

@@ -1,0 +1,123 @@
+import type { Client, KeyValue, Range, RangeOptions, RangeResult, StreamInfo } from "@raftkv/client";
+
+// The records of a stream are keys: its name, a zero byte, and a number. Those who list keys do not mean them.
+
+/** Keys in [start, end); without an end, to the last key. */
+export interface Span {
+  readonly start: Uint8Array;
+  readonly end: Uint8Array | null;
+}
+
+/** So many counts are asked for at once. */
+const COUNTS_AT_ONCE = 64;
+
+export function spanOf(keys: Range<Uint8Array>): Span {
+  if (!("prefix" in keys)) return { start: keys.start, end: (keys.end as Uint8Array | undefined) ?? null };
+  const last = keys.prefix.findLastIndex((byte) => byte !== 0xff);
+  const end =
+    last < 0 ? null : Buffer.concat([keys.prefix.subarray(0, last), Buffer.of((keys.prefix[last] ?? 0) + 1)]);
+  return { start: keys.prefix, end };
+}
+
+export function chunksOf(name: Uint8Array): { readonly start: Buffer; readonly end: Buffer } {
+  return { start: Buffer.concat([name, Buffer.of(0)]), end: Buffer.concat([name, Buffer.of(1)]) };
+}
+
+export function isIn({ start, end }: Span, key: Uint8Array): boolean {
+  return Buffer.compare(key, start) >= 0 && (end === null || Buffer.compare(key, end) < 0);
+}
+
+/** Gives the keys that are in both, or null if there can be none. */
+function overlap(one: Span, other: Span): Span | null {
+  const start = Buffer.compare(one.start, other.start) > 0 ? one.start : other.start;
+  const end =
+    one.end === null || (other.end !== null && Buffer.compare(other.end, one.end) < 0) ? other.end : one.end;
+  return end !== null && Buffer.compare(start, end) >= 0 ? null : { start, end };
+}
+
+/** A cluster that is too old for streams and lifetimes has none. */
+export async function unlessTooOld<T>(work: Promise<T>, otherwise: T): Promise<T> {
+  try {
+    return await work;
+  } catch (error) {
+    if ((error as { code?: unknown }).code === "NOT_UPGRADED") return otherwise;
+    throw error;
+  }
+}
+
+type Reading = Pick<RangeOptions, "consistency" | "timeoutMs">;
+
+/** Gives the streams whose names are in a span, by name. */
+export function streamsIn(client: Client, span: Span, options: Reading): Promise<StreamInfo<Uint8Array>[]> {
+  const list = async (): Promise<StreamInfo<Uint8Array>[]> => {
+    const found: StreamInfo<Uint8Array>[] = [];
+    const after = span.start.length > 1 ? { after: span.start.subarray(0, -1) } : {};
+    for await (const info of client.streams({ prefix: new Uint8Array(0) }, { ...options, ...after })) {
+      if (span.end !== null && Buffer.compare(info.name, span.end) >= 0) break;
+      if (isIn(span, info.name)) found.push(info);
+    }
+    return found;
+  };
+  return unlessTooOld(list(), []);
+}
+
+/** Counts the keys of a span that are no chunks of these streams, at one revision. */
+export async function countOrdinary(
+  client: Client,
+  span: Span,
+  streams: readonly StreamInfo<Uint8Array>[],
+  options: Reading & { readonly revision: number },
+): Promise<number> {
+  const inner = streams.flatMap(({ name }) => overlap(span, chunksOf(name)) ?? []);
+  if (inner.length === 0) return client.count(span, options);
+  const { revision } = await client.getRange(span, { ...options, limit: 1, keysOnly: true });
+  let count = await client.count(span, { ...options, revision });
+  while (inner.length > 0) {
+    const counts = inner.splice(0, COUNTS_AT_ONCE).map((one) => client.count(one, { ...options, revision }));
+    for (const chunks of await Promise.all(counts)) count -= chunks;
+  }
+  return count;
+}
+
+/** Gives the pages of a range without the chunks of these streams, and jumps over a long stream instead of reading it. */
+export async function* ordinaryPages(
+  client: Client,
+  span: Span,
+  streams: readonly StreamInfo<Uint8Array>[],
+  options: RangeOptions,
+): AsyncGenerator<RangeResult<Uint8Array>, void, undefined> {
+  if (streams.length === 0) return yield* client.rangePages<Uint8Array>(span, options);
+  const names = new Set(streams.map(({ name }) => Buffer.from(name).toString("latin1")));
+  const streamOf = ({ key }: KeyValue<Uint8Array>): Uint8Array | null => {
+    const name = key.subarray(0, Math.max(0, key.indexOf(0)));
+    return name.length > 0 && names.has(Buffer.from(name).toString("latin1")) ? name : null;
+  };
+  let left = options.limit || Infinity;
+  let revision = options.revision ?? 0;
+  for (let rest: Span | null = span; rest !== null;) {
+    const pages: AsyncIterable<RangeResult<Uint8Array>> = client.rangePages<Uint8Array>(rest, {
+      ...options,
+      limit: 0,
+      revision,
+    });
+    const read: Span = rest;
+    rest = null;
+    for await (const page of pages) {
+      ({ revision } = page);
+      const entries = page.entries.filter((kv) => streamOf(kv) === null);
+      // Only a further ordinary key shows that the limit has left something out.
+      yield { revision, entries: entries.slice(0, left), more: entries.length > left };
+      left -= entries.length;
+      if (left < 0) return;
+      const last = page.entries.at(-1);
+      const name = page.more && last !== undefined ? streamOf(last) : null;
+      if (name === null) continue;
+      const { start, end } = chunksOf(name);
+      rest = overlap(
+        read,
+        options.order === "descending" ? { start: read.start, end: start } : { start: end, end: null },
+      );
+      break;
+    }
+  }
+}

@@ -1,0 +1,24 @@
+import type { Argv } from "yargs";
+import type { Chosen, Context } from "../context.js";
+import { appendCommand } from "./stream/append.js";
+import { deleteCommand, fenceCommand, trimCommand } from "./stream/change.js";
+import { createCommand } from "./stream/create.js";
+import { readCommand } from "./stream/read.js";
+import { infoCommand, listCommand } from "./stream/show.js";
+
+const COMMANDS = [
+  appendCommand,
+  readCommand,
+  listCommand,
+  infoCommand,
+  createCommand,
+  trimCommand,
+  fenceCommand,
+  deleteCommand,
+];
+
+export function streamCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+  let built = parser.usage("$0 stream <command>\n\nStreams: ordered lists of records, numbered from 0.");
+  for (const command of COMMANDS) built = command(built, context, chosen);
+  return built.demandCommand(1, "stream: say append, read, list, info, create, trim, fence or delete");
+}

@@ -1,0 +1,78 @@
+import type { Argv } from "yargs";
+import { withClient } from "../../connect/cluster-request.js";
+import type { Chosen, Context } from "../../context.js";
+import { usageError } from "../../errors.js";
+import { EXIT } from "../../exit-codes.js";
+import { counted, wholeNumber } from "../../input/numbers.js";
+import { say, sayJson } from "../../output/output.js";
+import { flagOption } from "../options.js";
+import { filledText, streamOptions } from "./options.js";
+import { streamNotFound } from "./show.js";
+
+export function trimCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+  return parser.command(
+    "trim <name> <seq>",
+    "remove the records below a number",
+    (command) =>
+      streamOptions(command)
+        .positional("seq", { type: "string", demandOption: true, describe: "the first record that stays" })
+        .example("$0 stream trim orders 1000", "the records 0 to 999 go"),
+    (argv) => {
+      chosen.action = async () => {
+        const [name, seq] = [filledText("NAME", argv.name), wholeNumber("SEQ", argv.seq)];
+        const info = await withClient(context, argv, (client, timeoutMs) =>
+          client.stream(name).trim(seq, { timeoutMs }),
+        );
+        if (argv.json) sayJson(context, info);
+        else say(context, `trimmed below ${info.first}, ${counted(info.next - info.first, "record")} left`);
+        return EXIT.done;
+      };
+    },
+  );
+}
+
+export function fenceCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+  return parser.command(
+    "fence <name> [token]",
+    "refuse appends that carry another token",
+    (command) =>
+      streamOptions(command)
+        .positional("token", { type: "string", describe: "any text, such as a lock's fencing token" })
+        .option("clear", flagOption("take the fence away"))
+        .example("$0 stream fence orders writer-2", "`append --fence writer-1` is refused from now on")
+        .example("$0 stream fence orders --clear", "every token passes again"),
+    (argv) => {
+      chosen.action = async () => {
+        const name = filledText("NAME", argv.name);
+        if (argv.clear === (argv.token !== undefined)) throw usageError("give one of TOKEN and --clear");
+        const token = argv.token === undefined ? null : filledText("TOKEN", argv.token);
+        const info = await withClient(context, argv, (client, timeoutMs) =>
+          client.stream(name).fence(token, { timeoutMs }),
+        );
+        if (argv.json) sayJson(context, info);
+        else say(context, `${token === null ? "fence cleared" : "fenced"}, next record ${info.next}`);
+        return EXIT.done;
+      };
+    },
+  );
+}
+
+export function deleteCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+  return parser.command(
+    "delete <name>",
+    "delete a stream with its records",
+    (command) => streamOptions(command).example("$0 stream delete orders", "exit code 1 when there is none"),
+    (argv) => {
+      chosen.action = async () => {
+        const name = filledText("NAME", argv.name);
+        const result = await withClient(context, argv, (client, timeoutMs) =>
+          client.stream(name).delete({ timeoutMs }),
+        );
+        if (!result.deleted) throw streamNotFound(name);
+        if (argv.json) sayJson(context, result);
+        else say(context, "deleted");
+        return EXIT.done;
+      };
+    },
+  );
+}

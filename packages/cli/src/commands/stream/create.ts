@@ -1,0 +1,97 @@
+import type { StreamCreateOptions } from "@raftkv/client";
+import type { Argv } from "yargs";
+import { probeMetrics } from "../../cluster/probe.js";
+import { withClient } from "../../connect/cluster-request.js";
+import { findTls } from "../../connect/tls.js";
+import type { Chosen, Context } from "../../context.js";
+import { EXIT } from "../../exit-codes.js";
+import type { ExitCode } from "../../exit-codes.js";
+import { unescapeText } from "../../input/arguments.js";
+import { parseLongDuration } from "../../input/duration.js";
+import { wholeNumber } from "../../input/numbers.js";
+import { say, sayJson } from "../../output/output.js";
+import { MetricsText } from "../../top/metrics-text.js";
+import { flagOption, textOption } from "../options.js";
+import { filledText, streamOptions } from "./options.js";
+import type { StreamArguments } from "./options.js";
+
+interface CreateArguments extends StreamArguments {
+  readonly keep: string | undefined;
+  readonly keepBytes: string | undefined;
+  readonly keepRecords: string | undefined;
+  readonly deleteEmpty: string | undefined;
+  readonly requireFence: boolean | undefined;
+  readonly new: boolean;
+}
+
+const PROBE_MS = 1_000;
+const NEVER_COMPACTED =
+  "warning: this cluster keeps its history for ever, so trimmed records keep their room on the disk: " +
+  "start the nodes with --history-keep-ms, or run `raftkv admin compact`\n";
+
+function durationOrNone(option: string, text: string): number {
+  return text.trim() === "0" ? 0 : parseLongDuration(option, text);
+}
+
+function settingsOf(argv: CreateArguments): StreamCreateOptions {
+  const { deleteEmpty, keep, keepBytes, keepRecords, requireFence } = argv;
+  return {
+    ...(keep === undefined ? {} : { keepMs: durationOrNone("--keep", keep) }),
+    ...(keepBytes === undefined ? {} : { keepBytes: unescapeText(keepBytes) }),
+    ...(keepRecords === undefined ? {} : { keepRecords: wholeNumber("--keep-records", keepRecords) }),
+    ...(deleteEmpty === undefined ? {} : { deleteEmptyMs: durationOrNone("--delete-empty", deleteEmpty) }),
+    ...(requireFence === undefined ? {} : { requireFence }),
+    ifExists: argv.new ? "refuse" : "update",
+  };
+}
+
+/** The leader's setting counts. Where it cannot be learnt, nothing is said. */
+async function isNeverCompacted(
+  context: Context,
+  argv: CreateArguments,
+  leader: string | null,
+): Promise<boolean> {
+  if (leader === null) return false;
+  const found = await probeMetrics(leader, PROBE_MS, findTls(argv, context));
+  return found.ok && new MetricsText(found.value).value("raftkv_history_keep_seconds") === 0;
+}
+
+async function create(context: Context, argv: CreateArguments): Promise<ExitCode> {
+  const [name, settings] = [filledText("NAME", argv.name), settingsOf(argv)];
+  const { info, members } = await withClient(context, argv, async (client, timeoutMs) => ({
+    info: await client.stream(name).create({ ...settings, timeoutMs }),
+    members: await client.members.list({ timeoutMs: PROBE_MS }).catch(() => []),
+  }));
+  if (argv.json) sayJson(context, info);
+  else say(context, info.created ? "created" : "it is there, and has the settings now");
+  const isTrimmed = info.keepMs + info.keepBytes + info.keepRecords > 0;
+  const leader = members.find((member) => member.leader)?.client ?? null;
+  if (isTrimmed && (await isNeverCompacted(context, argv, leader))) context.err.write(NEVER_COMPACTED);
+  return EXIT.done;
+}
+
+export function createCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+  return parser.command(
+    "create <name>",
+    "create a stream, or change its settings",
+    (command) =>
+      streamOptions(command)
+        .option("keep", textOption("trim records that are older: 12h, 7d"))
+        .option("keep-bytes", textOption("trim the oldest beyond this size: 500MB, 1GiB"))
+        .option("keep-records", textOption("trim the oldest beyond this number"))
+        .option("delete-empty", textOption("delete the stream once it has been empty for so long"))
+        .option("require-fence", {
+          type: "boolean",
+          describe: "while a fence is set, refuse appends without one",
+        })
+        .option("new", flagOption("fail if the stream is there"))
+        .epilogue(
+          "A setting that is not given stays as it is. 0 lifts a limit, and --require-fence=false that demand.",
+        )
+        .example("$0 stream create logs --keep 7d --keep-bytes 1GiB", "whichever is reached first")
+        .example("$0 stream create logs --keep 0", "no limit by age any more"),
+    (argv) => {
+      chosen.action = () => create(context, argv);
+    },
+  );
+}

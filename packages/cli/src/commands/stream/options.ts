@@ -1,0 +1,22 @@
+import type { Argv } from "yargs";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
+import { usageError } from "../../errors.js";
+import { textArgument } from "../../input/byte-text.js";
+import { clusterOptions } from "../options.js";
+
+export interface StreamArguments extends ClusterOptions {
+  readonly name: string;
+}
+
+/** Adds NAME, and what every command on a cluster takes. */
+export function streamOptions<T>(parser: Argv<T>, limit?: string) {
+  const name = { type: "string", demandOption: true, describe: "the stream's name" } as const;
+  return clusterOptions(parser.positional("name", name), limit);
+}
+
+/** An unset variable of the shell gives an empty argument, which must not pass for a name or a token. @throws {CliError} USAGE. */
+export function filledText(what: string, shielded: string): string {
+  const text = textArgument(what, shielded);
+  if (text === "") throw usageError(`${what} is empty`);
+  return text;
+}

@@ -1,0 +1,90 @@
+import type { StreamReadOptions, StreamRecord } from "@raftkv/client";
+import type { Argv } from "yargs";
+import { withClient } from "../../connect/cluster-request.js";
+import type { Chosen, Context } from "../../context.js";
+import { usageError } from "../../errors.js";
+import { EXIT } from "../../exit-codes.js";
+import type { ExitCode } from "../../exit-codes.js";
+import { encodedBytes } from "../../input/byte-text.js";
+import type { Encoding } from "../../input/byte-text.js";
+import { wholeNumber } from "../../input/numbers.js";
+import { sayChunk } from "../../output/output.js";
+import { encodingOption, flagOption, textOption } from "../options.js";
+import { parseMoment } from "./moment.js";
+import { filledText, streamOptions } from "./options.js";
+import type { StreamArguments } from "./options.js";
+
+interface ReadArguments extends StreamArguments {
+  readonly from: string | undefined;
+  readonly since: string | undefined;
+  readonly last: string | undefined;
+  readonly limit: string | undefined;
+  readonly follow: boolean;
+  readonly backwards: boolean;
+  readonly skipTrimmed: boolean;
+  readonly valueEncoding: Encoding;
+}
+
+const NEWLINE = Buffer.from("\n");
+
+function startOf({ backwards, from, last, since }: ReadArguments): StreamReadOptions {
+  if ([from, since, last].filter((one) => one !== undefined).length > 1)
+    throw usageError("--from, --since and --last exclude each other");
+  if (from !== undefined) return { from: { seq: wholeNumber("--from", from) } };
+  if (last !== undefined) return { from: { last: wholeNumber("--last", last) } };
+  if (since === undefined) return {};
+  const timestampMs = parseMoment("--since", since, Date.now());
+  if (!backwards) return { from: { timestampMs } };
+  // Backwards it means the same records, so the moment is where the reading ends.
+  return timestampMs === 0 ? {} : { end: { timestampMs: timestampMs - 1 } };
+}
+
+function textOf(records: readonly StreamRecord[], argv: ReadArguments): string | Buffer {
+  if (argv.json) return records.map((record) => `${JSON.stringify(record)}\n`).join("");
+  const parts: Uint8Array[] = [];
+  for (const { body } of records) parts.push(encodedBytes(body, argv.valueEncoding), NEWLINE);
+  return Buffer.concat(parts);
+}
+
+async function read(context: Context, argv: ReadArguments): Promise<ExitCode> {
+  const name = filledText("NAME", argv.name);
+  const { backwards, follow, skipTrimmed } = argv;
+  if (backwards && follow) throw usageError("--backwards and --follow exclude each other");
+  const options: StreamReadOptions = {
+    ...startOf(argv),
+    limit: argv.limit === undefined ? 0 : wholeNumber("--limit", argv.limit, 1),
+    order: backwards ? "descending" : "ascending",
+    follow,
+    skipTrimmed,
+  };
+  await withClient(context, argv, async (client, timeoutMs) => {
+    if (follow && context.err.isTTY === true) context.err.write(`following ${name}; Ctrl-C ends it\n`);
+    const reading = client.stream(name).read({ ...options, timeoutMs });
+    for await (const records of reading.batches()) await sayChunk(context, textOf(records, argv));
+  });
+  return EXIT.done;
+}
+
+export function readCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+  return parser.command(
+    "read <name>",
+    "print records as they are, one a line",
+    (command) =>
+      streamOptions(command, "how long to try, for each page; --follow outlasts outages")
+        .option("from", textOption("the number of the first record", "the first that is kept"))
+        .option("since", textOption("from this time on: 10m, 2d, 2026-01-31T12:00:00Z"))
+        .option("last", textOption("begin so many records before the end"))
+        .option("limit", textOption("most records that are wanted", "all"))
+        .option("follow", flagOption("wait for more, until Ctrl-C"))
+        .option("backwards", flagOption("the newest first"))
+        .option("skip-trimmed", flagOption("go on behind records that were trimmed before they were read"))
+        .option("value-encoding", encodingOption("records"))
+        .epilogue("Where records may hold newlines, use --json or an encoding.")
+        .example("$0 stream read orders", "all of it")
+        .example("$0 stream read logs --last 10 --follow", "as tail -f does")
+        .example("$0 stream read orders --since 1h --json", "with numbers, timestamps and headers"),
+    (argv) => {
+      chosen.action = () => read(context, argv);
+    },
+  );
+}

@@ -1,0 +1,97 @@
+import type { StreamInfo } from "@raftkv/client";
+import type { Argv } from "yargs";
+import { withClient } from "../../connect/cluster-request.js";
+import type { Chosen, Context } from "../../context.js";
+import { CliError } from "../../errors.js";
+import { EXIT } from "../../exit-codes.js";
+import { shownBytes, textArgument } from "../../input/byte-text.js";
+import { formatLongDuration } from "../../input/duration.js";
+import { wholeNumber } from "../../input/numbers.js";
+import { say, sayJson, sayTable } from "../../output/output.js";
+import { clusterOptions, textOption } from "../options.js";
+import { filledText, streamOptions } from "./options.js";
+
+/** The answer is no, as for a missing key, so the exit code is that of `kv get`. */
+export function streamNotFound(name: string): CliError {
+  return new CliError("STREAM_NOT_FOUND", EXIT.negative, `there is no stream ${JSON.stringify(name)}`);
+}
+
+function shownText(text: string): string {
+  return shownBytes(Buffer.from(text), "raw");
+}
+
+function shownTime(timestampMs: number): string | null {
+  return timestampMs === 0 ? null : new Date(timestampMs).toISOString();
+}
+
+function infoLines(info: StreamInfo<string>): string[] {
+  const duration = (ms: number): string | null => (ms === 0 ? null : formatLongDuration(ms));
+  const fields = {
+    name: shownText(info.name),
+    records: info.next - info.first,
+    first: info.first,
+    next: info.next,
+    bytes: info.bytes,
+    oldest: shownTime(info.firstTimestampMs),
+    newest: shownTime(info.lastTimestampMs),
+    fence: info.fence === null ? null : shownText(info.fence),
+    "require-fence": info.requireFence ? "yes" : "no",
+    keep: duration(info.keepMs),
+    "keep-bytes": info.keepBytes || null,
+    "keep-records": info.keepRecords || null,
+    "delete-empty": duration(info.deleteEmptyMs),
+  };
+  const width = Math.max(...Object.keys(fields).map((name) => name.length));
+  return Object.entries(fields).map(([name, value]) => `${name.padEnd(width)}  ${value ?? "-"}`);
+}
+
+export function infoCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+  return parser.command(
+    "info <name>",
+    "a stream's numbers, size, fence and settings",
+    (command) =>
+      streamOptions(command).example("$0 stream info orders --json", "exit code 1 when there is none"),
+    (argv) => {
+      chosen.action = async () => {
+        const name = filledText("NAME", argv.name);
+        const info = await withClient(context, argv, (client, timeoutMs) =>
+          client.stream(name).info({ timeoutMs }),
+        );
+        if (info === null) throw streamNotFound(name);
+        if (argv.json) sayJson(context, info);
+        else say(context, infoLines(info).join("\n"));
+        return EXIT.done;
+      };
+    },
+  );
+}
+
+export function listCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+  return parser.command(
+    "list [prefix]",
+    "list streams by name",
+    (command) =>
+      clusterOptions(command, "how long to try, for each page")
+        .positional("prefix", { type: "string", describe: "how their names begin; all without it" })
+        .option("limit", textOption("most streams that are wanted", "all"))
+        .example("$0 stream list shop/", "one row a stream"),
+    (argv) => {
+      chosen.action = async () => {
+        const prefix = textArgument("PREFIX", argv.prefix ?? "");
+        const limit = argv.limit === undefined ? 0 : wholeNumber("--limit", argv.limit, 1);
+        const streams: StreamInfo<string>[] = [];
+        await withClient(context, argv, async (client, timeoutMs) => {
+          for await (const info of client.streams({ prefix }, { limit, timeoutMs })) streams.push(info);
+        });
+        if (argv.json) sayJson(context, streams);
+        else {
+          const rows = streams.map(({ bytes, first, lastTimestampMs, name, next }) => {
+            return [name, next - first, first, next, bytes, shownTime(lastTimestampMs)];
+          });
+          await sayTable(context, ["name", "records", "first", "next", "bytes", "newest"], rows);
+        }
+        return EXIT.done;
+      };
+    },
+  );
+}

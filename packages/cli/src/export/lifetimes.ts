@@ -1,0 +1,65 @@
+import type { Client, KeyValue } from "@raftkv/client";
+import { isIn, unlessTooOld } from "../commands/kv/chunks.js";
+import type { Span } from "../commands/kv/chunks.js";
+
+type Remaining = ReadonlyMap<string, number>;
+
+/**
+ * Says how long the keys of an export have left. The cluster tells that only of the present, so it is asked before and after the
+ * export's revision is fixed: a key that expires in between must not be exported as one that stays.
+ */
+export class Lifetimes {
+  /** The revision of the export. */
+  readonly revision: number;
+  readonly #before: Remaining;
+  readonly #after: Remaining;
+  /** The store's revision before the first listing. */
+  readonly #revisionBefore: number;
+  readonly #tookMs: number;
+
+  private constructor(
+    revisions: readonly [number, number],
+    lists: readonly [Remaining, Remaining],
+    tookMs: number,
+  ) {
+    [this.#revisionBefore, this.revision] = revisions;
+    [this.#before, this.#after] = lists;
+    this.#tookMs = tookMs;
+  }
+
+  /** @param asked the revision to export; 0 for the present one. */
+  static async read(client: Client, span: Span, asked: number, timeoutMs: number): Promise<Lifetimes> {
+    const revisionAt = async (revision: number): Promise<number> =>
+      (await client.getRange(span, { limit: 1, keysOnly: true, revision, timeoutMs })).revision;
+    const list = async (): Promise<Remaining> => {
+      const found = new Map<string, number>();
+      for await (const { key, remainingMs } of client.expiringKeys({ timeoutMs }))
+        if (isIn(span, key)) found.set(nameOf(key), Math.max(1, remainingMs));
+      return found;
+    };
+    const revisionBefore = await revisionAt(asked);
+    const beganMs = performance.now();
+    const before = await unlessTooOld(list(), new Map());
+    const revision = asked === 0 ? await revisionAt(0) : asked;
+    const after = revision === revisionBefore ? before : await unlessTooOld(list(), new Map());
+    return new Lifetimes([revisionBefore, revision], [before, after], performance.now() - beganMs);
+  }
+
+  get isEmpty(): boolean {
+    return this.#before.size === 0 && this.#after.size === 0;
+  }
+
+  /** 0 for a key that stays. */
+  remainingMs({ key, lease, modRevision }: KeyValue<Uint8Array>): number {
+    if (this.isEmpty || lease !== 0) return 0;
+    const name = nameOf(key);
+    const before = this.#before.get(name) ?? 0;
+    if (modRevision <= this.#revisionBefore) return before;
+    // It was written during the listings. If it has no lifetime afterwards, it has either expired or was put to stay.
+    return this.#after.get(name) ?? (before <= this.#tookMs ? before : 0);
+  }
+}
+
+function nameOf(key: Uint8Array): string {
+  return Buffer.from(key).toString("latin1");
+}
