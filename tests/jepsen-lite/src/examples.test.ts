@@ -27,6 +27,7 @@ describe("the examples", () => {
     ["work-queue", /30 jobs finished, 30 results, 0 jobs left\n$/],
     ["config-watcher", /the last one of \d+ is color=green\n$/],
     ["transfer", /together they have 300, as they had at first\n$/],
+    ["outbox", /crashes behind mail 4\nmail 4 was sent before\n10 orders paid, 10 mails sent, 10 counted\n$/],
   ];
   for (const [name, said] of examples) {
     it(`${name} runs against a cluster and does what it says`, async function () {
