@@ -8,6 +8,7 @@ import { levelFailure } from "./level-failure.js";
 import { BARRIER_KEY, MARK } from "../record/record-keys.js";
 import { ReusedBatches, isReusable } from "./reused-batches.js";
 import type { NativeBatch } from "./reused-batches.js";
+import type { EntryFiller } from "../tables/merge-tables.js";
 import { SplitDatabase } from "./split-database.js";
 import type { EntryPlace, EntrySource } from "../tables/entries.js";
 import { SortedTables } from "../tables/sorted-tables.js";
@@ -99,6 +100,8 @@ export interface LatestRecords {
   readonly current: { readonly bytes: Buffer; readonly place: Readonly<EntryPlace> } | null;
   load(): Promise<void>;
   advance(): void;
+  /** Tells that so many records lacked a value that `filler` could put into them. To be called before `close`. */
+  lookedUp?(values: number, filler: EntryFiller): void;
   close(): Promise<void>;
 }
 

@@ -77,6 +77,11 @@ export function putFollowed(
   record[0] = flags;
 }
 
+/** Says of a header that its value stands behind it. */
+export function markValueInline(target: Buffer, offset: number): void {
+  target[offset] = (target[offset] ?? 0) & ~VALUE_ELSEWHERE;
+}
+
 /** The record of the latest version (L). The version has its value in memory; a larger one than that is left out. */
 export function encodeLatest(version: Version, inlineValueBytesMax: number): Buffer {
   const { source, valueStart, valueEnd } = version;
