@@ -1,6 +1,5 @@
 import { CLIENT_KNOBS } from "./client-knobs.js";
 import { ETCD_KNOBS } from "./etcd-knobs.js";
-import { FORWARD_KNOBS } from "./forward-knobs.js";
 import { HTTP2_KNOBS } from "./http2-knobs.js";
 import { GIB, HOUR_MS, KIB, MIB } from "./knob.js";
 import type { Knob } from "./knob.js";
@@ -207,7 +206,6 @@ export const KNOBS = {
   ...STREAM_KNOBS,
   ...ETCD_KNOBS,
   ...HTTP2_KNOBS,
-  ...FORWARD_KNOBS,
 } as const satisfies Readonly<Record<string, Knob>>;
 
 export type KnobName = keyof typeof KNOBS;
