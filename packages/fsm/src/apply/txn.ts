@@ -291,7 +291,9 @@ class TxnPlan {
       entries.push(this.#show(entry, op.keysOnly));
       yield;
     }
-    return { kind: "get", entries, more: entries.length < matching.length, count };
+    const more = entries.length < matching.length;
+    // A get by key tells no count beside `more`, whichever way it is read.
+    return { kind: "get", entries, more, count: more && !countAll && sortBy === "key" ? null : count };
   }
 
   /** The entry as the answer has it. */

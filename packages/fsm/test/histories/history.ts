@@ -3,6 +3,7 @@ import type { Arbitrary } from "fast-check";
 import { rangeOfKey } from "@raftkv/fsm";
 import type { Command, Compare, Delete, Get, Op, Put, Txn } from "@raftkv/fsm";
 import type { KeyRange } from "@raftkv/store";
+import { newCommands, newOperations } from "./format-6.js";
 
 /** Few keys, so that everything meets, and some that are easy to confuse (S7). */
 export const KEYS: readonly Buffer[] = ["", "\0", "a", "a\0", "a\xff", "b", "c", "\xff"].map((text) =>
@@ -205,22 +206,26 @@ const inSession: Arbitrary<InSession> = record({
   unanswered: constantFrom(0, 1, 3, 100),
   predecessor: constantFrom("none", "none", "last", "last", "missing"),
 });
-const entry: Arbitrary<EntrySpec> = oneof(
-  {
-    weight: 1,
-    arbitrary: record({ kind: constantFrom("noop" as const, "configuration" as const), newTerm: boolean() }),
-  },
-  {
-    weight: 12,
-    arbitrary: record({
-      kind: constant("command" as const),
-      command,
-      advanceMs,
-      inSession: oneof(constant(null), inSession),
-    }),
-  },
-  { weight: 3, arbitrary: record({ kind: constant("retry" as const), back: nat(12), advanceMs }) },
-);
+const entryOf = (said: Arbitrary<Command>): Arbitrary<EntrySpec> =>
+  oneof(
+    {
+      weight: 1,
+      arbitrary: record({
+        kind: constantFrom("noop" as const, "configuration" as const),
+        newTerm: boolean(),
+      }),
+    },
+    {
+      weight: 12,
+      arbitrary: record({
+        kind: constant("command" as const),
+        command: said,
+        advanceMs,
+        inSession: oneof(constant(null), inSession),
+      }),
+    },
+    { weight: 3, arbitrary: record({ kind: constant("retry" as const), back: nat(12), advanceMs }) },
+  );
 
 const step: Arbitrary<Step> = oneof(
   {
@@ -266,7 +271,34 @@ const replica: Arbitrary<ReplicaSpec> = record({
   isHurried: boolean(),
 });
 
+const { write, read } = newOperations(put, get);
+const mixedOp: Arbitrary<Op> = oneof(
+  { weight: 2, arbitrary: flatOp },
+  { weight: 3, arbitrary: write },
+  { weight: 2, arbitrary: read },
+);
+/** The model does not know at which point the loading of a transaction gives up, which matters from format 4 on. */
+const withinReach = (one: Command): boolean =>
+  one.kind !== "settingsChange" ||
+  !("rangeDeleteKeysMax" in one.settings || "answerBytesMax" in one.settings);
+const commandOfFormat6: Arbitrary<Command> = oneof(
+  { weight: 3, arbitrary: command.filter(withinReach) },
+  { weight: 3, arbitrary: write },
+  { weight: 2, arbitrary: newCommands(KEYS) },
+  { weight: 2, arbitrary: txnOf(oneof({ weight: 6, arbitrary: mixedOp }, txnOf(mixedOp))) },
+);
+const RAISE: EntrySpec = {
+  kind: "command",
+  command: { kind: "settingsChange", settings: { logFormat: 6 } },
+  advanceMs: 0,
+  inSession: null,
+};
+const LENGTH = { minLength: 5, maxLength: 90, size: "max" } as const;
+
 export const history: Arbitrary<History> = record({
-  entries: array(entry, { minLength: 5, maxLength: 90, size: "max" }),
+  entries: oneof(
+    array(entryOf(command), LENGTH),
+    array(entryOf(commandOfFormat6), LENGTH).map((entries) => [RAISE, ...entries]),
+  ),
   replicas: tuple(replica, replica),
 });

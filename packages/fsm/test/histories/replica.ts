@@ -5,6 +5,7 @@ import { installSnapshot, settleSnapshot } from "@raftkv/store";
 import type { KeyValue, SnapshotWriter, Store } from "@raftkv/store";
 import { plain } from "../model/model.js";
 import type { Summary } from "../model/model.js";
+import { plainStream } from "../model/streams.js";
 import type { ReplicaSpec, Step } from "./history.js";
 import type { Told } from "./resolve.js";
 import { Sender, openStore, receive } from "./snapshot.js";
@@ -159,7 +160,11 @@ export class Replica {
       keys: entries.map(plain),
       logTimeMs: machine.logTimeMs,
       nextDueMs: machine.nextDueMs,
-      leases: machine.leases(),
+      leases: machine.leases().map((status) => ({ ...status, id: machine.leaseIdOf(status.lease) })),
+      streams: machine.streams
+        .list({ prefix: new Uint8Array(), after: null, limit: 100 })
+        .streams.map(plainStream),
+      alarms: machine.alarms,
       sessionsCount: machine.sessionsCount,
       settings: machine.settings,
       catalog: {
@@ -203,6 +208,9 @@ function plainResult(result: CommandResult | OpResult | null): unknown {
       return { ...result, entries: result.entries.map(plain) };
     case "txn":
       return { ...result, results: result.results.map(plainResult) };
+    case "streamChange":
+    case "refused":
+      return { ...result, stream: result.stream ? plainStream(result.stream) : null };
     default:
       return result;
   }

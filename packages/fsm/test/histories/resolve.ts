@@ -68,7 +68,7 @@ class Teller implements Told {
     encodeInto(command, envelope, stampMs, body, 0);
     this.#tell({ term: this.#term, command, envelope, stampMs }, "command", body);
     const { index } = this.#model;
-    if (command.kind === "leaseGrant") this.#leases.push(index);
+    if (command.kind === "leaseGrant") this.#leases.push(command.chosen?.lease ?? index);
     if (command.kind === "sessionOpen") this.#sessions.push(index);
   }
 
@@ -110,6 +110,16 @@ class Teller implements Told {
         return { ...command, lease: this.#lease(command.lease) };
       case "txn":
         return this.#txn(command);
+      case "revisionRaise":
+        return { ...command, revision: Math.max(1, this.#model.revision + command.revision) };
+      case "streamUpkeep":
+        return { ...command, version: this.#model.streams.versionOf(command.name) + command.version };
+      case "leaseGrant": {
+        // A small id stands for the index of an entry soon after this one.
+        const lease = command.chosen?.lease ?? Infinity;
+        const ahead = this.#model.index + 1 + lease;
+        return lease > 10 ? command : { ...command, chosen: { lease: ahead, id: BigInt(ahead) } };
+      }
       case "leaseRevoke":
         return { ...command, lease: this.#lease(command.lease) };
       case "leaseKeepAlive":
@@ -144,6 +154,11 @@ class Teller implements Told {
 
   #op(op: Op): Op {
     if (op.kind === "put") return { ...op, lease: this.#lease(op.lease) };
+    if (op.kind === "get" && op.extra !== undefined && op.extra.revision !== 0)
+      return {
+        ...op,
+        extra: { ...op.extra, revision: Math.max(1, this.#model.revision + 2 - op.extra.revision) },
+      };
     return op.kind === "txn" ? this.#txn(op) : op;
   }
 }

@@ -1,10 +1,14 @@
 import { DEFAULT_SETTINGS, FIRST_CATALOG, rangeOfKey } from "@raftkv/fsm";
-import type { Catalog, Command, CommandResult, Envelope, Op, Settings, Txn } from "@raftkv/fsm";
+import type { Alarm, Catalog, Command, CommandResult, Envelope, Op, Settings, Txn } from "@raftkv/fsm";
 import { chunkRange } from "@raftkv/protocol";
 import type { KeyRange, KeyValue } from "@raftkv/store";
 import { ModelKeys, intersect, isOne } from "./keys.js";
 import { ModelSession, resultBytes } from "./session.js";
-import { ModelTxn, Refusal, checkDeletion, refuse } from "./txn.js";
+import { Refusal, refuse } from "./refusal.js";
+import { ModelStreams, plainStream } from "./streams.js";
+import { ModelTxn, checkDeletion } from "./txn.js";
+import { DUE, increment, isDue, put } from "./writes.js";
+import type { World } from "./writes.js";
 
 /** An entry of the log, as what it means. */
 export interface ModelEntry {
@@ -34,6 +38,12 @@ export class Model {
   floor = 0;
   logTimeMs = 0;
   keys = new ModelKeys();
+  streams = new ModelStreams();
+  alarms: readonly Alarm[] = [];
+  /** The keys as of each revision that changed one, oldest first. */
+  readonly #past: { readonly revision: number; readonly keys: ModelKeys }[] = [];
+  /** The chosen ids of the leases that have a handle. */
+  readonly #ids = new Map<number, bigint>();
   settings: Settings = DEFAULT_SETTINGS;
   catalog: Catalog = FIRST_CATALOG;
   readonly leases = new Map<number, ModelLease>();
@@ -71,11 +81,16 @@ export class Model {
       keys: this.keys.all().map(plain),
       logTimeMs: this.logTimeMs,
       nextDueMs: dues.length === 0 ? null : Math.min(...dues),
-      leases: [...this.leases].map(([lease, { ttlMs, dueMs }]) => ({
-        lease,
-        ttlMs,
-        remainingMs: Math.max(0, dueMs - this.logTimeMs),
-      })),
+      leases: [...this.leases]
+        .sort(([a], [b]) => a - b)
+        .map(([lease, { ttlMs, dueMs }]) => ({
+          lease,
+          id: this.#ids.get(lease) ?? BigInt(lease),
+          ttlMs,
+          remainingMs: Math.max(0, dueMs - this.logTimeMs),
+        })),
+      streams: this.streams.all().map(plainStream),
+      alarms: this.alarms,
       sessionsCount: this.sessions.size,
       settings: this.settings,
       catalog: this.catalog,
@@ -100,53 +115,102 @@ export class Model {
 
   #outcome(command: Command, session: number): CommandResult {
     const keys = this.keys;
+    const { streams } = this;
     this.keys = keys.copy();
+    this.streams = streams.copy();
     try {
-      const result = this.#carryOut(command, session);
+      const result = this.#carryOut(command, session, this.#world(keys, streams));
       this.#checkLeaseKeys(keys);
-      if (this.keys.changed) this.revision += 1;
+      if (this.keys.changed) this.#past.push({ revision: ++this.revision, keys: this.keys });
       return result;
     } catch (error) {
       this.keys = keys;
+      this.streams = streams;
       if (error instanceof Refusal) return error.result;
       throw error;
     }
   }
 
-  #carryOut(command: Command, session: number): CommandResult {
+  #world(before: ModelKeys, streamsBefore: ModelStreams): World {
+    const { keys, streams, settings, logTimeMs, floor } = this;
+    return {
+      keys,
+      before,
+      streams,
+      streamsBefore,
+      settings,
+      logTimeMs,
+      floor,
+      revision: this.revision + 1,
+      streamsMax: settings.streamsMax ?? 100_000,
+      hasLease: (lease) => this.leases.has(lease),
+      keysAt: (at) => this.#past.findLast(({ revision }) => revision <= at)?.keys ?? new ModelKeys(),
+    };
+  }
+
+  #carryOut(command: Command, session: number, world: World): CommandResult {
     const { keys } = this;
     const next = this.revision + 1;
     const now = (): number => (keys.changed ? next : this.revision);
     switch (command.kind) {
       case "put": {
         this.#checkRoutes([rangeOfKey(command.key)]);
-        const { key, value, lease, wantPrevious } = command;
-        if (lease !== 0 && !this.leases.has(lease)) refuse("LEASE_NOT_FOUND", { lease });
-        const previous = wantPrevious ? keys.get(key) : null;
-        keys.put(key, value, lease, next);
-        return { kind: "put", revision: next, previous };
+        return { kind: "put", revision: next, previous: put(command, world) };
+      }
+      case "increment":
+        this.#checkRoutes([rangeOfKey(command.key)]);
+        return { kind: "increment", revision: next, value: increment(command, world) };
+      case "append":
+        this.#checkRoutes([chunkRange(command.name)]);
+        return { kind: "append", revision: next, ...this.streams.append(command, world) };
+      case "streamChange": {
+        this.#checkRoutes([chunkRange(command.name)]);
+        const changed = this.streams.change(command.name, command.change, command.nowMs, world);
+        return { kind: "streamChange", revision: now(), ...changed };
+      }
+      case "streamUpkeep":
+        return { kind: "upkeep", deleted: this.streams.upkeep(command, keys) };
+      case "expire": {
+        const isOver = (lease = 0): boolean => isDue(lease) && lease - DUE <= this.logTimeMs;
+        return {
+          kind: "upkeep",
+          deleted: command.keys.filter((key) => isOver(keys.get(key)?.lease) && keys.delete(key)).length,
+        };
+      }
+      case "revisionRaise":
+        this.revision = Math.max(this.revision, command.revision);
+        if (command.compact) this.floor = Math.max(this.floor, command.revision);
+        return { kind: "revisionRaise", revision: this.revision };
+      case "alarm": {
+        const { member, type, raise } = command;
+        const others = this.alarms.filter((alarm) => alarm.member !== member || alarm.type !== type);
+        const changed = raise === (others.length === this.alarms.length);
+        if (changed) this.alarms = raise ? [...others, { member, type }] : others;
+        return { kind: "alarm", changed };
       }
       case "delete": {
         this.#checkRoutes([command.range]);
         const found = keys.in(command.range);
         if (!isOne(command.range)) checkDeletion(found, command.wantPrevious, this.settings);
+        for (const { key } of found) this.streams.demandFree([key]);
         for (const { key } of found) keys.delete(key);
         const previous = command.wantPrevious ? found : [];
         return { kind: "delete", revision: now(), deleted: found.length, previous };
       }
       case "txn": {
         this.#checkRoutes(rangesOf(command));
-        const { settings } = this;
-        const txn = new ModelTxn(keys, next, { settings, hasLease: (lease) => this.leases.has(lease) });
-        const outcome = txn.run(command);
+        const outcome = new ModelTxn(world).run(command);
         return { kind: "txn", revision: now(), ...outcome };
       }
       case "leaseGrant": {
-        const { ttlMs } = command;
+        const { ttlMs, chosen } = command;
         const { leasesMax } = this.settings;
+        const lease = chosen?.lease ?? this.index + (this.leases.has(this.index) ? 2 ** 50 : 0);
+        if (this.leases.has(lease)) refuse("LEASE_EXISTS", { lease });
         if (this.leases.size >= leasesMax) refuse("OVERLOADED", { leasesMax });
-        this.leases.set(this.index, { ttlMs, dueMs: this.logTimeMs + ttlMs });
-        return { kind: "leaseGrant", lease: this.index, ttlMs };
+        this.leases.set(lease, { ttlMs, dueMs: this.logTimeMs + ttlMs });
+        if (chosen !== undefined) this.#ids.set(lease, chosen.id);
+        return { kind: "leaseGrant", lease, ttlMs };
       }
       case "leaseRevoke": {
         if (!this.leases.has(command.lease)) refuse("LEASE_NOT_FOUND", { lease: command.lease });
@@ -184,8 +248,6 @@ export class Model {
       case "settingsChange":
         this.settings = { ...this.settings, ...command.settings };
         return { kind: "settingsChange", settings: this.settings };
-      default:
-        throw new Error(`the model does not know ${command.kind}`);
     }
   }
 
@@ -269,9 +331,12 @@ export interface Summary {
   readonly nextDueMs: number | null;
   readonly leases: readonly {
     readonly lease: number;
+    readonly id: bigint;
     readonly ttlMs: number;
     readonly remainingMs: number;
   }[];
+  readonly streams: readonly unknown[];
+  readonly alarms: readonly Alarm[];
   readonly sessionsCount: number;
   readonly settings: Settings;
   readonly catalog: Catalog;

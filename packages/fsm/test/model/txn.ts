@@ -1,47 +1,48 @@
-import type { Compare, Get, Op, OpResult, Refused, Settings, Txn, TxnOutcome } from "@raftkv/fsm";
+import { rangeOfKey } from "@raftkv/fsm";
+import type { Compare, Get, Op, OpResult, Settings, Txn, TxnOutcome } from "@raftkv/fsm";
 import type { KeyRange, KeyValue } from "@raftkv/store";
 import { intersect, isOne } from "./keys.js";
 import type { ModelKeys } from "./keys.js";
-
-/** What a transaction may look at beside the keys. */
-export interface TxnWorld {
-  readonly settings: Settings;
-  readonly hasLease: (lease: number) => boolean;
-}
-
-/** Thrown to leave a transaction half way: its copy of the keys goes with it. */
-export class Refusal extends Error {
-  readonly result: Refused;
-
-  constructor(result: Refused) {
-    super(result.code);
-    this.result = result;
-  }
-}
-
-export function refuse(code: Refused["code"], facts: Refused["facts"] = {}): never {
-  throw new Refusal({ kind: "refused", code, facts });
-}
+import { refuse } from "./refusal.js";
+import { increment, isDue, put } from "./writes.js";
+import type { World } from "./writes.js";
 
 /** Carries a transaction out on `keys`, a copy, as if each operation took effect on its own. */
 export class ModelTxn {
   readonly #before: ModelKeys;
   readonly #keys: ModelKeys;
-  readonly #revision: number;
-  readonly #world: TxnWorld;
+  readonly #world: World;
+  readonly #touched: Uint8Array[] = [];
   readonly #written: KeyRange[] = [];
   #answerBytes = 0;
   #looked = 0;
 
-  constructor(keys: ModelKeys, revision: number, world: TxnWorld) {
-    this.#before = keys.copy();
-    this.#keys = keys;
-    this.#revision = revision;
+  constructor(world: World) {
+    this.#before = world.before;
+    this.#keys = world.keys;
     this.#world = world;
   }
 
   /** @throws {Refusal} */
   run(txn: Txn): TxnOutcome {
+    this.#demandRevisions(txn);
+    const outcome = this.#run(txn);
+    this.#world.streams.demandFree(this.#touched);
+    return outcome;
+  }
+
+  /** A revision that cannot be read refuses the transaction before any of its operations does. */
+  #demandRevisions(txn: Txn): void {
+    const { floor, revision: next } = this.#world;
+    for (const op of txn.compares.every((compare) => holds(compare, this.#before)) ? txn.then : txn.else) {
+      if (op.kind === "txn") this.#demandRevisions(op);
+      const revision = op.kind === "get" ? (op.extra?.revision ?? 0) : 0;
+      if (revision >= next) refuse("FUTURE_REVISION", { revision: next - 1 });
+      if (revision !== 0 && revision < floor) refuse("COMPACTED", { floor });
+    }
+  }
+
+  #run(txn: Txn): TxnOutcome {
     const succeeded = txn.compares.every((compare) => holds(compare, this.#before));
     return { succeeded, results: (succeeded ? txn.then : txn.else).map((op) => this.#operation(op)) };
   }
@@ -49,18 +50,25 @@ export class ModelTxn {
   #operation(op: Op): OpResult {
     switch (op.kind) {
       case "txn":
-        return { kind: "txn", ...this.run(op) };
+        return { kind: "txn", ...this.#run(op) };
       case "put": {
-        if (op.lease !== 0 && !this.#world.hasLease(op.lease)) refuse("LEASE_NOT_FOUND", { lease: op.lease });
-        const before = op.wantPrevious ? this.#keys.get(op.key) : null;
-        this.#answer(before === null ? [] : [before]);
-        this.#keys.put(op.key, op.value, op.lease, this.#revision);
-        this.#written.push({ start: op.key, end: Buffer.concat([op.key, Buffer.of(0)]) });
-        return { kind: "put", previous: before };
+        const previous = put(op, this.#world);
+        this.#answer(previous === null ? [] : [previous]);
+        this.#written.push(rangeOfKey(op.key));
+        this.#touched.push(op.key);
+        return { kind: "put", previous };
       }
+      case "increment":
+        this.#written.push(rangeOfKey(op.key));
+        this.#touched.push(op.key);
+        return { kind: "increment", value: increment(op, this.#world) };
+      case "append":
+        return { kind: "append", ...this.#world.streams.append(op, this.#world) };
       case "delete": {
         if (!isOne(op.range)) this.#lookAt(op.range);
         const found = this.#keys.in(op.range);
+        for (const { key } of found) this.#world.streamsBefore.demandFree([key]);
+        this.#touched.push(...found.map(({ key }) => key));
         if (op.wantPrevious) this.#answer(found);
         for (const { key } of found) this.#keys.delete(key);
         this.#written.push(op.range);
@@ -68,23 +76,25 @@ export class ModelTxn {
       }
       case "get":
         return this.#get(op);
-      default:
-        throw new Error(`the model does not know ${op.kind}`);
     }
   }
 
   #get(op: Get): OpResult {
     const looksBesideWrite = !isOne(op.range) && this.#written.some((range) => intersect(range, op.range));
     if (looksBesideWrite) this.#lookAt(op.range);
-    const found = this.#keys.in(op.range).filter((entry) => isWithin(op, entry));
-    if (op.countOnly) return { kind: "get", entries: [], more: false, count: found.length };
-    if (op.order === "descending") found.reverse();
+    const { revision = 0, sortBy = "key", countAll = false } = op.extra ?? {};
+    const all = (revision === 0 ? this.#keys : this.#world.keysAt(revision)).in(op.range);
+    const found = all.filter((entry) => isWithin(op, entry));
+    const count = countAll ? all.length : found.length;
+    if (op.countOnly) return { kind: "get", entries: [], more: false, count };
+    const sign = op.order === "descending" ? -1 : 1;
+    found.sort((a, b) => sign * difference(a, b, sortBy) || Buffer.compare(a.key, b.key));
     const shown = found
       .slice(0, op.limit === 0 ? found.length : op.limit)
       .map((entry) => (op.keysOnly ? { ...entry, value: Buffer.alloc(0) } : entry));
     this.#answer(shown);
     const more = shown.length < found.length;
-    return { kind: "get", entries: shown, more, count: more ? null : found.length };
+    return { kind: "get", entries: shown, more, count: more && !countAll && sortBy === "key" ? null : count };
   }
 
   /** What is deleted by ranges, or looked at beside writes, counts together, as it stood before. */
@@ -121,6 +131,12 @@ export function checkDeletion(found: readonly KeyValue[], wantPrevious: boolean,
   if (fitting < found.length) refuse("TOO_LARGE", { answerBytesMax });
 }
 
+function difference(a: KeyValue, b: KeyValue, sortBy: NonNullable<Get["extra"]>["sortBy"]): number {
+  if (sortBy === "key" || sortBy === "value") return Buffer.compare(a[sortBy], b[sortBy]);
+  const field = sortBy === "version" ? sortBy : (`${sortBy}Revision` as const);
+  return a[field] - b[field];
+}
+
 function isWithin(op: Get, { modRevision, createRevision }: KeyValue): boolean {
   if (modRevision < op.minModRevision || createRevision < op.minCreateRevision) return false;
   if (op.maxModRevision !== 0 && modRevision > op.maxModRevision) return false;
@@ -138,7 +154,13 @@ function holds(compare: Compare, keys: ModelKeys): boolean {
   const { target, relation, operand } = compare;
   const numbers = found.map((entry) => {
     if (target === "create") return entry.createRevision;
-    return target === "mod" ? entry.modRevision : target === "version" ? entry.version : entry.lease;
+    return target === "mod"
+      ? entry.modRevision
+      : target === "version"
+        ? entry.version
+        : isDue(entry.lease)
+          ? 0
+          : entry.lease;
   });
   return (numbers.length === 0 ? [0] : numbers).every((number) => related(number, relation, operand));
 }
