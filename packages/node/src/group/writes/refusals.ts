@@ -46,6 +46,10 @@ export function rejected(reason: RejectionReason, leader: LeaderHint | null): Re
       return unavailable(
         "the leader is a witness: it hands over as soon as a member with data is up to date",
       );
+    case "storeDamaged":
+      return unavailable(
+        "the leader's store is damaged: it hands over as soon as another member is up to date",
+      );
     default:
       return notLeader(leader);
   }
