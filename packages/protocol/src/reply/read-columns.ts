@@ -6,6 +6,8 @@ import { COLUMNS, FrameKeyValues } from "./key-value-columns.js";
 
 /** The heads of an entry, its key and its value, and four small numbers. */
 const ENTRY_BYTES_MIN = 9;
+/** Four numbers of 32 bits take this much, and no head before a key or value takes more. */
+const HEADS_BYTES_MAX = 20;
 
 /**
  * Reads the entries of a range, which stand within `depth` arrays, without an object or a view for each.
@@ -18,9 +20,43 @@ export function readColumns(reader: FrameReader, depth: number): FrameKeyValues 
   if (length * ENTRY_BYTES_MIN > reader.frame.length - reader.at)
     throw new ProtocolError(`the frame is cut short: it cannot hold ${length} keys with their values`);
   const entries = new FrameKeyValues(reader.frame, length);
-  for (let index = 0; index < length; index += 1)
-    readEntry(reader, depth + 1, entries.numbers, index * COLUMNS);
+  const { frame, numbers } = entries;
+  const view = new DataView(frame.buffer, frame.byteOffset, frame.length);
+  for (let column = 0; column < numbers.length; column += COLUMNS) {
+    const end = readUsualEntry(view, reader.at, numbers, column);
+    if (end >= 0) reader.passTo(end);
+    else readEntry(reader, depth + 1, numbers, column);
+  }
   return entries;
+}
+
+/**
+ * Reads the entry at `from` and returns its end, in a third of the time that `readEntry` takes. Returns -1 for what is left to that: faults,
+ * numbers beyond 32 bits, and the last bytes of the frame.
+ */
+function readUsualEntry(view: DataView, from: number, numbers: Float64Array, column: number): number {
+  const last = view.byteLength - HEADS_BYTES_MAX;
+  if (from > last || view.getUint8(from) !== (0x90 | ENTRY_FIELDS)) return -1;
+  let at = from + 1;
+  for (let part = column; part < column + 4; part += 2) {
+    const token = view.getUint8(at);
+    if (token !== 0xc4 && token !== 0xc5) return -1;
+    const start = token === 0xc4 ? at + 2 : at + 3;
+    at = start + (token === 0xc4 ? view.getUint8(at + 1) : view.getUint16(at + 1));
+    if (at > last) return -1;
+    numbers[part] = start;
+    numbers[part + 1] = at;
+  }
+  for (let field = column + 4; field < column + COLUMNS; field += 1) {
+    const token = view.getUint8(at);
+    if (token < 0x80) numbers[field] = token;
+    else if (token === 0xce) numbers[field] = view.getUint32(at + 1);
+    else if (token === 0xcd) numbers[field] = view.getUint16(at + 1);
+    else if (token === 0xcc) numbers[field] = view.getUint8(at + 1);
+    else return -1;
+    at += token < 0x80 ? 1 : 1 + (1 << (token - 0xcc));
+  }
+  return at;
 }
 
 function readEntry(reader: FrameReader, depth: number, numbers: Float64Array, at: number): void {

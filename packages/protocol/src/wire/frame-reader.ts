@@ -71,6 +71,11 @@ export class FrameReader {
     return this.#pass(this.#unsigned(1 << (token - 0xc4)));
   }
 
+  /** Goes on at `offset`, up to which the caller has read the frame by itself. */
+  passTo(offset: number): void {
+    this.#pass(offset - this.#at);
+  }
+
   /** The next `length` values, which stand within `depth` arrays. */
   values(length: number, depth: number): unknown[] {
     // oxlint-disable-next-line unicorn/no-new-array -- the first push would reserve 17 places, for each request and reply

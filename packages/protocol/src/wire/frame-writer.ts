@@ -1,7 +1,5 @@
-import { COLUMNS, WireKeyValues } from "../reply/key-value-columns.js";
-import type { KeyValueColumns } from "../reply/key-value-columns.js";
-import { shownLease } from "../lease-numbers.js";
-import { ENTRY_FIELDS } from "../op.js";
+import { WireKeyValues } from "../reply/key-value-columns.js";
+import { writeColumns } from "../reply/write-columns.js";
 import { isByteArray } from "./values.js";
 
 /**
@@ -33,8 +31,6 @@ export class Packed {
   }
 }
 
-/** `Buffer` is a getter of the global object, which V8 calls each time. */
-const { copy } = Buffer.prototype;
 /** One frame at a time, and it never yields, so one slab is enough. */
 let slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
 /** Where the frame begins that is being written, and where its next byte goes. */
@@ -98,28 +94,16 @@ function write(value: unknown): void {
   else if (typeof value === "boolean") writeByte(value ? 0xc3 : 0xc2);
   else if (typeof value === "string") writeText(value);
   else if (value instanceof Packed) writeRaw(value.bytes);
-  else if (value instanceof WireKeyValues) writeKeyValues(value.columns);
+  else if (value instanceof WireKeyValues) writeKeyValues(value);
   else if (isByteArray(value)) writeBytes(value);
   else throw new TypeError(`nothing of type ${typeof value} travels`);
 }
 
 /** An array of arrays, as `keyValueToWire` has them. */
-function writeKeyValues({ length, sources, numbers }: KeyValueColumns): void {
-  writeArrayHead(length);
-  for (let entry = 0; entry < length; entry += 1) {
-    const column = entry * COLUMNS;
-    writeArrayHead(ENTRY_FIELDS);
-    writeBytes(sources[2 * entry] as Buffer, placeIn(numbers, column), placeIn(numbers, column + 1));
-    writeBytes(sources[2 * entry + 1] as Buffer, placeIn(numbers, column + 2), placeIn(numbers, column + 3));
-    const leaseAt = column + COLUMNS - 1;
-    for (let next = column + 4; next < leaseAt; next += 1) writeNumber(numbers[next] as number);
-    writeNumber(shownLease(numbers[leaseAt] as number));
-  }
-}
-
-/** What comes out of a `Float64Array` is a floating-point number to V8, and so would be `at`, with which all frames are written from then on. */
-function placeIn(numbers: Float64Array, column: number): number {
-  return (numbers[column] as number) | 0;
+function writeKeyValues({ bytesMax, columns }: WireKeyValues): void {
+  writeArrayHead(columns.length);
+  if (at + bytesMax > slab.length) grow(bytesMax);
+  at = writeColumns(columns, slab, at);
 }
 
 function writeArray(items: readonly unknown[]): void {
@@ -156,8 +140,8 @@ function writeNumber(value: number): void {
   }
 }
 
-function writeBytes(bytes: Uint8Array, from = 0, to = bytes.length): void {
-  const length = to - from;
+function writeBytes(bytes: Uint8Array): void {
+  const { length } = bytes;
   makeRoom(length);
   if (length < 0x1_00) {
     slab[at++] = 0xc4;
@@ -167,11 +151,8 @@ function writeBytes(bytes: Uint8Array, from = 0, to = bytes.length): void {
     slab[at++] = length >>> 8;
     slab[at++] = length;
   } else at = slab.writeUInt32BE(length, writeToken(0xc6));
-  if (length > LOOP_BYTES_MAX) {
-    // A view of a part takes longer than to copy it.
-    if (length === bytes.length) slab.set(bytes, at);
-    else copy.call(bytes, slab, at, from, to);
-  } else for (let index = 0; index < length; index += 1) slab[at + index] = bytes[from + index] as number;
+  if (length > LOOP_BYTES_MAX) slab.set(bytes, at);
+  else for (let index = 0; index < length; index += 1) slab[at + index] = bytes[index] as number;
   at += length;
 }
 
