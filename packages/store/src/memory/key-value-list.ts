@@ -11,6 +11,8 @@ const ENTRIES_MIN = 1;
 /** Up to the usual size of a page the list grows in large steps, since each allocation costs as much as ten entries. */
 const PAGE_ENTRIES = 1_024;
 const GROWTH_IN_PAGE = 32;
+/** Reads of so many bytes are kept however little of them is used. */
+const READ_BYTES_FREE = 512 * 1024;
 const COPIES_BYTES = 16 * 1024;
 /** A larger value is at least an eighth of what was read with it. */
 const COPIED_BYTES_MAX = 1_024;
@@ -48,11 +50,20 @@ export class KeyValueList {
   /** Small parts of what was read, which is many times as large as they are (C7). */
   #copies = Buffer.alloc(0);
   #copied = 0;
+  /** The read of a table that entries refer to at present, what all such reads take, and what the entries in them take. */
+  #read: Buffer | null = null;
+  #readBytes = 0;
+  #usedBytes = 0;
+  readonly #wantsValues: boolean;
+
+  constructor(wantsValues: boolean) {
+    this.#wantsValues = wantsValues;
+  }
 
   /** Adds an entry without a value, which `setValue` gives it. */
   add(scanned: ScannedKey, facts: EntryFacts): void {
     let { bytes, keyFrom, keyTo } = scanned;
-    if (!scanned.isHeld) {
+    if (!scanned.isHeld && !this.#holds(scanned)) {
       keyFrom = this.#copy(bytes, keyFrom, keyTo);
       keyTo += keyFrom - scanned.keyFrom;
       bytes = this.#copies;
@@ -75,7 +86,7 @@ export class KeyValueList {
 
   setValue(entry: number, value: ValuePlace): void {
     let { source, valueStart, valueEnd } = value;
-    if (value.isHeld !== true && valueEnd - valueStart <= COPIED_BYTES_MAX) {
+    if (value.isHeld !== true && source !== this.#read && valueEnd - valueStart <= COPIED_BYTES_MAX) {
       valueStart = this.#copy(source, valueStart, valueEnd);
       valueEnd += valueStart - value.valueStart;
       source = this.#copies;
@@ -123,6 +134,18 @@ export class KeyValueList {
   truncate(length: number): void {
     this.length = length;
     this.sources.length = 2 * length;
+  }
+
+  /** Whether an entry may stay where it was read. It may as long as half of what that keeps in memory is entries of this list (C7). */
+  #holds({ bytes, header, keyFrom, to }: ScannedKey): boolean {
+    if (!this.#wantsValues || header.valueFrom < 0) return false;
+    if (bytes !== this.#read) {
+      if (this.#readBytes + bytes.length > 2 * this.#usedBytes + READ_BYTES_FREE) return false;
+      this.#read = bytes;
+      this.#readBytes += bytes.length;
+    }
+    this.#usedBytes += to - keyFrom;
+    return true;
   }
 
   #grow(): void {

@@ -5,6 +5,7 @@ import { RecordHeader, damaged, decodeRecord } from "../record/record.js";
 import { LATEST_PREFIX_BYTES, latestIn } from "../record/record-keys.js";
 import { isTimeLeft, scanTurn } from "../read/scan-turns.js";
 import { compareKeys } from "../tables/key-order.js";
+import type { EntryFiller } from "../tables/merge-tables.js";
 import type { Memtables } from "./memtable.js";
 import type { MemtableScan } from "./memtable-scan.js";
 import type { Version } from "../record/version.js";
@@ -150,6 +151,11 @@ export class LatestScan {
     const fromMs = performance.now();
     await scanTurn(this.#isForEntry);
     this.waitedMs += performance.now() - fromMs;
+  }
+
+  /** See `LatestRecords.lookedUp`. */
+  lookedUp(values: number, filler: EntryFiller): void {
+    this.#records.lookedUp?.(values, filler);
   }
 
   async close(): Promise<void> {

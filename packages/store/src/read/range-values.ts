@@ -1,5 +1,6 @@
+import { INLINED_BYTES_MAX, InlinedValues } from "./inlined-values.js";
 import type { KeyValueList, ValuePlace } from "../memory/key-value-list.js";
-import type { ScanSource } from "../memory/latest-scan.js";
+import type { LatestScan, ScanSource } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
 
 /** The values of so many keys are looked up together, so that the processor waits for their memory only once. */
@@ -23,6 +24,8 @@ export class RangeValues {
   /** What the tables covered when the scan began. */
   readonly #flushedRevision: number;
   #from = 0;
+  /** How many of the values were small enough to stand in the tables. */
+  #small = 0;
 
   constructor(source: RangeSource, entries: KeyValueList) {
     this.#source = source;
@@ -56,7 +59,14 @@ export class RangeValues {
       revision,
       hash,
     );
-    entries.setValue(at, cached ?? this.#read(entries.key(at), revision));
+    const value = cached ?? this.#read(entries.key(at), revision);
+    if (value.valueEnd - value.valueStart <= INLINED_BYTES_MAX) this.#small += 1;
+    entries.setValue(at, value);
+  }
+
+  /** Tells the tables what was looked up. If that goes on, they take the values in. */
+  report(scan: LatestScan): void {
+    if (this.#small > 0) scan.lookedUp(this.#small, new InlinedValues(this.#source));
   }
 
   #read(key: Buffer, revision: number): ValuePlace {

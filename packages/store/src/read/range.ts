@@ -76,20 +76,21 @@ export async function readRange(
     }
     return { revision, entries, more: false, count: reader.count };
   } finally {
+    reader.values.report(scan);
     await scan.close();
   }
 }
 
 /** Collects the entries of a range from its scan. It takes several keys first, and then looks up their values together. */
 class RangeReader {
-  readonly entries = new KeyValueList();
+  readonly entries: KeyValueList;
+  readonly values: RangeValues;
   readonly limit: number;
   /** Keys that matched so far. */
   count = 0;
   readonly #source: RangeSource;
   readonly #revision: number;
   readonly #onFound: ((found: ScannedKey) => void) | null;
-  readonly #values: RangeValues;
   /** Null: every key matches. */
   readonly #matches: ((facts: EntryFacts) => boolean) | null;
   readonly #countOnly: boolean;
@@ -110,10 +111,11 @@ class RangeReader {
     onFound: ((found: ScannedKey) => void) | null,
   ) {
     this.limit = query.limit === undefined || query.limit === 0 ? Number.POSITIVE_INFINITY : query.limit;
+    this.entries = new KeyValueList(query.keysOnly !== true);
     this.#source = source;
     this.#revision = revision;
     this.#onFound = onFound;
-    this.#values = new RangeValues(source, this.entries);
+    this.values = new RangeValues(source, this.entries);
     this.#matches = matcherOf(query);
     this.#countOnly = query.countOnly === true;
     this.#keysOnly = query.keysOnly === true;
@@ -159,10 +161,10 @@ class RangeReader {
   /** Gives the entries their values. False: they took too many bytes, and the last ones were dropped. */
   #completeEntries(): boolean {
     const { entries } = this;
-    if (this.#lacksValues) this.#values.prepare(this.#complete);
+    if (this.#lacksValues) this.values.prepare(this.#complete);
     this.#lacksValues = false;
     for (let at = this.#complete; at < entries.length; at++) {
-      if (!entries.hasValue(at)) this.#values.fill(at);
+      if (!entries.hasValue(at)) this.values.fill(at);
       this.#bytes += entries.bytesOf(at);
       if (this.#bytes > this.#maxBytes && at > 0) {
         entries.truncate(at);

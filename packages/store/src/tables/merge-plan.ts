@@ -9,10 +9,6 @@ const FIRST_TIER_BYTES = 4 * 1024 * 1024;
 const REMOVALS_MIN = 10_000;
 const REMOVALS_PART = 1 / 4;
 
-/** Scans pass this many outdated entries for each entry in the tables, and at least so many in all, before they are worth a merge. */
-const SHADOWED_PER_ENTRY = 2;
-const SHADOWED_MIN = 100_000;
-
 /** Tables [from, to) of those there are, newest first. */
 export interface MergePlan {
   readonly from: number;
@@ -56,14 +52,4 @@ export function isMergeOfAllDue(tables: readonly TableSize[]): boolean {
   const removals = tables.reduce((sum, size) => sum + (size.removals ?? 0), 0);
   const entries = tables.reduce((sum, size) => sum + size.entries, 0);
   return removals >= REMOVALS_MIN && removals >= REMOVALS_PART * entries;
-}
-
-/**
- * Whether all tables are to be merged for the sake of scans, which have passed `shadowed` outdated entries since the last such merge. Where keys
- * are overwritten, each of a dozen tables has most of them. The merge comes once the scans have wasted as much time as it takes, so it at most
- * doubles their cost, and a store that nobody scans never pays for it (as LevelDB's compaction after seeks).
- */
-export function isMergeForScansDue(tables: readonly TableSize[], shadowed: number): boolean {
-  if (tables.length < 2 || shadowed < SHADOWED_MIN) return false;
-  return shadowed >= SHADOWED_PER_ENTRY * tables.reduce((sum, size) => sum + size.entries, 0);
 }

@@ -12,8 +12,9 @@ import { EntryList, ListedEntries } from "./entries.js";
 import type { EntrySource } from "./entries.js";
 import { find, findMany } from "./look-up.js";
 import { isTableName, readManifest, tablePath, writeManifest } from "./manifest.js";
-import { isMergeForScansDue, isMergeOfAllDue, planMerge } from "./merge-plan.js";
+import { isMergeOfAllDue, planMerge } from "./merge-plan.js";
 import { mergeTables } from "./merge-tables.js";
+import { ScanWaste } from "./scan-waste.js";
 import { Table } from "./table.js";
 import { writeTable } from "./table-writer.js";
 import type { TableSize } from "./table-writer.js";
@@ -26,6 +27,8 @@ const TABLES_MAX = 64;
 /** A merge rests behind each of its turns for so long, and a millisecond less for every so many tables: with 48 not at all. */
 const REST_MS_MAX = 4;
 const TABLES_PER_REST_MS = 12;
+/** Values that a merge adds for scans take at most this share of the room that it could still use. They stay, unlike the merged tables. */
+const FILLING_SHARE = 1 / 8;
 
 export interface TablesOptions {
   /** What is in memory only is written as a table when it takes more. */
@@ -58,8 +61,7 @@ export class SortedTables implements Records {
   /** Tables and the manifest change one step after the other. */
   #lastStep: Promise<unknown> = Promise.resolve();
   #merging: Promise<void> | null = null;
-  /** Outdated entries that scans have passed since all tables were last merged. */
-  #shadowed = 0;
+  readonly #waste = new ScanWaste();
   #isClosed = false;
   /** A step failed: nobody knows what is on the disk, so nothing more is written (S9). */
   #failure: Error | null = null;
@@ -142,18 +144,11 @@ export class SortedTables implements Records {
   /** What is there now, one by one. */
   scan(options: LatestOptions): TableScan {
     const view = this.#retainedView();
-    const scan: TableScan = new TableScan(view, options, () => {
-      this.#scanned(scan.shadowed);
+    return new TableScan(view, options, this.#waste, () => {
+      if (!this.#isStopped && this.#waste.isWorthMerging(this.#tables.map(({ size }) => size)))
+        this.#mergeWhatIsDue();
       return releaseView(view);
     });
-    return scan;
-  }
-
-  #scanned(shadowed: number): void {
-    if (shadowed === 0 || this.#merging !== null || this.#isStopped) return;
-    this.#shadowed += shadowed;
-    const sizes = this.#tables.map(({ size }) => size);
-    if (isMergeForScansDue(sizes, this.#shadowed)) this.#mergeWhatIsDue();
   }
 
   approximateSize(start: Buffer, end: Buffer): Promise<number> {
@@ -267,18 +262,21 @@ export class SortedTables implements Records {
     for (;;) {
       const tables = oldest === null ? this.#tables : this.#tables.slice(0, this.#tables.indexOf(oldest));
       const sizes = tables.map(({ size }) => size);
-      const isAllDue = isMergeOfAllDue(sizes) || isMergeForScansDue(sizes, this.#shadowed);
-      const all = oldest === null && isAllDue ? { from: 0, to: tables.length } : null;
-      const plan = planMerge(sizes) ?? all;
+      const isForScans = oldest === null && this.#waste.isWorthMerging(sizes);
+      const all =
+        oldest === null && (isForScans || isMergeOfAllDue(sizes)) ? { from: 0, to: tables.length } : null;
+      const plan = isForScans ? all : (planMerge(sizes) ?? all);
       if (plan === null || this.#isStopped) return;
       const merged = tables.slice(plan.from, plan.to);
       const isLast = oldest === null && plan.to === tables.length;
-      if (isLast && plan.from === 0) this.#shadowed = 0;
-      if (!(await this.#hasRoomFor(merged))) return;
+      const wanted = isForScans ? this.#waste.take() : null;
+      const spareBytes = await this.#spareBytes(merged);
+      if (spareBytes < 0) return;
+      const filling = wanted === null ? null : { ...wanted, bytesMax: spareBytes * FILLING_SHARE };
       const number = this.#takeNumber();
       const path = tablePath(this.location, number);
       const pause = (): Promise<boolean> => this.#pause(merged[0] ?? null);
-      const size = await mergeTables(this.#fileSystem, { tables: merged, path, isLast, pause });
+      const size = await mergeTables(this.#fileSystem, { tables: merged, path, isLast, filling, pause });
       if (size === null) await this.#fileSystem.remove(path);
       else await this.#step(() => this.#replace(merged, { number, ...size }));
     }
@@ -297,11 +295,11 @@ export class SortedTables implements Records {
 
   /**
    * A merge needs as much room again as its tables have, and ENOSPC would be the end of the node (W12). It may take half of what is
-   * free; the others wait for room, and are looked at again with the next flush.
+   * free; the others wait for room, and are looked at again with the next flush. Returns what the merge leaves of that half.
    */
-  async #hasRoomFor(tables: readonly Table[]): Promise<boolean> {
+  async #spareBytes(tables: readonly Table[]): Promise<number> {
     const bytes = tables.reduce((sum, { size }) => sum + size.bytes, 0);
-    return 2 * bytes <= (await this.#fileSystem.freeBytes(this.location));
+    return (await this.#fileSystem.freeBytes(this.location)) / 2 - bytes;
   }
 
   get #isStopped(): boolean {

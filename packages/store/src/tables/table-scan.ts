@@ -3,6 +3,8 @@ import { MemoryCursor, TableCursor } from "./cursor.js";
 import type { EntryCursor, Span } from "./cursor.js";
 import type { EntryView } from "./entries.js";
 import { MergedCursor } from "./merged-cursor.js";
+import type { EntryFiller } from "./merge-tables.js";
+import type { ScanWaste } from "./scan-waste.js";
 import type { Table } from "./table.js";
 import { asError } from "../bytes/errors.js";
 
@@ -14,11 +16,13 @@ export interface TablesView {
 
 /** Over the records of one moment, removed ones among them. */
 export class TableScan extends MergedCursor implements LatestRecords {
+  readonly #span: Span;
+  readonly #waste: ScanWaste;
   readonly #close: () => Promise<void>;
   #isClosed = false;
   #failure: Error | null = null;
 
-  constructor(view: TablesView, options: LatestOptions, close: () => Promise<void>) {
+  constructor(view: TablesView, options: LatestOptions, waste: ScanWaste, close: () => Promise<void>) {
     const { gte: from, lt: to, isLong, reverse } = options;
     const span: Span = { from, to, reverse };
     const inMemory = view.memory.map((entries, i): EntryCursor => new MemoryCursor(entries, span, i));
@@ -26,7 +30,13 @@ export class TableScan extends MergedCursor implements LatestRecords {
       (table, i): EntryCursor => new TableCursor(table, span, { rank: inMemory.length + i, isLong }),
     );
     super([...inMemory, ...onDisk], reverse);
+    this.#span = span;
+    this.#waste = waste;
     this.#close = close;
+  }
+
+  lookedUp(values: number, filler: EntryFiller): void {
+    this.#waste.lookedUp(values, this.#span, filler);
   }
 
   /** Never again once something could not be read. The cursors are behind that: who asked again would get older versions in its place, or nothing (S10). */
@@ -47,6 +57,7 @@ export class TableScan extends MergedCursor implements LatestRecords {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#waste.passed(this.shadowed);
     await this.#close();
   }
 }

@@ -7,6 +7,16 @@ export const MUTANTS_OF_TABLES: readonly Mutant[] = [
     "    await this.#fileSystem.syncDirectory(this.location);\n    const table",
     "    const table",
   ]),
+  mutant("S8", "a range caches a version that was replaced while it read", "read/range-values.ts", [
+    " && latest.peek(key) === null)",
+    ")",
+  ]),
+  mutant(
+    "S8",
+    "a value is put into a table, and its record says that it is elsewhere",
+    "read/inlined-values.ts",
+    ["markValueInline(bytes, place.keyTo);", "markValueInline(Buffer.alloc(1), 0);"],
+  ),
   mutant("S2", "the manifest's name is not synced", "tables/manifest.ts", [
     "  await fileSystem.syncDirectory(location);\n",
     "",

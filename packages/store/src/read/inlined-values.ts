@@ -1,0 +1,51 @@
+import { findChange } from "./history.js";
+import type { ValuePlace } from "../memory/key-value-list.js";
+import type { RangeSource } from "./range-values.js";
+import { RecordHeader, markValueInline } from "../record/record.js";
+import { LATEST_PREFIX_BYTES } from "../record/record-keys.js";
+import { EntryPlace, LENGTHS_BYTES_MAX, copyBytes, withRoom, writeVarint } from "../tables/entries.js";
+import type { EntryFiller } from "../tables/merge-tables.js";
+
+/** Copying a larger value takes a range longer than looking it up, so a second copy of it on the disk would gain little. */
+export const INLINED_BYTES_MAX = 1_024;
+
+/** Puts values into the records of latest versions that lack them, for a merge of tables that ranges read often. */
+export class InlinedValues implements EntryFiller {
+  bytes: Buffer = Buffer.alloc(0);
+  readonly place = new EntryPlace();
+  readonly #source: RangeSource;
+  readonly #header = new RecordHeader();
+
+  constructor(source: RangeSource) {
+    this.#source = source;
+  }
+
+  fill(source: Buffer, { keyFrom, keyTo, to }: EntryPlace): boolean {
+    const header = this.#header;
+    if (header.read(source, keyTo, to) !== null || header.valueFrom >= 0) return false;
+    const value = this.#valueOf(source, keyFrom + LATEST_PREFIX_BYTES, keyTo, header.modRevision);
+    if (value === null) return false;
+    const valueBytes = value.valueEnd - value.valueStart;
+    if (valueBytes > INLINED_BYTES_MAX) return false;
+    const bytes = withRoom(this.bytes, 0, LENGTHS_BYTES_MAX + to - keyFrom + valueBytes);
+    this.bytes = bytes;
+    const { place } = this;
+    place.keyFrom = writeVarint(bytes, writeVarint(bytes, 0, keyTo - keyFrom), to - keyTo + valueBytes + 1);
+    place.keyTo = place.keyFrom + keyTo - keyFrom;
+    place.to = place.keyTo + to - keyTo + valueBytes;
+    copyBytes(source, keyFrom, to, bytes, place.keyFrom);
+    copyBytes(value.source, value.valueStart, value.valueEnd, bytes, place.to - valueBytes);
+    markValueInline(bytes, place.keyTo);
+    return true;
+  }
+
+  /** Null when the change is gone, as it may be once a newer table has the key. Whoever needs the value notices if that is damage. */
+  #valueOf(source: Buffer, from: number, to: number, revision: number): ValuePlace | null {
+    const { database, latest } = this.#source;
+    const cached = latest.findValue(source, from, to, revision, latest.hashOf(source, from, to));
+    if (cached !== null) return cached;
+    const key = source.subarray(from, to);
+    const change = findChange(database, key.toString("latin1"), key, revision);
+    return change?.modRevision === revision ? change : null;
+  }
+}

@@ -1,0 +1,163 @@
+import { readFile, readdir } from "node:fs/promises";
+import { join } from "node:path";
+import { expect } from "chai";
+import type { RangeQuery, Store } from "@raftkv/store";
+import { makeDirectory, removeDirectories } from "../support/directory.js";
+import { expectEqual } from "../support/equal.js";
+import { durableNow, openWithGroup } from "../support/log.js";
+import { locationOf } from "../support/raw-records.js";
+import { until } from "../support/until.js";
+
+const KEYS = 2_000;
+const ALL = { start: Buffer.alloc(0), end: null };
+
+const keyOf = (number: number): Buffer => Buffer.from(`key ${String(number).padStart(5, "0")}`);
+/** Every hundredth is too large to stand in a table. */
+const valueOf = (number: number, round: number): Buffer =>
+  Buffer.alloc(number % 100 === 0 ? 2_000 : 100 + (number % 50), `<${number}/${round}>`);
+
+/** A store, and what it should hold. */
+class Filled {
+  store: Store;
+  readonly directory: string;
+  readonly values = new Map<number, Buffer>();
+
+  private constructor(directory: string, store: Store) {
+    this.directory = directory;
+    this.store = store;
+  }
+
+  static async open(): Promise<Filled> {
+    const directory = await makeDirectory();
+    const filled = new Filled(directory, await openWithGroup(directory));
+    await filled.write(1, () => true);
+    await filled.store.checkpoint(durableNow);
+    return filled;
+  }
+
+  /** Round 0 deletes. */
+  async write(round: number, isChosen: (number: number) => boolean): Promise<void> {
+    const batch = this.store.beginBatch();
+    for (let number = 0; number < KEYS; number += 1) {
+      if (!isChosen(number)) continue;
+      batch.beginEntry(this.store.applied.index + 1, 1);
+      if (round === 0) {
+        batch.delete(keyOf(number));
+        this.values.delete(number);
+      } else {
+        batch.put(keyOf(number), valueOf(number, round));
+        this.values.set(number, valueOf(number, round));
+      }
+    }
+    await this.store.applyMutationsRaft(batch);
+  }
+
+  async reopen(): Promise<void> {
+    await this.store.close({ checkpoint: durableNow });
+    this.store = await openWithGroup(this.directory);
+  }
+
+  expected(): [Buffer, Buffer][] {
+    return [...this.values].sort(([a], [b]) => a - b).map(([number, value]) => [keyOf(number), value]);
+  }
+
+  async found(query: Partial<RangeQuery> = {}): Promise<Uint8Array[][]> {
+    const { entries } = await this.store.range({ range: ALL, ...query });
+    return entries.map(({ key, value }) => [key, value]);
+  }
+
+  /** The bytes of each table. One that a merge removes meanwhile is empty. */
+  async tables(): Promise<Buffer[]> {
+    const folder = join(await locationOf(this.directory), "tables");
+    const names = (await readdir(folder)).filter((name) => name.endsWith(".table"));
+    return Promise.all(names.map((name) => readFile(join(folder, name)).catch(() => Buffer.alloc(0))));
+  }
+
+  /** Reads a range again and again, until one table is left that has `value`. */
+  async scanUntilInlined(query: Partial<RangeQuery>, value: Buffer): Promise<Buffer> {
+    let tables: Buffer[] = [];
+    await until("the tables are one, with the values", async () => {
+      for (let scan = 0; scan < 10; scan += 1) await this.store.rangeList({ range: ALL, ...query });
+      tables = await this.tables();
+      return tables.length === 1 && tables[0]?.includes(value) === true;
+    });
+    return tables[0] ?? Buffer.alloc(0);
+  }
+}
+
+describe("Tables that ranges read", function () {
+  this.timeout(60_000);
+  let filled: Filled;
+  beforeEach(async () => {
+    filled = await Filled.open();
+  });
+  afterEach(async () => {
+    await filled.store.close();
+    await removeDirectories();
+  });
+
+  it("S8: become one with the small values of the scanned keys in it, and give the same before and after", async () => {
+    const before = { revision: filled.store.revision, entries: filled.expected() };
+    await filled.write(2, (number) => number % 2 === 0);
+    await filled.write(0, (number) => number % 7 === 0);
+    await filled.reopen();
+    const { hash } = await filled.store.hash();
+    expectEqual(
+      await filled.found({ range: { start: keyOf(0), end: keyOf(1_500) } }),
+      filled.expected().filter(([key]) => key.compare(keyOf(1_500)) < 0),
+    );
+    expect(await filled.tables(), "one range is no reason to merge").to.have.length(2);
+
+    const table = await filled.scanUntilInlined(
+      { range: { start: keyOf(0), end: keyOf(1_500) } },
+      valueOf(1_499, 1),
+    );
+    expect(table.includes(valueOf(2, 2)), "a newer value").to.equal(true);
+    expect(table.includes(valueOf(100, 2)), "a large value").to.equal(false);
+    expect(table.includes(valueOf(1_501, 1)), "a key that nobody scanned").to.equal(false);
+    await filled.reopen();
+    const { cachedBytes } = filled.store;
+    await filled.found({ range: { start: keyOf(1), end: keyOf(100) } });
+    expect(filled.store.cachedBytes, "no value is looked up").to.equal(cachedBytes);
+    await filled.store.verify();
+    expect((await filled.store.hash()).hash).to.equal(hash);
+    await filled.write(3, (number) => number % 5 === 0);
+    expectEqual(await filled.found(), filled.expected());
+    expectEqual(await filled.found({ order: "descending" }), filled.expected().reverse());
+    expectEqual(await filled.found({ revision: before.revision }), before.entries);
+    expectEqual(filled.store.get(keyOf(2))?.value, valueOf(2, 2));
+  });
+
+  it("C7: a range that gives little of what it reads does not keep all of that", async () => {
+    await filled.scanUntilInlined({}, valueOf(1_999, 1));
+    const { entries } = await filled.store.rangeList({ range: ALL, keysOnly: true });
+    const kept = [...new Set(entries.sources)].reduce((sum, source) => sum + source.length, 0);
+    expect(kept).to.be.below(3 * KEYS * keyOf(0).length);
+  });
+
+  it("a page ends at the entry that exceeds its bytes, wherever that stands among those looked up together", async () => {
+    const expected = filled.expected();
+    let maxBytes = 0;
+    for (const [at, [key, value]] of expected.slice(0, 70).entries()) {
+      maxBytes += key.length + value.length;
+      expectEqual(await filled.found({ maxBytes }), expected.slice(0, at + 1), `${maxBytes} bytes`);
+      const short = await filled.store.rangeList({ range: ALL, maxBytes: maxBytes - 1 });
+      expect([short.entries.length, short.more]).to.deep.equal([Math.max(1, at), true]);
+    }
+  });
+
+  it("S8: after a start, a range caches the values that it reads, but none that was replaced meanwhile", async () => {
+    await filled.reopen();
+    const expected = filled.expected();
+    const reading = filled.found();
+    await filled.write(2, (number) => number % 2 === 0);
+    expectEqual(await reading, expected);
+    await filled.store.checkpoint(durableNow);
+    for (const [number, value] of filled.values) expectEqual(filled.store.get(keyOf(number))?.value, value);
+
+    await filled.reopen();
+    const { cachedBytes } = filled.store;
+    await filled.found();
+    expect(filled.store.cachedBytes - cachedBytes).to.be.above(100 * KEYS);
+  });
+});
