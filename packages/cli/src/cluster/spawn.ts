@@ -93,6 +93,8 @@ export function spawnNode(
 
 /** `exit code 75: the data directory is in use (node)`. */
 export function describeEnding({ code, signal }: Ending): string {
+  if (signal === "SIGBUS")
+    return "killed by SIGBUS, as when a table of its store cannot be read: check the disk; the next start names the table, and heals the store if other members run";
   if (signal !== null) return `killed by ${signal}`;
   if (code === null) return "could not be started";
   // A node answers nothing, so codes of answers are not its own: Node.js ends with 1 when it crashes.
