@@ -47,6 +47,7 @@ export const SUITES = {
     histories: ["dist-test/histories/main.js", "--runs", "150", "--seed", "5", "--no-shrink"],
   },
   node: { first: [], last: [], leftOut: [], histories: null },
+  etcd: { first: [], last: [], leftOut: [], histories: null },
   client: { first: [], last: [], leftOut: [], histories: null },
 };
 

@@ -92,8 +92,8 @@ describe("the root's package.json", () => {
     });
     expect(root.exports).to.deep.equal({
       ".": entry("@raftkv/client", "."),
-      "./node": entry("@raftkv/node", "."),
-      "./testing": entry("@raftkv/node", "./testing"),
+      "./node": entry("@raftkv/etcd", "./node"),
+      "./testing": entry("@raftkv/etcd", "./testing"),
       "./package.json": "./package.json",
     });
   });

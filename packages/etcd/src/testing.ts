@@ -1,2 +1,3 @@
 /** What the tests of a program need: nodes in the test's own process. The package `raftkv` has this as `raftkv/testing`. */
-export * from "@raftkv/node/testing";
+export { freePorts, startNode, startTestCluster } from "./node.js";
+export type { RunningNode, TestCluster, TestClusterOptions } from "./node.js";

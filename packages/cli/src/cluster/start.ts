@@ -47,6 +47,7 @@ export interface StartedCluster {
   readonly started: readonly StartedNode[];
   /** How its nodes are asked; null: without TLS. */
   readonly tls: Tls | null;
+  readonly servesEtcd: boolean;
 }
 
 /** A node whose process did not outlive the start, and how it ended, in one line. */
@@ -115,11 +116,13 @@ function startUnderLock(
     const planned = { ...(recorded ?? (await planCluster(wish))), stopRequested: false };
     let tls: Tls | null = null;
     let nodeEnv = env;
+    let servesEtcd = true;
     for (const node of planned.nodes) {
       const options = await readNodeOptions(directory, planned, node, env);
       // They differ in their names and addresses only.
       tls = tlsOfNodes(options, env);
       nodeEnv = withLogStyle(env, options, logReader);
+      servesEtcd = options.etcdApi !== "off";
     }
     await requireFreePorts(wantedPorts(planned.nodes), recorded === null ? CHOOSE_PORTS : FREE_PORTS);
     // Written before anything runs: a start that is cut off here must find its nodes again.
@@ -132,7 +135,7 @@ function startUnderLock(
       state = withNode(state, node.name, { pid: process.pid });
       writeCluster(directory, state);
     }
-    return { directory, state, resumed: recorded !== null, started, tls };
+    return { directory, state, resumed: recorded !== null, started, tls, servesEtcd };
   });
 }
 

@@ -56,7 +56,7 @@ describe("nodes that recover as their cluster starts", () => {
       ended: () => ended(name),
       logFromByte: 0,
     }));
-    return { directory: directory(), state, resumed: true, started, tls: null };
+    return { directory: directory(), state, resumed: true, started, tls: null, servesEtcd: true };
   };
 
   const says = (name: string, segments: number): void => {

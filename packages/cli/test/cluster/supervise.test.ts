@@ -29,7 +29,7 @@ describe("the nodes of a cluster in the foreground", () => {
     });
     const told: string[] = [];
     const enough = new AbortController();
-    const cluster = { directory: directory(), state, resumed: false, started, tls: null };
+    const cluster = { directory: directory(), state, resumed: false, started, tls: null, servesEtcd: true };
     const limit = setTimeout(() => enough.abort(), 15_000);
     await watchNodes(cluster, new Set(), enough.signal, (line) => {
       if (told.push(line.split(",")[0] ?? "") === endings.length) enough.abort();

@@ -13,7 +13,7 @@ import { startTestCluster } from "./test-cluster.js";
 export async function startNode(options?: NodeOptions, parts: NodeParts = {}): Promise<RunningNode> {
   keepSocketsGoing();
   if (options !== undefined) return start(options, parts);
-  const cluster = await startTestCluster({ nodes: 1 });
+  const cluster = await startTestCluster({ nodes: 1 }, parts);
   const [name = ""] = cluster.names;
   const node = cluster.node(name);
   if (node === null) throw new Error("the only node of a cluster with a leader runs");

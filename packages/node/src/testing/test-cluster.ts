@@ -1,5 +1,5 @@
 import { ListenError } from "../errors.js";
-import type { RunningNode } from "../running-node.js";
+import type { NodeParts, RunningNode } from "../running-node.js";
 import { formatHostPort } from "../settings/host-port.js";
 import { readTestClusterOptions } from "./test-cluster-options.js";
 import type { TestClusterOptions } from "./test-cluster-options.js";
@@ -39,13 +39,18 @@ export interface TestCluster {
 
 /**
  * Starts a cluster; resolves when it has a leader.
+ * @param parts what every node stands on.
  * @throws {ConfigurationError} an option or a setting is unknown or wrong.
  * @throws with the code `NODE_FAILED` as soon as a node fails, with `NO_LEADER` after `timeoutMs`.
  */
-export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+export async function startTestCluster(
+  options: TestClusterOptions = {},
+  parts: NodeParts = {},
+): Promise<TestCluster> {
   const { nodes: count, settings, timeoutMs } = readTestClusterOptions(options);
   for (let tries = 1; ; tries += 1) {
     const nodes = await TestNodes.create(count, settings);
+    for (const name of nodes.names) nodes.parts.set(name, parts);
     try {
       return await startCluster(nodes, timeoutMs);
     } catch (error) {

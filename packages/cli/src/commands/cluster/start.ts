@@ -44,7 +44,17 @@ async function sayServing(
   const heads = ["name", "pid", "client", "peer", "running"];
   const rows = nodes.map((node) => [node.name, node.pid, node.client, node.peer, node.running]);
   await sayTable(context, heads, rows);
-  for (const line of nextSteps(context, directory, nodes, options.detach)) say(context, line);
+  const steps = nextSteps(context, directory, nodes, options.detach);
+  if (cluster.servesEtcd && steps.length > 0) say(context, `\n${etcdctlLine(nodes, cluster.tls !== null)}`);
+  for (const line of steps) say(context, line);
+}
+
+/** It stands apart from the lines to paste, since etcdctl may not be installed. */
+function etcdctlLine(nodes: readonly { client: string; running: boolean }[], hasTls: boolean): string {
+  const endpoints = nodes
+    .filter(({ running }) => running)
+    .map(({ client }) => (hasTls ? `https://${client}` : client));
+  return `For etcd's clients: etcdctl --endpoints ${endpoints.join(",")} put greeting hello`;
 }
 
 function directoryFlag(context: Context, directory: string): string {

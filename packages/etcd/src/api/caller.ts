@@ -1,0 +1,159 @@
+import type { LentConnection, LentData, LentRead } from "@raftkv/node";
+import { REPLY_ERROR } from "@raftkv/protocol";
+import type { Reply, WireRequest } from "@raftkv/protocol";
+import { route } from "../grpc/call.js";
+import type { Call, Route } from "../grpc/call.js";
+import { STATUS, StatusError } from "../grpc/status.js";
+import type { Status } from "../grpc/status.js";
+import type { Encoded, Init, Method } from "../wire/index.js";
+import { CANCELED, ownError, statusOfRefused, statusOfThrown } from "./errors.js";
+import type { CallOfClient, LocalMember } from "./local-member.js";
+import type { Command, ResultOf } from "./node-types.js";
+
+export interface Reading<Result> {
+  readonly linearizable: boolean;
+  /** It takes turns with the ranges of other clients. */
+  readonly isLarge: boolean;
+  /** May be run a second time, when the leader's lease ended meanwhile (R19). */
+  run(data: LentData): Result | Promise<Result>;
+  /** Frees a result that nobody gets. */
+  discard?(result: Result): void;
+  /** About how large the answer is that will be made of it. */
+  bytesOf?(result: Result): number;
+}
+
+type Settle<Result> = (resolve: (result: Result) => void, fail: (status: Status) => void) => void;
+
+/**
+ * Makes the requests of one call, one after the other, as promises. They reject with a `StatusError`, and at once when the call is
+ * canceled, so that `finally` blocks always run.
+ */
+export class Caller {
+  readonly member: LocalMember;
+  readonly link: LentConnection;
+  readonly #call: CallOfClient | null;
+  #isCanceled = false;
+  #fail: ((status: Status) => void) | null = null;
+
+  /** @param call null for requests that belong to no client. */
+  constructor(member: LocalMember, call: CallOfClient | null) {
+    this.member = member;
+    this.link = call === null ? member.ownLink : member.linkOf(call);
+    this.#call = call;
+  }
+
+  get isCanceled(): boolean {
+    return this.#isCanceled;
+  }
+
+  cancel(): void {
+    this.#isCanceled = true;
+    this.#fail?.(CANCELED);
+  }
+
+  /** Waits for whatever `begin` starts. */
+  wait<Result>(begin: Settle<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const fail = (status: Status): void => reject(new StatusError(status));
+      this.#fail = fail;
+      if (this.#isCanceled) fail(CANCELED);
+      else begin(resolve, fail);
+    });
+  }
+
+  write<Kind extends Command["kind"]>(command: Command & { readonly kind: Kind }): Promise<ResultOf<Kind>> {
+    return this.wait((resolve, fail) =>
+      this.link.write(command, 0, {
+        done: (result) =>
+          result.kind === "refused" ? fail(statusOfRefused(result)) : resolve(result as ResultOf<Kind>),
+        refused: (refusal) => fail(this.member.statusOf(refusal)),
+      }),
+    );
+  }
+
+  read<Result>(reading: Reading<Result>): Promise<Result> {
+    return this.wait((resolve, fail) => {
+      const read: LentRead = {
+        linearizable: reading.linearizable,
+        isLarge: reading.isLarge,
+        deadlineMs: 0,
+        refused: (refusal) => {
+          if (!this.member.readsLater(this.#call, refusal, read)) fail(this.member.statusOf(refusal));
+        },
+        run: (data, leave) => {
+          const found = (result: Result): number | null => {
+            if (this.#isCanceled || !leave.holds()) {
+              reading.discard?.(result);
+              return this.#isCanceled ? 0 : null;
+            }
+            resolve(result);
+            return reading.bytesOf?.(result) ?? 0;
+          };
+          const failed = (error: unknown): number | null => {
+            const status = statusOfThrown(error);
+            if (status === null) throw error;
+            // "Compacted" and "future revision" tell of the state too.
+            if (!leave.holds()) return null;
+            fail(status);
+            return 0;
+          };
+          if (this.#isCanceled) return 0;
+          try {
+            const result = reading.run(data);
+            return result instanceof Promise ? result.then(found, failed) : found(result);
+          } catch (error) {
+            return failed(error);
+          }
+        },
+      };
+      this.link.read(read);
+    });
+  }
+
+  /** Resolves with the reply, also one that is a refusal. */
+  askLeader(request: WireRequest): Promise<Reply> {
+    return this.wait((resolve) => this.link.askLeader(request, resolve));
+  }
+
+  /** Rejects on a refusal. `op` is that of the request. */
+  async ask<Op extends Reply["op"]>(op: Op, request: WireRequest): Promise<Extract<Reply, { op: Op }>> {
+    return this.expect(op, await this.askLeader(request));
+  }
+
+  expect<Op extends Reply["op"]>(op: Op, reply: Reply): Extract<Reply, { op: Op }> {
+    if (reply.op === REPLY_ERROR) throw new StatusError(this.member.statusOf(reply));
+    if (reply.op !== op) throw new Error(`the leader answered request ${op} with reply ${reply.op}`);
+    return reply as Extract<Reply, { op: Op }>;
+  }
+}
+
+/** Runs `work`, which ends the call itself unless it throws. */
+export function carryOut<Response>(
+  member: LocalMember,
+  call: Call<Response>,
+  work: (caller: Caller) => Promise<void>,
+): void {
+  const caller = new Caller(member, call);
+  call.onCancel = () => caller.cancel();
+  work(caller).catch((error: unknown) => call.fail(statusOfFailure(member, error)));
+}
+
+/** What nobody expected is logged, and costs one call only. */
+export function statusOfFailure(member: LocalMember, error: unknown): Status {
+  if (error instanceof StatusError) return error;
+  member.node.logger.error({ err: error }, "a call of etcd's API failed");
+  return ownError(STATUS.internal, "the call failed; the node's log says why");
+}
+
+/** A route whose answer is what a promise gives. */
+export function answering<Request, Response>(
+  member: LocalMember,
+  method: Method<Request, Response, "unary">,
+  answer: NoInfer<
+    (request: Request, caller: Caller, call: Call<Response>) => Promise<Init<Response> | Encoded>
+  >,
+): Route {
+  return route(method, (request, call) =>
+    carryOut(member, call, async (caller) => call.reply(await answer(request, caller, call))),
+  );
+}

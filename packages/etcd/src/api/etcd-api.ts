@@ -1,0 +1,53 @@
+import type { Borrower, LentNode } from "@raftkv/node";
+import { authRoutes } from "../auth/auth-service.js";
+import { clusterRoutes } from "../cluster/cluster-service.js";
+import { concurrencyRoutes } from "../concurrency/concurrency-service.js";
+import { EtcdServer } from "../grpc/server.js";
+import { kvRoutes } from "../kv/kv-service.js";
+import { leaseRoutes } from "../lease/lease-service.js";
+import { HealthProbe, healthRoutes } from "../maintenance/health.js";
+import { maintenanceRoutes } from "../maintenance/maintenance-service.js";
+import { VERSIONS } from "../maintenance/versions.js";
+import { WatchService } from "../watch/watch-service.js";
+import { Gate } from "./gate.js";
+import { LocalMember } from "./local-member.js";
+
+const NOTHING: Borrower = { leaderChanged() {}, tick() {}, flush() {} };
+
+/** Serves etcd's v3 API with what a node lends: give it to the node as `lendTo`. */
+export function etcdApi(node: LentNode): Borrower {
+  if (node.options.etcdApi === "off") return NOTHING;
+  const member = new LocalMember(node);
+  const gate = new Gate(member);
+  const watches = new WatchService(member);
+  const probe = new HealthProbe(member);
+  const routes = [
+    ...kvRoutes(member),
+    ...watches.routes,
+    ...leaseRoutes(member),
+    ...clusterRoutes(member),
+    ...maintenanceRoutes(member),
+    ...concurrencyRoutes(member),
+    ...authRoutes(member),
+  ];
+  const server = new EtcdServer({
+    routes: [...routes.map((route) => gate.guard(route)), ...healthRoutes()],
+    versions: () => VERSIONS,
+    health: (query) => probe.whyUnhealthy(query),
+    options: node.options,
+    logger: node.logger,
+  });
+  return {
+    guest: server,
+    leaderChanged() {},
+    tick(nowMs) {
+      gate.tick(nowMs);
+      probe.tick(nowMs);
+      watches.tick(nowMs);
+    },
+    flush() {
+      watches.applied();
+      server.flush();
+    },
+  };
+}

@@ -1,0 +1,89 @@
+import { isLearnerToEtcd } from "../cluster/cluster-service.js";
+import type { Call, Route } from "../grpc/call.js";
+import type { Status } from "../grpc/status.js";
+import { KV, Maintenance } from "../wire/index.js";
+import type { RangeRequest } from "../wire/index.js";
+import { NOT_FOR_LEARNER, NO_LEADER } from "./errors.js";
+import type { LocalMember } from "./local-member.js";
+
+/** Streams that want a leader outlast an ordinary election. */
+const ELECTIONS_WITHOUT_LEADER = 3;
+const LOOK_MS = 250;
+
+/** What etcd checks of every call before its service sees it: `hasleader`, and whether the member is a learner. */
+export class Gate {
+  readonly #member: LocalMember;
+  /** Streams with `hasleader`. Their services free what they hold in `onCancel`. */
+  readonly #wantLeader = new Set<Call<unknown>>();
+  #leaderSeenMs = 0;
+  #lookAtMs = 0;
+  #isLearner = false;
+
+  constructor(member: LocalMember) {
+    this.#member = member;
+  }
+
+  guard(route: Route): Route {
+    if (route.handle === null) return { ...route, open: (call) => this.#open(route.open, call) };
+    const { handle, method } = route;
+    const { node } = this.#member;
+    const isForLearners = (request: unknown): boolean =>
+      method === Maintenance.Status ||
+      method === Maintenance.Snapshot ||
+      (method === KV.Range && (request as RangeRequest).serializable);
+    const isStream = method.kind !== "unary";
+    return {
+      ...route,
+      handle: (request, call) => {
+        const isPlain = node.leader !== null && !this.#isLearner;
+        const refusal = isPlain ? null : this.#refusalOf(call, isForLearners(request));
+        if (isStream && wantsLeader(call)) this.#wantLeader.add(call);
+        if (refusal === null) handle(request, call);
+        else call.fail(refusal);
+      },
+    };
+  }
+
+  tick(nowMs: number): void {
+    const { leader, options } = this.#member.node;
+    if (leader !== null) this.#leaderSeenMs = nowMs;
+    if (nowMs < this.#lookAtMs) return;
+    this.#lookAtMs = nowMs + LOOK_MS;
+    this.#lookAtRole();
+    const isLost = nowMs - this.#leaderSeenMs > ELECTIONS_WITHOUT_LEADER * options.electionTimeoutMs;
+    for (const call of this.#wantLeader) {
+      if (isLost && !call.isOver) {
+        const { onCancel } = call;
+        call.fail(NO_LEADER);
+        onCancel?.();
+      }
+      if (call.isOver) this.#wantLeader.delete(call);
+    }
+  }
+
+  #open(open: NonNullable<Route["open"]>, call: Call<unknown>): ReturnType<typeof open> {
+    const refusal = this.#refusalOf(call, false);
+    if (refusal !== null) {
+      call.fail(refusal);
+      return { onRequest: () => undefined, onEnd: () => undefined };
+    }
+    if (wantsLeader(call)) this.#wantLeader.add(call);
+    return open(call);
+  }
+
+  #refusalOf(call: Call<unknown>, isForLearners: boolean): Status | null {
+    // A learner that was just promoted must not refuse until the next look.
+    if (this.#isLearner) this.#lookAtRole();
+    if (this.#isLearner && !isForLearners) return NOT_FOR_LEARNER;
+    return this.#member.node.leader === null && wantsLeader(call) ? NO_LEADER : null;
+  }
+
+  #lookAtRole(): void {
+    const { node } = this.#member;
+    this.#isLearner = node.members().some((one) => one.serverId === node.serverId && isLearnerToEtcd(one));
+  }
+}
+
+function wantsLeader(call: Call<unknown>): boolean {
+  return call.metadata("hasleader") === "true";
+}

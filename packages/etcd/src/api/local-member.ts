@@ -1,0 +1,84 @@
+import type { LentConnection, LentNode, LentRead, RequestRefusal } from "@raftkv/node";
+import { setTimeout } from "@raftkv/protocol/timers";
+import { memberIdOf } from "../cluster/member-ids.js";
+import type { Call, Connection } from "../grpc/call.js";
+import type { Status } from "../grpc/status.js";
+import { toId } from "../wire/index.js";
+import type { Id, ResponseHeader } from "../wire/index.js";
+import { statusOf } from "./errors.js";
+import type { Machine } from "./node-types.js";
+
+const READ_AGAIN_MS = 50;
+
+export type CallOfClient = Pick<Call<unknown>, "connection" | "isOver">;
+
+/** This node as etcd's clients see it, and what all services share. */
+export class LocalMember {
+  readonly node: LentNode;
+  #ownLink: LentConnection | null = null;
+  #machine: Machine | null = null;
+  #id: Id = 0;
+  #clusterId: Id = 0;
+
+  constructor(node: LentNode) {
+    this.node = node;
+  }
+
+  get id(): Id {
+    const { options, serverId } = this.node;
+    if (this.#id === 0) this.#id = memberIdOf({ name: options.name, serverId });
+    return this.#id;
+  }
+
+  /** The one that was seen last, since none is lent for the moment in which a snapshot is installed. Null at a witness. */
+  get machine(): Machine | null {
+    this.#machine = this.node.data()?.machine ?? this.#machine;
+    return this.#machine;
+  }
+
+  /** For requests that belong to no client, or must be finished when their client has left. */
+  get ownLink(): LentConnection {
+    this.#ownLink ??= this.node.connect({ unsentBytes: 0, onFull: () => undefined });
+    return this.#ownLink;
+  }
+
+  header(revision: number = this.node.revision): ResponseHeader {
+    const { node } = this;
+    if (this.#clusterId === 0 && node.clusterId !== null)
+      this.#clusterId = toId(BigInt(`0x${node.clusterId.slice(0, 16)}`));
+    return { cluster_id: this.#clusterId, member_id: this.id, revision, raft_term: node.term };
+  }
+
+  /** All calls of a connection share one client's part of the node (C5). */
+  linkOf({ connection }: CallOfClient): LentConnection {
+    return (connection.context as LentConnection | null) ?? this.#connect(connection);
+  }
+
+  /**
+   * The node refuses the reads of a client that has much left to read (C7). etcd's clients do not ask again, so the read waits. Returns
+   * false if the refusal has another reason.
+   */
+  readsLater(call: CallOfClient | null, refusal: RequestRefusal, read: LentRead): boolean {
+    if (refusal.code !== "OVERLOADED" || call === null || call.connection.unsentBytes === 0) return false;
+    setTimeout(() => {
+      if (!call.isOver) this.linkOf(call).read(read);
+    }, READ_AGAIN_MS);
+    return true;
+  }
+
+  statusOf(refusal: { readonly code: string; readonly message: string }): Status {
+    return statusOf(refusal, this.node.leader !== null);
+  }
+
+  #connect(connection: Connection): LentConnection {
+    const link = this.node.connect({
+      get unsentBytes() {
+        return connection.unsentBytes;
+      },
+      onFull: (isFull) => connection.setFull(isFull),
+    });
+    connection.context = link;
+    connection.whenClosed(() => link.close());
+    return link;
+  }
+}

@@ -1,0 +1,92 @@
+import { Op, memberChangeRequest, memberListRequest } from "@raftkv/protocol";
+import type { MemberInfo, MembersChange } from "@raftkv/protocol";
+import { answering } from "../api/caller.js";
+import type { Caller } from "../api/caller.js";
+import { BAD_URLS, MEMBER_NOT_FOUND, NOT_LEARNER, refuse } from "../api/errors.js";
+import type { LocalMember } from "../api/local-member.js";
+import type { Route } from "../grpc/call.js";
+import { Cluster } from "../wire/index.js";
+import type { Id, Member } from "../wire/index.js";
+import { memberIdOf, newMemberName } from "./member-ids.js";
+
+const PEER_URL = /^https?:\/\/((?:\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):([0-9]{1,5}))$/;
+
+export function clusterRoutes(member: LocalMember): Route[] {
+  const listed = (members: readonly MemberInfo[]) => ({
+    // As in etcd, these headers have no revision.
+    header: member.header(0),
+    members: members.map((one) => toMember(member, one)).sort((a, b) => (a.ID < b.ID ? -1 : 1)),
+  });
+  const change = async (caller: Caller, asked: MembersChange): Promise<readonly MemberInfo[]> =>
+    (await caller.ask(Op.memberChange, memberChangeRequest(1, 0, asked))).members;
+  return [
+    answering(member, Cluster.MemberList, async ({ linearizable }, caller) =>
+      listed(linearizable ? await leadersList(caller) : member.node.members()),
+    ),
+    answering(member, Cluster.MemberAdd, async ({ isLearner, peerURLs }, caller) => {
+      const name = newMemberName();
+      const peer = addressOf(peerURLs);
+      const members = await change(caller, {
+        kind: "add",
+        name,
+        peer,
+        witness: false,
+        learnerOnly: isLearner,
+      });
+      member.node.logger.info(`a member was added at ${peer}: start it with --join --name ${name}`);
+      return {
+        ...listed(members),
+        member: { ID: memberIdOf({ name, serverId: null }), peerURLs, isLearner },
+      };
+    }),
+    answering(member, Cluster.MemberRemove, async ({ ID }, caller) => {
+      const { name, serverId } = await find(caller, ID);
+      return listed(await change(caller, { kind: "remove", name, serverId, force: false }));
+    }),
+    answering(member, Cluster.MemberUpdate, async ({ ID, peerURLs }, caller) => {
+      const { name } = await find(caller, ID);
+      return listed(await change(caller, { kind: "update", name, peer: addressOf(peerURLs) }));
+    }),
+    answering(member, Cluster.MemberPromote, async ({ ID }, caller) => {
+      const found = await find(caller, ID);
+      if (!isLearnerToEtcd(found)) refuse(NOT_LEARNER);
+      return listed(await change(caller, { kind: "promote", name: found.name, force: false }));
+    }),
+  ];
+}
+
+/** A learner that gets its vote by itself was added as a voter, and is one to etcd's clients. */
+export function isLearnerToEtcd({ role, willVote }: MemberInfo): boolean {
+  return role !== "voter" && !willVote;
+}
+
+async function leadersList(caller: Caller): Promise<readonly MemberInfo[]> {
+  return (await caller.ask(Op.memberList, memberListRequest(1, 0, true))).members;
+}
+
+async function find(caller: Caller, id: Id): Promise<MemberInfo> {
+  return (await leadersList(caller)).find((one) => memberIdOf(one) === id) ?? refuse(MEMBER_NOT_FOUND);
+}
+
+/** A member has one peer address: the first of these. */
+function addressOf(urls: readonly string[]): string {
+  const addresses = urls.map((url) => {
+    const [, address, port] = PEER_URL.exec(url.trim()) ?? [];
+    return address !== undefined && Number(port) >= 1 && Number(port) <= 65_535 ? address : refuse(BAD_URLS);
+  });
+  return addresses[0] ?? refuse(BAD_URLS);
+}
+
+/** Clients take a member without a name for one that has not started. They send requests to all client URLs, so a witness shows none. */
+function toMember({ node: { options } }: LocalMember, info: MemberInfo): Member {
+  const url = (address: string, certificates: unknown): string =>
+    `${certificates === null ? "http" : "https"}://${address}`;
+  const { client, name, peer, role, witness } = info;
+  return {
+    ID: memberIdOf(info),
+    name: role === "unstarted" ? "" : name,
+    peerURLs: [url(peer, options.peerCertificates)],
+    clientURLs: client === null || witness ? [] : [url(client, options.clientCertificates)],
+    isLearner: isLearnerToEtcd(info),
+  };
+}

@@ -1,0 +1,119 @@
+import { prefixRange, singleKey } from "@raftkv/protocol";
+import { answering, carryOut } from "../api/caller.js";
+import type { Caller } from "../api/caller.js";
+import { refuse } from "../api/errors.js";
+import type { LocalMember } from "../api/local-member.js";
+import type { Entry } from "../api/node-types.js";
+import { route } from "../grpc/call.js";
+import type { Call, Route } from "../grpc/call.js";
+import { STATUS, StatusError } from "../grpc/status.js";
+import { toKeyValue } from "../kv/keys.js";
+import { clamped } from "../kv/selection.js";
+import { checkKeys } from "../kv/validate.js";
+import { LeaseIds } from "../lease/lease-ids.js";
+import { Election, Lock, NO_BYTES } from "../wire/index.js";
+import type { Id, LeaderKey, LeaderResponse } from "../wire/index.js";
+import { checkedPut, createdAt, follow, inQueue, leave, prefixOf, waitForTurn, waiters } from "./queue.js";
+
+/** The services `v3lockpb.Lock` and `v3electionpb.Election`. */
+export function concurrencyRoutes(member: LocalMember): Route[] {
+  // etcd serves these through a client of its own, which loses the code of a refusal and keeps its text.
+  const serve: typeof answering = (_member, method, answer) =>
+    answering(member, method, (request, caller, call) =>
+      answer(request, caller, call).catch((error: unknown) => {
+        const losesCode = error instanceof StatusError && error.code !== STATUS.unavailable;
+        throw losesCode ? new StatusError({ code: STATUS.unknown, message: error.message }) : error;
+      }),
+    );
+  return [
+    serve(member, Lock.Lock, ({ lease, name }, caller) =>
+      inQueue(caller, { name, lease, value: NO_BYTES }, async (place) => {
+        const revision = (await waitForTurn(caller, place)) ?? fail("mutex: session is expired");
+        return { header: member.header(revision), key: place.key };
+      }),
+    ),
+    serve(member, Lock.Unlock, async ({ key }, caller) => {
+      checkKeys({ key, range_end: NO_BYTES }, member.node.limits);
+      const { revision } = await caller.write({ kind: "delete", range: singleKey(key), wantPrevious: false });
+      return { header: member.header(revision) };
+    }),
+    serve(member, Election.Campaign, (request, caller) =>
+      inQueue(caller, request, async (place, found) => {
+        const leader = { name: request.name, key: place.key, rev: place.createRevision, lease: place.lease };
+        if (found !== null && !request.value.equals(found)) await proclaim(caller, leader, request.value);
+        // etcd would call a candidate elected whose lease has ended meanwhile, beside the real leader.
+        if ((await waitForTurn(caller, place)) === null) fail("election: not leader");
+        return { header: member.header(place.revision), leader };
+      }),
+    ),
+    serve(member, Election.Proclaim, async ({ leader, value }, caller) => ({
+      header: member.header(await proclaim(caller, given(member, leader), value)),
+    })),
+    serve(member, Election.Leader, async ({ name }, caller) => {
+      const { entries, revision } = await waiters(caller, prefixOf(name));
+      return leaderResponse(member, entries[0] ?? fail("election: no leader"), revision);
+    }),
+    serve(member, Election.Resign, async ({ leader }, caller) => {
+      const { key, rev } = given(member, leader);
+      return { header: member.header(await leave(caller, key, clamped(rev))) };
+    }),
+    route(Election.Observe, ({ name }, call) =>
+      carryOut(member, call, (caller) => observe(caller, prefixOf(name), call)),
+    ),
+  ];
+}
+
+function fail(message: string): never {
+  return refuse({ code: STATUS.unknown, message });
+}
+
+function given(member: LocalMember, leader: LeaderKey | null): LeaderKey {
+  if (leader === null) return fail('"leader" field must be provided');
+  checkKeys({ key: leader.key, range_end: NO_BYTES }, member.node.limits);
+  return leader;
+}
+
+/** Returns the revision of the new value. */
+async function proclaim(
+  caller: Caller,
+  { key, lease, rev }: { readonly key: Buffer; readonly lease: Id; readonly rev: number },
+  value: Buffer,
+): Promise<number> {
+  const then = [checkedPut(caller, key, value, lease)];
+  const compares = [createdAt(key, clamped(rev))];
+  const { revision, succeeded } = await caller.write({ kind: "txn", compares, then, else: [] });
+  return succeeded ? revision : fail("election: not leader");
+}
+
+function leaderResponse(member: LocalMember, entry: Entry, revision: number) {
+  return { header: member.header(revision), kv: toKeyValue(entry, new LeaseIds(member)) };
+}
+
+/** Tells each leader and each value that it proclaims, until the client leaves. */
+async function observe(caller: Caller, prefix: Buffer, call: Call<LeaderResponse>): Promise<void> {
+  const tell = (entry: Entry, revision: number): boolean =>
+    call.send(leaderResponse(caller.member, entry, revision));
+  for (;;) {
+    const { entries, revision } = await waiters(caller, prefix);
+    let leader: Uint8Array | null = entries[0]?.key ?? null;
+    const [first] = entries;
+    if (first !== undefined)
+      await caller.wait<void>((resolve) => {
+        call.onDrain = resolve;
+        if (tell(first, revision)) resolve();
+      });
+    await follow(
+      caller,
+      leader === null ? prefixRange(prefix) : singleKey(leader),
+      revision + 1,
+      ({ change }) => {
+        // In an empty queue the first key to come leads.
+        leader ??= Uint8Array.from(change.key);
+        if (Buffer.compare(leader, change.key) !== 0) return false;
+        if (change.kind === "put") tell({ ...change, modRevision: change.revision }, change.revision);
+        return change.kind === "delete";
+      },
+      () => call.unsentBytes,
+    );
+  }
+}

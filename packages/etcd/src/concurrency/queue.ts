@@ -1,0 +1,151 @@
+/**
+ * The queue behind locks and elections, laid out as clientv3's `concurrency` package does, so that both can wait in the same one: a key
+ * `NAME/LEASE` for each waiter, in the order of their creation.
+ */
+import type { LentEvent } from "@raftkv/node";
+import { EVERYTHING, prefixRange, singleKey } from "@raftkv/protocol";
+import type { Compare, KeyRange, TxnGet, TxnPut } from "@raftkv/protocol";
+import { Caller } from "../api/caller.js";
+import type { Entry } from "../api/node-types.js";
+import { RangeScan } from "../kv/range-scan.js";
+import { checkPut } from "../kv/validate.js";
+import { leaseNumberOf } from "../lease/lease-ids.js";
+import { grant } from "../lease/lease-service.js";
+import { refuseUnderAlarm } from "../maintenance/alarms.js";
+import { PutRequest } from "../wire/index.js";
+import type { Id } from "../wire/index.js";
+
+/** Of the lease that a waiter gets who names none. */
+const TTL_SECONDS = 60;
+
+export interface Place {
+  readonly prefix: Buffer;
+  readonly key: Buffer;
+  readonly lease: Id;
+  readonly createRevision: number;
+  /** The store's revision when it was taken. */
+  readonly revision: number;
+}
+
+export function prefixOf(name: Uint8Array): Buffer {
+  return Buffer.concat([name, Buffer.from("/")]);
+}
+
+export function createdAt(key: Uint8Array, revision: number): Compare {
+  return { range: singleKey(key), target: "create", relation: "=", operand: revision };
+}
+
+/** @throws {StatusError} it may not be written. */
+export function checkedPut({ member }: Caller, key: Buffer, value: Buffer, lease: Id): TxnPut {
+  checkPut({ ...PutRequest.empty, key, value }, member.node.limits);
+  refuseUnderAlarm(member, true);
+  return { kind: "put", key, value, lease: leaseNumberOf(lease), wantPrevious: false };
+}
+
+/**
+ * Takes a place, or finds the one that the lease has, and runs `wait`. If that fails, also because the client left, the place is given up.
+ * `wait` gets the value that stood there already, or null.
+ */
+export async function inQueue<Result>(
+  caller: Caller,
+  { lease: given, name, value }: { readonly name: Buffer; readonly lease: Id; readonly value: Buffer },
+  wait: (place: Place, found: Uint8Array | null) => Promise<Result>,
+): Promise<Result> {
+  const lease = given === 0 ? (await grant(caller, 0, TTL_SECONDS)).ID : given;
+  const prefix = prefixOf(name);
+  const key = Buffer.concat([prefix, Buffer.from(lease.toString(16))]);
+  const get: TxnGet = { ...EVERYTHING, kind: "get", range: singleKey(key) };
+  // Its answers come although the client leaves: a key that nobody knows of would block the queue while its lease lives.
+  const lasting = new Caller(caller.member, null);
+  const then = [checkedPut(caller, key, value, lease)];
+  const { results, revision } = await lasting.write({
+    kind: "txn",
+    compares: [createdAt(key, 0)],
+    then,
+    else: [get],
+  });
+  const found = results[0]?.kind === "get" ? (results[0].entries[0] ?? null) : null;
+  const createRevision = found?.createRevision ?? revision;
+  try {
+    return await wait({ prefix, key, lease, createRevision, revision }, found?.value ?? null);
+  } catch (error) {
+    await leave(lasting, key, createRevision).catch(() => null);
+    throw error;
+  }
+}
+
+/** Deletes the key unless it was created anew. Returns the store's revision. */
+export async function leave(caller: Caller, key: Uint8Array, createRevision: number): Promise<number> {
+  const then = [{ kind: "delete", range: singleKey(key), wantPrevious: false } as const];
+  const compares = [createdAt(key, createRevision)];
+  return (await caller.write({ kind: "txn", compares, then, else: [] })).revision;
+}
+
+/** Waits until no key before the place is left. Returns the revision at which that was seen; null if the place is gone too. */
+export async function waitForTurn(caller: Caller, place: Place): Promise<number | null> {
+  for (;;) {
+    const { entries, revision } = await waiters(caller, place.prefix, place.createRevision);
+    if (entries.at(-1)?.createRevision !== place.createRevision) return null;
+    const before = entries.findLast(({ createRevision }) => createRevision < place.createRevision);
+    if (before === undefined) return revision;
+    await follow(caller, singleKey(before.key), revision + 1, ({ change }) => change.kind === "delete");
+  }
+}
+
+/** The first and the last two keys of a queue, among those created up to `maxCreateRevision`. */
+export async function waiters(
+  caller: Caller,
+  prefix: Uint8Array,
+  maxCreateRevision = Number.MAX_SAFE_INTEGER,
+): Promise<{ readonly entries: Entry[]; readonly revision: number }> {
+  const scan = await RangeScan.begin(caller, true, 0);
+  try {
+    let entries: Entry[] = [];
+    await scan.each(prefixRange(prefix), { maxCreateRevision }, async (page) => {
+      const all = [...entries, ...page.toArray()].sort((a, b) => a.createRevision - b.createRevision);
+      entries = all.length > 3 ? [...all.slice(0, 1), ...all.slice(-2)] : all;
+    });
+    return { entries, revision: scan.revision };
+  } finally {
+    scan.release();
+  }
+}
+
+/** Shows `isLast` the changes of a range from a revision on, until it returns true or they are compacted. */
+export async function follow(
+  caller: Caller,
+  range: KeyRange,
+  fromRevision: number,
+  isLast: (event: LentEvent) => boolean,
+  unsentBytes: () => number = () => 0,
+): Promise<void> {
+  let finish: (() => void) | null = null;
+  const end = (): void => {
+    finish?.();
+    finish = null;
+  };
+  const watches = caller.link.watches({
+    get unsentBytes() {
+      return unsentBytes();
+    },
+    tell(_id, events) {
+      if (finish !== null && events.some(isLast)) end();
+    },
+    compacted: end,
+  });
+  try {
+    await caller.wait<void>((resolve, fail) => {
+      finish = resolve;
+      const opened = watches.open(1, {
+        range,
+        fromRevision,
+        wantPrevious: false,
+        noPut: false,
+        noDelete: false,
+      });
+      if (typeof opened !== "number") fail(caller.member.statusOf(opened));
+    });
+  } finally {
+    watches.close();
+  }
+}

@@ -1,0 +1,122 @@
+/** Turns valid requests into commands of the state machine, operation for operation. */
+import { EVERYTHING, PLAIN_PUT, singleKey } from "@raftkv/protocol";
+import type { Compare, CompareRelation, NestedTxn, TxnGet, TxnOp, TxnPut } from "@raftkv/protocol";
+import { leaseNumberOf } from "../lease/lease-ids.js";
+import { COMPARE_RESULT, COMPARE_TARGET, NO_BYTES, SORT_ORDER } from "../wire/index.js";
+import type { Compare as CompareRequest, Id, PutRequest, RangeRequest } from "../wire/index.js";
+import type { RequestOp, TxnRequest } from "../wire/index.js";
+import { rangeOf } from "./keys.js";
+import { SORT_TARGETS, boundsOf, clamped, hasBounds, sortsFirstKeysOnly } from "./selection.js";
+
+const RELATIONS: readonly CompareRelation[] = ["=", ">", "<", "!="];
+
+export function putOf(request: PutRequest): TxnPut {
+  const { ignore_lease: keepLease, ignore_value: keepValue, key, prev_kv: wantPrevious, value } = request;
+  const put = { kind: "put", key, value, lease: leaseNumberOf(request.lease), wantPrevious } as const;
+  return keepLease || keepValue ? { ...put, extra: { ...PLAIN_PUT, keepLease, keepValue } } : put;
+}
+
+export function txnOf({ compare, failure, success }: TxnRequest): NestedTxn {
+  return {
+    kind: "txn",
+    compares: compare.flatMap(comparesOf),
+    then: success.map(operationOf),
+    else: failure.map(operationOf),
+  };
+}
+
+function operationOf(op: RequestOp): TxnOp {
+  if (op.request_put !== null) return putOf(op.request_put);
+  if (op.request_range !== null) return getOf(op.request_range);
+  if (op.request_txn !== null) return txnOf(op.request_txn);
+  const {
+    key = NO_BYTES,
+    range_end = NO_BYTES,
+    prev_kv: wantPrevious = false,
+  } = op.request_delete_range ?? {};
+  const range = rangeOf({ key, range_end });
+  return range === null ? placeholder(key, 0) : { kind: "delete", range, wantPrevious };
+}
+
+function getOf(request: RangeRequest): TxnGet {
+  const range = rangeOf(request);
+  const revision = clamped(request.revision);
+  if (range === null) return placeholder(request.key, revision);
+  const { count_only: countOnly } = request;
+  const limit = countOnly ? 0 : clamped(request.limit);
+  const get: TxnGet = {
+    ...EVERYTHING,
+    ...(countOnly ? {} : boundsOf(request)),
+    kind: "get",
+    range,
+    limit,
+    order: request.sort_order === SORT_ORDER.DESCEND ? "descending" : "ascending",
+    keysOnly: request.keys_only,
+    countOnly,
+  };
+  // The response sorts these, and so needs their values.
+  if (!countOnly && sortsFirstKeysOnly(request))
+    return { ...get, limit: limit + 1, keysOnly: false, extra: { revision, sortBy: "key", countAll: true } };
+  const isOneKey = request.range_end.length === 0;
+  const sortBy = countOnly || isOneKey ? "key" : (SORT_TARGETS[request.sort_target] ?? "key");
+  const countAll = !countOnly && (hasBounds(request) || (limit > 0 && !isOneKey));
+  return revision === 0 && sortBy === "key" && !countAll
+    ? get
+    : { ...get, extra: { revision, sortBy, countAll } };
+}
+
+/** Stands for an operation on a range that holds nothing. Its result is not looked at, but a wrong revision is still refused. */
+function placeholder(key: Uint8Array, revision: number): TxnGet {
+  const get: TxnGet = { ...EVERYTHING, kind: "get", range: singleKey(key), countOnly: true };
+  return revision === 0 ? get : { ...get, extra: { revision, sortBy: "key", countAll: false } };
+}
+
+/** None for a compare that holds whatever is stored. */
+function comparesOf(request: CompareRequest): Compare[] {
+  const range = rangeOf(request);
+  const relation = RELATIONS[request.result];
+  const settled = (holds: boolean): Compare[] =>
+    holds ? [] : [{ range: singleKey(request.key), target: "version", relation: "<", operand: 0 }];
+  if (request.target === COMPARE_TARGET.VALUE) {
+    if (range === null) return settled(false);
+    // etcd lets a relation that it does not know hold, but no compare of values holds for a missing key.
+    if (relation === undefined) return [{ range, target: "version", relation: ">", operand: 0 }];
+    return [{ range, target: "value", relation, operand: request.value ?? NO_BYTES }];
+  }
+  if (relation === undefined) return settled(true);
+  const [target, operand] = numberOf(request);
+  if (target === null) return settled(request.result === COMPARE_RESULT.EQUAL);
+  if (range !== null && target === "lease" && (relation === "=" || relation === "!=" || operand > 0))
+    return [{ range, target, relation, operand: leaseNumberOf(operand) }];
+  // No stored number is negative, and those of a missing key are 0.
+  if (range === null || operand < 0) return settled(holdsForZero(relation, operand));
+  return [{ range, target, relation, operand: clamped(Number(operand)) }];
+}
+
+function numberOf(request: CompareRequest): readonly ["version" | "create" | "mod" | "lease" | null, Id] {
+  switch (request.target) {
+    case COMPARE_TARGET.VERSION:
+      return ["version", request.version ?? 0];
+    case COMPARE_TARGET.CREATE:
+      return ["create", request.create_revision ?? 0];
+    case COMPARE_TARGET.MOD:
+      return ["mod", request.mod_revision ?? 0];
+    case COMPARE_TARGET.LEASE:
+      return ["lease", request.lease ?? 0];
+    default:
+      return [null, 0];
+  }
+}
+
+function holdsForZero(relation: CompareRelation, operand: Id): boolean {
+  switch (relation) {
+    case "=":
+      return operand === 0;
+    case "!=":
+      return operand !== 0;
+    case "<":
+      return operand > 0;
+    case ">":
+      return operand < 0;
+  }
+}

@@ -1,0 +1,83 @@
+import type { RangeList } from "../api/node-types.js";
+import type { LeaseIds } from "../lease/lease-ids.js";
+import type { Id } from "../wire/index.js";
+
+const NUMBERS = 8;
+/** Seven tags, three lengths and four numbers. */
+const OVERHEAD_BYTES_MAX = 7 + 3 * 5 + 4 * 10;
+/** Below this a loop is quicker than the call that copies. */
+const SHORT_BYTES = 48;
+
+const TAG = {
+  kvs: 0x12,
+  key: 0x0a,
+  create: 0x10,
+  mod: 0x18,
+  version: 0x20,
+  value: 0x2a,
+  lease: 0x30,
+} as const;
+
+/** Encodes entries as the field `kvs` of a `RangeResponse`, from where they lie and without an object for each. */
+export function encodeList({ length, numbers, sources }: RangeList["entries"], ids: LeaseIds): Buffer {
+  const number = (at: number): number => numbers[at] as number;
+  let bytesMax = length * OVERHEAD_BYTES_MAX;
+  for (let at = 0; at < length * NUMBERS; at += NUMBERS)
+    bytesMax += number(at + 1) - number(at) + number(at + 3) - number(at + 2);
+  const target = Buffer.allocUnsafe(bytesMax);
+  let to = 0;
+  for (let index = 0, at = 0; index < length; index += 1, at += NUMBERS) {
+    const keyBytes = number(at + 1) - number(at);
+    const valueBytes = number(at + 3) - number(at + 2);
+    const lease = unsigned(ids.of(number(at + 7)));
+    const size =
+      4 +
+      sizeOf(keyBytes) +
+      keyBytes +
+      sizeOf(number(at + 4)) +
+      sizeOf(number(at + 5)) +
+      sizeOf(number(at + 6)) +
+      (valueBytes === 0 ? 0 : 1 + sizeOf(valueBytes) + valueBytes) +
+      (lease === 0 ? 0 : 1 + sizeOf(lease));
+    to = writeField(target, to, TAG.kvs, size);
+    to = writeField(target, to, TAG.key, keyBytes);
+    to = copy(sources[2 * index] as Buffer, number(at), keyBytes, target, to);
+    to = writeField(target, to, TAG.create, number(at + 4));
+    to = writeField(target, to, TAG.mod, number(at + 5));
+    to = writeField(target, to, TAG.version, number(at + 6));
+    if (valueBytes > 0) {
+      to = writeField(target, to, TAG.value, valueBytes);
+      to = copy(sources[2 * index + 1] as Buffer, number(at + 2), valueBytes, target, to);
+    }
+    if (lease !== 0) to = writeField(target, to, TAG.lease, lease);
+  }
+  return target.subarray(0, to);
+}
+
+function unsigned(id: Id): Id {
+  return id < 0 ? BigInt.asUintN(64, BigInt(id)) : id;
+}
+
+function sizeOf(value: Id): number {
+  if (typeof value === "bigint") return Math.ceil(value.toString(2).length / 7);
+  let bytes = 1;
+  for (let limit = 128; value >= limit; limit *= 128) bytes += 1;
+  return bytes;
+}
+
+/** Writes a tag and a varint. Returns where they end. */
+function writeField(target: Buffer, from: number, tag: number, value: Id): number {
+  let at = from;
+  let rest = value;
+  target[at++] = tag;
+  if (typeof rest === "bigint") for (; rest >= 128n; rest >>= 7n) target[at++] = Number(rest & 127n) | 128;
+  else for (; rest >= 128; rest = Math.floor(rest / 128)) target[at++] = (rest & 127) | 128;
+  target[at++] = Number(rest);
+  return at;
+}
+
+function copy(source: Buffer, from: number, bytes: number, target: Buffer, to: number): number {
+  if (bytes > SHORT_BYTES) source.copy(target, to, from, from + bytes);
+  else for (let at = 0; at < bytes; at += 1) target[to + at] = source[from + at] as number;
+  return to + bytes;
+}

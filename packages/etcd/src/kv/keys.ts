@@ -1,0 +1,29 @@
+import { singleKey } from "@raftkv/protocol";
+import type { KeyRange } from "@raftkv/protocol";
+import type { Entry } from "../api/node-types.js";
+import type { LeaseIds } from "../lease/lease-ids.js";
+import type { Init, KeyValue } from "../wire/index.js";
+
+export interface Keys {
+  readonly key: Uint8Array;
+  /** Empty: the key alone. One zero byte: up to the last key. */
+  readonly range_end: Uint8Array;
+}
+
+/** Null for a range that ends at its start or before it, which holds nothing. */
+export function rangeOf({ key, range_end: end }: Keys): KeyRange | null {
+  if (end.length === 0) return singleKey(key);
+  if (end.length === 1 && end[0] === 0) return { start: key, end: null };
+  return Buffer.compare(key, end) < 0 ? { start: key, end } : null;
+}
+
+export function toKeyValue(entry: Entry, ids: LeaseIds, keysOnly = false): Init<KeyValue> {
+  return {
+    key: entry.key,
+    create_revision: entry.createRevision,
+    mod_revision: entry.modRevision,
+    version: entry.version,
+    value: keysOnly ? undefined : entry.value,
+    lease: ids.of(entry.lease),
+  };
+}

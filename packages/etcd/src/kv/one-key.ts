@@ -1,0 +1,76 @@
+/** The put and the read of one key. Most calls are these, so each is one object and no promise. */
+import type { LentData, LentRead, ReadLeave, RequestRefusal, WriteAnswer } from "@raftkv/node";
+import { statusOfRefused, statusOfThrown } from "../api/errors.js";
+import type { LocalMember } from "../api/local-member.js";
+import type { CommandResult, Entry } from "../api/node-types.js";
+import type { Call } from "../grpc/call.js";
+import { LeaseIds } from "../lease/lease-ids.js";
+import type { PutResponse, RangeRequest, RangeResponse } from "../wire/index.js";
+import { toKeyValue } from "./keys.js";
+import { boundsOf, clamped, hasBounds, isWithin } from "./selection.js";
+
+/** Of a put that does not ask for what was there before. */
+export class PutAnswer implements WriteAnswer {
+  readonly #member: LocalMember;
+  readonly #call: Call<PutResponse>;
+
+  constructor(member: LocalMember, call: Call<PutResponse>) {
+    this.#member = member;
+    this.#call = call;
+  }
+
+  done(result: CommandResult): void {
+    if (result.kind === "put") this.#call.reply({ header: this.#member.header(result.revision) });
+    else if (result.kind === "refused") this.#call.fail(statusOfRefused(result));
+  }
+
+  refused(refusal: RequestRefusal): void {
+    this.#call.fail(this.#member.statusOf(refusal));
+  }
+}
+
+export class KeyRead implements LentRead {
+  readonly linearizable: boolean;
+  readonly deadlineMs = 0;
+  readonly isLarge = false;
+  readonly #member: LocalMember;
+  readonly #request: RangeRequest;
+  readonly #call: Call<RangeResponse>;
+
+  constructor(member: LocalMember, request: RangeRequest, call: Call<RangeResponse>) {
+    this.linearizable = !request.serializable;
+    this.#member = member;
+    this.#request = request;
+    this.#call = call;
+  }
+
+  run({ store }: LentData, leave: ReadLeave): number | null {
+    const request = this.#request;
+    const call = this.#call;
+    if (call.isOver) return 0;
+    let entry: Entry | null;
+    try {
+      const { key, revision } = request;
+      entry = revision > 0 ? store.get(key, { revision: clamped(revision) }) : store.get(key);
+    } catch (error) {
+      const status = statusOfThrown(error);
+      if (status === null) throw error;
+      if (!leave.holds()) return null;
+      call.fail(status);
+      return 0;
+    }
+    if (!leave.holds()) return null;
+    const header = this.#member.header(store.revision);
+    if (entry === null || request.count_only || (hasBounds(request) && !isWithin(entry, boundsOf(request)))) {
+      call.reply({ header, count: entry === null ? 0 : 1 });
+      return 0;
+    }
+    call.reply({ header, kvs: [toKeyValue(entry, new LeaseIds(this.#member), request.keys_only)], count: 1 });
+    return entry.value.length;
+  }
+
+  refused(refusal: RequestRefusal): void {
+    if (this.#member.readsLater(this.#call, refusal, this)) return;
+    this.#call.fail(this.#member.statusOf(refusal));
+  }
+}

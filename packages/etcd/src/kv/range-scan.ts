@@ -1,0 +1,91 @@
+import { singleKey } from "@raftkv/protocol";
+import type { KeyRange } from "@raftkv/protocol";
+import type { Caller } from "../api/caller.js";
+import type { HeldRevision, RangeList, RangeQuery } from "../api/node-types.js";
+
+const PAGE_KEYS = 4_096;
+const PAGE_BYTES = 1024 * 1024;
+
+export type ScanQuery = Omit<RangeQuery, "range" | "revision" | "maxBytes" | "isWanted">;
+
+/** Reads ranges at one revision, page by page. Each page takes its turn among the ranges of all clients (C5). */
+export class RangeScan {
+  /** The store's revision when the scan began, which is not the one that it reads if it reads the past. */
+  readonly latestRevision: number;
+  readonly #caller: Caller;
+  readonly #held: HeldRevision;
+
+  private constructor(caller: Caller, held: HeldRevision, latestRevision: number) {
+    this.#caller = caller;
+    this.#held = held;
+    this.latestRevision = latestRevision;
+  }
+
+  /** The caller must `release` it. @param revision 0 is the latest. */
+  static begin(caller: Caller, linearizable: boolean, revision: number): Promise<RangeScan> {
+    return caller.read({
+      linearizable,
+      isLarge: false,
+      run: ({ store }) => new RangeScan(caller, store.hold(revision || store.revision), store.revision),
+      discard: (scan) => scan.release(),
+    });
+  }
+
+  get revision(): number {
+    return this.#held.revision;
+  }
+
+  release(): void {
+    this.#held.release();
+  }
+
+  async count(range: KeyRange): Promise<number> {
+    return (await this.#page({ range, countOnly: true })).count ?? 0;
+  }
+
+  /** Gives at most `query.limit` entries. Returns the part of the range behind them; null when no key of it matches. */
+  async each(
+    range: KeyRange,
+    query: ScanQuery,
+    take: (entries: RangeList["entries"], isLast: boolean) => Promise<void>,
+  ): Promise<KeyRange | null> {
+    let left = query.limit ?? Infinity;
+    for (let rest = range; ;) {
+      const limit = Math.min(left, PAGE_KEYS);
+      const { entries, more } = await this.#page({ ...query, range: rest, limit, maxBytes: PAGE_BYTES });
+      left -= entries.length;
+      await take(entries, !more || left === 0);
+      if (!more) return null;
+      const last = lastKeyOf(entries);
+      rest =
+        query.order === "descending"
+          ? { start: rest.start, end: last }
+          : { start: singleKey(last).end ?? last, end: rest.end };
+      if (left === 0) return rest;
+    }
+  }
+
+  #page(query: RangeQuery): Promise<RangeList> {
+    const caller = this.#caller;
+    // The revision is fixed, so no page needs the leader's word again.
+    return caller.read({
+      linearizable: false,
+      isLarge: true,
+      run: () => this.#held.rangeList({ ...query, isWanted: () => !caller.isCanceled }),
+      bytesOf: ({ entries }) => bytesOf(entries),
+    });
+  }
+}
+
+/** Of keys and values. */
+export function bytesOf({ length, numbers }: RangeList["entries"]): number {
+  let bytes = 0;
+  for (let at = 0; at < length * 8; at += 8)
+    bytes += (numbers[at + 1] ?? 0) - (numbers[at] ?? 0) + (numbers[at + 3] ?? 0) - (numbers[at + 2] ?? 0);
+  return bytes;
+}
+
+function lastKeyOf({ length, numbers, sources }: RangeList["entries"]): Uint8Array {
+  const at = length - 1;
+  return Buffer.from((sources[2 * at] as Buffer).subarray(numbers[8 * at], numbers[8 * at + 1]));
+}

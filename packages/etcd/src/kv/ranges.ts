@@ -1,0 +1,152 @@
+import type { KeyRange } from "@raftkv/protocol";
+import type { Caller } from "../api/caller.js";
+import { ownError, refuse } from "../api/errors.js";
+import type { Entry } from "../api/node-types.js";
+import { nextTurn } from "../api/turns.js";
+import { STATUS } from "../grpc/status.js";
+import { LeaseIds } from "../lease/lease-ids.js";
+import { RangeResponse, SORT_ORDER, SORT_TARGET, encode } from "../wire/index.js";
+import type { RangeRequest } from "../wire/index.js";
+import { AnswerRoom } from "./answer-room.js";
+import type { Room } from "./answer-room.js";
+import { encodeList } from "./encode-list.js";
+import { rangeOf, toKeyValue } from "./keys.js";
+import { RangeCounts } from "./range-counts.js";
+import { RangeScan, bytesOf } from "./range-scan.js";
+import type { ScanQuery } from "./range-scan.js";
+import { boundsOf, clamped, comparatorOf, hasBounds, sortsFirstKeysOnly } from "./selection.js";
+import { SortedRuns } from "./sorted-runs.js";
+
+/** What an entry takes as an object, beside its key and its value. */
+const ENTRY_BYTES = 256;
+const PIECE_BYTES = 1024 * 1024;
+
+interface Job {
+  readonly caller: Caller;
+  readonly request: RangeRequest;
+  readonly range: KeyRange;
+  readonly scan: RangeScan;
+  readonly room: Room;
+  /** The encoded entries of the response. */
+  readonly pieces: Uint8Array[];
+}
+
+interface Totals {
+  readonly more: boolean;
+  /** All keys of the range, whatever the limit and the bounds on revisions leave of them. */
+  readonly count: number;
+}
+
+/** Answers ranges of any size, in short turns. */
+export class Ranges {
+  readonly #counts = new RangeCounts();
+  readonly #room = new AnswerRoom();
+
+  /** Returns the pieces of the encoded `RangeResponse`. */
+  async read(caller: Caller, request: RangeRequest): Promise<Uint8Array[]> {
+    const scan = await RangeScan.begin(caller, !request.serializable, clamped(request.revision));
+    const room = this.#room.enter();
+    try {
+      const pieces = [encode(RangeResponse, { header: caller.member.header(scan.latestRevision) })];
+      const range = rangeOf(request);
+      if (range === null) return pieces;
+      const totals = await this.#read({ caller, request, range, scan, room, pieces });
+      return [...pieces, encode(RangeResponse, totals)];
+    } finally {
+      this.#room.leave(room);
+      scan.release();
+    }
+  }
+
+  async #read(job: Job): Promise<Totals> {
+    const { range, request, scan } = job;
+    if (request.count_only) return { more: false, count: await this.#count(scan, range) };
+    return request.sort_target === SORT_TARGET.KEY ? this.#inKeyOrder(job) : this.#sorted(job);
+  }
+
+  async #inKeyOrder(job: Job): Promise<Totals> {
+    const { caller, pieces, range, request, room, scan } = job;
+    const ids = new LeaseIds(caller.member);
+    const query: ScanQuery = {
+      ...filterOf(request),
+      order: request.sort_order === SORT_ORDER.DESCEND ? "descending" : "ascending",
+      keysOnly: request.keys_only,
+      limit: clamped(request.limit) || Infinity,
+    };
+    let given = 0;
+    const rest = await scan.each(range, query, async (entries, isLast) => {
+      const piece = encodeList(entries, ids);
+      pieces.push(piece);
+      given += entries.length;
+      await this.#grow(job, room.bytes + piece.length, isLast);
+    });
+    const more = rest !== null;
+    if (hasBounds(request)) return { more, count: await this.#count(scan, range) };
+    if (rest === null) return { more, count: given };
+    const count = this.#counts.get(range, scan.revision) ?? given + (await scan.count(rest));
+    this.#counts.set(rest, scan.revision, count - given);
+    return { more, count };
+  }
+
+  async #sorted(job: Job): Promise<Totals> {
+    const { range, request, scan } = job;
+    const limit = clamped(request.limit) || Infinity;
+    const query: ScanQuery = {
+      ...filterOf(request),
+      keysOnly: request.keys_only && request.sort_target !== SORT_TARGET.VALUE,
+      limit: sortsFirstKeysOnly(request) ? limit + 1 : Infinity,
+    };
+    const runs = new SortedRuns(comparatorOf(request), limit);
+    let seen = 0;
+    let seenBytes = 0;
+    const rest = await scan.each(range, query, async (entries, isLast) => {
+      seen += entries.length;
+      seenBytes += bytesOf(entries) + entries.length * ENTRY_BYTES;
+      await runs.add(entries.toArray());
+      await this.#grow(job, Math.ceil((seenBytes * runs.size) / Math.max(seen, 1)), isLast);
+    });
+    await encodeInTurns(job, await runs.finish());
+    const sawAll = rest === null && !hasBounds(request);
+    return { more: seen > limit, count: sawAll ? seen : await this.#count(scan, range) };
+  }
+
+  async #count(scan: RangeScan, range: KeyRange): Promise<number> {
+    const count = this.#counts.get(range, scan.revision) ?? (await scan.count(range));
+    this.#counts.set(range, scan.revision, count);
+    return count;
+  }
+
+  /** Notes that the answer takes `bytes` now, and waits until there is room for its next page. */
+  async #grow({ caller, room }: Job, bytes: number, isLast: boolean): Promise<void> {
+    const { etcdResponseBytes } = caller.member.node.options;
+    if (bytes > etcdResponseBytes) {
+      const text = `the answer takes more than ${etcdResponseBytes} bytes: read the range in pages, or raise --etcd-response-bytes`;
+      refuse(ownError(STATUS.resourceExhausted, text));
+    }
+    this.#room.resize(room, bytes);
+    if (isLast || this.#room.mayGrow(room)) return;
+    await caller.wait<void>((resolve) => {
+      room.goOn = resolve;
+    });
+  }
+}
+
+/** To the store a bound that is absent is none. */
+function filterOf(request: RangeRequest): ScanQuery {
+  if (!hasBounds(request)) return {};
+  return Object.fromEntries(Object.entries(boundsOf(request)).filter(([, bound]) => bound !== 0));
+}
+
+async function encodeInTurns({ caller, pieces, request }: Job, entries: readonly Entry[]): Promise<void> {
+  const ids = new LeaseIds(caller.member);
+  for (let at = 0; at < entries.length;) {
+    if (at > 0) await nextTurn();
+    const kvs = [];
+    for (let bytes = 0; bytes < PIECE_BYTES && at < entries.length; at += 1) {
+      const entry = entries[at] as Entry;
+      kvs.push(toKeyValue(entry, ids, request.keys_only));
+      bytes += entry.key.length + entry.value.length + ENTRY_BYTES;
+    }
+    pieces.push(encode(RangeResponse, { kvs }));
+  }
+}

@@ -1,0 +1,62 @@
+import type { OpResult, ResultOf, TxnOutcome } from "../api/node-types.js";
+import type { LeaseIds } from "../lease/lease-ids.js";
+import type { Init, RangeRequest, RangeResponse, RequestOp } from "../wire/index.js";
+import type { ResponseOp, TxnRequest, TxnResponse } from "../wire/index.js";
+import { rangeOf, toKeyValue } from "./keys.js";
+import { comparatorOf, sortsFirstKeysOnly } from "./selection.js";
+
+/** All but the outermost header. Each operation has one with the revision that it saw: the new one from the first change on. */
+export function txnResponseOf(
+  request: TxnRequest,
+  result: ResultOf<"txn">,
+  ids: LeaseIds,
+): Init<TxnResponse> {
+  let revision = changes(result) ? result.revision - 1 : result.revision;
+
+  function ofTxn({ failure, success }: TxnRequest, { results, succeeded }: TxnOutcome): Init<TxnResponse> {
+    const branch = succeeded ? success : failure;
+    return { succeeded, responses: results.map((one, at) => ofOperation(branch[at] as RequestOp, one)) };
+  }
+
+  function ofOperation(op: RequestOp, one: OpResult): Init<ResponseOp> {
+    if (one.kind === "txn")
+      return { response_txn: { header: {}, ...ofTxn(op.request_txn as TxnRequest, one) } };
+    if (isChange(one)) revision = result.revision;
+    const header = { revision };
+    if (one.kind === "put")
+      return {
+        response_put: { header, prev_kv: one.previous === null ? null : toKeyValue(one.previous, ids) },
+      };
+    if (one.kind === "delete") {
+      const prev_kvs = one.previous.map((entry) => toKeyValue(entry, ids));
+      return { response_delete_range: { header, deleted: one.deleted, prev_kvs } };
+    }
+    if (one.kind !== "get" || op.request_range === null) return { response_delete_range: { header } };
+    return { response_range: { header, ...ofRange(op.request_range, one, ids) } };
+  }
+
+  return ofTxn(request, result);
+}
+
+function ofRange(
+  request: RangeRequest,
+  found: Extract<OpResult, { kind: "get" }>,
+  ids: LeaseIds,
+): Init<RangeResponse> {
+  if (request.range_end.length > 0 && rangeOf(request) === null) return {};
+  let { entries, more } = found;
+  if (sortsFirstKeysOnly(request)) {
+    more = entries.length > request.limit;
+    entries = entries.toSorted(comparatorOf(request)).slice(0, request.limit);
+  }
+  const kvs = entries.map((entry) => toKeyValue(entry, ids, request.keys_only));
+  return { kvs, more, count: found.count ?? kvs.length };
+}
+
+function changes({ results }: TxnOutcome): boolean {
+  return results.some((one) => (one.kind === "txn" ? changes(one) : isChange(one)));
+}
+
+function isChange(one: OpResult): boolean {
+  return one.kind === "put" || (one.kind === "delete" && one.deleted > 0);
+}

@@ -1,0 +1,72 @@
+/** The checks that etcd makes before it looks at any data, in its order. Each throws a `StatusError`. */
+import type { Limits } from "@raftkv/protocol";
+import {
+  EMPTY_KEY,
+  INVALID_SORT,
+  KEY_NOT_FOUND,
+  LEASE_PROVIDED,
+  REQUEST_TOO_LARGE,
+  TOO_MANY_OPERATIONS,
+  VALUE_PROVIDED,
+  refuse,
+} from "../api/errors.js";
+import { SORT_ORDER, SORT_TARGET } from "../wire/index.js";
+import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../wire/index.js";
+import type { Keys } from "./keys.js";
+
+/** What etcd's default limit of operations allows. Transactions are encoded and evaluated by recursion. */
+const DEPTH_MAX = 128;
+
+export function checkRange({ key, sort_order: order, sort_target: target }: RangeRequest): void {
+  if (key.length === 0) refuse(EMPTY_KEY);
+  if (order < 0 || order > SORT_ORDER.DESCEND || target < 0 || target > SORT_TARGET.VALUE)
+    refuse(INVALID_SORT);
+}
+
+export function checkPut(
+  { ignore_lease, ignore_value, key, lease, value }: PutRequest,
+  limits: Limits,
+): void {
+  if (key.length === 0) refuse(EMPTY_KEY);
+  if (ignore_value && value.length > 0) refuse(VALUE_PROVIDED);
+  if (ignore_lease && lease !== 0) refuse(LEASE_PROVIDED);
+  if (key.length > limits.keyBytes || value.length > limits.valueBytes) refuse(REQUEST_TOO_LARGE);
+}
+
+/** Of a delete, and of whatever stands in a transaction. */
+export function checkKeys({ key, range_end: end }: Keys, limits: Limits): void {
+  if (key.length === 0) refuse(EMPTY_KEY);
+  if (Math.max(key.length, end.length) > limits.keyBytes) refuse(REQUEST_TOO_LARGE);
+}
+
+/** @param operationsMax for the longest of its three lists. A nested transaction has what that leaves. */
+export function checkTxn(request: TxnRequest, operationsMax: number, limits: Limits): void {
+  if (countChecked(request, operationsMax, limits, 1) > limits.operationsInTxn) refuse(TOO_MANY_OPERATIONS);
+}
+
+/** Returns the number of all its compares and operations. */
+function countChecked(request: TxnRequest, operationsMax: number, limits: Limits, depth: number): number {
+  const { compare, failure, success } = request;
+  const longest = Math.max(compare.length, success.length, failure.length);
+  if (longest > operationsMax || depth > DEPTH_MAX) refuse(TOO_MANY_OPERATIONS);
+  for (const one of compare) {
+    checkKeys(one, limits);
+    if ((one.value?.length ?? 0) > limits.valueBytes) refuse(REQUEST_TOO_LARGE);
+  }
+  let count = compare.length + success.length + failure.length;
+  for (const op of [...success, ...failure]) {
+    if (op.request_txn === null) checkOperation(op, limits);
+    else count += countChecked(op.request_txn, operationsMax - longest, limits, depth + 1);
+  }
+  return count;
+}
+
+function checkOperation(op: RequestOp, limits: Limits): void {
+  if (op.request_put !== null) checkPut(op.request_put, limits);
+  else if (op.request_delete_range !== null) checkKeys(op.request_delete_range, limits);
+  else if (op.request_range === null) refuse(KEY_NOT_FOUND);
+  else {
+    checkRange(op.request_range);
+    checkKeys(op.request_range, limits);
+  }
+}

@@ -1,0 +1,77 @@
+import { Op, REPLY_ERROR, leaseTimeToLiveRequest } from "@raftkv/protocol";
+import { answering } from "../api/caller.js";
+import type { Caller } from "../api/caller.js";
+import { LEASE_NOT_FOUND, TTL_TOO_LARGE, refuse } from "../api/errors.js";
+import type { LocalMember } from "../api/local-member.js";
+import { duplexRoute } from "../grpc/call.js";
+import type { Route } from "../grpc/call.js";
+import { refuseUnderAlarm } from "../maintenance/alarms.js";
+import { Lease } from "../wire/index.js";
+import type { Id, Init, LeaseTimeToLiveRequest, LeaseTimeToLiveResponse } from "../wire/index.js";
+import { KeepAlives } from "./keep-alives.js";
+import { LeaseIds, leaseNumberOf } from "./lease-ids.js";
+
+const TTL_SECONDS_MAX = 9_000_000_000;
+
+export function leaseRoutes(member: LocalMember): Route[] {
+  const keepAlives = new KeepAlives(member);
+  return [
+    answering(member, Lease.LeaseGrant, async ({ ID, TTL }, caller) => {
+      const granted = await grant(caller, ID, TTL);
+      return { header: member.header(), ...granted };
+    }),
+    answering(member, Lease.LeaseRevoke, async ({ ID }, caller) => {
+      refuseUnderAlarm(member, false);
+      if (ID === 0) refuse(LEASE_NOT_FOUND);
+      const { revision } = await caller.write({ kind: "leaseRevoke", lease: leaseNumberOf(ID) });
+      return { header: member.header(revision) };
+    }),
+    duplexRoute(Lease.LeaseKeepAlive, (call) => keepAlives.open(call)),
+    answering(member, Lease.LeaseTimeToLive, async (request, caller) => {
+      const found = await timeToLive(caller, request);
+      return { header: member.header(), ID: request.ID, ...found };
+    }),
+    answering(member, Lease.LeaseLeases, async (_request, caller) => {
+      const leases = await caller.read({
+        linearizable: true,
+        isLarge: true,
+        run: ({ machine }) => machine.leases(),
+      });
+      // etcd lists them in the order in which they expire.
+      leases.sort((a, b) => a.remainingMs - b.remainingMs);
+      const ids = new LeaseIds(member);
+      return { header: member.header(), leases: leases.map(({ lease }) => ({ ID: ids.of(lease) })) };
+    }),
+  ];
+}
+
+/** @param id 0 leaves the choice to the cluster. */
+export async function grant(caller: Caller, id: Id, ttlSeconds: number): Promise<{ ID: Id; TTL: number }> {
+  const { member } = caller;
+  refuseUnderAlarm(member, true);
+  if (ttlSeconds > TTL_SECONDS_MAX) refuse(TTL_TOO_LARGE);
+  const TTL = Math.max(ttlSeconds, member.node.options.etcdMinTtlSeconds);
+  const chosen = id === 0 ? {} : { chosen: { lease: leaseNumberOf(id), id: BigInt(id) } };
+  const { lease } = await caller.write({ kind: "leaseGrant", ttlMs: TTL * 1_000, ...chosen });
+  return { ID: id === 0 ? lease : id, TTL };
+}
+
+async function timeToLive(
+  caller: Caller,
+  { ID, keys: wantsKeys }: LeaseTimeToLiveRequest,
+): Promise<Init<LeaseTimeToLiveResponse>> {
+  if (ID === 0) return { TTL: -1 };
+  const lease = leaseNumberOf(ID);
+  // The leader alone knows the time that is left (F5). Its reply has room for few keys, so they are read here.
+  const reply = await caller.askLeader(leaseTimeToLiveRequest(1, 0, lease, false));
+  if (reply.op === REPLY_ERROR && reply.code === "LEASE_NOT_FOUND") return { TTL: -1 };
+  const { remainingMs, ttlMs } = caller.expect(Op.leaseTimeToLive, reply);
+  const times = { TTL: Math.floor(remainingMs / 1_000), grantedTTL: Math.ceil(ttlMs / 1_000) };
+  if (!wantsKeys) return times;
+  const { keys } = await caller.read({
+    linearizable: true,
+    isLarge: true,
+    run: ({ store }) => store.keysOfLease(lease, { maxKeys: Infinity, maxBytes: Infinity }),
+  });
+  return { ...times, keys };
+}

@@ -1,0 +1,54 @@
+import type { LocalMember } from "../api/local-member.js";
+import { route } from "../grpc/call.js";
+import type { Route } from "../grpc/call.js";
+import { STATUS } from "../grpc/status.js";
+import { ALARM_TYPE, Health, SERVING_STATUS } from "../wire/index.js";
+import { alarmsOf } from "./alarms.js";
+import type { FoundAlarms } from "./alarms.js";
+
+const LOOK_MS = 1_000;
+
+/** gRPC's health service. As in etcd it tells that the server answers, not that the cluster does, and knows only the empty name. */
+export function healthRoutes(): Route[] {
+  return [
+    route(Health.Check, ({ service }, call) => {
+      if (service === "") call.reply({ status: SERVING_STATUS.SERVING });
+      else call.fail({ code: STATUS.notFound, message: "unknown service" });
+    }),
+    route(Health.Watch, ({ service }, call) => {
+      call.send({ status: service === "" ? SERVING_STATUS.SERVING : SERVING_STATUS.SERVICE_UNKNOWN });
+    }),
+  ];
+}
+
+/** Answers probes from what is known already, since they are not limited and must cost nothing. */
+export class HealthProbe {
+  readonly #member: LocalMember;
+  #found: FoundAlarms = { diskFull: false, hashAlarm: null };
+  #lookAtMs = 0;
+
+  constructor(member: LocalMember) {
+    this.#member = member;
+  }
+
+  tick(nowMs: number): void {
+    if (nowMs < this.#lookAtMs) return;
+    this.#lookAtMs = nowMs + LOOK_MS;
+    const { node } = this.#member;
+    node.status(false).then(
+      (status) => (this.#found = status),
+      (error: unknown) => node.fail(error),
+    );
+  }
+
+  /** In etcd's words; null when the member is healthy. The query may have `exclude` and `serializable`. */
+  whyUnhealthy(query: URLSearchParams): string | null {
+    for (const { alarm } of alarmsOf(this.#member, this.#found)) {
+      const name = alarm === ALARM_TYPE.NOSPACE ? "NOSPACE" : "CORRUPT";
+      if (!query.getAll("exclude").includes(name)) return `ALARM ${name}`;
+    }
+    return query.get("serializable") !== "true" && this.#member.node.leader === null
+      ? "RAFT NO LEADER"
+      : null;
+  }
+}

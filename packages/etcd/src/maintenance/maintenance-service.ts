@@ -1,0 +1,116 @@
+import { Op, leaderTransferRequest } from "@raftkv/protocol";
+import { answering, carryOut } from "../api/caller.js";
+import type { Caller } from "../api/caller.js";
+import {
+  BAD_DOWNGRADE_FORMAT,
+  BAD_DOWNGRADE_TARGET,
+  BAD_TRANSFEREE,
+  NOT_LEADER,
+  NO_DOWNGRADE,
+  NO_LEADER,
+  refuse,
+} from "../api/errors.js";
+import type { LocalMember } from "../api/local-member.js";
+import { isLearnerToEtcd } from "../cluster/cluster-service.js";
+import { memberIdOf } from "../cluster/member-ids.js";
+import { route } from "../grpc/call.js";
+import type { Route } from "../grpc/call.js";
+import { clamped } from "../kv/selection.js";
+import { ALARM_TYPE, DOWNGRADE_ACTION, Maintenance } from "../wire/index.js";
+import type { AlarmMember, HashKVResponse, Id, Init, StatusResponse } from "../wire/index.js";
+import { alarmsOf, serveAlarm } from "./alarms.js";
+import { sendSnapshot } from "./snapshot.js";
+import { VERSIONS } from "./versions.js";
+
+/** Monitors divide by the size, and etcd's is never 0. */
+const SIZE_BYTES_MIN = 4_096;
+
+export function maintenanceRoutes(member: LocalMember): Route[] {
+  return [
+    answering(member, Maintenance.Alarm, async (request, caller) => {
+      const alarms = await serveAlarm(caller, request);
+      return { header: member.header(), alarms };
+    }),
+    answering(member, Maintenance.Status, () => status(member)),
+    // The store gives space back by itself.
+    route(Maintenance.Defragment, (_request, call) => call.reply({})),
+    answering(member, Maintenance.Hash, async (_request, caller) => {
+      const { hash, header } = await hashOf(caller, 0);
+      return { header, hash };
+    }),
+    answering(member, Maintenance.HashKV, ({ revision }, caller) => hashOf(caller, clamped(revision))),
+    route(Maintenance.Snapshot, (_request, call) =>
+      carryOut(member, call, (caller) => sendSnapshot(caller, call)),
+    ),
+    answering(member, Maintenance.MoveLeader, async ({ targetID }, caller) => {
+      await moveLeader(caller, targetID);
+      return {};
+    }),
+    // There is no earlier etcd to go back to.
+    route(Maintenance.Downgrade, ({ action, version }, call) => {
+      if (action === DOWNGRADE_ACTION.CANCEL) call.fail(NO_DOWNGRADE);
+      else call.fail(/^\d+\.\d+(?:\.\d+)?$/.test(version) ? BAD_DOWNGRADE_TARGET : BAD_DOWNGRADE_FORMAT);
+    }),
+  ];
+}
+
+async function status(member: LocalMember): Promise<Init<StatusResponse>> {
+  const { node } = member;
+  // A snapshot may take the store's place meanwhile, and the status is wanted all the same.
+  const sizes = await node
+    .data()
+    ?.store.sizes()
+    .catch(() => undefined);
+  const stored = sizes === undefined ? 0 : sizes.latestBytes + sizes.historyBytes + sizes.unwrittenBytes;
+  const dbSize = Math.max(stored, SIZE_BYTES_MIN);
+  const own = await node.status(false);
+  const { leader } = node;
+  return {
+    header: member.header(),
+    version: VERSIONS.etcdserver,
+    dbSize,
+    leader: leader === null ? 0 : memberIdOf(leader),
+    raftIndex: own.commitIndex,
+    raftTerm: own.term,
+    raftAppliedIndex: own.appliedIndex,
+    errors: [
+      ...(leader === null ? [NO_LEADER.message] : []),
+      ...alarmsOf(member, own).map(describe),
+      ...(own.failure === null ? [] : [`raftkv: ${own.failure.message}`]),
+    ],
+    dbSizeInUse: dbSize,
+    isLearner: node.members().some((one) => one.serverId === node.serverId && isLearnerToEtcd(one)),
+    storageVersion: VERSIONS.storage,
+    dbSizeQuota: dbSize + own.diskFreeBytes,
+    downgradeInfo: {},
+  };
+}
+
+/** In protobuf's text form, as etcd has it. */
+function describe({ alarm, memberID }: AlarmMember): string {
+  const name = alarm === ALARM_TYPE.NOSPACE ? "NOSPACE" : "CORRUPT";
+  return `${memberID === 0 ? "" : `memberID:${memberID} `}alarm:${name} `;
+}
+
+/** 32 bits of the hash by which replicas are compared. @param revision 0 is the latest. */
+function hashOf(caller: Caller, revision: number): Promise<Init<HashKVResponse>> {
+  return caller.read({
+    linearizable: false,
+    isLarge: true,
+    async run({ store }) {
+      const header = caller.member.header(store.revision);
+      const compact_revision = store.compactionFloor || -1;
+      const found = await store.hash(revision || store.revision);
+      const hash = Number.parseInt(found.hash.slice(0, 8), 16);
+      return { header, hash, compact_revision, hash_revision: found.revision };
+    },
+  });
+}
+
+async function moveLeader(caller: Caller, id: Id): Promise<void> {
+  const { node } = caller.member;
+  if (!node.leads) refuse(NOT_LEADER);
+  const target = node.members().find((one) => memberIdOf(one) === id);
+  if (target?.role !== "voter" || target.witness) refuse(BAD_TRANSFEREE);
+  if (!target.leader) await caller.ask(Op.leaderTransfer, leaderTransferRequest(1, 0, target.name));
+}

@@ -1,0 +1,52 @@
+import type { LocalMember } from "../api/local-member.js";
+import { duplexRoute } from "../grpc/call.js";
+import type { Route } from "../grpc/call.js";
+import { Watch } from "../wire/index.js";
+import { WatchStream } from "./watch-stream.js";
+
+/** All watch streams of this member. */
+export class WatchService {
+  readonly routes: readonly Route[];
+  /** When each stream that has a watch with `progress_notify` is due for its marks; the first is due first. */
+  readonly #due = new Map<WatchStream, number>();
+  /** Streams whose clients asked for progress and have no answer yet. */
+  readonly #asking = new Set<WatchStream>();
+  readonly #intervalMs: number;
+  #nowMs = 0;
+
+  constructor(member: LocalMember) {
+    this.#intervalMs = member.node.options.etcdProgressMs;
+    const host = {
+      member,
+      notifies: (stream: WatchStream) => {
+        if (!this.#due.has(stream)) this.#due.set(stream, this.#nowMs + this.#intervalMs);
+      },
+      asks: (stream: WatchStream) => void this.#asking.add(stream),
+      closed: (stream: WatchStream) => {
+        this.#due.delete(stream);
+        this.#asking.delete(stream);
+      },
+    };
+    this.routes = [duplexRoute(Watch.Watch, (call) => new WatchStream(host, call))];
+  }
+
+  /** More is applied, so a stream that was behind may have caught up. */
+  applied(): void {
+    for (const stream of this.#asking) if (stream.answerProgress()) this.#asking.delete(stream);
+  }
+
+  tick(nowMs: number): void {
+    this.#nowMs = nowMs;
+    this.applied();
+    let marks = 0;
+    for (const [stream, dueMs] of this.#due) {
+      if (dueMs > nowMs || marks > MARKS_PER_TICK) return;
+      this.#due.delete(stream);
+      this.#due.set(stream, nowMs + this.#intervalMs);
+      marks += stream.notifyProgress();
+    }
+  }
+}
+
+/** The streams beyond so many watches wait for the next tick (C5). */
+const MARKS_PER_TICK = 1_000;

@@ -1,0 +1,294 @@
+import type { LentEvent, LentOutlet, LentWatches } from "@raftkv/node";
+import { COMPACTED } from "../api/errors.js";
+import type { LocalMember } from "../api/local-member.js";
+import type { Call, RequestListener } from "../grpc/call.js";
+import { rangeOf } from "../kv/keys.js";
+import { clamped } from "../kv/selection.js";
+import { LeaseIds } from "../lease/lease-ids.js";
+import { FILTER_TYPE } from "../wire/index.js";
+import type { Id, Init, WatchCreateRequest, WatchRequest, WatchResponse } from "../wire/index.js";
+import { encodedEvent, fragmentsOf } from "./event-responses.js";
+
+/** In a response it means all watches of the stream, or one that was not created. */
+const NO_WATCH = -1;
+const FIRST_KEY = Uint8Array.of(0);
+/** etcd gives a watch that keeps up one response a revision. More events at once show that it does not keep up. */
+const SPLIT_EVENTS_MAX = 64;
+/** Requests for progress that wait beyond these are dropped, as etcd drops all that it cannot answer at once. */
+const PROGRESS_REQUESTS_MAX = 64;
+
+export interface StreamHost {
+  readonly member: LocalMember;
+  /** The stream wants `notifyProgress` every so often. */
+  notifies(stream: WatchStream): void;
+  /** The stream wants `answerProgress` until that returns true. */
+  asks(stream: WatchStream): void;
+  closed(stream: WatchStream): void;
+}
+
+interface OpenWatch {
+  readonly id: Id;
+  /** What the node knows it by: an id may have 64 bits, and may be given again. */
+  readonly number: number;
+  /** As the client asked; 0 for "from now on". */
+  readonly startRevision: number;
+  /** Events up to this revision were history when it was created. */
+  readonly createdRevision: number;
+  readonly wantsFragments: boolean;
+  readonly wantsProgress: boolean;
+  /** It had an event since progress was last due. */
+  hasSpoken: boolean;
+  /** Encoded events that are not sent yet, and the revision of the last one. */
+  held: Uint8Array[];
+  heldRevision: number;
+  /** That revision has more events to come, and a response holds whole revisions. */
+  isMidRevision: boolean;
+}
+
+/** One call of `Watch`: its watches, and the order of all that they are told (F6). */
+export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
+  readonly #host: StreamHost;
+  readonly #call: Call<WatchResponse>;
+  readonly #watches: LentWatches;
+  readonly #ids: LeaseIds;
+  readonly #byId = new Map<Id, OpenWatch>();
+  readonly #byNumber = new Map<number, OpenWatch>();
+  /** Watches whose start revision was not reached when it was last looked at. */
+  readonly #early = new Set<OpenWatch>();
+  /** Watches whose held events leave at the end of this turn. */
+  readonly #catchingUp = new Set<OpenWatch>();
+  /** For each request for progress, the revision that its answer must have reached. */
+  readonly #progressWanted: number[] = [];
+  #nextId = 0;
+  #nextNumber = 1;
+  #isPaused = false;
+
+  constructor(host: StreamHost, call: Call<WatchResponse>) {
+    this.#host = host;
+    this.#call = call;
+    this.#ids = new LeaseIds(host.member);
+    this.#watches = host.member.linkOf(call).watches(this);
+    call.onCancel = () => this.#close();
+    call.onDrain = () => {
+      if (this.#isPaused) call.resume();
+      this.#isPaused = false;
+    };
+  }
+
+  get unsentBytes(): number {
+    return this.#call.unsentBytes;
+  }
+
+  onRequest({ cancel_request, create_request, progress_request }: WatchRequest): void {
+    this.#sendCaughtUp();
+    if (create_request !== null) this.#create(create_request);
+    else if (cancel_request !== null) this.#cancel(cancel_request.watch_id);
+    else if (progress_request !== null && this.#progressWanted.length < PROGRESS_REQUESTS_MAX) {
+      this.#progressWanted.push(this.#host.member.node.revision);
+      if (!this.answerProgress()) this.#host.asks(this);
+    }
+  }
+
+  /** The watches go on: a client of the gateway sends one request and then listens. */
+  onEnd(): void {
+    this.#sendCaughtUp();
+  }
+
+  tell(number: number, events: readonly LentEvent[], moreOfRevision: boolean): void {
+    const watch = this.#byNumber.get(number);
+    if (watch === undefined) return;
+    watch.hasSpoken = true;
+    const splits = events.length <= SPLIT_EVENTS_MAX;
+    for (const event of events) {
+      const { revision } = event.change;
+      if (splits && revision !== watch.heldRevision && revision > watch.createdRevision)
+        this.#sendHeld(watch, watch.heldRevision);
+      watch.held.push(encodedEvent(event, this.#ids));
+      watch.heldRevision = revision;
+    }
+    watch.isMidRevision = moreOfRevision;
+    if (moreOfRevision) {
+      if (watch.wantsFragments) this.#sendHeld(watch, watch.heldRevision, true);
+    } else if (watch.heldRevision > watch.createdRevision) this.#sendHeld(watch, watch.heldRevision);
+    else this.#sendAtEndOfTurn(watch);
+  }
+
+  compacted(number: number, floor: number): void {
+    const watch = this.#byNumber.get(number);
+    if (watch === undefined) return;
+    if (!watch.isMidRevision) this.#sendHeld(watch, watch.heldRevision);
+    this.#forget(watch);
+    const header = this.#host.member.header(0);
+    this.#call.send({ header, watch_id: watch.id, canceled: true, compact_revision: floor });
+  }
+
+  /**
+   * Answers requests for progress, once every watch of the stream has been sent all events up to the revision of the answer: caches
+   * serve reads by it. Returns whether none is left.
+   */
+  answerProgress(): boolean {
+    this.#sendCaughtUp();
+    const wanted = this.#progressWanted;
+    if (this.#byId.size === 0) wanted.length = 0;
+    const revision = wanted.length === 0 ? null : this.#watches.syncedRevision();
+    while (revision !== null && revision >= (wanted[0] ?? Infinity)) {
+      wanted.shift();
+      // A client resumes all watches behind this revision, which must not take one back before its start.
+      if (!this.#hasWatchFromBeyond(revision))
+        this.#answer({ header: this.#host.member.header(revision), watch_id: NO_WATCH });
+    }
+    return wanted.length === 0;
+  }
+
+  /** Tells the watches that asked for it, and had no event since the last time, how far they are. Returns how many it looked at. */
+  notifyProgress(): number {
+    this.#sendCaughtUp();
+    for (const watch of this.#byId.values()) {
+      const isDue = watch.wantsProgress && !watch.hasSpoken && !watch.isMidRevision && !this.#isPaused;
+      watch.hasSpoken = false;
+      const revision = isDue ? (this.#watches.seenThrough(watch.number) ?? 0) : 0;
+      const { member } = this.#host;
+      const hasBegun = revision >= watch.startRevision && watch.startRevision <= member.node.revision;
+      if (revision > 0 && hasBegun) this.#answer({ header: member.header(revision), watch_id: watch.id });
+    }
+    return this.#byId.size;
+  }
+
+  #create(request: WatchCreateRequest): void {
+    const { member } = this.#host;
+    const refuse = (cancel_reason: string): void =>
+      this.#answer({
+        header: member.header(),
+        watch_id: NO_WATCH,
+        created: true,
+        canceled: true,
+        cancel_reason,
+      });
+    const key = request.key.length === 0 ? FIRST_KEY : request.key;
+    const range = rangeOf({ key, range_end: request.range_end });
+    const reason = this.#whyNot(request);
+    if (range === null || reason !== null) {
+      refuse(range === null || reason === null ? "mvcc: watcher range is empty" : reason);
+      return;
+    }
+    const number = this.#nextNumber++;
+    const startRevision = clamped(request.start_revision);
+    const opened = this.#watches.open(number, {
+      // The request's bytes are views of a much larger buffer.
+      range: {
+        start: Uint8Array.from(range.start),
+        end: range.end === null ? null : Uint8Array.from(range.end),
+      },
+      fromRevision: startRevision,
+      wantPrevious: request.prev_kv,
+      noPut: request.filters.includes(FILTER_TYPE.NOPUT),
+      noDelete: request.filters.includes(FILTER_TYPE.NODELETE),
+    });
+    if (typeof opened !== "number") {
+      if (opened.code === "TOO_LARGE") refuse(`raftkv: ${opened.message}`);
+      else {
+        // Clients give a canceled watch up, but open a broken stream again at another member.
+        this.#call.fail(member.statusOf(opened));
+        this.#close();
+      }
+      return;
+    }
+    const watch: OpenWatch = {
+      id: request.watch_id === 0 ? this.#freeId() : request.watch_id,
+      number,
+      startRevision,
+      createdRevision: opened,
+      wantsFragments: request.fragment,
+      wantsProgress: request.progress_notify,
+      hasSpoken: false,
+      held: [],
+      heldRevision: 0,
+      isMidRevision: false,
+    };
+    this.#byId.set(watch.id, watch);
+    this.#byNumber.set(number, watch);
+    if (startRevision > opened) this.#early.add(watch);
+    if (watch.wantsProgress) this.#host.notifies(this);
+    this.#answer({ header: member.header(opened), watch_id: watch.id, created: true });
+  }
+
+  #whyNot({ key, range_end: end, start_revision: start, watch_id: id }: WatchCreateRequest): string | null {
+    const { keyBytes } = this.#host.member.node.limits;
+    if (start < 0) return COMPACTED.message;
+    if (id !== 0 && this.#byId.has(id)) return "mvcc: duplicate watch ID provided on the WatchStream";
+    return Math.max(key.length, end.length) > keyBytes ? `raftkv: a key has at most ${keyBytes} bytes` : null;
+  }
+
+  #freeId(): number {
+    while (this.#byId.has(this.#nextId)) this.#nextId += 1;
+    return this.#nextId++;
+  }
+
+  /** As in etcd, the cancellation of a watch that is not there has no answer. */
+  #cancel(id: Id): void {
+    const watch = this.#byId.get(id);
+    if (watch === undefined) return;
+    this.#watches.cancel(watch.number);
+    this.#forget(watch);
+    this.#answer({ header: this.#host.member.header(), watch_id: id, canceled: true });
+  }
+
+  #hasWatchFromBeyond(revision: number): boolean {
+    for (const watch of this.#early) {
+      if (watch.startRevision > revision) return true;
+      this.#early.delete(watch);
+    }
+    return false;
+  }
+
+  /** History leaves when the node has noted how far the watch has come, since its header tells that. */
+  #sendAtEndOfTurn(watch: OpenWatch): void {
+    if (this.#catchingUp.size === 0) queueMicrotask(() => this.#sendCaughtUp());
+    this.#catchingUp.add(watch);
+  }
+
+  #sendCaughtUp(): void {
+    if (this.#catchingUp.size === 0) return;
+    for (const watch of this.#catchingUp) {
+      if (watch.isMidRevision) continue;
+      // etcd names its latest revision here. Some clients resume behind it, so it is never one whose events are still to come.
+      this.#sendHeld(watch, Math.max(watch.heldRevision, this.#watches.seenThrough(watch.number) ?? 0));
+    }
+    this.#catchingUp.clear();
+  }
+
+  #sendHeld(watch: OpenWatch, revision: number, goesOn = false): void {
+    const { held, id } = watch;
+    if (held.length === 0) return;
+    watch.held = [];
+    const { member } = this.#host;
+    const header = member.header(revision);
+    if (!watch.wantsFragments) {
+      this.#call.send({ header, watch_id: id, events: held });
+      return;
+    }
+    const fragments = fragmentsOf(held, member.node.options.etcdRequestBytes);
+    for (const [at, events] of fragments.entries())
+      this.#call.send({ header, watch_id: id, events, fragment: goesOn || at < fragments.length - 1 });
+  }
+
+  /** A client that asks without reading is not listened to (C7). */
+  #answer(response: Init<WatchResponse>): void {
+    if (this.#call.send(response) || this.#isPaused) return;
+    this.#isPaused = true;
+    this.#call.pause();
+  }
+
+  #forget(watch: OpenWatch): void {
+    this.#byId.delete(watch.id);
+    this.#byNumber.delete(watch.number);
+    this.#early.delete(watch);
+    this.#catchingUp.delete(watch);
+  }
+
+  #close(): void {
+    this.#watches.close();
+    this.#catchingUp.clear();
+    this.#host.closed(this);
+  }
+}

@@ -1,0 +1,62 @@
+/** One way to break a rule: a snippet that stands once in a file of `src`, what to put in its place, and the tests that are to notice. */
+export interface Mutant {
+  readonly rule: string;
+  readonly says: string;
+  readonly file: string;
+  readonly original: string;
+  readonly replacement: string;
+  readonly tests: readonly string[];
+}
+
+function mutantsIn(file: string, ...tests: string[]) {
+  return (rule: string, says: string, [original, replacement]: readonly [string, string]): Mutant => ({
+    rule,
+    says,
+    file,
+    original,
+    replacement,
+    tests,
+  });
+}
+
+const ranges = mutantsIn("kv/ranges.ts", "services/kv");
+const counts = mutantsIn("kv/range-counts.ts", "services/kv");
+const watches = mutantsIn("watch/watch-stream.ts", "services/watch");
+const queue = mutantsIn("concurrency/queue.ts", "services/leases");
+const gate = mutantsIn("api/gate.ts", "services/cluster");
+
+export const MUTANTS: readonly Mutant[] = [
+  ranges("E1", "a later page has the count of the first", ["count - given);", "count);"]),
+  counts("E1", "a count is taken from another revision", [
+    "`${revision} ${start.length}",
+    "`${start.length}",
+  ]),
+  ranges("E1", "a count leaves out what the bounds leave out", [
+    "if (hasBounds(request)) return { more, count: await this.#count(scan, range) };",
+    "",
+  ]),
+  watches("E2", "progress is told while a watch of the stream catches up", [
+    "this.#watches.syncedRevision();",
+    "this.#host.member.node.revision;",
+  ]),
+  watches("E2", "progress takes a watch back before its start", [
+    "if (!this.#hasWatchFromBeyond(revision))",
+    "",
+  ]),
+  watches("E2", "a revision is cut into several responses", [
+    "if (watch.wantsFragments) this.#sendHeld(watch, watch.heldRevision, true);",
+    "this.#sendHeld(watch, watch.heldRevision, true);",
+  ]),
+  queue("E3", "a waiter whose lease has ended gets the lock", [
+    "if (entries.at(-1)?.createRevision !== place.createRevision) return null;",
+    "",
+  ]),
+  queue("E3", "a waiter that left keeps its place", [
+    "await leave(lasting, key, createRevision).catch(() => null);",
+    "",
+  ]),
+  gate("E4", "every stream ends when no leader is known", [
+    "if (wantsLeader(call)) this.#wantLeader.add(call);\n    return open(call);",
+    "this.#wantLeader.add(call);\n    return open(call);",
+  ]),
+];

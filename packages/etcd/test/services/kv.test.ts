@@ -1,0 +1,156 @@
+import { expect } from "chai";
+import { COMPARE_RESULT, COMPARE_TARGET, KV, Maintenance, SORT_ORDER, SORT_TARGET } from "@raftkv/etcd";
+import type { Init, RangeRequest, RequestOp } from "@raftkv/etcd";
+import { Served, bytes, failureOf, keysOf, prefix } from "../support/served.js";
+
+const put = (key: string, value = ""): Init<RequestOp> => ({
+  request_put: { key: bytes(key), value: bytes(value) },
+});
+
+describe("etcd's KV service", () => {
+  const served = new Served(1, { etcdResponseBytes: "2MiB" });
+  const range = (request: Init<RangeRequest>) => served.client.call(KV.Range, request);
+
+  it("begins at revision 1, and tells the latest revision also with a read of the past", async () => {
+    expect((await range({ key: bytes("a") })).header?.revision).to.equal(1);
+    expect([await served.put("a", "1"), await served.put("a", "2")]).to.deep.equal([2, 3]);
+    for (const keys of [{ key: bytes("a") }, prefix("a")]) {
+      const { header, kvs } = await range({ ...keys, revision: 2 });
+      expect([header?.revision, String(kvs[0]?.value), kvs[0]?.version]).to.deep.equal([3, "1", 1]);
+    }
+  });
+
+  describe("a range of several pages", () => {
+    const names = Array.from({ length: 4_200 }, (_, at) => `many/${String(at).padStart(4, "0")}`);
+    const valueOf = (at: number): string => String((at * 7_919) % 1_000).padStart(3, "0");
+    before(() => served.putAll(names.map((name, at) => [name, valueOf(at)])));
+
+    it("comes whole, in both orders", async () => {
+      const { count, kvs, more } = await range(prefix("many/"));
+      expect([keysOf(kvs), count, more]).to.deep.equal([names, names.length, false]);
+      const descending = await range({ ...prefix("many/"), sort_order: SORT_ORDER.DESCEND, limit: 4_150 });
+      expect(keysOf(descending.kvs)).to.deep.equal(names.toReversed().slice(0, 4_150));
+    });
+
+    it("has the count of all that is left with each page, as of its revision (E1)", async () => {
+      const { range_end } = prefix("many/");
+      let page = await range({ ...prefix("many/"), limit: 1_500 });
+      const revision = page.header?.revision;
+      await served.put("many/9999");
+      const counts = [page.count];
+      const rests: Buffer[] = [];
+      while (page.more) {
+        rests.push(bytes(`${keysOf(page.kvs).at(-1)}\0`));
+        page = await range({ key: rests.at(-1), range_end, limit: 1_500, revision });
+        counts.push(page.count);
+      }
+      expect(counts).to.deep.equal([4_200, 2_700, 1_200]);
+      expect((await range({ key: rests[0], range_end, limit: 1 })).count).to.equal(2_701);
+      await served.client.call(KV.DeleteRange, { key: bytes("many/9999") });
+    });
+
+    it("is sorted before it is cut, with equal ones in the order of their keys", async () => {
+      const sorted = names
+        .map((name, at) => ({ name, value: valueOf(at) }))
+        .sort((a, b) => Number(b.value) - Number(a.value))
+        .map(({ name }) => name);
+      const byValue = { ...prefix("many/"), sort_target: SORT_TARGET.VALUE, sort_order: SORT_ORDER.DESCEND };
+      expect(keysOf((await range(byValue)).kvs)).to.deep.equal(sorted);
+      const { count, kvs, more } = await range({ ...byValue, limit: 7, keys_only: true });
+      expect([keysOf(kvs), kvs[0]?.value.length, count, more]).to.deep.equal([
+        sorted.slice(0, 7),
+        0,
+        4_200,
+        true,
+      ]);
+    });
+
+    it("counts also the keys that its bounds leave out (E1)", async () => {
+      const first = (await range({ key: bytes("many/0000") })).kvs[0]?.mod_revision;
+      const request = { ...prefix("many/"), max_mod_revision: first };
+      const { responses } = await served.client.call(KV.Txn, { success: [{ request_range: request }] });
+      for (const found of [await range(request), responses[0]?.response_range])
+        expect([found?.kvs.length, found?.count, found?.more]).to.deep.equal([100, 4_200, false]);
+    });
+  });
+
+  it("takes a request of 1.5 MiB, and names the limit of a request and of an answer", async () => {
+    const value = "x".repeat(1_536 * 1_024 - 100);
+    await served.put("large/1", value);
+    await served.put("large/2", value);
+    expect((await range({ key: bytes("large/1") })).kvs[0]?.value.length).to.equal(value.length);
+    expect(await failureOf(served.put("k".repeat(200), value))).to.equal(
+      "3: etcdserver: request is too large",
+    );
+    expect(await failureOf(range(prefix("large/")))).to.match(/^8: raftkv: .*--etcd-response-bytes/);
+  });
+
+  it("finds nothing in a range that ends before it starts, also in a transaction", async () => {
+    const backwards = { key: bytes("a"), range_end: bytes("A") };
+    expect((await range(backwards)).count).to.equal(0);
+    expect((await served.client.call(KV.DeleteRange, backwards)).deleted).to.equal(0);
+    const { responses, succeeded } = await served.client.call(KV.Txn, {
+      compare: [{ ...backwards, target: COMPARE_TARGET.VERSION, result: COMPARE_RESULT.EQUAL, version: 0 }],
+      success: [{ request_range: backwards }, { request_delete_range: backwards }],
+    });
+    const [got, deleted] = responses;
+    expect([succeeded, got?.response_range?.count, deleted?.response_delete_range?.deleted]).to.deep.equal([
+      true,
+      0,
+      0,
+    ]);
+  });
+
+  it("tells each operation of a transaction the revision that it saw", async () => {
+    const before = await served.put("t", "old");
+    const get = { request_range: { key: bytes("t") } };
+    const { header, responses } = await served.client.call(KV.Txn, { success: [get, put("t", "new"), get] });
+    const seen = responses.map((one) => (one.response_range ?? one.response_put)?.header?.revision);
+    expect([header?.revision, ...seen]).to.deep.equal([before + 1, before, before + 1, before + 1]);
+  });
+
+  it("refuses with etcd's codes and texts", async () => {
+    const { client } = served;
+    const revision = await served.put("r");
+    await client.call(KV.Compact, { revision });
+    const failures = await Promise.all(
+      [
+        range({}),
+        range({ key: bytes("r"), sort_order: 3 }),
+        range({ key: bytes("r"), revision: revision - 1 }),
+        range({ ...prefix("r"), revision: revision + 1 }),
+        client.call(KV.Compact, { revision }),
+        served.put("absent", "", { ignore_value: true }),
+        served.put("r", "v", { ignore_value: true }),
+        served.put("r", "v", { ignore_lease: true, lease: 1 }),
+        served.put("r", "v", { lease: 2n ** 60n }),
+        client.call(KV.Txn, { failure: [put("r"), put("r")] }),
+        client.call(KV.Txn, { success: Array.from({ length: 129 }, (_, at) => put(`r${at}`)) }),
+      ].map(failureOf),
+    );
+    expect(failures.map((text) => text.replace("etcdserver: ", "| "))).to.deep.equal([
+      "3: | key is not provided",
+      "3: | invalid sort option",
+      "11: | mvcc: required revision has been compacted",
+      "11: | mvcc: required revision is a future revision",
+      "11: | mvcc: required revision has been compacted",
+      "3: | key not found",
+      "3: | value is provided",
+      "3: | lease is provided",
+      "5: | requested lease not found",
+      "3: | duplicate key given in txn request",
+      "3: | too many operations in txn request",
+    ]);
+  });
+
+  it("takes no put while the alarm NOSPACE stands, but deletes", async () => {
+    const { client } = served;
+    const alarm = { memberID: 2n ** 63n + 1n, alarm: 1 };
+    await client.call(Maintenance.Alarm, { action: 1, ...alarm });
+    expect((await client.call(Maintenance.Alarm, {})).alarms).to.deep.equal([alarm]);
+    expect(await failureOf(served.put("r"))).to.equal("8: etcdserver: mvcc: database space exceeded");
+    await client.call(KV.DeleteRange, { key: bytes("r") });
+    expect((await client.call(Maintenance.Alarm, { action: 2, ...alarm })).alarms).to.deep.equal([alarm]);
+    await served.put("r");
+  });
+});

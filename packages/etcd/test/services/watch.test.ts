@@ -1,0 +1,110 @@
+import { expect } from "chai";
+import { EVENT_TYPE, FILTER_TYPE, KV, Watch } from "@raftkv/etcd";
+import type { Init, WatchCreateRequest, WatchResponse } from "@raftkv/etcd";
+import { Served, bytes, prefix } from "../support/served.js";
+
+const told = ({ events }: WatchResponse): string[] =>
+  events.map(({ kv, prev_kv, type }) => {
+    const before = prev_kv === null ? "" : ` was ${String(prev_kv.value)}`;
+    return `${type === EVENT_TYPE.PUT ? "put" : "delete"} ${String(kv?.key)}${before}`;
+  });
+
+describe("etcd's Watch service", () => {
+  const served = new Served(1, { etcdProgressMs: 100, etcdRequestBytes: "256KiB" });
+
+  function open() {
+    const stream = served.client.open(Watch.Watch);
+    const next = async (): Promise<WatchResponse> => (await stream.next()) ?? expect.fail("the stream ended");
+    const create = (create_request: Init<WatchCreateRequest>): Promise<WatchResponse> => {
+      stream.send({ create_request });
+      return next();
+    };
+    return { stream, next, create };
+  }
+
+  it("gives free ids, takes chosen ones, and goes on behind a watch that it refuses", async () => {
+    const { create, next, stream } = open();
+    const key = bytes("id");
+    const answers = [];
+    for (const watch_id of [1, 0, 0, 2n ** 62n, 1]) answers.push(await create({ key, watch_id }));
+    answers.push(await create({ key, range_end: bytes("a") }));
+    expect(answers.map((one) => [one.watch_id, one.cancel_reason])).to.deep.equal([
+      [1, ""],
+      [0, ""],
+      [2, ""],
+      [2n ** 62n, ""],
+      [-1, "mvcc: duplicate watch ID provided on the WatchStream"],
+      [-1, "mvcc: watcher range is empty"],
+    ]);
+    for (const watch_id of [77, 0, 1, 2]) stream.send({ cancel_request: { watch_id } });
+    for (const watch_id of [0, 1, 2]) expect(await next()).to.include({ watch_id, canceled: true });
+    stream.end();
+    await served.put("id");
+    expect((await next()).watch_id).to.equal(2n ** 62n);
+  });
+
+  it("filters, tells what was there before, and waits for a start revision that is still to come", async () => {
+    const { create, next } = open();
+    const revision = await served.put("f/a", "1");
+    await create({
+      ...prefix("f/"),
+      start_revision: revision + 2,
+      prev_kv: true,
+      filters: [FILTER_TYPE.NODELETE],
+    });
+    await served.put("f/a", "2");
+    await served.client.call(KV.DeleteRange, { key: bytes("f/a") });
+    await served.put("f/b", "1");
+    await served.put("f/b", "2");
+    expect([told(await next()), told(await next())]).to.deep.equal([["put f/b"], ["put f/b was 1"]]);
+  });
+
+  it("starts at the compacted revision, and names it to a watch from before", async () => {
+    await served.put("c");
+    const revision = (await served.client.call(KV.DeleteRange, { key: bytes("c") })).header?.revision ?? 0;
+    await served.client.call(KV.Compact, { revision });
+    const { create, next } = open();
+    await create({ key: bytes("c"), start_revision: revision });
+    expect(told(await next())).to.deep.equal(["delete c"]);
+    expect(await create({ key: bytes("c"), start_revision: revision - 1 })).to.include({ created: true });
+    expect(await next()).to.include({ watch_id: 1, canceled: true, compact_revision: revision });
+  });
+
+  it("keeps a revision in one response, unless fragments are asked for (E2)", async () => {
+    for (let at = 0; at < 5; at += 1) await served.put(`big/${at}`, "x".repeat(150_000));
+    const [whole, cut] = [open(), open()];
+    await whole.create({ ...prefix("big/"), prev_kv: true });
+    await cut.create({ ...prefix("big/"), prev_kv: true, fragment: true });
+    await served.client.call(KV.DeleteRange, prefix("big/"));
+    expect((await whole.next()).events).to.have.length(5);
+    const fragments = [];
+    for (let at = 0; at < 5; at += 1) fragments.push(await cut.next());
+    expect(fragments.map(({ events }) => events.length)).to.deep.equal([1, 1, 1, 1, 1]);
+    expect(fragments.map(({ fragment }) => fragment)).to.deep.equal([true, true, true, true, false]);
+  });
+
+  it("answers a request for progress behind all events of all watches of the stream (E2)", async () => {
+    const start_revision = await served.put("p/first");
+    await served.putAll(Array.from({ length: 1_500 }, (_, at) => [`p/${at}`, "v"]));
+    const latest = await served.put("elsewhere");
+    const { next, stream } = open();
+    stream.send({ create_request: { key: bytes("quiet") } });
+    stream.send({ create_request: { ...prefix("p/"), start_revision } });
+    stream.send({ progress_request: {} });
+    let events = 0;
+    let response = await next();
+    for (; response.watch_id !== -1; response = await next()) events += response.events.length;
+    expect([events, response.header?.revision]).to.deep.equal([1_501, latest]);
+  });
+
+  it("tells no progress that would take a watch back before its start (E2)", async () => {
+    const { create, next, stream } = open();
+    const revision = await served.put("later");
+    await create({ key: bytes("later"), start_revision: revision + 1, progress_notify: true });
+    stream.send({ progress_request: {} });
+    expect(await create({ key: bytes("other") })).to.include({ created: true, watch_id: 1 });
+    await served.put("unwatched");
+    const mark = await next();
+    expect([mark.watch_id, mark.header?.revision, mark.events]).to.deep.equal([0, revision + 1, []]);
+  });
+});

@@ -1,0 +1,86 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { GrpcClient, KV, StatusError } from "@raftkv/etcd";
+import type { Init, KeyValue, PutRequest, Status } from "@raftkv/etcd";
+import { startTestCluster } from "@raftkv/etcd/testing";
+import type { TestCluster, TestClusterOptions } from "@raftkv/etcd/testing";
+
+/** Any process may stand still for seconds, and no test here is about that. */
+export const PATIENT = { requestTimeoutMs: 50_000, walSegmentBytes: "256KiB", tickMs: 20 } as const;
+
+export const bytes = (text: string): Buffer => Buffer.from(text, "latin1");
+
+export const keysOf = (kvs: readonly KeyValue[]): string[] => kvs.map(({ key }) => key.toString("latin1"));
+
+export function prefix(text: string): { readonly key: Buffer; readonly range_end: Buffer } {
+  const last = String.fromCharCode(text.charCodeAt(text.length - 1) + 1);
+  return { key: bytes(text), range_end: bytes(text.slice(0, -1) + last) };
+}
+
+/** The nodes of one test file, and a client of each. */
+export class Served {
+  #cluster: TestCluster | null = null;
+  readonly #clients = new Map<string, GrpcClient>();
+
+  /** Call it within `describe`. */
+  constructor(nodes: number, settings: TestClusterOptions["settings"] = {}) {
+    before(async () => {
+      this.#cluster = await startTestCluster({ nodes, settings: { ...PATIENT, ...settings } });
+    });
+    after(async () => {
+      for (const client of this.#clients.values()) client.close();
+      await this.#cluster?.close();
+    });
+  }
+
+  get cluster(): TestCluster {
+    if (this.#cluster === null) throw new Error("the cluster has not started");
+    return this.#cluster;
+  }
+
+  get client(): GrpcClient {
+    return this.at("n1");
+  }
+
+  at(name: string): GrpcClient {
+    const client = this.#clients.get(name) ?? new GrpcClient(`http://${this.cluster.endpoint(name)}`);
+    this.#clients.set(name, client);
+    return client;
+  }
+
+  /** Returns the revision. */
+  async put(key: string, value = "", more: Init<PutRequest> = {}): Promise<number> {
+    const { header } = await this.client.call(KV.Put, { key: bytes(key), value: bytes(value), ...more });
+    return header?.revision ?? 0;
+  }
+
+  /** Puts them at one revision for each hundred. */
+  async putAll(pairs: readonly (readonly [string, string])[]): Promise<void> {
+    for (let at = 0; at < pairs.length; at += 100) {
+      const success = pairs
+        .slice(at, at + 100)
+        .map(([key, value]) => ({ request_put: { key: bytes(key), value: bytes(value) } }));
+      await this.client.call(KV.Txn, { success });
+    }
+  }
+}
+
+/** As `CODE: TEXT`. */
+export async function failureOf(call: Promise<unknown>): Promise<string> {
+  const status: Status = await call.then(
+    () => ({ code: 0, message: "it succeeded" }),
+    (error: unknown) => {
+      if (error instanceof StatusError) return error;
+      throw error;
+    },
+  );
+  return `${status.code}: ${status.message}`;
+}
+
+/** Mocha's limit ends the wait. */
+export async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
+  const deadline = performance.now() + 50_000;
+  while (!(await holds())) {
+    if (performance.now() > deadline) throw new Error(`not in time: ${holds.toString()}`);
+    await delay(10);
+  }
+}
