@@ -1,11 +1,4 @@
-import { spawn, spawnSync } from "node:child_process";
-import type { ChildProcess } from "node:child_process";
-import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { freePorts } from "@raftkv/node";
-import { until } from "../harness/until.js";
+import { EtcdProcesses } from "./etcd-processes.js";
 import type { Request } from "./requests.js";
 
 /** The gateway's JSON, where numbers are strings and what is 0 or empty is left out. Of its headers the outermost revision is left. */
@@ -24,62 +17,31 @@ const ERRORS: Readonly<Record<string, string>> = {
   "etcdserver: duplicate key given in txn request": "INVALID_ARGUMENT",
 };
 
-/** Why the check cannot run here, or null. */
-export function etcdMissing(): string | null {
-  const { error } = spawnSync("etcd", ["--version"]);
-  return error === undefined ? null : "etcd is not installed (Debian: apt-get install etcd-server)";
-}
-
-/** A cluster of one. */
+/** Asks the first member through the JSON gateway. */
 export class Etcd {
-  readonly #process: ChildProcess;
-  readonly #directory: string;
+  readonly #processes: EtcdProcesses;
   readonly #url: string;
 
-  private constructor(directory: string, [client, peer]: readonly number[]) {
-    this.#directory = directory;
-    this.#url = `http://127.0.0.1:${client}`;
-    const peerUrl = `http://127.0.0.1:${peer}`;
-    const settings = {
-      name: "e1",
-      "data-dir": join(directory, "e1"),
-      "listen-client-urls": this.#url,
-      "advertise-client-urls": this.#url,
-      "listen-peer-urls": peerUrl,
-      "initial-advertise-peer-urls": peerUrl,
-      "initial-cluster": `e1=${peerUrl}`,
-      logger: "zap",
-      "log-level": "error",
-    };
-    const args = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
-    this.#process = spawn("etcd", args, { stdio: ["ignore", "ignore", "inherit"] });
+  private constructor(processes: EtcdProcesses) {
+    this.#processes = processes;
+    this.#url = `http://${processes.endpoints[0]}`;
   }
 
-  static async start(): Promise<Etcd> {
-    const etcd = new Etcd(mkdtempSync(join(tmpdir(), "raftkv-etcd-")), await freePorts(2));
-    const isServing = async () => ((await etcd.#post("kv/range", { key: "YQ==" })).ok ? true : null);
-    try {
-      await until("etcd serves", isServing);
-    } catch (error) {
-      await etcd.stop();
-      throw error;
-    }
-    return etcd;
+  static async start(program: string): Promise<Etcd> {
+    return new Etcd(await EtcdProcesses.start(program, 1));
   }
 
   async answer(request: Request): Promise<Answer> {
     if (request.path === "watch") return this.#watch(request.body, request.until);
     const response = await this.#post(request.path, request.body);
-    const { error, header, ...answer } = (await response.json()) as Answer & { header: { revision: string } };
-    if (error !== undefined) return { error: ERRORS[error] ?? error };
+    const { header, ...answer } = (await response.json()) as Answer & { header: { revision: string } };
+    const error = String(answer["message"]);
+    if (!response.ok) return { error: ERRORS[error] ?? error };
     return { revision: header.revision, ...(withoutHeaders(answer) as object) };
   }
 
-  async stop(): Promise<void> {
-    const ended = once(this.#process, "close");
-    this.#process.kill("SIGKILL");
-    await ended;
-    rmSync(this.#directory, { recursive: true, force: true });
+  stop(): Promise<void> {
+    return this.#processes.stop();
   }
 
   /** Each message is a line. */

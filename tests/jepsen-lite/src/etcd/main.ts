@@ -1,12 +1,14 @@
-// `npm run check:etcd`: the same random requests go to etcd and to raftkv, one node of each, and the answers must be the same. Exits 1 with
-// the first that is not; 2 for a wrong option, 77 when etcd is not there.
+// `npm run check:etcd`: the same random requests go to etcd and to raftkv, one node of each, and the answers must be the same: first
+// through our own client, then over gRPC. Exits 1 with the first that is not; 2 for a wrong option, 77 when etcd is not there.
 import { parseArgs } from "node:util";
-import { Etcd, etcdMissing } from "./etcd.js";
+import { etcdMissing } from "./etcd-processes.js";
+import { Etcd } from "./etcd.js";
+import { sameOverGrpc } from "./grpc-check.js";
 import { Raftkv } from "./raftkv.js";
 import { Requests } from "./requests.js";
 import { Random } from "../harness/random.js";
 
-const USAGE = "usage: npm run check:etcd -- [--seed S] [--operations 2000]";
+const USAGE = "usage: npm run check:etcd -- [--seed S] [--operations 2000] [--etcd PROGRAM]";
 const SHOWN_MAX = 15;
 const NAMESPACE = Uint8Array.of(0x61, 0xff);
 /** A lease's keys, and all leases: etcd has them in no order. */
@@ -15,16 +17,19 @@ const UNORDERED = new Set(["keys", "leases"]);
 const log = (line: string): void => void process.stdout.write(`${line}\n`);
 
 /** @throws {TypeError | RangeError} an argument that is not in the usage. */
-function readArguments(): { readonly seed: number; readonly operations: number } {
-  const { values } = parseArgs({
+function readArguments(): { readonly seed: number; readonly operations: number; readonly program: string } {
+  const {
+    values: { etcd: program, ...values },
+  } = parseArgs({
     options: {
       seed: { type: "string", default: String(1 + Math.floor(Math.random() * 999_999)) },
       operations: { type: "string", default: "2000" },
+      etcd: { type: "string", default: "etcd" },
     },
   });
   for (const [name, value] of Object.entries(values))
     if (!/^\d{1,6}$/.test(value)) throw new RangeError(`--${name} is "${value}", but must be a whole number`);
-  return { seed: Number(values.seed), operations: Number(values.operations) };
+  return { seed: Number(values.seed), operations: Number(values.operations), program };
 }
 
 /** Whether raftkv says the same as etcd; null: it says nothing of that. */
@@ -74,13 +79,18 @@ async function check(etcd: Etcd, raftkv: Raftkv, { operations, seed }: ReturnTyp
     if (expected.error === undefined) requests.done(request, Number(expected.revision ?? 0));
     else refused += 1;
   }
-  log(`${operations} requests, ${refused} of them refused: the answers were the same`);
+  log(`our own client: ${operations} requests, ${refused} of them refused: the answers were the same`);
   return true;
 }
 
 async function run(settings: ReturnType<typeof readArguments>): Promise<boolean> {
-  log(`again: npm run check:etcd -- --seed ${settings.seed} --operations ${settings.operations}`);
-  const etcd = await Etcd.start();
+  const { operations, program, seed } = settings;
+  log(`again: npm run check:etcd -- --seed ${seed} --operations ${operations} --etcd ${program}`);
+  return (await sameByOwnClient(settings)) && sameOverGrpc(settings, log);
+}
+
+async function sameByOwnClient(settings: ReturnType<typeof readArguments>): Promise<boolean> {
+  const etcd = await Etcd.start(settings.program);
   try {
     // Every other seed has all keys in a namespace, which must not show.
     const raftkv = await Raftkv.start(settings.seed % 2 === 0 ? NAMESPACE : null);
@@ -101,7 +111,7 @@ try {
   process.stderr.write(`error: ${(error as Error).message}\n${USAGE}\n`);
   process.exitCode = 2;
 }
-const missing = etcdMissing();
+const missing = etcdMissing(settings?.program ?? "etcd");
 if (settings !== null && missing !== null) {
   log(`skipped: ${missing}`);
   process.exitCode = 77;

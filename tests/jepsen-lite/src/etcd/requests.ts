@@ -69,7 +69,7 @@ export type Request =
     };
 
 /** Few, so that they meet often, and all where a mistake with a bound would show. */
-const KEYS = [
+export const KEYS = [
   "\0",
   "a",
   "a\0",
@@ -83,7 +83,7 @@ const KEYS = [
   "\xff\0",
   "\xff\xff",
 ];
-const VALUES = ["", "\0", "1", "12", "2", "\xff"];
+export const VALUES = ["", "\0", "1", "12", "2", "\xff"];
 const PREFIXES = ["", "a", "a\0", "a\xff", "b", "\xff", "\xff\xff"];
 /** So far back do reads and compactions go. */
 const HISTORY = 25;

@@ -1,0 +1,80 @@
+import { spawn, spawnSync } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { freePorts } from "@raftkv/node";
+import { atExit } from "../harness/at-exit.js";
+import { until } from "../harness/until.js";
+
+/** Why the check cannot run here, or null. */
+export function etcdMissing(program: string): string | null {
+  const { error } = spawnSync(program, ["--version"]);
+  return error === undefined ? null : `${program} is not installed (Debian: apt-get install etcd-server)`;
+}
+
+/** Such as `3.6.5`, of etcd or of etcdctl. */
+export function versionOf(program: string, argument = "--version"): string {
+  return /\d+\.\d+\.\d+/.exec(spawnSync(program, [argument], { encoding: "utf8" }).stdout)?.[0] ?? "unknown";
+}
+
+/** A real etcd cluster on loopback, whose members are named n1, n2 and so on. It ends with this process. */
+export class EtcdProcesses {
+  readonly endpoints: readonly string[];
+  readonly peers: readonly string[];
+  readonly #processes: readonly ChildProcess[];
+  readonly #directory = mkdtempSync(join(tmpdir(), "raftkv-etcd-"));
+  readonly #leaveAtExit = atExit(() => {
+    for (const process of this.#processes) process.kill("SIGKILL");
+    rmSync(this.#directory, { recursive: true, force: true });
+  });
+
+  private constructor(program: string, ports: readonly number[]) {
+    const addresses = ports.map((port) => `127.0.0.1:${port}`);
+    this.endpoints = addresses.slice(0, ports.length / 2);
+    this.peers = addresses.slice(ports.length / 2);
+    this.#processes = this.peers.map((peer, at) => {
+      const settings = {
+        name: `n${at + 1}`,
+        "data-dir": join(this.#directory, `n${at + 1}`),
+        "listen-client-urls": `http://${this.endpoints[at]}`,
+        "advertise-client-urls": `http://${this.endpoints[at]}`,
+        "listen-peer-urls": `http://${peer}`,
+        "initial-advertise-peer-urls": `http://${peer}`,
+        "initial-cluster": this.peers.map((one, index) => `n${index + 1}=http://${one}`).join(","),
+        logger: "zap",
+        "log-level": "fatal",
+      };
+      const args = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
+      return spawn(program, args, { stdio: ["ignore", "ignore", "inherit"] });
+    });
+  }
+
+  /** Resolves when every member serves. */
+  static async start(program: string, members: number): Promise<EtcdProcesses> {
+    const etcd = new EtcdProcesses(program, await freePorts(2 * members));
+    try {
+      for (const endpoint of etcd.endpoints)
+        await until("etcd serves", async () => {
+          const request = { method: "POST", body: '{"key":"YQ=="}', signal: AbortSignal.timeout(10_000) };
+          return (await fetch(`http://${endpoint}/v3/kv/range`, request)).ok ? true : null;
+        });
+    } catch (error) {
+      await etcd.stop();
+      throw error;
+    }
+    return etcd;
+  }
+
+  async stop(): Promise<void> {
+    const running = this.#processes.filter(
+      ({ exitCode, signalCode }) => exitCode === null && signalCode === null,
+    );
+    const ended = running.map((process) => once(process, "close"));
+    for (const process of running) process.kill("SIGKILL");
+    await Promise.all(ended);
+    rmSync(this.#directory, { recursive: true, force: true });
+    this.#leaveAtExit();
+  }
+}

@@ -1,0 +1,119 @@
+// `npm run check:etcdctl`: a script of etcdctl commands runs against three members of etcd and three nodes of raftkv. Output and exit
+// status must be the same, unless docs/etcd.md gives a reason. Exits 1 if they are not; 2 for a wrong option, 77 when a program is not there.
+import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { freePorts } from "@raftkv/node";
+import { NodeProcesses } from "../harness/node-processes.js";
+import { RAFTKV } from "../harness/raftkv.js";
+import { EtcdProcesses, etcdMissing, versionOf } from "./etcd-processes.js";
+import { SCRIPT } from "./etcdctl-script.js";
+import type { Step } from "./etcdctl-script.js";
+import { EtcdctlSession } from "./etcdctl-session.js";
+import type { Outcome } from "./etcdctl-session.js";
+
+const USAGE = "usage: npm run check:etcdctl -- [--etcd PROGRAM] [--etcdctl PROGRAM]… [--verbose]";
+const DOCS = readFileSync(new URL("../../../../docs/etcd.md", import.meta.url), "utf8");
+
+const log = (line: string): void => void process.stdout.write(`${line}\n`);
+
+function readArguments() {
+  return parseArgs({
+    options: {
+      etcd: { type: "string", default: "etcd" },
+      etcdctl: { type: "string", multiple: true, default: ["etcdctl"] },
+      verbose: { type: "boolean", default: false },
+    },
+  }).values;
+}
+
+type Settings = ReturnType<typeof readArguments>;
+
+function judge({ remarks }: Step, expected: Outcome, found: Outcome): "same" | "documented" | "different" {
+  if (expected.status !== found.status || found.status === -1) return "different";
+  if (expected.output === found.output || remarks.has("unseen")) return "same";
+  const reason = remarks.get("differs");
+  return reason !== undefined && DOCS.includes(reason) ? "documented" : "different";
+}
+
+function show(who: string, { output, status }: Outcome): void {
+  log(`  ${who}, status ${status ?? "none"}:\n${output.trimEnd().replace(/^/gm, "    ")}`);
+}
+
+/** Returns whether no difference was found that the docs lack. */
+async function runScript(etcdctl: string, etcd: EtcdProcesses, raftkv: NodeProcesses, settings: Settings) {
+  const spare = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const file = join(raftkv.dir, "raftkv.snapshot");
+  const peers = raftkv.names.map((name) => raftkv.peerEndpoint(name));
+  const [theirs, ours] = await Promise.all([
+    EtcdctlSession.open(etcdctl, {
+      endpoints: etcd.endpoints,
+      peers: etcd.peers,
+      spare,
+      file: `${file}.etcd`,
+    }),
+    EtcdctlSession.open(etcdctl, { endpoints: raftkv.endpoints, peers, spare, file }),
+  ]);
+  const [client, server] = [versionOf(etcdctl, "version"), versionOf(settings.etcd)];
+  const steps = SCRIPT.filter(({ remarks }) => !remarks.has("new") || [client, server].every(isNew));
+  const counts = { same: 0, documented: 0, different: 0 };
+  for (const step of steps) {
+    const [expected, found] = await Promise.all([theirs.run(step), ours.run(step)]);
+    const verdict = judge(step, expected, found);
+    counts[verdict] += 1;
+    if (verdict !== "different" && !settings.verbose) continue;
+    log(`${verdict}: ${step.line}`);
+    if (verdict !== "same") show("etcd", expected);
+    show("raftkv", found);
+  }
+  const inspected = spawnSync(process.execPath, [RAFTKV, "snapshot", "inspect", file], { encoding: "utf8" });
+  if (inspected.status !== 0) log(`raftkv refuses the snapshot that etcdctl saved: ${inspected.stderr}`);
+  log(
+    `etcdctl ${client}, beside etcd ${server}: ${steps.length} commands; ${counts.same} the same, ` +
+      `${counts.documented} differ as docs/etcd.md says, ${counts.different} differ otherwise`,
+  );
+  return counts.different === 0 && inspected.status === 0;
+}
+
+function isNew(version: string): boolean {
+  return !/^3\.[0-5]\./.test(version);
+}
+
+async function check(etcdctl: string, settings: Settings): Promise<boolean> {
+  const etcd = await EtcdProcesses.start(settings.etcd, 3);
+  try {
+    const raftkv = await NodeProcesses.start({ nodes: 3, env: { RAFTKV_ELECTION_TIMEOUT_MS: "1000" } });
+    try {
+      return await runScript(etcdctl, etcd, raftkv, settings);
+    } finally {
+      await raftkv.stop();
+    }
+  } finally {
+    await etcd.stop();
+  }
+}
+
+async function main(): Promise<number> {
+  let settings: Settings;
+  try {
+    settings = readArguments();
+  } catch (error) {
+    process.stderr.write(`error: ${(error as Error).message}\n${USAGE}\n`);
+    return 2;
+  }
+  const absent = settings.etcdctl.find((program) => spawnSync(program, ["version"]).error !== undefined);
+  const missing =
+    absent === undefined
+      ? etcdMissing(settings.etcd)
+      : `${absent} is not installed (Debian: apt-get install etcd-client)`;
+  if (missing !== null) {
+    log(`skipped: ${missing}`);
+    return 77;
+  }
+  let isSame = true;
+  for (const etcdctl of settings.etcdctl) isSame = (await check(etcdctl, settings)) && isSame;
+  return isSame ? 0 : 1;
+}
+
+process.exitCode = await main();

@@ -1,0 +1,140 @@
+import { GrpcClient, Lease, StatusError, Watch } from "@raftkv/etcd";
+import type { Event, Id, Init, WatchCreateRequest } from "@raftkv/etcd";
+import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
+import { Random } from "../harness/random.js";
+import { EtcdProcesses, versionOf } from "./etcd-processes.js";
+import { GrpcRequests } from "./grpc-requests.js";
+import type { GrpcRequest } from "./grpc-requests.js";
+
+const SHOWN_MAX = 15;
+const CALL_MS_MAX = 30_000;
+/** What two clusters need not agree on. */
+const OWN = new Set(["cluster_id", "member_id", "raft_term"]);
+/** A lease's keys come in no order, and leases in that of their expiry. */
+const UNORDERED = new Set(["keys", "leases"]);
+
+export interface GrpcCheck {
+  readonly seed: number;
+  readonly operations: number;
+  readonly program: string;
+}
+
+/** Sends the same random requests to both over gRPC. Returns whether all answers were the same, in every field, status code and text. */
+export async function sameOverGrpc(check: GrpcCheck, log: (line: string) => void): Promise<boolean> {
+  const etcd = await EtcdProcesses.start(check.program, 1);
+  try {
+    const raftkv = await NodeProcesses.start({ nodes: 1, env: LIGHT_NODES });
+    const [theirs, ours] = [etcd, raftkv].map(({ endpoints }) => new GrpcClient(`http://${endpoints[0]}`));
+    try {
+      return await compare(theirs as GrpcClient, ours as GrpcClient, check, log);
+    } finally {
+      theirs?.close();
+      ours?.close();
+      await raftkv.stop();
+    }
+  } finally {
+    await etcd.stop();
+  }
+}
+
+async function compare(
+  etcd: GrpcClient,
+  raftkv: GrpcClient,
+  { operations, program, seed }: GrpcCheck,
+  log: (line: string) => void,
+): Promise<boolean> {
+  const version = versionOf(program);
+  const isOld = /^3\.[0-5]\./.test(version);
+  const requests = new GrpcRequests(new Random(seed), isOld);
+  const asked: string[] = [];
+  let refused = 0;
+  for (let at = 1; at <= operations; at += 1) {
+    const request = requests.next();
+    const { body, method } = request;
+    // etcd 3.4 answers a request for progress at once, so nothing tells that a watch has had all its events.
+    if (method === "watch" && isOld) continue;
+    asked.push(`${at}: ${typeof method === "string" ? method : method.path} ${text(body)}`);
+    const [expected, found] = await Promise.all([answer(etcd, request), answer(raftkv, request)]);
+    if (text(expected) !== text(found)) {
+      log(`the last ${SHOWN_MAX} requests:`);
+      for (const line of asked.slice(-SHOWN_MAX)) log(`  ${line}`);
+      log(`  etcd:   ${text(expected)}`);
+      log(`  raftkv: ${text(found)}`);
+      return false;
+    }
+    if (expected.code !== undefined) refused += 1;
+    requests.revision = Math.max(requests.revision, expected.header?.revision ?? 0);
+  }
+  log(
+    `gRPC, beside etcd ${version}: ${asked.length} requests, ${refused} of them refused: the answers were the same`,
+  );
+  return true;
+}
+
+interface Answer {
+  readonly code?: number;
+  readonly header?: { readonly revision: number } | null;
+  readonly [field: string]: unknown;
+}
+
+async function answer(client: GrpcClient, { body, method }: GrpcRequest): Promise<Answer> {
+  const options = { signal: AbortSignal.timeout(CALL_MS_MAX) };
+  try {
+    if (method === "watch") return await watch(client, body);
+    if (method === "keepAlive") return await keepAlive(client, body.ID);
+    const response = (await client.call(method, body, options)) as Answer;
+    // The time that is left depends on the moment of the question.
+    return method === Lease.LeaseTimeToLive
+      ? { ...response, TTL: Math.sign(Number(response["TTL"])) }
+      : response;
+  } catch (error) {
+    if (!(error instanceof StatusError)) throw error;
+    return { code: error.code, message: error.message };
+  }
+}
+
+async function keepAlive(client: GrpcClient, ID: Id): Promise<Answer> {
+  const stream = client.open(Lease.LeaseKeepAlive, { signal: AbortSignal.timeout(CALL_MS_MAX) });
+  stream.send({ ID });
+  stream.end();
+  return { first: await stream.next(), second: await stream.next() };
+}
+
+/** All responses up to the one that tells progress or the end. How events are spread over responses is the server's choice. */
+async function watch(client: GrpcClient, create_request: Init<WatchCreateRequest>): Promise<Answer> {
+  const stream = client.open(Watch.Watch, { signal: AbortSignal.timeout(CALL_MS_MAX) });
+  stream.send({ create_request });
+  // etcd drops a request for progress while a watch catches up.
+  const asking = setInterval(() => stream.send({ progress_request: {} }), 20);
+  const events: Event[] = [];
+  const others: unknown[] = [];
+  try {
+    for await (const response of stream) {
+      events.push(...response.events);
+      if (response.events.length === 0) others.push(response);
+      if (response.canceled || response.watch_id === -1) break;
+    }
+  } finally {
+    clearInterval(asking);
+  }
+  return { events, others };
+}
+
+/** Without what is zero or empty, and with bytes as text. */
+function text(message: unknown): string {
+  return JSON.stringify(plain(message));
+}
+
+function plain(value: unknown): unknown {
+  if (value instanceof Uint8Array) return Buffer.from(value).toString("latin1");
+  if (typeof value === "bigint") return String(value);
+  if (Array.isArray(value)) return value.map(plain);
+  if (typeof value !== "object" || value === null) return value;
+  const fields = Object.entries(value).flatMap(([name, field]) => {
+    const shown = plain(field);
+    const isEmpty = Array.isArray(shown) ? shown.length === 0 : !shown;
+    if (isEmpty || OWN.has(name)) return [];
+    return [[name, UNORDERED.has(name) ? (shown as unknown[]).map(text).sort() : shown]];
+  });
+  return Object.fromEntries(fields);
+}
