@@ -46,6 +46,14 @@ const received: Check = [
   (v) => Array.isArray(v) && v.every(isMessage),
   'an array of {"revision", "changes"} and {"progress"}',
 ];
+const texts: Check = [
+  (v) => Array.isArray(v) && v.length > 0 && v.every(text[0]),
+  "an array of one or more strings",
+];
+const records: Check = [
+  (v) => Array.isArray(v) && v.every((one) => isPair(one, "number") && isPosition(one[0]) && text[0](one[1])),
+  "an array of [number, body]",
+];
 
 export interface Fields {
   /** What the client asked: needed whatever the outcome. */
@@ -84,6 +92,13 @@ export const operationFields: Readonly<Record<Operation["op"], Fields>> = {
   alive: { asked: { callMs: milliseconds }, told: { alive: flag, returnMs: milliseconds } },
   change: { asked: { changes }, told: { revision: countOrNull } },
   watch: { asked: { watcher: text, start: text, end: textOrNull, from: count }, told: { received } },
+  publish: {
+    asked: { bodies: texts, writer: textOrNull, matchSeq: countOrNull, fence: textOrNull },
+    told: { first: countOrNull },
+  },
+  consume: { asked: { from: count, toTail: flag }, told: { records } },
+  trim: { asked: { seq: count }, told: {} },
+  fence: { asked: { fence: text }, told: {} },
 };
 
 function isNumber(value: unknown): value is number {

@@ -216,6 +216,39 @@ export interface Watch extends Base {
 }
 export type WatchOperation = Put | Delete | ChangeTogether | Watch;
 
+/** Appends records to the stream `key`, all or none. No two records of a stream have the same body. */
+export interface Publish extends Base {
+  readonly op: "publish";
+  readonly bodies: readonly string[];
+  /** Appends of one pipelined writer stand in the order of their calls; `null`: of none. */
+  readonly writer: string | null;
+  /** Conditions; `null`: none. */
+  readonly matchSeq: number | null;
+  readonly fence: string | null;
+  /** Answer: the number of its first record; `null`: a condition did not hold. */
+  readonly first: number | null;
+}
+export type NumberedRecord = readonly [seq: number, body: string];
+/** Reads a stream from a number on: up to its tail, or following it for a while. */
+export interface Consume extends Base {
+  readonly op: "consume";
+  readonly from: number;
+  readonly toTail: boolean;
+  /** Answer. */
+  readonly records: readonly NumberedRecord[] | null;
+}
+/** Takes the records below `seq` away. */
+export interface Trim extends Base {
+  readonly op: "trim";
+  readonly seq: number;
+}
+/** Sets a fence that no other operation of this kind sets. */
+export interface Fence extends Base {
+  readonly op: "fence";
+  readonly fence: string;
+}
+export type StreamOperation = Publish | Consume | Trim | Fence;
+
 export type Operation =
   | RegisterOperation
   | KvOperation
@@ -227,7 +260,8 @@ export type Operation =
   | AppenderOperation
   | LockOperation
   | LeaseOperation
-  | WatchOperation;
+  | WatchOperation
+  | StreamOperation;
 
 /** The operations of a history by key, each list in the order of `call`. Keys come in the order of their first call. */
 export function splitByKey<O extends Operation>(history: readonly O[]): Map<string, O[]> {

@@ -43,3 +43,5 @@ export { checkLeases } from "./lease.js";
 export type { LeaseFinding, LeaseOptions, LeaseResult } from "./lease.js";
 export { checkWatches } from "./watch.js";
 export type { WatchFinding, WatchResult } from "./watch.js";
+export { checkStreams } from "./stream.js";
+export type { StreamFinding, StreamResult } from "./stream.js";

@@ -1,5 +1,5 @@
 import { HistoryError } from "./errors.js";
-import type { Balances, Operation, Outcome, Step, WatchMessage } from "./history.js";
+import type { Balances, NumberedRecord, Operation, Outcome, Step, WatchMessage } from "./history.js";
 
 /** What is known when an operation is called: everything but its place in the order, its end and its answer. */
 export type Invocation = DistributiveInvocation<Operation>;
@@ -34,6 +34,8 @@ export interface Answer {
   readonly alive?: boolean | null;
   readonly returnMs?: number | null;
   readonly received?: readonly WatchMessage[] | null;
+  readonly first?: number | null;
+  readonly records?: readonly NumberedRecord[] | null;
 }
 
 /** The answer fields of each kind, not told yet. */
@@ -63,6 +65,10 @@ const untold: Readonly<Record<Operation["op"], Answer>> = {
   alive: { alive: null, returnMs: null },
   change: { revision: null },
   watch: { received: null },
+  publish: { first: null },
+  consume: { records: null },
+  trim: {},
+  fence: {},
 };
 
 interface Slot {

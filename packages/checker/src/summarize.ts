@@ -7,6 +7,7 @@ import type {
   LockOperation,
   Operation,
   Step,
+  StreamOperation,
   Watch,
 } from "./history.js";
 
@@ -69,9 +70,16 @@ export function summarizeStep([kind, key, element]: Step): string {
   return `read ${key} ${element === null ? "-> ?" : `-> [${element.join(" ")}]`}`;
 }
 
-type Recipe = BankOperation | AppenderOperation | LockOperation | LeaseOperation | ChangeTogether | Watch;
+type Recipe =
+  | BankOperation
+  | AppenderOperation
+  | LockOperation
+  | LeaseOperation
+  | ChangeTogether
+  | Watch
+  | StreamOperation;
 
-/** The same for what is built on a store: banks, logs, locks, leases, watches. */
+/** The same for what is built on a store: banks, logs, locks, leases, watches, streams. */
 function summarizeRecipe(operation: Recipe): string {
   const isTold = operation.outcome === "ok";
   const answer = (text: string | null): string => {
@@ -111,6 +119,14 @@ function summarizeRecipe(operation: Recipe): string {
     }
     case "watch":
       return `watch from ${operation.from}${answer(`${operation.received?.length ?? 0} messages`)}`;
+    case "publish":
+      return `publish ${operation.bodies.join(", ")}${answer(operation.first === null ? "refused" : `at ${operation.first}`)}`;
+    case "consume":
+      return `consume from ${operation.from}${answer(`${operation.records?.length ?? 0} records`)}`;
+    case "trim":
+      return `trim below ${operation.seq}${answer(null)}`;
+    case "fence":
+      return `fence ${operation.fence}${answer(null)}`;
   }
 }
 
