@@ -4,6 +4,7 @@ import { History } from "./history.js";
 import { Leases } from "./leases.js";
 import { OwnedGroups } from "./owned-groups.js";
 import { OwnedKeys } from "./owned-keys.js";
+import { Streams } from "./streams.js";
 
 /** The mixed load of one cluster's life. */
 export function allGenerators(): Generator[] {
@@ -22,5 +23,6 @@ export function allGenerators(): Generator[] {
     new ExactlyOnce(),
     new Leases(),
     new History(),
+    new Streams(),
   ];
 }

@@ -197,6 +197,39 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
     },
   },
   {
+    name: "records before their sync",
+    about: "an append is acknowledged before a majority has synced it (C8)",
+    seed: 23,
+    run: {
+      kind: "jepsen",
+      patches: DISK_CONTROLS["no-fsync"],
+      workload: "stream",
+      nemesis: "power-loss",
+      seconds: 45,
+      caughtBy: byNodes("stream"),
+    },
+  },
+  {
+    name: "follower skips",
+    about: "a follower that begins inside a chunk goes on at the chunk's border (C11)",
+    seed: 24,
+    run: {
+      kind: "jepsen",
+      patches: [
+        {
+          url: at("@raftkv/client", "stream/read-forwards.js"),
+          original: "if (this.#due <= this.#wanted)",
+          replacement:
+            "if (this.#due <= this.#wanted || (this.#source.plan.follow && head.seq < this.#wanted))",
+        },
+      ],
+      workload: "stream",
+      nemesis: "flaky",
+      seconds: 30,
+      caughtBy: byCheck("stream"),
+    },
+  },
+  {
     name: "lock without fencing",
     about: "what the lock protects does not look at the token",
     seed: 18,

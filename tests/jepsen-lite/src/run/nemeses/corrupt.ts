@@ -37,7 +37,8 @@ interface Damage {
 export const corrupt: Nemesis = {
   name: "corrupt",
   groups: ["processes"],
-  about: "a flipped bit in a node that is down: with a damaged log it must refuse to start, a damaged store must heal",
+  about:
+    "a flipped bit in a node that is down: with a damaged log it must refuse to start, a damaged store must heal",
   lastsMs: [2_000, 6_000],
   async strike(scene) {
     if (scene.random.chance(0.5)) return damageStore(scene);

@@ -6,6 +6,7 @@ import { lease } from "./lease.js";
 import { lock } from "./lock.js";
 import { register } from "./register.js";
 import { set } from "./set.js";
+import { stream } from "./stream.js";
 import { watch } from "./watch.js";
 import type { Workload } from "./workload.js";
 
@@ -19,4 +20,5 @@ export const WORKLOADS: readonly Workload[] = [
   lease,
   lock,
   watch,
+  stream,
 ];
