@@ -26,6 +26,7 @@ var bucketOnce sync.Once
 type natsConnection struct {
 	conn   *nats.Conn
 	bucket nats.KeyValue
+	stream nats.JetStreamContext
 }
 
 func dial(endpoints []string) (connection, error) {
@@ -54,7 +55,7 @@ func dial(endpoints []string) (connection, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &natsConnection{conn, bucket}, nil
+	return &natsConnection{conn, bucket, stream}, nil
 }
 
 // The names of keys have dots where others have slashes.

@@ -27,6 +27,7 @@ export class Caller {
   readonly target: Target;
   readonly index: number;
   readonly #value: Buffer;
+  #others: Buffer[] | null = null;
   #count = 0;
 
   constructor(job: Job, target: Target, index: number) {
@@ -49,5 +50,12 @@ export class Caller {
     const value = this.#value;
     if (value.length >= COUNTER_BYTES) value.writeDoubleLE(this.#count + this.index / COUNTERS_APART);
     return value;
+  }
+
+  /** The values of one batch, on the same terms. */
+  nextValues(): Uint8Array[] {
+    const { opsPerBatch, valueBytes } = this.job;
+    this.#others ??= Array.from({ length: opsPerBatch - 1 }, () => randomBytes(valueBytes));
+    return [this.nextValue(), ...this.#others];
   }
 }

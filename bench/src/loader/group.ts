@@ -43,6 +43,10 @@ export class LoaderGroup {
     return merged(await Promise.all(results));
   }
 
+  get pids(): number[] {
+    return this.#loaders.map(({ pid }) => pid);
+  }
+
   control(control: Control): void {
     for (const loader of this.#loaders) loader.control(control);
   }

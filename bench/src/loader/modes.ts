@@ -6,6 +6,8 @@ import type { Perform } from "./operations.js";
 import { epochMicros } from "./outage.js";
 import type { Job } from "./protocol.js";
 import type { Run } from "./run.js";
+import { appendToStream, followStream, readStream, writeStream } from "./streams.js";
+import { clientOf } from "./target.js";
 import type { Target } from "./target.js";
 import { watchFanOut } from "./watch.js";
 
@@ -23,6 +25,9 @@ export const MODES: Record<Job["mode"], Mode> = {
   fill,
   open: openLoop,
   watch: watchFanOut,
+  "stream-writer": writeStream,
+  "stream-follow": followStream,
+  "stream-read": readStream,
 };
 
 function performOf(run: Run): Perform {
@@ -80,18 +85,26 @@ async function outageLoop(run: Run): Promise<void> {
   await Promise.all(probes);
 }
 
+/** A fill of streams appends as many times as one of keys puts. */
+function fillOne(caller: Caller, number: number): Promise<unknown> {
+  const { job, target } = caller;
+  if (job.operation === "stream-append") return appendToStream(caller);
+  if (job.ttlSeconds === 0) return target.put(keyOf(number), caller.nextValue());
+  return clientOf(target).put(keyOf(number), caller.nextValue(), { ttlSeconds: job.ttlSeconds });
+}
+
 /** Puts every key from `firstKey` on once. */
 async function fill(run: Run): Promise<void> {
   const { firstKey, keys } = run.job;
   let next = firstKey;
   const call = async (caller: Caller): Promise<void> => {
     while (!run.isStopping && next < firstKey + keys) {
-      const key = keyOf(next);
+      const number = next;
       next += 1;
       for (let isPut = false; !isPut && !run.isStopping;) {
         const begin = performance.now();
         try {
-          await caller.target.put(key, caller.nextValue());
+          await fillOne(caller, number);
           run.done(begin);
           isPut = true;
         } catch (error) {

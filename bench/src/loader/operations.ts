@@ -1,6 +1,7 @@
 import { keyOf } from "./caller.js";
 import type { Caller } from "./caller.js";
 import type { Operation } from "./protocol.js";
+import { appendToStream } from "./streams.js";
 import { clientOf } from "./target.js";
 
 /** One request, waited for. */
@@ -19,6 +20,8 @@ export const OPERATIONS: Partial<Record<Operation, Perform>> = {
     Math.random() < MIXED_WRITES
       ? caller.target.put(caller.randomKey(), caller.nextValue())
       : caller.target.get(caller.randomKey(), "linearizable"),
+  "stream-append": appendToStream,
+  increment: ({ target }) => clientOf(target).increment("counter"),
   range: async ({ job, target }) => {
     const from = Math.floor(Math.random() * (job.keys - RANGE_KEYS + 1));
     const range = { start: keyOf(from), end: keyOf(from + RANGE_KEYS) };

@@ -57,6 +57,10 @@ export class LoaderProcess {
     return loader;
   }
 
+  get pid(): number {
+    return this.#child.pid ?? 0;
+  }
+
   run(job: Job, hooks: JobHooks): Promise<JobResult> {
     const result = this.#until((report, resolve: (value: JobResult) => void) => {
       switch (report.kind) {

@@ -6,8 +6,18 @@ export interface Job {
   /**
    * `closed`: callers that each wait for an answer. `fill`: every key once. `open`: requests fall due at a fixed rate.
    * `outage`: `closed`, watching the gaps around the mark. `watch`: one writer, `clients` watchers.
+   * `stream-writer`: one writer with `clients` appends under way. `stream-follow`: one writer, `clients` followers.
+   * `stream-read`: one reader, from the first record to the last.
    */
-  readonly mode: "closed" | "fill" | "open" | "outage" | "watch";
+  readonly mode:
+    | "closed"
+    | "fill"
+    | "open"
+    | "outage"
+    | "watch"
+    | "stream-writer"
+    | "stream-follow"
+    | "stream-read";
   readonly operation: Operation;
   readonly clients: number;
   readonly connections: number;
@@ -23,9 +33,22 @@ export interface Job {
   /** How long an outage goes on behind its mark. */
   readonly afterMarkSeconds: number;
   readonly opsPerBatch: number;
+  /** Appends go to one of `streams` streams at random, which are called this and a number. */
+  readonly stream: string;
+  readonly streams: number;
+  /** Of keys that a fill puts; 0: they stay. */
+  readonly ttlSeconds: number;
 }
 
-export type Operation = "put" | "get" | "serializable-get" | "mixed" | "range" | "append";
+export type Operation =
+  | "put"
+  | "get"
+  | "serializable-get"
+  | "mixed"
+  | "range"
+  | "append"
+  | "stream-append"
+  | "increment";
 
 /** Microseconds and how many times. */
 export type LatencyPairs = readonly (readonly [number, number])[];
@@ -74,4 +97,7 @@ export const JOB_DEFAULTS: Job = {
   timeoutMs: 5_000,
   afterMarkSeconds: 0,
   opsPerBatch: 1,
+  stream: "stream",
+  streams: 1,
+  ttlSeconds: 0,
 };

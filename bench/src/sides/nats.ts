@@ -9,9 +9,9 @@ import { SideError } from "./side.js";
 import type { RunningSide, Side, StartOptions } from "./side.js";
 
 const START_LIMIT_MS = 30_000;
-const MODES: readonly Job["mode"][] = ["closed", "fill", "open"];
+const MODES: readonly Job["mode"][] = ["closed", "fill", "open", "stream-writer", "stream-follow"];
 /** What a bucket answers is not linearizable, so only what claims no more is compared. */
-const OPERATIONS: readonly Job["operation"][] = ["put", "serializable-get"];
+const OPERATIONS: readonly Job["operation"][] = ["put", "serializable-get", "stream-append"];
 
 let program = "";
 

@@ -1,0 +1,87 @@
+// `npm run bench:streams`: appends beside puts and beside NATS JetStream, long streams, many streams, trimming.
+import type { Job } from "../loader/protocol.js";
+import { installedSides } from "../running.js";
+import { nats } from "../sides/nats.js";
+import { raftkv } from "../sides/raftkv.js";
+import { runParts } from "./command.js";
+import type { Part } from "./command.js";
+import { BATCHES, longStream, singleRecords, trimmedRoom } from "./long-stream.js";
+import type { Cluster, Line } from "./turns.js";
+
+const APPEND = { operation: "stream-append" } as const;
+const MANY_STREAMS = 10_000;
+
+/** A load of streams, and the load of puts that it is held against, if any. */
+interface Comparison {
+  readonly title: string;
+  readonly job: Partial<Job>;
+  readonly puts?: Partial<Job>;
+}
+
+function besideNats(about: string, comparisons: readonly Comparison[]): Part {
+  const run: Part["run"] = async (turns, show) => {
+    const compareAll = async (own: Cluster, other: Cluster | null): Promise<void> => {
+      for (const [index, { job: shape, puts, title }] of comparisons.entries()) {
+        const job = { ...shape, stream: `stream${index}` };
+        const lines: Line[] = [{ title: "raftkv", cluster: own, job }];
+        if (puts !== undefined)
+          lines.unshift({ title: `raftkv, puts of ${puts.clients}`, cluster: own, job: puts });
+        if (other !== null) lines.push({ title: "JetStream R3 (no fsync)", cluster: other, job });
+        show(await turns.compare(title, lines));
+      }
+    };
+    const [peer] = await installedSides([nats]);
+    await turns.withCluster(raftkv, (own) =>
+      peer === undefined ? compareAll(own, null) : turns.withCluster(peer, (other) => compareAll(own, other)),
+    );
+  };
+  return { about, run };
+}
+
+const many: Part = {
+  about: "appends to 10,000 streams in one cluster, and to 10 in another",
+  run: (turns, show) =>
+    turns.withCluster(raftkv, (few) =>
+      turns.withCluster(raftkv, async (crowded) => {
+        const job = { ...APPEND, clients: 256 };
+        const lines = [
+          { title: "10 streams", cluster: few, job: { ...job, streams: 10 } },
+          { title: "10,000 streams", cluster: crowded, job: { ...job, streams: MANY_STREAMS } },
+        ];
+        show(await turns.compare("Single appends of 256 writers", lines));
+      }),
+    ),
+};
+
+await runParts({
+  name: "bench:streams",
+  count: { about: "records of a long stream", usual: 10_000_000 },
+  parts: {
+    appends: besideNats(
+      "single appends of 64 and 256 writers, beside puts",
+      [64, 256].map((clients) => ({
+        title: `Single appends of ${clients} writers`,
+        job: { ...APPEND, clients },
+        puts: { clients },
+      })),
+    ),
+    writer: besideNats(
+      "one pipelined writer, beside a lone put",
+      [1, 8].map((clients) => ({
+        title: `One writer with ${clients} under way`,
+        job: { ...APPEND, mode: "stream-writer", clients },
+        puts: { clients: 1 },
+      })),
+    ),
+    batches: besideNats("batches of 100 records", [
+      { title: "Records in batches of 100, 16 writers", job: BATCHES },
+    ]),
+    followers: besideNats("100 followers of one stream", [
+      { title: "Deliveries to 100 followers", job: { ...APPEND, mode: "stream-follow", clients: 100 } },
+    ]),
+    many,
+    long: longStream,
+    singles: singleRecords,
+    trim: trimmedRoom,
+  },
+});

@@ -1,0 +1,117 @@
+import type { LoaderGroup } from "../loader/group.js";
+import { JOB_DEFAULTS } from "../loader/protocol.js";
+import type { Job } from "../loader/protocol.js";
+import { measureJob, percentilesOf } from "../measure.js";
+import type { Measured } from "../measure.js";
+import type { Progress } from "../progress.js";
+import { millis, rate, times } from "../report/format.js";
+import { median, percentile } from "../report/summary.js";
+import type { Table } from "../report/tables.js";
+import { withFolder, withLoaders } from "../running.js";
+import type { RunningSide, Side } from "../sides/side.js";
+import type { TurnOptions } from "./command.js";
+
+const NODES = 3;
+const CONNECTIONS = 2;
+const AGAIN_SECONDS = 0.5;
+
+/** A cluster with a loader of its own. */
+export interface Cluster {
+  readonly running: RunningSide;
+  readonly loaders: LoaderGroup;
+  /** Where its data lies. */
+  readonly folder: string;
+}
+
+/** One line of a comparison. */
+export interface Line {
+  readonly title: string;
+  readonly cluster: Cluster;
+  readonly job: Partial<Job>;
+}
+
+/** Starts clusters and measures loads on them, by turns where they are compared. */
+export class Turns {
+  readonly options: TurnOptions;
+  readonly progress: Progress;
+  readonly signal: AbortSignal;
+
+  constructor(options: TurnOptions, progress: Progress, signal: AbortSignal) {
+    this.options = options;
+    this.progress = progress;
+    this.signal = signal;
+  }
+
+  withCluster<T>(side: Side, body: (cluster: Cluster) => Promise<T>): Promise<T> {
+    const { signal } = this;
+    return withFolder(this.options.directory, async (folder) => {
+      const running = await side.start({ directory: folder, nodes: NODES, signal, profileDirectory: null });
+      try {
+        return await withLoaders(running.loader, { count: 1, signal }, (loaders) =>
+          body({ running, loaders, folder }),
+        );
+      } finally {
+        await running.stop();
+      }
+    });
+  }
+
+  measure(
+    { running, loaders }: Pick<Cluster, "running" | "loaders">,
+    shape: Partial<Job>,
+  ): Promise<Measured> {
+    this.signal.throwIfAborted();
+    const connections = Math.min(CONNECTIONS, shape.clients ?? CONNECTIONS);
+    const job = { ...JOB_DEFAULTS, connections, warmupSeconds: 0, seconds: this.options.seconds, ...shape };
+    return measureJob(running, loaders, job, this.progress);
+  }
+
+  /** Medians of the rounds. Records count, not batches; the last column is each line's rate over the first line's. */
+  async compare(title: string, lines: readonly Line[]): Promise<Table> {
+    const found = new Map(lines.map((line) => [line, [] as Measured[]]));
+    for (let round = 0; round < this.options.rounds; round += 1) {
+      // What one load leaves behind for the disk and the processors meets another one each time.
+      const first = round % lines.length;
+      for (const line of [...lines.slice(first), ...lines.slice(0, first)]) {
+        const warmupSeconds = round === 0 ? this.options.warmupSeconds : AGAIN_SECONDS;
+        found.get(line)?.push(await this.measure(line.cluster, { warmupSeconds, ...line.job }));
+      }
+    }
+    const figures = [...found].map(([line, rounds]) => figuresOf(line, rounds));
+    const base = figures[0]?.perSecond ?? 1;
+    const rows = figures.map(({ cells, perSecond }) => [...cells, times(perSecond / base)]);
+    const head = [
+      "load",
+      "a second",
+      "rounds",
+      "p50 ms",
+      "p99 ms",
+      "CPU µs, servers",
+      "failed",
+      "of the first",
+    ];
+    return { title, head, rows };
+  }
+}
+
+export function latencyOf({ result }: Measured, percent: number): number {
+  return percentile({ percentiles: percentilesOf(result) }, percent);
+}
+
+function figuresOf(
+  { job, title }: Line,
+  rounds: readonly Measured[],
+): { cells: string[]; perSecond: number } {
+  const counted = ({ result }: Measured): number => result.operations * (job.opsPerBatch ?? 1);
+  const rates = rounds.map((round) => counted(round) / round.result.seconds);
+  const failed = rounds.flatMap(({ result }) => Object.values(result.errors));
+  const cells = [
+    title,
+    rate(median(rates)),
+    `${rate(Math.min(...rates))} to ${rate(Math.max(...rates))}`,
+    ...[50, 99].map((percent) => millis(median(rounds.map((round) => latencyOf(round, percent))))),
+    median(rounds.map((round) => (round.servers.cpuSeconds * 1e6) / counted(round))).toFixed(1),
+    String(failed.reduce((sum, count) => sum + count, 0)),
+  ];
+  return { cells, perSecond: median(rates) };
+}

@@ -1,0 +1,98 @@
+import { setTimeout as delay } from "node:timers/promises";
+import type { Stream } from "@raftkv/client";
+import { Caller } from "./caller.js";
+import type { Run } from "./run.js";
+import { clientOf } from "./target.js";
+import type { Target } from "./target.js";
+
+/** The writer of followed records stays at most so many ahead of the slowest follower. The loader of NATS has the same number. */
+const FOLLOW_WINDOW = 1_000;
+
+/** Reading the clock for each record would cost as much as the record. */
+const COUNTED_TOGETHER = 1_000;
+
+const handles = new WeakMap<Target, Map<string, Stream>>();
+
+/** A program keeps its streams' handles, so the load does too. */
+function streamOf(target: Target, name: string): Stream {
+  const known = handles.get(target) ?? new Map<string, Stream>();
+  handles.set(target, known);
+  const stream = known.get(name) ?? clientOf(target).stream(name);
+  known.set(name, stream);
+  return stream;
+}
+
+/** One append, waited for. Each record has other bytes, so that no compression makes one of them. */
+export function appendToStream(caller: Caller): Promise<unknown> {
+  const { job, target } = caller;
+  const stream = streamOf(target, job.stream + Math.floor(Math.random() * job.streams));
+  return stream.append(caller.nextValues().map((body) => ({ body })));
+}
+
+/** One ordered writer that keeps `clients` records under way. */
+export async function writeStream(run: Run): Promise<void> {
+  const target = run.targets[0] as Target;
+  const writer = streamOf(target, `${run.job.stream}0`).writer();
+  const write = async (_: unknown, index: number): Promise<void> => {
+    const caller = new Caller(run.job, target, index);
+    while (!run.isStopping) {
+      const begin = performance.now();
+      await writer.append([{ body: caller.nextValue() }]);
+      run.done(begin);
+    }
+  };
+  await Promise.all(Array.from({ length: run.job.clients }, write));
+  await writer.close();
+}
+
+/**
+ * An operation is a record that reached a follower, and its latency runs from the append.
+ * @throws {Error} a follower missed a record, or got one twice.
+ */
+export async function followStream(run: Run): Promise<void> {
+  const { clients, connections, stream: prefix } = run.job;
+  const name = `${prefix}0`;
+  const stream = streamOf(run.targets[0] as Target, name);
+  const caller = new Caller(run.job, run.targets[0] as Target, 0);
+  const { next: start } = await stream.append([{ body: caller.nextValue() }]);
+  const reached = Array.from({ length: clients }, () => start);
+  const followers = reached.map(async (_, index) => {
+    const followed = streamOf(run.targets[index % connections] as Target, name);
+    for await (const { seq, body } of followed.read({ from: { seq: start }, follow: true })) {
+      if (seq !== reached[index])
+        throw new Error(`a follower got record ${seq} in place of ${reached[index]}`);
+      // The last record is empty, so every follower has to get all before it.
+      if (body.length === 0) return;
+      reached[index] = seq + 1;
+      run.done(new DataView(body.buffer, body.byteOffset).getFloat64(0, true));
+    }
+  });
+  const writer = stream.writer();
+  for (let next = start; !run.isStopping;) {
+    const room = Math.min(...reached) + FOLLOW_WINDOW - next;
+    if (room < FOLLOW_WINDOW / 2) await delay(1);
+    else {
+      for (const end = next + room; next < end; next += 1) {
+        const body = Buffer.from(caller.nextValue());
+        body.writeDoubleLE(performance.now());
+        writer.append([{ body }]).catch((error: unknown) => run.failed(error));
+      }
+    }
+  }
+  await writer.append([{ body: "" }]);
+  await Promise.all([writer.close(), ...followers]);
+}
+
+/** @throws {Error} the numbers have a gap. */
+export async function readStream(run: Run): Promise<void> {
+  let next = 0;
+  let begin = performance.now();
+  for await (const { seq } of streamOf(run.targets[0] as Target, `${run.job.stream}0`).read()) {
+    if (seq !== next) throw new Error(`record ${seq} came in place of ${next}`);
+    next += 1;
+    if (next % COUNTED_TOGETHER !== 0) continue;
+    run.done(begin, COUNTED_TOGETHER);
+    begin = performance.now();
+  }
+  run.done(begin, next % COUNTED_TOGETHER);
+}
