@@ -92,20 +92,16 @@ describe("the log is cut after a checkpoint (W5, S4)", function () {
     await equal();
   });
 
-  // This one comes last, since it ruins a node.
-  it("so a store that lost its checkpoint is refused as damaged, not rebuilt from a log that begins later", async () => {
+  it("so a store that lost its checkpoint waits for a snapshot, and is not rebuilt from a log that begins later", async () => {
     const name = "n1";
     await putUntilCut([name], 6);
-    await nodes.stop(name);
+    for (const each of nodes.names) await nodes.stop(each);
     rmSync(join(nodes.option(name).dataDir, "groups", "1", "checkpoint"));
     const node = await nodes.start(name);
-    const error = await node.ended.then(
-      () => null,
-      (reason: unknown) => reason,
-    );
-    expect(error).to.include({ code: "STORE_CORRUPT" });
-    expect((error as Error).message).to.match(
+    expect(await until("it heals", async () => (await node.status({ hash: false })).healing)).to.match(
       /checkpoint.*: expected a checkpoint, since the log begins behind index \d+, found none/,
     );
+    for (const other of nodes.names.slice(1)) await nodes.start(other);
+    await equal();
   });
 });
