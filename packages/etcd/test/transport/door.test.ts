@@ -1,0 +1,106 @@
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { request } from "node:http";
+import type { ClientRequest, IncomingMessage } from "node:http";
+import { connect as connectHttp2 } from "node:http2";
+import { connect as connectTcp } from "node:net";
+import { text } from "node:stream/consumers";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { connect as connectTls } from "node:tls";
+import { fileURLToPath } from "node:url";
+import { connect } from "@raftkv/client";
+import { KV } from "@raftkv/etcd";
+import { expect } from "chai";
+import { call } from "./support/node-http2.js";
+import { FRAME, HELLO, RawClient, emptyCall } from "./support/raw-frames.js";
+import { ServedNode, until } from "./support/served-node.js";
+
+const pem = (name: string): string =>
+  fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
+
+describe("one address for all protocols (E6)", () => {
+  let node: ServedNode;
+  afterEach(() => node.nodes.close());
+
+  it("tells HTTP/2 from HTTP/1.1 when their first bytes come one by one", async () => {
+    node = await ServedNode.start();
+    const grpc = new RawClient(node.address, Buffer.alloc(0));
+    const plain = connectTcp({ ...node.address, noDelay: true });
+    const put = Buffer.from("POST /v3/kv/txn HTTP/1.1\r\nhost: n1\r\nconnection: close\r\n\r\n");
+    for (const [socket, bytes] of [
+      [grpc.socket, Buffer.concat([HELLO, emptyCall(1, KV.Txn)])],
+      [plain, put],
+    ] as const) {
+      for (const byte of bytes) {
+        await new Promise((resolve) => socket.write(Buffer.of(byte), resolve));
+        await nextTurn();
+      }
+    }
+    await grpc.exchange();
+    expect(grpc.of(FRAME.data)).to.have.length(1);
+    expect(await text(plain)).to.match(/^HTTP\/1.1 200 [^]*"response_put"/);
+    grpc.socket.destroy();
+  });
+
+  it("counts the clients of all protocols against one limit", async () => {
+    node = await ServedNode.start({ maxConnections: 2 });
+    await node.nodes.leader();
+    const own = await connect({ endpoints: [node.endpoint] });
+    const first = new RawClient(node.address);
+    try {
+      await first.exchange();
+      expect(await new RawClient(node.address).endedBy()).to.equal("it was cut");
+      expect((await fetch(`http://${node.endpoint}/v3/kv/txn`, { method: "POST" })).status).to.equal(503);
+      expect((await fetch(`http://${node.endpoint}/health`)).status).to.equal(200);
+    } finally {
+      first.socket.destroy();
+      await own.close();
+    }
+  });
+
+  it("cuts those who stop within the preface, before their settings, within a body, or answer no ping", async () => {
+    node = await ServedNode.start({ handshakeTimeoutMs: 300, clientSilenceMs: 500 });
+    const body = Buffer.from("POST /v3/kv/put HTTP/1.1\r\nhost: n1\r\ncontent-length: 9\r\n\r\n{");
+    const clients = [HELLO.subarray(0, 9), HELLO.subarray(0, 24), body, HELLO].map(
+      (first) => new RawClient(node.address, first),
+    );
+    await until("all are cut", () => clients.every(({ socket }) => socket.destroyed));
+  });
+
+  it("keeps a stream of the gateway whose body outlasts the time for a handshake", async () => {
+    node = await ServedNode.start({ handshakeTimeoutMs: 200 });
+    // The node may cut a connection before its first request, if this process stands still just then.
+    let asked: ClientRequest;
+    let response: IncomingMessage | null;
+    do {
+      asked = request({ ...node.address, method: "POST", path: "/v3/lease/keepalive" }).on(
+        "error",
+        () => undefined,
+      );
+      asked.write("{}");
+      [response] = await once(asked, "response").catch(() => [null]);
+    } while (response?.statusCode !== 200);
+    await new RawClient(node.address, Buffer.from("GET /")).closed;
+    asked.end('{"ID":2}');
+    expect(await text(response)).to.equal('{"result":{}}\n{"result":{"ID":"2"}}\n');
+  });
+
+  it("agrees on HTTP/2 only with clients that offer nothing else, and wants their certificates", async () => {
+    const files = { certFile: pem("server"), keyFile: pem("server-key"), trustedCaFile: pem("ca") };
+    node = await ServedNode.start({ ...files, clientCertAuth: "true" });
+    const ca = readFileSync(pem("ca"));
+    const known = { ca, cert: readFileSync(pem("client")), key: readFileSync(pem("client-key")) };
+    const outcomes: string[] = [];
+    for (const tls of [known, { ca }]) {
+      const session = connectHttp2(`https://${node.endpoint}`, tls);
+      const { code, message } = await call(session, KV.Txn, {});
+      outcomes.push(`${code} ${message}`);
+      session.destroy();
+      const both = connectTls({ ...node.address, ...tls, ALPNProtocols: ["h2", "http/1.1"] });
+      await once(both, "secureConnect");
+      both.write("POST /v3/kv/txn HTTP/1.1\r\nhost: n1\r\nconnection: close\r\n\r\n");
+      outcomes.push(`${both.alpnProtocol} ${(await text(both)).slice(9, 12)}`);
+    }
+    expect(outcomes.join("\n")).to.match(/^0 \nhttp\/1.1 200\n16 .*none was shown\nhttp\/1.1 403$/);
+  });
+});
