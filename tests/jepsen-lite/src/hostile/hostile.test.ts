@@ -5,7 +5,7 @@ import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
 import { until } from "../harness/until.js";
 import { cutBy } from "./check.js";
 import { GoodClient } from "./good-client.js";
-import { misbehaviours } from "./misbehaviours.js";
+import { ofOwnProtocol } from "./misbehaviours.js";
 import { CUT_BY_NODE } from "./misbehaviour.js";
 import type { Misbehaviour } from "./misbehaviour.js";
 import { Scene } from "./scene.js";
@@ -84,10 +84,10 @@ describe("clients that misbehave (C5, C6, C7)", function () {
   }
 
   it("all at once are answered or cut, with a log line each, while a good one is served", async () => {
-    await judge(misbehaviours(CROWD).filter(({ name }) => name !== "too many connections"));
+    await judge(ofOwnProtocol(CROWD).filter(({ name }) => name !== "too many connections"));
   });
 
   it("more of them than there is room for are refused", async () => {
-    await judge(misbehaviours(CONNECTIONS_MAX + 50).filter(({ name }) => name === "too many connections"));
+    await judge(ofOwnProtocol(CONNECTIONS_MAX + 50).filter(({ name }) => name === "too many connections"));
   });
 });

@@ -1,8 +1,13 @@
 import { badConnections } from "./connections.js";
 import { FLOODS } from "./floods.js";
+import { ETCD_API_FLOODS } from "./http2/floods.js";
 import type { Misbehaviour } from "./misbehaviour.js";
 
 /** @param connections how many clients "too many" are. */
-export function misbehaviours(connections: number): readonly Misbehaviour[] {
+export function ofOwnProtocol(connections: number): readonly Misbehaviour[] {
   return [...badConnections(connections), ...FLOODS];
+}
+
+export function misbehaviours(connections: number): readonly Misbehaviour[] {
+  return [...ofOwnProtocol(connections), ...ETCD_API_FLOODS];
 }
