@@ -49,6 +49,12 @@ export function missingChange(
   return new StoreCorruptError(location, expected, found, place);
 }
 
+/** The latest version of a key names a lease, and the index of leases lacks the key. */
+export function missingMark(location: string, key: Uint8Array, lease: number): StoreCorruptError {
+  const expected = `the mark of lease ${lease} on the key ${shownKey(key)}`;
+  return new StoreCorruptError(location, expected, "none", { keys: [Buffer.from(key)] });
+}
+
 /** A latest version is newer than the store: the return to the checkpoint did not find its change (S13). */
 export function undoneVersion(location: string, key: Uint8Array, revision: number): StoreCorruptError {
   return missingChange(location, key, revision, "only a latest version of it, which was not undone");

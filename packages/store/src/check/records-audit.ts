@@ -1,4 +1,4 @@
-import { StoreCorruptError, missingChange, shownKey, undoneVersion } from "../bytes/errors.js";
+import { missingChange, missingMark, undoneVersion } from "../bytes/errors.js";
 import type { Position } from "../record/position.js";
 import { RecordHeader, damaged } from "../record/record.js";
 import { ATTACHED, CHANGE, keyBehindNumber, keyOfLatest, revisionOfChange } from "../record/record-keys.js";
@@ -54,8 +54,7 @@ export class RecordsAudit {
     if (modRevision > this.#position.revision) throw undoneVersion(this.#location, key, modRevision);
     if (version > 0) this.#expectChange(key, modRevision);
     if (lease === 0 || this.#marks.has(lease, key)) return;
-    const expected = `the mark of lease ${lease} on the key ${shownKey(key)}`;
-    throw new StoreCorruptError(this.#location, expected, "none", { keys: [Buffer.from(key)] });
+    throw missingMark(this.#location, key, lease);
   }
 
   #expectChange(key: Buffer, revision: number): void {

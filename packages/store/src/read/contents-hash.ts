@@ -2,8 +2,10 @@ import { createHash } from "node:crypto";
 import type { Hash } from "node:crypto";
 import type { SmallState } from "../checkpoint/checkpoint-file.js";
 import { LatestScan } from "../memory/latest-scan.js";
-import type { ScanSource } from "../memory/latest-scan.js";
 import type { Position } from "../record/position.js";
+import { attachedKey } from "../record/record-keys.js";
+import { expectMark } from "./lease-marks.js";
+import type { MarkSource } from "./lease-marks.js";
 import { aliveAt } from "./range.js";
 import { shortParts } from "../checkpoint/small-state.js";
 import { nextTurn } from "../bytes/turns.js";
@@ -45,13 +47,14 @@ export interface HashedPart {
  * Writes may go on: it is of the moment of the call, and a newer version is followed back to the revision asked.
  */
 export async function hashContents(
-  source: ScanSource,
+  source: MarkSource,
   revision: number,
   { bytesMax, keysMax, start }: KeysPart,
   pace: Pace | null = null,
 ): Promise<HashedPart> {
   const hash = createHash("sha256");
   let [keys, bytes] = [0, 0];
+  const unmarked: Version[] = [];
   const scan = new LatestScan(source, { start, end: null });
   try {
     // What others took before its turn came is not its work.
@@ -64,13 +67,21 @@ export async function hashContents(
         if (keys >= keysMax || bytes >= bytesMax) {
           // Who lacks this key, or all from here on, would go on elsewhere, or nowhere, and have it compared with nobody.
           hash.update(key);
+          for (const earlier of unmarked) await expectMark(source, earlier);
           return { hash: hash.digest("hex"), next: key };
         }
         const valued = source.history.withValue(version, key);
         addKey(hash, key, valued);
+        // Nobody counts the marks of due times, and a key without one would never expire (S13).
+        if (
+          isDueTime(version.lease) &&
+          source.database.getSync(attachedKey(version.lease, key)) === undefined
+        )
+          unmarked.push(version);
         keys += 1;
         bytes += key.length + valued.valueEnd - valued.valueStart;
       }
+      for (const version of unmarked.splice(0)) await expectMark(source, version);
       await pace?.(performance.now() - scan.waitedMs - startMs);
       startMs = performance.now() - scan.waitedMs;
     }
@@ -125,11 +136,14 @@ export function addKey(hash: Hash, key: Buffer, version: Version): void {
   writeSafeInteger(facts, version.createRevision, 8);
   writeSafeInteger(facts, version.modRevision, 16);
   writeSafeInteger(facts, version.version, 24);
-  const isDueTime = version.lease >= DUE_TIMES.from && version.lease < DUE_TIMES.to;
-  writeSafeInteger(facts, isDueTime ? 0 : version.lease, 32);
+  writeSafeInteger(facts, isDueTime(version.lease) ? 0 : version.lease, 32);
   facts.set(key, FACTS_BYTES);
   hash.update(facts);
   hash.update(version.source.subarray(valueStart, valueEnd));
+}
+
+function isDueTime(lease: number): boolean {
+  return lease >= DUE_TIMES.from && lease < DUE_TIMES.to;
 }
 
 function writeSafeInteger(target: Buffer, value: number, offset: number): void {

@@ -1,4 +1,6 @@
 import { asBuffer } from "../bytes/bytes.js";
+import { missingMark } from "../bytes/errors.js";
+import type { Version } from "../record/version.js";
 import type { ScanSource } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
 import { attachedKey, keyBehindNumber, revisionOfChange } from "../record/record-keys.js";
@@ -7,6 +9,8 @@ import { peekKey } from "./read-key.js";
 const MARKS_PER_TURN = 256;
 const READ_AHEAD_BYTES = 64 * 1024;
 const NO_KEY = Buffer.alloc(0);
+
+export type MarkSource = ScanSource & { readonly latest: LatestVersions };
 
 /** The leases in [from, to). */
 export interface LeaseSpan {
@@ -35,7 +39,7 @@ export interface LeaseMarks {
  * call. A key that leaves its lease meanwhile may be left out.
  */
 export async function listLeaseMarks(
-  source: ScanSource & { readonly latest: LatestVersions },
+  source: MarkSource,
   { from, fromKey = NO_KEY, to }: LeaseSpan,
   { maxKeys, revision }: { readonly maxKeys: number; readonly revision: number },
 ): Promise<LeaseMarks> {
@@ -63,4 +67,24 @@ export async function listLeaseMarks(
   } finally {
     await iterator.close();
   }
+}
+
+/**
+ * Looks once more for a mark that a look-up did not find. It may have been on its way to LevelDB, or the key
+ * may have changed, and a look-up in LevelDB 1.20 can meet an older removal first.
+ * @throws {StoreCorruptError} `version` is still the latest, and has no mark (S13).
+ */
+export async function expectMark({ database, latest, queue }: MarkSource, version: Version): Promise<void> {
+  await queue.drained();
+  const key = Buffer.from(version.key, "latin1");
+  const gte = attachedKey(version.lease, key);
+  const lt = Buffer.concat([gte, Buffer.alloc(1)]);
+  const iterator = database.iterator({ gte, lt, reverse: false, highWaterMarkBytes: 1 });
+  try {
+    if ((await iterator.nextv(1)).length > 0) return;
+  } finally {
+    await iterator.close();
+  }
+  if (latest.get(key)?.modRevision === version.modRevision)
+    throw missingMark(database.location, key, version.lease);
 }

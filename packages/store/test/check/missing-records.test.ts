@@ -141,6 +141,16 @@ describe("A store with a damaged or missing record", function () {
     await damageOf(() => other.keysOfLease(LEASE, { maxKeys: 10, maxBytes: 1_000 }));
   });
 
+  it("S13: gives no hash while a key lacks the mark of its due time, unless the mark is on its way", async () => {
+    const [directory, due] = [await copy(), 2 ** 51 + 1];
+    const before = await open(directory);
+    await applyTo(before, [...LOG, put("due", due)], LOG.length + 1);
+    await before.hash();
+    await before.close({ checkpoint: durableNow });
+    const store = await without(attachedKey(due, bytes("due")), directory);
+    expect((await damageOf(() => store.hash())).keys).to.deep.equal([bytes("due")]);
+  });
+
   /** Its tables have the latest version of `key` at revision 17, behind the checkpoint. */
   async function behindCheckpoint(key: string): Promise<string> {
     const directory = await copy();
