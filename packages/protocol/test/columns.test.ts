@@ -56,6 +56,25 @@ describe("The entries of a range, written from where they lie", () => {
     expect(decoded(frame).map(brief)).to.deep.equal(shown.map(brief));
   });
 
+  it("keep every bit when they lie in one buffer, also where eight bytes are a float that is no number", () => {
+    const words = ["010000000000f07f", "ffffffffffffffff", "0000000000000080", "0100000000000000", "a1"];
+    const source = Buffer.from(words.join("").repeat(8), "hex");
+    const places = Array.from({ length: 70 }, (_, at) => [at, at + (at % 11), at, 2 * at] as const);
+    const facts = { createRevision: 1, modRevision: 2, version: 3, lease: 0 };
+    const entries = places.map(([keyFrom, keyTo, from, to]) => ({
+      key: source.subarray(keyFrom, keyTo),
+      value: source.subarray(from, to),
+      ...facts,
+    }));
+    const numbers = Float64Array.from(places.flatMap((place) => [...place, 1, 2, 3, 0]));
+    const frame = frameOf({
+      length: places.length,
+      sources: places.flatMap(() => [source, source]),
+      numbers,
+    });
+    expect(frame.equals(frameOf(entries))).to.equal(true);
+  });
+
   it("are refused when the frame ends at any earlier byte (C6)", () => {
     const frame = frameOfColumns(entriesOf(12, [0, 3, 30]));
     for (let end = 0; end < frame.length; end += 1)

@@ -10,6 +10,8 @@ const CACHE_LINE_BYTES = 64;
 const PREFETCHED_BYTES_MAX = 512;
 /** Longer byte strings are copied by the engine, shorter ones in a loop. */
 const LOOP_BYTES_MAX = 40;
+/** Larger entries are copied faster by the engine. */
+const RUN_ENTRY_BYTES_MAX = 512;
 /** V8 would drop the loads of `prefetch` if their results went nowhere. */
 const PREFETCHED = new Int32Array(1);
 /** `Buffer` is a getter of the global object, which V8 calls each time. */
@@ -20,12 +22,58 @@ const { copy } = Buffer.prototype;
  * `target` has room for `WireKeyValues.bytesMax`.
  */
 export function writeColumns(columns: KeyValueColumns, target: Buffer, from: number): number {
-  const view = new DataView(target.buffer, target.byteOffset, target.length);
+  const view = viewOf(target);
   let at = from;
   for (let first = 0; first < columns.length; first += AHEAD) {
     const end = Math.min(first + AHEAD, columns.length);
-    prefetch(columns, first, end);
-    for (let entry = first; entry < end; entry += 1) at = writeEntry(columns, entry, target, view, at);
+    const source = commonSource(columns, first, end);
+    if (source === null) {
+      prefetch(columns, first, end);
+      for (let entry = first; entry < end; entry += 1) at = writeEntry(columns, entry, target, view, at);
+    } else at = writeRun(columns.numbers, first, end, viewOf(source), view, at);
+  }
+  return at;
+}
+
+function viewOf(bytes: Buffer): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+/** The one buffer in which these entries lie, if they are small and do, as those that were read from a table together. */
+function commonSource({ numbers, sources }: KeyValueColumns, first: number, end: number): Buffer | null {
+  const source = sources[2 * first] as Buffer;
+  for (let at = 2 * first + 1; at < 2 * end; at += 1) if (sources[at] !== source) return null;
+  const spanBytes = Math.abs(placeIn(numbers, (end - 1) * COLUMNS) - placeIn(numbers, first * COLUMNS));
+  return spanBytes <= (end - first) * RUN_ENTRY_BYTES_MAX ? source : null;
+}
+
+/** Writes entries that lie in `source`, eight bytes at a time. A call of the engine's copy would take as long as 500 bytes do here. */
+function writeRun(
+  numbers: Float64Array,
+  first: number,
+  end: number,
+  source: DataView,
+  view: DataView,
+  from: number,
+): number {
+  let at = from;
+  for (let column = first * COLUMNS; column < end * COLUMNS; column += COLUMNS) {
+    view.setUint8(at++, 0x90 | ENTRY_FIELDS);
+    for (let part = column; part < column + 4; part += 2) {
+      let next = placeIn(numbers, part);
+      const to = placeIn(numbers, part + 1);
+      at = writeBytesHead(view, at, to - next);
+      for (; next + 8 <= to; next += 8, at += 8) {
+        const word = source.getFloat64(next, true);
+        // Every other float keeps its bits.
+        if (Number.isNaN(word)) {
+          view.setInt32(at, source.getInt32(next, true), true);
+          view.setInt32(at + 4, source.getInt32(next + 4, true), true);
+        } else view.setFloat64(at, word, true);
+      }
+      while (next < to) view.setUint8(at++, source.getUint8(next++));
+    }
+    at = writeFacts(numbers, column, view, at);
   }
   return at;
 }
@@ -61,7 +109,11 @@ function writeEntry(
     if (end - start > LOOP_BYTES_MAX) at += copy.call(source, target, at, start, end);
     else for (let index = start; index < end; index += 1) target[at++] = source[index] as number;
   }
-  at = writeNumber(view, at, numbers[column + 4] as number);
+  return writeFacts(numbers, column, view, at);
+}
+
+function writeFacts(numbers: Float64Array, column: number, view: DataView, from: number): number {
+  let at = writeNumber(view, from, numbers[column + 4] as number);
   at = writeNumber(view, at, numbers[column + 5] as number);
   at = writeNumber(view, at, numbers[column + 6] as number);
   return writeNumber(view, at, shownLease(numbers[column + 7] as number));

@@ -113,7 +113,7 @@ export const MUTANTS_OF_TABLES: readonly Mutant[] = [
     ["    if (this.#failure !== null) throw this.#failure;\n", ""],
   ),
   mutant("W12", "a merge takes the room that is left", "tables/sorted-tables.ts", [
-    "      if (!(await this.#hasRoomFor(merged))) return;\n",
+    "      if (spareBytes < 0) return;\n",
     "",
   ]),
   mutant("C5", "small tables wait for the end of a large merge", "tables/sorted-tables.ts", [
