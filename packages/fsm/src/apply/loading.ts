@@ -1,4 +1,5 @@
 import type { Compare, KeyRange, Txn, TxnAppend, TxnDelete, TxnGet, TxnOp } from "@raftkv/protocol/model";
+import { nameOf } from "../bytes/bytes.js";
 import { compareHolds } from "./compare.js";
 import type { Command } from "../command/command.js";
 import { isOneKey, rangesIntersect, rangeOfKey } from "../bytes/key-range.js";
@@ -136,6 +137,7 @@ class Loader implements Loaded {
   readonly #present: Present;
   /** What the operations so far write. */
   readonly #written: KeyRange[] = [];
+  readonly #appendedTo = new Set<string>();
   /** Keys that gets may still count or pass over: each takes time in which nothing else is applied, and nothing bounds them otherwise (C7). */
   readonly #skips: { left: number };
   /** Keys that compares have looked at so far. */
@@ -170,6 +172,9 @@ class Loader implements Loaded {
 
   async append(append: TxnAppend): Promise<void> {
     const { name } = append;
+    // The first append to a stream is refused if any is.
+    if (this.#appendedTo.has(nameOf(name))) return;
+    this.#appendedTo.add(nameOf(name));
     if (this.#state.streams.find(name) === null && (await isOccupied(name, this.#store)))
       this.occupied.add(append);
     this.#written.push(streamRange(name));

@@ -137,5 +137,6 @@ function placeBehind(
 function advance(stream: Stream, timestampMs: number, tail: ChunkPlace, streams: Streams): void {
   streams.changing(stream);
   if (stream.isEmpty) stream.head = { ...stream.tail, timestampMs };
+  streams.appended += tail.seq - stream.tail.seq;
   stream.tail = tail;
 }

@@ -36,10 +36,16 @@ export class StreamReads {
     return chunks;
   }
 
-  /** Null if there is no such stream, or it is being deleted. */
-  info(name: Uint8Array): StreamInfo | null {
-    const stream = this.#streams.find(name);
-    return stream === null || stream.isDeleting ? null : stream.info;
+  /** What the records of all streams take. */
+  get bytes(): number {
+    let bytes = 0;
+    for (const { head, tail } of this.#streams.all()) bytes += tail.offset - head.offset;
+    return bytes;
+  }
+
+  /** Records that this replica has appended since it was opened. */
+  get appended(): number {
+    return this.#streams.appended;
   }
 
   list(query: StreamsQuery): ReturnType<Streams["list"]> {

@@ -21,6 +21,8 @@ export class Streams {
   readonly #samples = new ItemsSamples(writeStream);
   /** The last id or version that was given. */
   #counter = 0;
+  /** Records that this replica has appended since it was opened. It is no part of the replicated state. */
+  appended = 0;
 
   /** Those that are being deleted count. */
   get size(): number {

@@ -1,28 +1,18 @@
-/** One way to break a rule: a snippet of the state machine's source, and what to put in its place. */
-export interface Mutant {
-  readonly rule: string;
-  /** What is wrong then. */
-  readonly says: string;
-  /** Within `src`. */
-  readonly file: string;
-  /** Must stand in the file exactly once. */
-  readonly original: string;
-  readonly replacement: string;
-}
-
-type Change = readonly [original: string, replacement: string];
-
-function mutant(rule: string, says: string, file: string, [original, replacement]: Change): Mutant {
-  return { rule, says, file, original, replacement };
-}
+import { FORMAT_6_MUTANTS } from "./format-6.js";
+import { mutant } from "./mutant.js";
+import type { Mutant } from "./mutant.js";
 
 /** At least one for each rule that is the state machine's; F6 is the node's. Those without a rule break what commands mean. */
 export const MUTANTS: readonly Mutant[] = [
+  ...FORMAT_6_MUTANTS,
   mutant(
     "F1",
     "the floor that refuses a compaction is that of this replica's checkpoint",
     "state-machine.ts",
-    ["compactionFloor: this.#store.compactionFloor", "compactionFloor: this.#store.checkpointed?.floor ?? 0"],
+    [
+      "const { compactionFloor } = this.#store;",
+      "const compactionFloor = this.#store.checkpointed?.floor ?? 0;",
+    ],
   ),
   mutant("F1", "what falls due at one time comes in no order", "state/due-queue.ts", [
     "(a.atMs === b.atMs && a.item.id < b.item.id)",
@@ -109,14 +99,14 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("C5", "what changes before its turn is in the checkpoint as it is then", "state/items-sample.ts", [
-    "    if (!this.#early.has(item.id)) this.#early.set(item.id, this.#written(item));\n",
+    "    if (!this.#early.has(item.place)) this.#early.set(item.place, this.#written(item));\n",
     "",
   ]),
   mutant(
     "C5",
     "what changes twice before its turn is in the checkpoint as it was in between",
     "state/items-sample.ts",
-    ["    if (!this.#early.has(item.id)) this.#early", "    this.#early"],
+    ["    if (!this.#early.has(item.place)) this.#early", "    this.#early"],
   ),
   mutant("C5", "the checkpoint has a session that is closed meanwhile as it was last", "state/sessions.ts", [
     "    this.#samples.changing(session);\n    session.dueMs",
@@ -310,8 +300,8 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("S5", "a transaction that is refused leaves its writes", "apply/txn.ts", [
-    '  if ("kind" in outcome) return outcome;\n  view.commit(batch);',
-    '  view.commit(batch);\n  if ("kind" in outcome) return outcome;',
+    '  if ("kind" in outcome) return outcome;\n  plan.view.commit(batch);',
+    '  plan.view.commit(batch);\n  if ("kind" in outcome) return outcome;',
   ]),
   mutant("–", "a transaction does not see its own writes", "apply/txn-view.ts", [
     "written === undefined ? this.#before.get(key) : this.#afterWrites(written)",

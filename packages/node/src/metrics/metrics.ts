@@ -14,6 +14,7 @@ import { registerPeerMetrics } from "./peer-metrics.js";
 import type { AcceptedPeers } from "./peer-metrics.js";
 import { counter, gauge } from "./read-metric.js";
 import { registerStoreMetrics } from "./store-metrics.js";
+import { registerStreamMetrics } from "./stream-metrics.js";
 import type { Timings } from "./timings.js";
 import { VERSION } from "../version.js";
 import type { LogWriter } from "raft-ts";
@@ -206,14 +207,18 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
     "Bytes of snapshots taken in",
     (counts) => counts.receivedBytes,
   );
-  const machineGauge = (name: string, help: string, read: (machine: StateMachine) => number): void => {
-    gauge(registry, name, help, () => {
-      const { data = null, store = null } = serving() ?? {};
-      return data === null || store === null ? 0 : read(data.replica.machine);
-    });
+  const machine = (): StateMachine | null => {
+    const { data = null, store = null } = serving() ?? {};
+    return data === null || store === null ? null : data.replica.machine;
   };
-  machineGauge("raftkv_sessions", "Sessions of clients that are open", (machine) => machine.sessionsCount);
-  machineGauge("raftkv_leases", "Leases that are granted", (machine) => machine.leasesCount);
+  gauge(
+    registry,
+    "raftkv_sessions",
+    "Sessions of clients that are open",
+    () => machine()?.sessionsCount ?? 0,
+  );
+  gauge(registry, "raftkv_leases", "Leases that are granted", () => machine()?.leasesCount ?? 0);
+  registerStreamMetrics(registry, machine);
   const checked = (): HashChecksState | null => serving()?.data?.hashChecks.state ?? null;
   counter(
     registry,

@@ -61,7 +61,18 @@ export class FormatGate {
     if (this.#isOpen || serving?.group.leads === false)
       for (const { admit } of this.#take(() => true)) admit();
     else if (data === null) this.#refuse(() => true, unavailable("this node has no data to write to"));
-    else this.#refuse(({ untilMs }) => untilMs <= nowMs, NOT_UPGRADED);
+    else if (this.#waiting.length > 0) this.#refuseHopeless(data.group.formatOfAll, nowMs);
+  }
+
+  /** A raise that every member can follow is waited for until the deadline, and an older member is not waited for at all. */
+  #refuseHopeless(formatOfAll: number | null, nowMs: number): void {
+    if (formatOfAll === null) this.#refuse(({ untilMs }) => untilMs <= nowMs, NOT_UPGRADED);
+    else if (formatOfAll < STREAMS_FORMAT) this.#refuse(() => true, NOT_UPGRADED);
+    else
+      this.#refuse(
+        ({ proposal }) => proposal.expiresAtMs <= nowMs,
+        unavailable("the log's format is being raised"),
+      );
   }
 
   #refuse(which: (waiting: Waiting) => boolean, refusal: RequestRefusal): void {

@@ -16,6 +16,7 @@ import { FormatGate } from "./format-gate.js";
 import { StateReads } from "./state-reads.js";
 import { LeaderLeaseService } from "./leader-lease-service.js";
 import { MemberService } from "./member-service.js";
+import type { DeferredReads } from "../reads/deferred-reads.js";
 import { Reads } from "../reads/reads.js";
 import type { Timings } from "../../metrics/timings.js";
 import type { ServingGroup } from "../serving.js";
@@ -50,7 +51,7 @@ export class KeyValueService {
   constructor(options: KeyValueServiceOptions) {
     this.#options = options;
     this.#reads = new Reads(options);
-    this.#stateReads = new StateReads(options);
+    this.#stateReads = new StateReads(options, this.#reads.deferred);
     this.#gate = new FormatGate(options.serving);
     this.#members = new MemberService(options);
     this.#leaderLeases = new LeaderLeaseService(options);
@@ -63,6 +64,11 @@ export class KeyValueService {
   /** Ranges that wait until others are read. */
   get rangesWaiting(): number {
     return this.#reads.waiting;
+  }
+
+  /** Whoever else reads ranges for clients takes turns with them here (C5). */
+  get deferredReads(): DeferredReads {
+    return this.#reads.deferred;
   }
 
   identity(): NodeIdentity {
@@ -123,7 +129,6 @@ export class KeyValueService {
     this.#options.admission.disconnected(requester);
     this.#options.watches.disconnected(requester);
     this.#reads.disconnected(requester);
-    this.#stateReads.disconnected(requester);
   }
 
   readonly #admit = (proposal: ClientProposal): void => this.#options.admission.admit(proposal);

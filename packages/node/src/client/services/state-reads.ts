@@ -5,8 +5,8 @@ import { LASTING_LEAVE } from "../../group/pending-reads.js";
 import type { ReadLeave, ReadRequest } from "../../group/pending-reads.js";
 import { NOT_SHOWN, notLeader } from "../../group/writes/refusals.js";
 import { isStoreGone } from "../../group/upkeep/store-gone.js";
-import { DeferredReads, TOO_MUCH_UNREAD } from "../reads/deferred-reads.js";
-import type { DeferredReadsOptions } from "../reads/deferred-reads.js";
+import { TOO_MUCH_UNREAD } from "../reads/deferred-reads.js";
+import type { DeferredReads, DeferredReadsOptions } from "../reads/deferred-reads.js";
 import type { Requester } from "../requester.js";
 import { readRefusal } from "../serving.js";
 import type { ServingData } from "../serving.js";
@@ -24,9 +24,9 @@ export class StateReads {
   readonly #options: DeferredReadsOptions;
   readonly #deferred: DeferredReads;
 
-  constructor(options: DeferredReadsOptions) {
+  constructor(options: DeferredReadsOptions, deferred: DeferredReads) {
     this.#options = options;
-    this.#deferred = new DeferredReads(options);
+    this.#deferred = deferred;
   }
 
   serve(request: StateRead, requester: Requester): void {
@@ -38,10 +38,6 @@ export class StateReads {
       serving.group.willRead();
       this.#defer(request, requester, LASTING_LEAVE);
     }
-  }
-
-  disconnected(requester: Requester): void {
-    this.#deferred.disconnected(requester);
   }
 
   #whenGranted(request: StateRead, requester: Requester): ReadRequest {

@@ -1,0 +1,247 @@
+import { expect } from "chai";
+import { StateMachine } from "@raftkv/fsm";
+import type { Command } from "@raftkv/fsm";
+import { PLAIN_PUT, chunkKey } from "@raftkv/protocol";
+import type { StreamSeek, StreamSettings } from "@raftkv/protocol";
+import { Store } from "@raftkv/store";
+import { TestLog } from "./support/log.js";
+import { bytes, del, delRange, put, removeDirectories, txn } from "./support/machine.js";
+import { append, change, chunksOf, codeOf, create, infoOf, upgrade, upgradedLog } from "./support/streams.js";
+
+const shaped = (name: string, seq: number): string => chunkKey(bytes(name), seq).toString("latin1");
+
+describe("Streams", () => {
+  let log: TestLog;
+  const code = async (command: Command): Promise<string> => codeOf(await log.apply(command));
+
+  beforeEach(async () => (log = await upgradedLog()));
+  afterEach(async () => {
+    await log.close();
+    await removeDirectories();
+  });
+
+  /** Chunks of three records of one byte, 10 ms apart from 10 ms on. */
+  async function fill(name: string, chunks: number): Promise<void> {
+    const appends = Array.from({ length: chunks }, (_, at) =>
+      append(name, ["a", "b", "c"], { timestampMs: 10 * (at + 1) }),
+    );
+    await log.apply(txn([], appends));
+  }
+
+  it("F7: number their records without gaps and never turn time back, over a restart too", async () => {
+    expect(await log.apply(append("s", ["a", "b"]))).to.include({ first: 0, next: 2, timestampMs: 1_000 });
+    await log.restart();
+    expect(await log.apply(append("s", ["c"], { timestampMs: 5 }))).to.include({
+      first: 2,
+      next: 3,
+      timestampMs: 1_000,
+    });
+    await log.apply(txn([], [append("s", ["d"]), append("s/t", ["x"]), append("s", ["e"])]));
+    expect(await chunksOf(log, "s")).to.deep.equal(["0:a,b", "2:c", "3:d", "4:e"]);
+    expect(await infoOf(log, "s")).to.include({ first: 0, next: 5, bytes: 15 });
+  });
+
+  it("F7: get nothing of a transaction that is refused", async () => {
+    await log.apply(append("s", ["a"]));
+    const late = append("s", ["c"], { matchSeq: 1 });
+    const result = await log.apply(txn([], [put("k", "v"), append("new", ["x"]), append("s", ["b"]), late]));
+    expect(result).to.deep.include({ code: "APPEND_CONDITION", facts: { next: 2, matchSeq: 1 } });
+    expect(await code(txn([], [append("s", ["b"]), late]))).to.equal("APPEND_CONDITION");
+    expect(log.store.get(bytes("k"))).to.equal(null);
+    expect(await infoOf(log, "new")).to.equal(null);
+    expect(await log.apply(late)).to.include({ first: 1 });
+  });
+
+  it("F3: append once for a number of a session, and repeat a refusal with its fence after a restart", async () => {
+    const session = await log.openSession();
+    await log.apply(change("s", { kind: "fence", fence: bytes("x") }));
+    const commands = [
+      append("s", ["a"]),
+      append("s", ["b"], { fence: bytes("y") }),
+      create("s", { keepMs: 5 }),
+    ];
+    const all = async (): Promise<unknown[]> => {
+      const results = [];
+      for (const [at, command] of commands.entries())
+        results.push(await log.apply(command, { session, number: at + 1 }));
+      return results;
+    };
+    const first = await all();
+    await log.restart();
+    expect(await all()).to.deep.equal(first);
+    expect(await chunksOf(log, "s")).to.deep.equal(["0:a"]);
+  });
+
+  it("F7: refuse another fence while one is set, and no fence if they require one", async () => {
+    const carrying = (fence: string): Promise<string> => code(append("s", ["a"], { fence: bytes(fence) }));
+    await log.apply(change("s", { kind: "fence", fence: bytes("x") }));
+    expect([await carrying("x"), await carrying("y"), await carrying("")]).to.deep.equal([
+      "append",
+      "APPEND_CONDITION",
+      "append",
+    ]);
+    await log.apply(create("s", { requireFence: true }));
+    expect([await carrying("x"), await carrying("")]).to.deep.equal(["append", "APPEND_CONDITION"]);
+    await log.apply(change("s", { kind: "fence", fence: bytes("") }));
+    expect([await carrying("y"), await carrying("")]).to.deep.equal(["append", "append"]);
+  });
+
+  it("F8: keep ordinary puts and deletes off their keys", async () => {
+    await log.apply(txn([], [append("s", ["a"]), put("r", "v")]));
+    const refused = [
+      put(shaped("s", 0), "v"),
+      put("s\0other", "v"),
+      put(shaped("none", 7), "v"),
+      del(shaped("s", 0)),
+      delRange("", null),
+      txn([], [delRange("r", "t")]),
+      txn([], [del(shaped("s", 0))]),
+      txn([], [put("new\0x", "v"), append("new", ["a"])]),
+      txn([], [append("new", ["a"]), delRange("n", "o")]),
+    ];
+    for (const [at, command] of refused.entries())
+      expect(await code(command), `command ${at}`).to.equal("RESERVED_KEY");
+    expect(log.store.keys).to.equal(2);
+    expect(await log.apply(delRange("a", "s"))).to.include({ deleted: 1 });
+    expect(await code({ ...put(shaped("none", 7), "v"), extra: { ...PLAIN_PUT, anyKey: true } })).to.equal(
+      "put",
+    );
+  });
+
+  it("F8, F10: leave the keys of an older version as they are, and no piece before the first one", async () => {
+    await log.close();
+    log = await TestLog.open();
+    expect(await code(put(shaped("old", 0), "before"))).to.equal("put");
+    await upgrade(log);
+    expect(await code(append("old", ["a"]))).to.equal("RESERVED_KEY");
+    expect(await code(create("old"))).to.equal("RESERVED_KEY");
+    expect(await code(put(shaped("old", 0), "after"))).to.equal("put");
+    await log.restart();
+    expect([...(log.store.checkpointed?.state.keys() ?? [])]).to.deep.equal([
+      "catalog",
+      "clock",
+      "leases",
+      "sessions",
+      "settings",
+    ]);
+    await log.apply(del(shaped("old", 0)));
+    expect(await code(append("old", ["a"]))).to.equal("append");
+  });
+
+  it("find the chunk of every number and every time", async () => {
+    await log.apply(create("s", {}, 100));
+    await fill("s", 9);
+    await log.apply(change("s", { kind: "trim", seq: 104 }));
+    const sought = async (seek: StreamSeek): Promise<number> =>
+      (await log.machine.streams.seek(bytes("s"), seek)).chunk;
+    const within = (chunk: number): number => 100 + 3 * Math.min(9, Math.max(1, chunk));
+    for (let at = 98; at < 130; at++)
+      expect(await sought({ by: "seq", at }), `number ${at}`).to.equal(within(Math.floor((at - 100) / 3)));
+    for (let at = 0; at < 105; at += 5)
+      expect(await sought({ by: "time", at }), `time ${at}`).to.equal(within(Math.ceil(at / 10) - 1));
+    expect(await infoOf(log, "s")).to.include({ first: 104, next: 127, bytes: 72, firstTimestampMs: 20 });
+    expect((await chunksOf(log, "s"))[0]).to.equal("103:a,b,c");
+  });
+
+  const RETENTION: readonly (readonly [Partial<StreamSettings>, first: number])[] = [
+    [{ keepRecords: 7 }, 20],
+    [{ keepBytes: 26 }, 21],
+    [{ keepBytes: 1 }, 24],
+    [{ keepMs: 60 }, 9],
+    [{ keepMs: 5 }, 27],
+    [{ keepMs: 60, keepRecords: 20 }, 9],
+  ];
+  for (const [settings, first] of RETENTION) {
+    it(`are trimmed to ${first} by ${JSON.stringify(settings)}, and need nothing more then`, async () => {
+      await log.apply(create("s", settings));
+      await fill("s", 9);
+      expect(log.machine.streams.needingUpkeep(100)).to.have.length(1);
+      await log.apply((await log.machine.streams.upkeep(bytes("s"), 100)) as Command);
+      expect(await infoOf(log, "s")).to.include({ first, next: 27 });
+      expect(log.machine.streams.needingUpkeep(100)).to.deep.equal([]);
+    });
+  }
+
+  it("are not trimmed by settings that changed after the leader looked, nor deleted once they have a record again", async () => {
+    await log.apply(create("s", { keepRecords: 1 }));
+    await log.apply(create("idle", { deleteEmptyMs: 50 }));
+    await fill("s", 2);
+    expect(await log.machine.streams.upkeep(bytes("idle"), 49)).to.equal(null);
+    const planned = [
+      await log.machine.streams.upkeep(bytes("s"), 50),
+      await log.machine.streams.upkeep(bytes("idle"), 50),
+    ];
+    await log.apply(create("s", { keepRecords: 0 }));
+    await log.apply(append("idle", ["a"]));
+    for (const command of planned) await log.apply(command as Command);
+    expect(await infoOf(log, "s")).to.include({ first: 0 });
+    expect(await infoOf(log, "idle")).to.include({ next: 1 });
+    await log.apply(change("idle", { kind: "trim", seq: 1 }, 70));
+    expect(log.machine.streams.needingUpkeep(119)).to.deep.equal([]);
+    await log.apply((await log.machine.streams.upkeep(bytes("idle"), 120)) as Command);
+    expect(await infoOf(log, "idle")).to.equal(null);
+  });
+
+  it("F7: keep their name while chunks of a deletion wait, and begin anew at 0 with another id", async () => {
+    await fill("s", 11_002);
+    const before = await infoOf(log, "s");
+    await log.apply(change("s", { kind: "delete" }));
+    await log.restart();
+    expect(await infoOf(log, "s")).to.equal(null);
+    expect(log.machine.streams.chunksWaiting).to.equal(1_002);
+    expect([await code(append("s", ["a"])), await code(create("s"))]).to.deep.equal([
+      "STREAM_DELETING",
+      "STREAM_DELETING",
+    ]);
+    for (const deleted of [1_000, 2])
+      expect(await log.apply(log.machine.streams.sweep(bytes("s"), 0) as Command)).to.include({ deleted });
+    expect(log.store.keys).to.equal(0);
+    expect(await log.apply(append("s", ["a"]))).to.include({ first: 0 });
+    expect((await infoOf(log, "s"))?.id).to.not.equal(before?.id);
+  });
+
+  it("are listed by prefix in pages, and bounded by streamsMax", async () => {
+    const names = (prefix: string, after: string | null): unknown[] => {
+      const { streams, more } = log.machine.streams.list({
+        prefix: bytes(prefix),
+        after: after === null ? null : bytes(after),
+        limit: 2,
+      });
+      return [...streams.map(({ name }) => Buffer.from(name).toString()), more];
+    };
+    await log.apply({ kind: "settingsChange", settings: { streamsMax: 5 } });
+    for (const name of ["b/2", "a", "c"]) await log.apply(create(name));
+    expect(names("b/", null)).to.deep.equal(["b/2", false]);
+    expect(
+      await code(
+        txn(
+          [],
+          ["x", "y", "z"].map((name) => append(name, ["a"])),
+        ),
+      ),
+    ).to.equal("TOO_LARGE");
+    for (const name of ["b/3", "b/1"]) await log.apply(create(name));
+    expect(await code(create("d"))).to.equal("TOO_LARGE");
+    expect([names("b/", null), names("b/", "b/2"), names("b/", "a")]).to.deep.equal([
+      ["b/1", "b/2", true],
+      ["b/3", false],
+      ["b/1", "b/2", true],
+    ]);
+    await log.apply(change("b/2", { kind: "delete" }));
+    expect(names("b/", null)).to.deep.equal(["b/1", "b/3", false]);
+  });
+
+  it("C5: stand in a checkpoint as they were when it began", async () => {
+    await log.apply(append("s", ["a"]));
+    const made = log.store.checkpoint(() => Promise.resolve());
+    for (let left = 20; left > 0; left--) {
+      await log.apply(append("s", ["b"]));
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    await made;
+    await log.close();
+    log.store = await Store.open(log.directory);
+    log.machine = new StateMachine(log.store);
+    expect((await infoOf(log, "s"))?.next).to.equal((await chunksOf(log, "s")).length);
+  });
+});
