@@ -114,6 +114,7 @@ export class Frontend {
     const { forwarder } = this.forwarding;
     const parts = {
       admission,
+      deferred: service.deferredReads,
       forwarder,
       limits,
       scheduler,

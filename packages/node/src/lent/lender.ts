@@ -1,5 +1,4 @@
 import type { Limits, MemberInfo } from "@raftkv/protocol";
-import { DeferredReads } from "../client/reads/deferred-reads.js";
 import { readRefusal, readableData } from "../client/serving.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import { overloaded } from "../group/writes/refusals.js";
@@ -16,7 +15,7 @@ import type { LentClient, LentConnection, LentData, LentNode } from "./lent-node
 
 export interface LenderOptions extends Omit<
   ConnectionOptions,
-  "answered" | "deferred" | "requestTimeoutMs" | "unreadBytesMax"
+  "answered" | "requestTimeoutMs" | "unreadBytesMax"
 > {
   readonly options: NodeOptions;
   readonly formation: Formation;
@@ -44,7 +43,6 @@ export class Lender implements LentNode {
       requestTimeoutMs,
       unreadBytesMax: unreadBytesMax(options),
       answered: forwarder.answered,
-      deferred: new DeferredReads({ ...parts, requestTimeoutMs }),
     };
   }
 
