@@ -1,6 +1,7 @@
 import { BETWEEN_MEMBERS } from "./between-members.js";
 import { mutantsIn } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
+import { UPKEEP } from "./upkeep.js";
 
 const opening = mutantsIn("group/open-group.ts", "group/log-format");
 const reads = mutantsIn("group/pending-reads.ts", "group/pending");
@@ -20,6 +21,7 @@ const watches = mutantsIn("watch/watches.ts", "watch/watch-states");
 /** Errors that show only where there are two of something: two openings, reads, members, leaders, snapshots, holds or watches. */
 export const MUTANTS: readonly Mutant[] = [
   ...BETWEEN_MEMBERS,
+  ...UPKEEP,
   opening("S3", "the store stays open after a failed opening, and a second opening cannot lock it", [
     "await closeStore({ isClean: false });",
     "",
