@@ -251,6 +251,7 @@ function assembleHealing(
     applier,
     snapshots,
     idleMs: options.snapshotIdleMs,
+    healingsMax: options.maxHealings,
     logger,
     step,
     isStopped,

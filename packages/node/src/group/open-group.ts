@@ -87,7 +87,8 @@ function replicaOf(host: GroupHost, directory: string, runMark: RunMark): Promis
   };
   const logBase = log.recovered(id)?.base ?? null;
   const hasOthers = record.members.some(({ name, witness }) => name !== record.name && !witness);
-  return openReplica({ directory, storeOptions, logBase, logFormat, hasOthers, runMark, logger });
+  const mayHeal = hasOthers && options.maxHealings > 0;
+  return openReplica({ directory, storeOptions, logBase, logFormat, mayHeal, runMark, logger });
 }
 
 /** The entries behind the checkpoint will be applied again, so this node must understand all of them. */

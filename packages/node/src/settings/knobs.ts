@@ -202,6 +202,13 @@ export const KNOBS = {
     description: "how long a snapshot stays open for a follower that is silent, before it is begun anew",
   },
   maxSnapshotSaves: { default: 4, min: 1, max: 99, unit: "count", description: "snapshots saved at a time" },
+  maxHealings: {
+    default: 100,
+    min: 0,
+    max: 1_000_000,
+    unit: "count",
+    description: "how often a damaged store heals in one run, before the node ends with 76; 0: never",
+  },
   ...CLIENT_KNOBS,
   ...STREAM_KNOBS,
   ...ETCD_KNOBS,

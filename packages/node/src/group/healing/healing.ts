@@ -23,6 +23,8 @@ export interface HealingOptions {
   readonly applier: Applies;
   readonly snapshots: GroupSnapshots;
   readonly idleMs: number;
+  /** Damage beyond so many healings ends the node. */
+  readonly healingsMax: number;
   readonly logger: Logger;
   readonly step: (event: RaftEvent<LogProposal>) => void;
   readonly isStopped: () => boolean;
@@ -83,7 +85,7 @@ export class Healing {
     const damage = levelFailure(replica.directory, error);
     if (!(damage instanceof StoreCorruptError) || isStopped()) return false;
     if (this.#damage !== null || damage === this.#healedDamage) return true;
-    if (this.#others().length === 0) return false;
+    if (this.#others().length === 0 || this.#healed >= this.#options.healingsMax) return false;
     try {
       this.#begin(damage);
     } catch (failure) {

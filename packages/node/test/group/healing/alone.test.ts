@@ -32,7 +32,7 @@ describe("damage that cannot heal (S12)", () => {
     await written(`paid in full${".".repeat(8_000)}`);
     await nodes.stop("n1");
     expect(existsSync(join(groupDirectory(nodes, "n1"), "running"))).to.equal(false);
-    flipIn(nodes, "n1", "paid in full");
+    expect(flipIn(nodes, "n1", "paid in full")).to.be.above(0);
     await nodes.start("n1");
     const client = await connect({ endpoints: nodes.endpoints, timeoutMs: 30_000 });
     const read = client.get("invoice/17").catch(() => "refused");

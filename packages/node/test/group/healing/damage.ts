@@ -6,21 +6,40 @@ export function groupDirectory(nodes: TestNodes, name: string): string {
   return join(nodes.option(name).dataDir, "groups", "1");
 }
 
-export function storeFiles(nodes: TestNodes, name: string, pattern: RegExp): string[] {
-  const directory = groupDirectory(nodes, name);
-  const names = readdirSync(directory, { recursive: true, encoding: "utf8" });
-  return names.filter((file) => pattern.test(file)).map((file) => join(directory, file));
+/** The number of the store that the node's checkpoint names. */
+export function generationOf(nodes: TestNodes, name: string): number {
+  const checkpoint = readFileSync(join(groupDirectory(nodes, name), "checkpoint"), "latin1");
+  return Number(/"generation":(\d+)/.exec(checkpoint)?.[1]);
 }
 
-/** Flips a bit in every copy of `text` in a node's store, in place, as a disk would. @throws {Error} there is none. */
-export function flipIn(nodes: TestNodes, name: string, text: string, pattern = /\.(ldb|table)$/): void {
+/** The checkpoint and the files of the store that it names. Older stores are removed in the background. */
+export function storeFiles(nodes: TestNodes, name: string, pattern: RegExp): string[] {
+  const directory = groupDirectory(nodes, name);
+  const store = join(directory, `store-${generationOf(nodes, name)}`);
+  const within = readdirSync(store, { recursive: true, encoding: "utf8" }).map((file) => join(store, file));
+  return [join(directory, "checkpoint"), ...within].filter((path) => pattern.test(path));
+}
+
+/** Flips a bit in every copy of `text` in a node's store, in place, as a disk would. Returns how many there were. */
+export function flipIn(nodes: TestNodes, name: string, text: string, pattern = /\.(ldb|table)$/): number {
   let flipped = 0;
   for (const path of storeFiles(nodes, name, pattern)) {
-    const bytes = readFileSync(path);
-    const file = openSync(path, "r+");
+    const file = openUnlessGone(path);
+    if (file === null) continue;
+    const bytes = readFileSync(file);
     for (let at = bytes.indexOf(text); at !== -1; at = bytes.indexOf(text, at + 1), flipped += 1)
       writeSync(file, Buffer.of(bytes.readUInt8(at) ^ 1), 0, 1, at);
     closeSync(file);
   }
-  if (flipped === 0) throw new Error(`the store of ${name} does not hold ${text}`);
+  return flipped;
+}
+
+/** A store that runs merges its tables, and removes the old ones. */
+function openUnlessGone(path: string): number | null {
+  try {
+    return openSync(path, "r+");
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
+    throw error;
+  }
 }

@@ -8,7 +8,7 @@ import { expect } from "chai";
 import { ask } from "../../support/http.js";
 import { CALM, TestNodes, atRest, until, untilEqual } from "../../support/nodes.js";
 import { RawClient } from "../../support/raw-client.js";
-import { flipIn, groupDirectory, storeFiles } from "./damage.js";
+import { flipIn, generationOf, groupDirectory, storeFiles } from "./damage.js";
 
 const LIMIT_MS = 40_000;
 
@@ -18,7 +18,12 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
   let client: Client;
 
   before(async () => {
-    nodes = await TestNodes.create(3, { ...CALM, logKeepEntries: "1", logKeepBytes: "1KiB" });
+    nodes = await TestNodes.create(3, {
+      ...CALM,
+      logKeepEntries: "1",
+      logKeepBytes: "1KiB",
+      checkpointIntervalMs: "3600000",
+    });
     await atRest(nodes);
     client = await connect({ endpoints: nodes.endpoints, timeoutMs: LIMIT_MS });
   });
@@ -33,21 +38,27 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
     await atRest(nodes);
     await client.put(key, `the value of ${key}`);
     for (const filler of ["a", "b", "c"]) await client.put(filler, filler.repeat(1_000));
-    const { name } = await atRest(nodes);
+    await atRest(nodes);
     for (const endpoint of nodes.endpoints) await ask(endpoint, "/v1/admin/checkpoint", "POST");
+    const { name } = await atRest(nodes);
     const [second = "", third = ""] = nodes.names.filter((other) => other !== name);
     return [name, second, third];
   }
 
-  const generation = (name: string): string =>
-    storeFiles(nodes, name, /^store-\d+$/)
-      .sort()
-      .join();
+  const generation = (name: string): number => generationOf(nodes, name);
   const status = async (name: string): Promise<NodeStatus | null> =>
     (await nodes.running.get(name)?.status({ hash: false })) ?? null;
-  /** A snapshot reads the whole store, and is cut off at damage. */
-  const readAll = (name: string): Promise<unknown> =>
-    ask(nodes.endpoint(name), "/v1/snapshot?consistency=serializable").catch(() => null);
+
+  /** Has all of a store read, by a snapshot, until it proves damaged. A merge under way may have copied the value unflipped. */
+  async function untilNoticed(name: string, key: string, damaged: number): Promise<void> {
+    const look = async (): Promise<true | null> => {
+      if (generation(name) !== damaged || (await status(name))?.healing !== null) return true;
+      flipIn(nodes, name, `the value of ${key}`);
+      await ask(nodes.endpoint(name), "/v1/snapshot?consistency=serializable").catch(() => null);
+      return null;
+    };
+    await until(`${name} notices the damage`, look, LIMIT_MS);
+  }
 
   async function untilHealing(name: string): Promise<void> {
     await until(`${name} heals`, async () => (await status(name))?.healing ?? null, LIMIT_MS);
@@ -78,7 +89,7 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
     }
     expect(seen).to.deep.equal(["first", "the value of watched"]);
     // The watch may have gone to another node, or been served from memory.
-    await readAll(leader);
+    await untilNoticed(leader, "watched", before);
     await untilWhole("watched");
     expect(generation(leader)).to.not.equal(before);
   });
@@ -91,6 +102,7 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
     const { succeeded } = await client.txn().if(holds).then(put("once", "1")).commit();
     expect(succeeded).to.equal(true);
     expect((await client.get("once"))?.version).to.equal(1);
+    await untilNoticed(leader, "compared", before);
     await untilWhole("compared");
     expect(generation(leader)).to.not.equal(before);
   });
@@ -99,12 +111,12 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
     const [leader, follower] = await settled("sent");
     const before = generation(leader);
     await nodes.stop(follower);
-    flipIn(nodes, follower, "revision", /^checkpoint$/);
+    flipIn(nodes, follower, "revision", /checkpoint$/);
     flipIn(nodes, leader, "the value of sent");
     await nodes.start(follower);
     await until("the follower is whole", async () => ((await status(follower))?.keys === 0 ? null : true));
     // It may have asked the third member first.
-    await readAll(leader);
+    await untilNoticed(leader, "sent", before);
     await untilWhole("sent");
     expect(generation(leader)).to.not.equal(before);
   });
@@ -115,9 +127,7 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
     await client.put("on two", "acknowledged");
     await nodes.kill(second);
     for (const manifest of storeFiles(nodes, second, /MANIFEST/)) rmSync(manifest);
-    flipIn(nodes, first, "the value of shared");
-    await readAll(first);
-    await untilHealing(first);
+    await untilNoticed(first, "shared", generation(first));
     const kept = [generation(first), generation(second)];
     // The store would open now, and only the note on the disk keeps it from serving.
     await nodes.stop(first);
@@ -137,6 +147,7 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
       .to.contain("UNAVAILABLE")
       .and.to.contain("heals from a snapshot");
     expect([generation(first), generation(second)]).to.deep.equal(kept);
+    for (const name of [first, second]) expect(storeFiles(nodes, name, /\.ldb$/), name).to.not.have.length(0);
 
     await nodes.start(whole);
     await untilWhole("shared");
@@ -147,9 +158,9 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
   it("is replaced by the leader's snapshot when the log is behind as well", async () => {
     const [, follower] = await settled("behind");
     await nodes.stop(follower);
-    flipIn(nodes, follower, "raftkv", /^checkpoint$/);
+    flipIn(nodes, follower, "raftkv", /checkpoint$/);
     await until("the others have compacted what it lacks", async () => {
-      await client.put("more", "x".repeat(2_000));
+      for (const key of ["more", "and more"]) await client.put(key, "x".repeat(2_000));
       const others = [...nodes.running.keys()].map((name) => nodes.endpoint(name));
       for (const endpoint of others) await ask(endpoint, "/v1/admin/checkpoint", "POST");
       const texts = await Promise.all(others.map(async (endpoint) => (await ask(endpoint, "/metrics")).text));
@@ -159,5 +170,15 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
     });
     await nodes.start(follower);
     await untilWhole("behind");
+  });
+
+  // This one comes last, since it ruins a node.
+  it("ends the node where healing is switched off", async () => {
+    const [, follower] = await settled("kept");
+    await nodes.stop(follower);
+    flipIn(nodes, follower, "raftkv", /checkpoint$/);
+    await nodes.start(follower, { ...nodes.option(follower), maxHealings: 0 });
+    const { cause } = await until("it ends", () => nodes.failures.get(follower) ?? null);
+    expect(cause).to.include({ code: "STORE_CORRUPT" });
   });
 });
