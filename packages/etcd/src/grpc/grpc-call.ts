@@ -108,13 +108,17 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     return this.#writeBytes(bytes, true);
   }
 
-  protected writePieces(pieces: readonly Uint8Array[]): void {
+  override beginInPieces(bytes: number): (piece: Uint8Array) => boolean {
+    const send = (piece: Uint8Array): boolean => this.isOver || this.#writeBytes(piece, false);
     const prefix = Buffer.alloc(PREFIX_BYTES);
-    prefix.writeUInt32BE(
-      pieces.reduce((sum, piece) => sum + piece.length, 0),
-      1,
-    );
-    for (const piece of [prefix, ...pieces]) this.#writeBytes(piece, false);
+    prefix.writeUInt32BE(bytes, 1);
+    send(prefix);
+    return send;
+  }
+
+  protected writePieces(pieces: readonly Uint8Array[]): void {
+    const send = this.beginInPieces(pieces.reduce((sum, piece) => sum + piece.length, 0));
+    for (const piece of pieces) send(piece);
   }
 
   protected finish(status: Status | null): void {

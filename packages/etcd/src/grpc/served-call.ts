@@ -51,6 +51,10 @@ export abstract class ServedCall implements Call<unknown> {
     this.end();
   }
 
+  beginInPieces(_bytes: number): ((piece: Uint8Array) => boolean) | null {
+    return null;
+  }
+
   end(): void {
     this.#close(null);
   }
