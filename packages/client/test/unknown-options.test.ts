@@ -92,10 +92,10 @@ describe("the names of options", () => {
     const lease = await client.lease({ ttlSeconds: 60 });
     const endpoints = [cluster.leader.address];
     const cases: readonly (readonly [() => unknown, string])[] = [
-      [() => client.put("k", "v", js({ ttl: 5 })), "lease"],
-      [() => client.put("k", "v", js({ ttlSeconds: 5 })), "lease"],
+      [() => client.put("k", "v", js({ ttl: 5 })), "ttlSeconds"],
+      [() => client.put("k", "v", js({ leaseId: 5 })), "lease"],
       [() => client.put("k", "v", js(lease)), "lease"],
-      [() => client.put("k", "v", js({ key: "k", ttl: 5 })), "lease"],
+      [() => client.put("k", "v", js({ key: "k", ttl: 5 })), "ttlSeconds"],
       [() => client.lease(js({ ttl: 5 })), "ttlSeconds"],
       [() => client.lock("l", js({ ttlMs: 5 })), "ttlSeconds"],
       [() => client.get("k", js({ timeout: 5 })), "timeoutMs"],

@@ -77,7 +77,7 @@ export class OptionNames<Options extends object> {
     // Users of etcdctl write `get("user/", { prefix: true })`.
     const mayBeOwnField = name !== "prefix" && this.#isRecord(options, subject);
     if (mayBeOwnField && mistakenName(name, this.names) === null) return;
-    refuseOption(`${call}() has no option "${name}": ${this.#advice(name)}`);
+    refuseOption(`${call}() has no option "${name}": ${this.#advice(name, options)}`);
   }
 
   /**
@@ -95,7 +95,9 @@ export class OptionNames<Options extends object> {
     );
   }
 
-  #advice(name: string): string {
+  #advice(name: string, options: object): string {
+    // In `put(key, value, lease)` the Lease itself stands in the place of the options.
+    if ("revoke" in options && this.names.includes("lease")) return 'did you mean "lease"?';
     if (name === "prefix") return "calls that take a range take { prefix } in the place of the key";
     const nearest = nearestName(name, this.names);
     return nearest === null ? `it has ${this.names.join(", ")}` : `did you mean "${nearest}"?`;

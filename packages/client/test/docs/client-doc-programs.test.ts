@@ -48,8 +48,10 @@ function complaints(program: string): Promise<string> {
   });
 }
 
-describe("the programs of README.md and docs/client.md", () => {
-  const texts = ["README.md", "docs/client.md"].map((path) => readFileSync(join(ROOT, path), "utf8"));
+describe("the programs of README.md, docs/client.md and docs/streams.md", () => {
+  const texts = ["README.md", "docs/client.md", "docs/streams.md"].map((path) =>
+    readFileSync(join(ROOT, path), "utf8"),
+  );
 
   after(() => rmSync(PROGRAM, { force: true }));
 

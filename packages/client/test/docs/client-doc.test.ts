@@ -15,8 +15,10 @@ function namesIn(text: string, head: RegExp, member: RegExp): string[] {
   return names;
 }
 
-describe("docs/client.md", () => {
-  const text = readFileSync(new URL("../../../../docs/client.md", import.meta.url), "utf8");
+describe("docs/client.md with docs/streams.md", () => {
+  const text = ["client", "streams"]
+    .map((page) => readFileSync(new URL(`../../../../docs/${page}.md`, import.meta.url), "utf8"))
+    .join("\n");
   const sources = readdirSync(SRC, { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".ts"))
     .map((name) => readFileSync(new URL(name, SRC), "utf8"));
@@ -34,7 +36,7 @@ describe("docs/client.md", () => {
     const methods = sources.flatMap((source) =>
       namesIn(
         source,
-        /^export class (?:Client|Members|Appender|Lease|Lock|Election|Watch|Txn|KeyValue|Comparison)\b/,
+        /^export class (?:Client|Members|Appender|Lease|Lock|Election|Watch|Txn|KeyValue|Comparison|Stream|StreamWriter|StreamReading|StreamRecord)\b/,
         /^ {2}(?:async |get |\*|async \*)*(?!constructor)([a-z]\w*)(?:<[^(]*>)?\(/gm,
       ),
     );

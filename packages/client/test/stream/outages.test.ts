@@ -1,0 +1,72 @@
+import { append, increment, put } from "@raftkv/client";
+import { DEFAULT_LIMITS, Op, answerHello } from "@raftkv/protocol";
+import { expect } from "chai";
+import { FakeNode } from "../support/fake-node.js";
+import { FakeState } from "../support/fake-state.js";
+import { cleanUp, connected, failure } from "../support/help.js";
+import { all, numbered, numbers, realCluster, seqs } from "../support/real-cluster.js";
+
+const RECORDS = 120;
+
+describe("a stream whose leader is killed", function () {
+  this.timeout(120_000);
+  const real = realCluster({ nodes: 3 });
+
+  it("has each record of a writer once, and so have its follower and its consumer (F3, C11, C12)", async () => {
+    const [stream, effects] = [real.fresh(), real.fresh()];
+    const end = { seq: RECORDS };
+    const following = seqs(stream, { follow: true, end });
+    const consuming = stream.consume("position", (record, tx) => tx.append(effects.name, [record]), {
+      end,
+      batchSize: 20,
+    });
+    const writer = stream.writer({ maxBatchRecords: 3, batchTimeoutMs: 100_000 });
+    const leader = await real.cluster.leader();
+    const told: unknown[] = [];
+    let killed = Promise.resolve();
+    for (const seq of numbers(0, RECORDS)) {
+      await writer.append(numbered(seq, seq + 1), (result, error) => {
+        told.push(result?.first ?? error);
+        if (seq === RECORDS / 3) killed = real.cluster.kill(leader);
+      });
+    }
+    await writer.flush();
+    await Promise.all([killed, consuming]);
+    for (const found of [told, await following, await seqs(stream), await seqs(effects)])
+      expect(found).to.deep.equal(numbers(0, RECORDS));
+  });
+});
+
+describe("a node of protocol version 2", () => {
+  afterEach(cleanUp);
+
+  it("is sent nothing that it does not know, and the calls end with NOT_UPGRADED", async () => {
+    const node: FakeNode = await FakeNode.start({
+      answer: (hello) => {
+        const identity = { clusterId: node.clusterId, nodeName: node.name, leader: node.leader, members: [] };
+        return answerHello({ ...hello, versionMax: 2 }, { ...identity, limits: DEFAULT_LIMITS }).bytes;
+      },
+    });
+    new FakeState().lead(node);
+    const client = (await connected({ endpoints: [node.address], sessions: true })).namespace("a/");
+    const stream = client.stream("s");
+    const calls = [
+      () => client.increment("n"),
+      () => client.put("k", "v", { ttlSeconds: 1 }),
+      () => client.appender().append([put("k", "v", { ttlSeconds: 1 })]),
+      () => client.txn().else(increment("n")).commit(),
+      () =>
+        client
+          .txn()
+          .then(append("s", numbered(0, 1)))
+          .commit(),
+      () => stream.writer().append(numbered(0, 1)),
+      () => stream.create(),
+      () => seqs(stream, { follow: true }),
+      () => all(client.streams()),
+      () => all(client.expiringKeys()),
+    ];
+    for (const call of calls) await failure(call(), "NOT_UPGRADED");
+    expect(node.requests.filter(({ op }) => op !== Op.sessionOpen)).to.deep.equal([]);
+  });
+});

@@ -1,0 +1,259 @@
+import type { Stream, StreamReadOptions, StreamRecord } from "@raftkv/client";
+import { expect } from "chai";
+import { failure, until } from "../support/help.js";
+import {
+  all,
+  checkedSeq,
+  eventually,
+  fill,
+  numbered,
+  numbers,
+  realCluster,
+  recreate,
+  seqs,
+  swept,
+} from "../support/real-cluster.js";
+
+/** A reading whose loop the test steps by hand. */
+function stepped(stream: Stream, options: StreamReadOptions) {
+  const records: AsyncIterator<StreamRecord, void> = stream.read(options)[Symbol.asyncIterator]();
+  const seen: number[] = [];
+  /** Reads until the record `last` was given, or to the end. */
+  const upTo = async (last: number): Promise<number[]> => {
+    while (seen.at(-1) !== last) {
+      const { value } = await records.next();
+      if (value === undefined) break;
+      seen.push(checkedSeq(value));
+    }
+    return seen;
+  };
+  return { seen, upTo, close: () => records.return?.() };
+}
+
+describe("against a real node with pages of two chunks", function () {
+  this.timeout(60_000);
+  const real = realCluster({ nodes: 1, settings: { maxRangeEntries: 2 } });
+
+  /** Gives a follower of a stream with the records 0 and 1. It has got the second by its watch, which pauses at any backlog. */
+  async function watching(stream: Stream, options: StreamReadOptions = {}) {
+    await fill(stream, 0, 1, 1);
+    const follower = stepped(stream, { follow: true, maxQueuedBytes: 1, ...options });
+    await follower.upTo(0);
+    await fill(stream, 1, 2, 1);
+    await follower.upTo(1);
+    return follower;
+  }
+
+  async function compact(): Promise<void> {
+    await real.client.compact((await real.client.put("tick", "")).revision);
+  }
+
+  describe("a reading (C11)", () => {
+    it("gives what a filter of all records gives, for every start, bound and order", async () => {
+      const stream = real.fresh();
+      await fill(stream, 0, 20, 3);
+      await stream.trim(4);
+      const timeOf = (seq: number): number => 1000 + seq - (seq % 3);
+      type Wanted = (seq: number, sign: number) => boolean;
+      const starts: [StreamReadOptions, Wanted][] = [
+        [{}, () => true],
+        [{ from: "first" }, (seq, sign) => sign * (seq - 4) >= 0],
+        ...[4, 8, 9, 19, 25].map((at): [StreamReadOptions, Wanted] => [
+          { from: { seq: at } },
+          (seq, sign) => sign * (seq - at) >= 0,
+        ]),
+        ...[0, 2, 100].map((last): [StreamReadOptions, Wanted] => [
+          { from: { last } },
+          (seq) => seq >= 20 - last,
+        ]),
+        ...[0, 1009, 1010, 2000].map((at): [StreamReadOptions, Wanted] => [
+          { from: { timestampMs: at } },
+          (seq, sign) => sign * (timeOf(seq) - at) >= 0,
+        ]),
+      ];
+      const ends: [StreamReadOptions, Wanted][] = [
+        [{}, () => true],
+        [{ limit: 4 }, () => true],
+        [{ end: { seq: 13 } }, (seq, sign) => sign * (seq - 13) < 0],
+        [{ end: { timestampMs: 1012 } }, (seq, sign) => sign * (timeOf(seq) - 1012) < 0],
+      ];
+      const cases = starts.flatMap(([start, isFrom]) =>
+        ends.flatMap(([end, isBefore]) =>
+          [1, -1].map(async (sign) => {
+            const options = { ...start, ...end, order: sign === 1 ? "ascending" : "descending" } as const;
+            const kept = numbers(4, 20).filter((seq) => isFrom(seq, sign) && isBefore(seq, sign));
+            const wanted = (sign === 1 ? kept : kept.toReversed()).slice(0, end.limit);
+            expect(await seqs(stream, options), JSON.stringify(options)).to.deep.equal(wanted);
+          }),
+        ),
+      );
+      await Promise.all(cases);
+      expect(await seqs(stream, { from: { seq: 8 }, maxBytes: 5 })).to.deep.equal([8, 9, 10]);
+      expect(
+        await seqs(stream, { from: { seq: 10 }, maxBytes: 1, consistency: "serializable" }),
+      ).to.deep.equal([10]);
+    });
+
+    it("ends at the tail that it began with, and outlasts a compaction", async () => {
+      const stream = real.fresh();
+      await fill(stream, 0, 12, 1);
+      const reader = stepped(stream, {});
+      await reader.upTo(0);
+      await fill(stream, 12, 13, 1);
+      await compact();
+      expect(await reader.upTo(Infinity)).to.deep.equal(numbers(0, 12));
+    });
+
+    it("tells of records that were trimmed before it got them, unless it may skip them", async () => {
+      const stream = real.fresh();
+      await failure(seqs(stream), "STREAM_NOT_FOUND");
+      await fill(stream, 0, 12, 1);
+      const [strict, skipping] = [stepped(stream, {}), stepped(stream, { skipTrimmed: true })];
+      await Promise.all([strict.upTo(0), skipping.upTo(0)]);
+      await stream.trim(10);
+      await eventually(
+        "the chunks are gone",
+        async () => (await real.client.count({ prefix: `${stream.name}\0` })) === 2,
+      );
+      expect((await failure(strict.upTo(11), "STREAM_TRIMMED")).nextSeq).to.equal(10);
+      expect(strict.seen).to.deep.equal(numbers(0, strict.seen.length));
+      expect((await skipping.upTo(Infinity)).filter((seq) => seq > 3)).to.deep.equal([10, 11]);
+      await failure(seqs(stream, { from: { seq: 9 } }), "STREAM_TRIMMED");
+    });
+
+    it("never goes on in a new stream of the same name", async () => {
+      const stream = real.fresh();
+      await fill(stream, 0, 12, 1);
+      const [forwards, backwards] = [stepped(stream, {}), stepped(stream, { order: "descending" })];
+      await Promise.all([forwards.upTo(0), backwards.upTo(11)]);
+      await recreate(stream);
+      await fill(stream, 0, 12, 1, "new ");
+      for (const reader of [forwards, backwards]) await failure(reader.upTo(Infinity), "STREAM_NOT_FOUND");
+    });
+  });
+
+  describe("a follower (C11)", () => {
+    it("waits for the stream, and for a number or a time that is still to come", async () => {
+      const stream = real.fresh();
+      const starts = ["first", { seq: 5 }, { timestampMs: 1004 }] as const;
+      const followers = starts.map((from) => seqs(stream, { from, follow: true, end: { seq: 8 } }));
+      for (const from of [0, 2, 4]) await fill(stream, from, from + 2, 2);
+      await fill(stream, 6, 10, 4);
+      expect(await Promise.all(followers)).to.deep.equal([numbers(0, 8), numbers(5, 8), numbers(4, 8)]);
+    });
+
+    it("goes on by number when what its watch needs was compacted", async () => {
+      const stream = real.fresh();
+      const follower = await watching(stream);
+      for (const seq of numbers(2, 8)) await fill(stream, seq, seq + 1, 1);
+      await compact();
+      await follower.upTo(7);
+      await fill(stream, 8, 9, 1);
+      expect(await follower.upTo(8)).to.deep.equal(numbers(0, 9));
+      await follower.close();
+    });
+
+    it("is not disturbed by a trim of all that it has read", async () => {
+      const stream = real.fresh();
+      const follower = await watching(stream);
+      const reading = follower.upTo(3);
+      await stream.trim(2);
+      await swept(real.client, stream);
+      await fill(stream, 2, 4, 1);
+      expect(await reading).to.deep.equal([0, 1, 2, 3]);
+      await follower.close();
+    });
+
+    it("hears of the stream's deletion", async () => {
+      const stream = real.fresh();
+      const follower = await watching(stream);
+      await Promise.all([failure(follower.upTo(2), "STREAM_NOT_FOUND"), stream.delete()]);
+    });
+
+    it("takes no record of a new stream, even if that has the number that is due", async () => {
+      const [full, emptied] = [real.fresh(), real.fresh()];
+      const roomy = { maxQueuedBytes: 1e6 };
+      const followers = [await watching(full, roomy)];
+      await fill(emptied, 0, 2, 1);
+      await emptied.trim(2);
+      await swept(real.client, emptied);
+      followers.push(stepped(emptied, { follow: true }));
+      const waiting = failure(followers[1]?.upTo(2) ?? Promise.resolve(), "STREAM_NOT_FOUND");
+      // The second follower has looked at its stream by the time that the first stream is replaced.
+      for (const stream of [full, emptied]) {
+        await recreate(stream, 2);
+        await fill(stream, 2, 3, 1, "new ");
+      }
+      await waiting;
+      await failure(followers[0]?.upTo(2) ?? Promise.resolve(), "STREAM_NOT_FOUND");
+    });
+
+    it("ends quietly with its client or by close(), and with the reason of its signal (C4)", async () => {
+      const client = await real.connect();
+      const stream = client.stream(real.fresh().name);
+      await fill(stream, 0, 12, 1);
+      const aborter = new AbortController();
+      const [closed, aborted, left] = [{}, { signal: aborter.signal }, {}].map((one) =>
+        stream.read({ follow: true, ...one }),
+      );
+      let given = 0;
+      const ends = [closed, aborted, left].map(async (reading) => {
+        for await (const records of reading?.batches() ?? []) given += records.length;
+      });
+      const bounded = stepped(stream, {});
+      await Promise.all([bounded.upTo(0), until("all have caught up", () => given === 36, 30_000)]);
+      closed?.close();
+      await ends[0];
+      aborter.abort("enough");
+      expect(await ends[1]?.catch((reason: unknown) => reason)).to.equal("enough");
+      await Promise.all([client.close(), ends[2]]);
+      await failure(bounded.upTo(Infinity), "CLOSED");
+      await failure(all(stream.read({ follow: true })), "CLOSED");
+    });
+  });
+
+  describe("a consumer (C12)", () => {
+    /** Copies each record's body to another stream, which therefore shows every effect that was committed. */
+    const copy = (from: Stream<string>, to: Stream<string>, options = {}) =>
+      from.consume(`${from.name}/position`, (record, tx) => tx.append(to.name, [{ body: record.body }]), {
+        follow: false,
+        ...options,
+      });
+
+    it("has each effect once, though several run with one position", async () => {
+      const [stream, effects] = [real.fresh(), real.fresh()];
+      await fill(stream, 0, 12, 5);
+      await Promise.all([1, 2, 5].map((batchSize) => copy(stream, effects, { batchSize })));
+      expect(await seqs(effects)).to.deep.equal(numbers(0, 12));
+    });
+
+    it("drops the writes of a handler that throws, and begins there next time", async () => {
+      const [stream, effects] = [real.fresh(), real.fresh()];
+      await fill(stream, 0, 5, 5);
+      const crashing = stream.consume(`${stream.name}/position`, (record, tx) => {
+        tx.append(effects.name, [{ body: record.body }]);
+        if (record.seq === 3) throw new Error("crash");
+      });
+      expect(await crashing.catch((error: unknown) => error)).to.include({ message: "crash" });
+      expect(await seqs(effects)).to.deep.equal([0, 1, 2]);
+      await stream.trim(3);
+      await copy(stream, effects);
+      expect(await seqs(effects)).to.deep.equal(numbers(0, 5));
+    });
+
+    it("begins anew in a new stream of the same name, and at a number that was put by hand", async () => {
+      const [stream, effects] = [real.fresh(), real.fresh()];
+      await fill(stream, 0, 2, 1);
+      await copy(stream, effects);
+      await recreate(stream);
+      await stream.append(numbered(2, 5));
+      await copy(stream, effects);
+      await stream.append([{ body: "skipped" }, { body: "5" }]);
+      await real.client.put(`${stream.name}/position`, "4\n");
+      await copy(stream, effects);
+      expect(await seqs(effects)).to.deep.equal(numbers(0, 6));
+      await real.client.put(`${stream.name}/position`, "four");
+      await failure(copy(stream, effects), "NOT_A_NUMBER");
+    });
+  });
+});

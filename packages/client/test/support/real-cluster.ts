@@ -1,0 +1,114 @@
+import { connect } from "@raftkv/client";
+import type { Client, NewRecord, Stream, StreamReadOptions, StreamRecord } from "@raftkv/client";
+// The node is no dependency of this package, but streams are judged against the real state machine.
+import { startTestCluster } from "../../../node/dist/index.js";
+import type { TestCluster, TestClusterOptions } from "../../../node/dist/index.js";
+
+const PATIENCE_MS = 30_000;
+
+export interface RealCluster {
+  readonly cluster: TestCluster;
+  /** A client that stays for the whole suite. */
+  readonly client: Client;
+  /** Gives a client that is closed with the suite at the latest. */
+  readonly connect: () => Promise<Client>;
+  /** Gives a stream with a name that no other test has. */
+  readonly fresh: () => Stream<string>;
+}
+
+/** Starts a cluster in this process for the surrounding suite. */
+export function realCluster(options: TestClusterOptions): RealCluster {
+  const clients: Client[] = [];
+  let cluster: TestCluster;
+  let made = 0;
+  const another = async (): Promise<Client> => {
+    const client = await connect({ endpoints: cluster.endpoints, timeoutMs: PATIENCE_MS });
+    clients.push(client);
+    return client;
+  };
+  before(async () => {
+    cluster = await startTestCluster({
+      ...options,
+      settings: { walSegmentBytes: "256KiB", ...options.settings },
+    });
+    await another();
+  });
+  after(async () => {
+    await Promise.all(clients.map((client) => client.close()));
+    await cluster.close();
+  });
+  return {
+    get cluster() {
+      return cluster;
+    },
+    get client() {
+      return clients[0] as Client;
+    },
+    connect: another,
+    fresh: () => (clients[0] as Client).stream(`stream-${(made += 1)}`),
+  };
+}
+
+/** Gives the numbers in [from, to). */
+export function numbers(from: number, to: number): number[] {
+  return Array.from({ length: to - from }, (_, at) => from + at);
+}
+
+/** Gives records whose bodies are the numbers in [from, to), behind a mark. */
+export function numbered(from: number, to: number, mark = ""): NewRecord[] {
+  return numbers(from, to).map((seq) => ({ body: `${mark}${seq}` }));
+}
+
+/** Appends the records [from, to) as chunks of `size`. The chunk that begins with the record N has the time 1000 + N. */
+export async function fill(stream: Stream, from: number, to: number, size: number, mark = ""): Promise<void> {
+  const timed = numbers(from, to).map((seq) => ({
+    body: `${mark}${seq}`,
+    timestampMs: 1000 + seq - ((seq - from) % size),
+  }));
+  await stream.append(timed, { matchSeq: from });
+}
+
+export async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const found: T[] = [];
+  for await (const item of items) found.push(item);
+  return found;
+}
+
+/** Gives the numbers of what a reading has. @throws {Error} a record's body is not its number. */
+export async function seqs(stream: Stream, options: StreamReadOptions = {}): Promise<number[]> {
+  return (await all(stream.read(options))).map(checkedSeq);
+}
+
+export function checkedSeq(record: StreamRecord): number {
+  if (record.text() !== String(record.seq))
+    throw new Error(`the record ${record.seq} has the body ${record.text()}`);
+  return record.seq;
+}
+
+export async function eventually(what: string, isTrue: () => Promise<boolean>): Promise<void> {
+  const endMs = performance.now() + PATIENCE_MS;
+  while (!(await isTrue())) {
+    if (performance.now() > endMs) throw new Error(`waited in vain until ${what}`);
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+}
+
+/** Resolves when the leader has removed every chunk of a stream. */
+export function swept(client: Client, stream: Stream<string>): Promise<void> {
+  return eventually(
+    "the chunks are gone",
+    async () => (await client.count({ prefix: `${stream.name}\0` })) === 0,
+  );
+}
+
+/** Deletes a stream, and creates another one of its name. */
+export async function recreate(stream: Stream, startSeq = 0): Promise<void> {
+  await stream.delete();
+  await eventually("the name is free", () =>
+    stream.create({ startSeq }).then(
+      () => true,
+      (error: unknown) =>
+        (error as { code: string }).code === "STREAM_DELETING" ? false : Promise.reject(error),
+    ),
+  );
+}
