@@ -5,6 +5,7 @@ import { findEndpoints, namedCluster, stoppedHint, wantedCluster } from "./endpo
 import type { ClusterIdArgument } from "./endpoints.js";
 import { CliError } from "../errors.js";
 import { EXIT, isExitCode } from "../exit-codes.js";
+import type { ExitCode } from "../exit-codes.js";
 import { findTls, inOptions } from "./tls.js";
 import type { TlsArguments } from "./tls.js";
 
@@ -60,13 +61,19 @@ export async function withClient<T>(
     const hint = isOut ? stoppedHint(options.endpoints, context.env, context.cwd) : null;
     throw new CliError(
       code,
-      isExitCode(exitCode) ? exitCode : EXIT.refused,
+      exitOf(code, exitCode),
       hint === null ? message : `${message}; ${hint}`,
       error.nextSeq === null ? {} : { nextSeq: error.nextSeq, fence: error.fence },
     );
   } finally {
     await client?.close();
   }
+}
+
+/** A missing stream is a negative answer, as a missing key is. */
+function exitOf(code: string, exitCode: number): ExitCode {
+  if (code === "STREAM_NOT_FOUND") return EXIT.negative;
+  return isExitCode(exitCode) ? exitCode : EXIT.refused;
 }
 
 /** The client library speaks of its own options, and to a program. */

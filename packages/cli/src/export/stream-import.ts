@@ -1,4 +1,4 @@
-import type { Client, RaftKvError, Stream, StreamWriter } from "@raftkv/client";
+import type { Client, RaftKvError, Stream, StreamInfo, StreamWriter } from "@raftkv/client";
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { RecordLine, StreamLine } from "./stream-lines.js";
@@ -12,18 +12,14 @@ const PIPELINE_SIZE = 4;
 export class StreamImport {
   readonly #stream: Stream;
   readonly #line: StreamLine;
-  /** The stream as it was found: its records are [first, next). */
-  readonly #found: { readonly first: number; readonly next: number };
+  /** The stream as it was found. */
+  readonly #found: StreamInfo;
   #writer: StreamWriter | null = null;
   /** The last record of the export that the stream should have already. */
   #skipped: RecordLine | null = null;
   #failure: RaftKvError | null = null;
 
-  private constructor(
-    stream: Stream,
-    line: StreamLine,
-    found: { readonly first: number; readonly next: number },
-  ) {
+  private constructor(stream: Stream, line: StreamLine, found: StreamInfo) {
     this.#stream = stream;
     this.#line = line;
     this.#found = found;
@@ -44,7 +40,9 @@ export class StreamImport {
     }
     if (this.#writer === null) {
       await this.#checkSkipped();
-      this.#writer = this.#stream.writer({ matchSeq: record.seq, pipelineSize: PIPELINE_SIZE });
+      // An earlier import of a shortened export may have set the fence already.
+      const fence = this.#line.fence === null ? {} : { fence: this.#line.fence };
+      this.#writer = this.#stream.writer({ matchSeq: record.seq, pipelineSize: PIPELINE_SIZE, ...fence });
     }
     // What fails behind the first failure is CLOSED for that, which tells nobody anything.
     if (this.#failure !== null) throw this.#failure;
@@ -64,7 +62,9 @@ export class StreamImport {
   async end(): Promise<void> {
     if (this.#writer === null) await this.#checkSkipped();
     await this.flush();
-    const { fence, settings } = this.#line;
+    const { fence, first, settings } = this.#line;
+    // A stream that has grown beyond the export is in use, and an old fence or limit would disturb its writers.
+    if (this.#found.next > (this.#skipped?.seq ?? first - 1) + 1) return;
     if (Object.keys(settings).length > 0) await this.#stream.create(settings);
     if (fence !== null) await this.#stream.fence(fence);
   }

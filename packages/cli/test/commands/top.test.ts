@@ -138,6 +138,18 @@ describe("the view of raftkv top", () => {
     expect(head).to.equal("NODE  ROLE    TERM  LAG");
   });
 
+  it("has a line for streams only where there are some", () => {
+    const at = (atMs: number, records: number) => {
+      const more = `raftkv_streams 2\nraftkv_stream_bytes 2048\nraftkv_stream_records_total ${records}\n`;
+      return [sample("n1", atMs, metricsOf(1, 1, more))];
+    };
+    const size = { columns: 80, rows: 40 };
+    expect(viewLines(figuresOf(at(0, 100), at(2_000, 500)), size)).to.include(
+      "streams 2 (2.0 KiB), records/s 200",
+    );
+    expect(viewLines(figures, size).join("\n")).not.to.include("streams");
+  });
+
   it("names who is down, and why", () => {
     const lines = viewLines(figures, { columns: 80, rows: 40 });
     expect(lines.join("\n")).to.match(/^n2 +DOWN/m);

@@ -99,8 +99,8 @@ describe("a wrong command line ends with 2 and says what is wrong:", () => {
   const wrong: readonly (readonly [string, RegExp])[] = [
     ["", /say which command: cluster, node, kv, .* or completion/],
     ["nope", /unknown command: nope; say cluster, node, kv, .* or completion/],
-    ["kv", /say put, get, del, range, watch or txn/],
-    ["kv nope", /unknown command: nope; say put, get, del, range, watch or txn/],
+    ["kv", /say put, get, del, incr, range, watch or txn/],
+    ["kv nope", /unknown command: nope; say put, get, del, incr, range, watch or txn/],
     ["node stop now", /unknown command: stop; say start/],
     ["kv put", /KEY and VALUE are missing: raftkv kv put <key> <value>/],
     ["kv put k", /error: VALUE is missing: raftkv kv put <key> <value>/],
