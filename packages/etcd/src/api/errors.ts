@@ -38,7 +38,6 @@ export const AUTH_NOT_ENABLED = etcd(STATUS.failedPrecondition, "authentication 
 export const NOT_LEADER = etcd(STATUS.failedPrecondition, "not leader");
 export const NOT_FOR_LEARNER = etcd(STATUS.failedPrecondition, "rpc not supported for learner");
 export const BAD_TRANSFEREE = etcd(STATUS.failedPrecondition, "bad leader transferee");
-export const NO_DOWNGRADE = etcd(STATUS.failedPrecondition, "no inflight downgrade job");
 export const CANCELED = etcd(STATUS.canceled, "request canceled");
 export const NO_LEADER = etcd(STATUS.unavailable, "no leader");
 export const TIMED_OUT = etcd(STATUS.unavailable, "request timed out");

@@ -5,6 +5,7 @@
 import type { LentEvent } from "@raftkv/node";
 import { EVERYTHING, prefixRange, singleKey } from "@raftkv/protocol";
 import type { Compare, KeyRange, TxnGet, TxnPut } from "@raftkv/protocol";
+import { clearInterval, setInterval } from "@raftkv/protocol/timers";
 import { Caller } from "../api/caller.js";
 import type { Entry } from "../api/node-types.js";
 import { RangeScan } from "../kv/range-scan.js";
@@ -17,6 +18,7 @@ import type { Id } from "../wire/index.js";
 
 /** Of the lease that a waiter gets who names none. */
 const TTL_SECONDS = 60;
+const LOOK_MS = 1_000;
 
 export interface Place {
   readonly prefix: Buffer;
@@ -111,7 +113,7 @@ export async function waiters(
   }
 }
 
-/** Shows `isLast` the changes of a range from a revision on, until it returns true or they are compacted. */
+/** Shows `isLast` the changes of a range from a revision on, until it returns true or no more can be told. */
 export async function follow(
   caller: Caller,
   range: KeyRange,
@@ -133,6 +135,10 @@ export async function follow(
     },
     compacted: end,
   });
+  // A node that heals its store tells no events. The read that follows is refused then, and the client asks another member.
+  const looker = setInterval(() => {
+    if (caller.member.node.data() === null) end();
+  }, LOOK_MS);
   try {
     await caller.wait<void>((resolve, fail) => {
       finish = resolve;
@@ -146,6 +152,7 @@ export async function follow(
       if (typeof opened !== "number") fail(caller.member.statusOf(opened));
     });
   } finally {
+    clearInterval(looker);
     watches.close();
   }
 }

@@ -6,7 +6,6 @@ import {
   BAD_DOWNGRADE_TARGET,
   BAD_TRANSFEREE,
   NOT_LEADER,
-  NO_DOWNGRADE,
   NO_LEADER,
   refuse,
 } from "../api/errors.js";
@@ -48,7 +47,7 @@ export function maintenanceRoutes(member: LocalMember): Route[] {
     }),
     // There is no earlier etcd to go back to.
     route(Maintenance.Downgrade, ({ action, version }, call) => {
-      if (action === DOWNGRADE_ACTION.CANCEL) call.fail(NO_DOWNGRADE);
+      if (action === DOWNGRADE_ACTION.CANCEL) call.reply({ header: member.header(), version: "3.6" });
       else call.fail(/^\d+\.\d+(?:\.\d+)?$/.test(version) ? BAD_DOWNGRADE_TARGET : BAD_DOWNGRADE_FORMAT);
     }),
   ];

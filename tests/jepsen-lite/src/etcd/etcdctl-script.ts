@@ -234,10 +234,10 @@ member list # sorted
 member promote $N4
 member promote $N1
 member promote 1234
+move-leader $N4 --endpoints=$ALL
 member update $N4 --peer-urls=http://$SPARE2
 member update 1234 --peer-urls=http://$SPARE1
-member list # sorted
-move-leader $N4 --endpoints=$ALL
+member list # sorted; differs: A learner stays one
 member remove $N4
 member remove $N4
 member remove 1234

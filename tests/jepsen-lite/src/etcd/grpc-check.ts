@@ -134,7 +134,7 @@ function plain(value: unknown): unknown {
     const shown = plain(field);
     const isEmpty = Array.isArray(shown) ? shown.length === 0 : !shown;
     if (isEmpty || OWN.has(name)) return [];
-    return [[name, UNORDERED.has(name) ? (shown as unknown[]).map(text).sort() : shown]];
+    return [[name, UNORDERED.has(name) && Array.isArray(shown) ? shown.map(text).sort() : shown]];
   });
   return Object.fromEntries(fields);
 }

@@ -42,7 +42,7 @@ export class GrpcRequests {
     const kind = random.below(100);
     const ID = this.#lease();
     if (kind < 22) return { method: KV.Range, body: this.#range(false) };
-    if (kind < 42) return { method: KV.Put, body: this.#put() };
+    if (kind < 42) return { method: KV.Put, body: this.#putAlone() };
     if (kind < 47) return { method: KV.DeleteRange, body: this.#delete(false) };
     if (kind < 77) return { method: KV.Txn, body: this.#txn(1) };
     if (kind < 79) return { method: KV.Compact, body: { revision: this.#pastRevision(), physical: true } };
@@ -92,6 +92,12 @@ export class GrpcRequests {
       min_create_revision: bound(),
       max_create_revision: bound(),
     };
+  }
+
+  /** Where both the key and the lease are missing, the versions of etcd name different ones. */
+  #putAlone(): Init<PutRequest> {
+    const put = this.#put();
+    return put.ignore_value === true ? { ...put, lease: 0 } : put;
   }
 
   #put(): Init<PutRequest> {
