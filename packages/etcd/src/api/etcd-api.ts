@@ -39,7 +39,7 @@ export function etcdApi(node: LentNode): Borrower {
   });
   return {
     guest: server,
-    leaderChanged() {},
+    leaderChanged: () => gate.leaderChanged(),
     tick(nowMs) {
       gate.tick(nowMs);
       probe.tick(nowMs);

@@ -18,6 +18,8 @@ export class Gate {
   #leaderSeenMs = 0;
   #lookAtMs = 0;
   #isLearner = false;
+  /** Spares the usual call a look at the node. */
+  #hasLeader = false;
 
   constructor(member: LocalMember) {
     this.#member = member;
@@ -26,7 +28,6 @@ export class Gate {
   guard(route: Route): Route {
     if (route.handle === null) return { ...route, open: (call) => this.#open(route.open, call) };
     const { handle, method } = route;
-    const { node } = this.#member;
     const isForLearners = (request: unknown): boolean =>
       method === Maintenance.Status ||
       method === Maintenance.Snapshot ||
@@ -35,7 +36,7 @@ export class Gate {
     return {
       ...route,
       handle: (request, call) => {
-        const isPlain = node.leader !== null && !this.#isLearner;
+        const isPlain = this.#hasLeader && !this.#isLearner;
         const refusal = isPlain ? null : this.#refusalOf(call, isForLearners(request));
         if (isStream && wantsLeader(call)) this.#wantLeader.add(call);
         if (refusal === null) handle(request, call);
@@ -44,9 +45,14 @@ export class Gate {
     };
   }
 
+  leaderChanged(): void {
+    this.#hasLeader = this.#member.node.leader !== null;
+  }
+
   tick(nowMs: number): void {
-    const { leader, options } = this.#member.node;
-    if (leader !== null) this.#leaderSeenMs = nowMs;
+    const { options } = this.#member.node;
+    this.leaderChanged();
+    if (this.#hasLeader) this.#leaderSeenMs = nowMs;
     if (nowMs < this.#lookAtMs) return;
     this.#lookAtMs = nowMs + LOOK_MS;
     this.#lookAtRole();

@@ -1,24 +1,30 @@
 /** Beyond this, large answers are made one at a time. */
 const SHARED_BYTES = 64 * 1024 * 1024;
 
-/** The memory that one answer takes while it is made. */
+/** The memory that one answer takes until its client has it. */
 export interface Room {
   bytes: number;
   goOn: (() => void) | null;
 }
 
 /**
- * Bounds the memory of all answers to ranges that are being made (C7). An answer is one message, however large, so it cannot leave in
- * parts. The oldest may always grow, so that all come to their end; any may read its first page, so that small ones never wait.
+ * Bounds the memory of all answers to ranges (C7). An answer is one message that begins with its length, so all of it is made before any
+ * leaves. The oldest may grow while others wait, so that all come to their end. Any may read its first page, so that small ones never wait.
  */
 export class AnswerRoom {
-  /** The oldest comes first. */
-  readonly #rooms = new Set<Room>();
+  readonly #answerBytesMax: number;
+  /** Those that are being made; the oldest comes first. */
+  readonly #growing = new Set<Room>();
   #bytes = 0;
+  #wholeBytes = 0;
+
+  constructor(answerBytesMax: number) {
+    this.#answerBytesMax = answerBytesMax;
+  }
 
   enter(): Room {
     const room = { bytes: 0, goOn: null };
-    this.#rooms.add(room);
+    this.#growing.add(room);
     return room;
   }
 
@@ -29,14 +35,27 @@ export class AnswerRoom {
 
   /** If not, `room.goOn` is called once it may. */
   mayGrow(room: Room): boolean {
-    const [oldest] = this.#rooms;
-    return this.#bytes <= SHARED_BYTES || room === oldest;
+    const [oldest] = this.#growing;
+    if (room !== oldest) return this.#bytes <= SHARED_BYTES;
+    // It waits only for answers that are whole, since those go without its help.
+    return this.#wholeBytes <= this.#answerBytesMax;
+  }
+
+  /** The answer is whole, and holds its bytes until it leaves. */
+  made(room: Room): void {
+    this.#growing.delete(room);
+    this.#wholeBytes += room.bytes;
+    this.#wake();
   }
 
   leave(room: Room): void {
+    if (!this.#growing.delete(room)) this.#wholeBytes -= room.bytes;
     this.resize(room, 0);
-    this.#rooms.delete(room);
-    for (const other of this.#rooms) {
+    this.#wake();
+  }
+
+  #wake(): void {
+    for (const other of this.#growing) {
       if (!this.mayGrow(other)) return;
       other.goOn?.();
       other.goOn = null;

@@ -27,13 +27,13 @@ import { txnResponseOf } from "./txn-response.js";
 import { checkKeys, checkPut, checkRange, checkTxn } from "./validate.js";
 
 export function kvRoutes(member: LocalMember): Route[] {
-  const ranges = new Ranges();
+  const ranges = new Ranges(member.node.options);
   return [
     route(KV.Range, (request, call) => {
       checkRange(request);
       refuseUnderAlarm(member, false);
       if (request.range_end.length === 0) member.linkOf(call).read(new KeyRead(member, request, call));
-      else carryOut(member, call, async (caller) => call.replyInPieces(await ranges.read(caller, request)));
+      else carryOut(member, call, (caller) => ranges.answer(caller, request, call));
     }),
     route(KV.Put, (request, call) => {
       checkPut(request, member.node.limits);

@@ -1,8 +1,10 @@
+import type { NodeOptions } from "@raftkv/node";
 import type { KeyRange } from "@raftkv/protocol";
 import type { Caller } from "../api/caller.js";
 import { ownError, refuse } from "../api/errors.js";
 import type { Entry } from "../api/node-types.js";
 import { nextTurn } from "../api/turns.js";
+import type { Call } from "../grpc/call.js";
 import { STATUS } from "../grpc/status.js";
 import { LeaseIds } from "../lease/lease-ids.js";
 import { RangeResponse, SORT_ORDER, SORT_TARGET, encode } from "../wire/index.js";
@@ -15,6 +17,7 @@ import { RangeCounts } from "./range-counts.js";
 import { RangeScan, bytesOf } from "./range-scan.js";
 import type { ScanQuery } from "./range-scan.js";
 import { boundsOf, clamped, comparatorOf, hasBounds, sortsFirstKeysOnly } from "./selection.js";
+import { sendPieces } from "./send-pieces.js";
 import { SortedRuns } from "./sorted-runs.js";
 
 /** What an entry takes as an object, beside its key and its value. */
@@ -27,6 +30,7 @@ interface Job {
   readonly range: KeyRange;
   readonly scan: RangeScan;
   readonly room: Room;
+  readonly isGateway: boolean;
   /** The encoded entries of the response. */
   readonly pieces: Uint8Array[];
 }
@@ -40,21 +44,30 @@ interface Totals {
 /** Answers ranges of any size, in short turns. */
 export class Ranges {
   readonly #counts = new RangeCounts();
-  readonly #room = new AnswerRoom();
+  readonly #room: AnswerRoom;
+  readonly #options: NodeOptions;
 
-  /** Returns the pieces of the encoded `RangeResponse`. */
-  async read(caller: Caller, request: RangeRequest): Promise<Uint8Array[]> {
+  constructor(options: NodeOptions) {
+    this.#room = new AnswerRoom(options.etcdResponseBytes);
+    this.#options = options;
+  }
+
+  async answer(caller: Caller, request: RangeRequest, call: Call<RangeResponse>): Promise<void> {
     const scan = await RangeScan.begin(caller, !request.serializable, clamped(request.revision));
     const room = this.#room.enter();
     try {
       const pieces = [encode(RangeResponse, { header: caller.member.header(scan.latestRevision) })];
-      const range = rangeOf(request);
-      if (range === null) return pieces;
-      const totals = await this.#read({ caller, request, range, scan, room, pieces });
-      return [...pieces, encode(RangeResponse, totals)];
+      try {
+        const range = rangeOf(request);
+        const job = { caller, request, scan, room, pieces, isGateway: call.isGateway };
+        if (range !== null) pieces.push(encode(RangeResponse, await this.#read({ ...job, range })));
+      } finally {
+        scan.release();
+      }
+      this.#room.made(room);
+      await sendPieces(caller, call, pieces);
     } finally {
       this.#room.leave(room);
-      scan.release();
     }
   }
 
@@ -117,18 +130,22 @@ export class Ranges {
   }
 
   /** Notes that the answer takes `bytes` now, and waits until there is room for its next page. */
-  async #grow({ caller, room }: Job, bytes: number, isLast: boolean): Promise<void> {
-    const { etcdResponseBytes } = caller.member.node.options;
-    if (bytes > etcdResponseBytes) {
-      const text = `the answer takes more than ${etcdResponseBytes} bytes: read the range in pages, or raise --etcd-response-bytes`;
-      refuse(ownError(STATUS.resourceExhausted, text));
-    }
+  async #grow({ caller, isGateway, room }: Job, bytes: number, isLast: boolean): Promise<void> {
+    const { etcdResponseBytes, maxAllUnreadBytes } = this.#options;
+    if (bytes > etcdResponseBytes) tooLarge(etcdResponseBytes, "--etcd-response-bytes");
+    // JSON is larger, and all of it counts as unsent at once.
+    if (isGateway && bytes > maxAllUnreadBytes / 2) tooLarge(maxAllUnreadBytes / 2, "--max-all-unread-bytes");
     this.#room.resize(room, bytes);
     if (isLast || this.#room.mayGrow(room)) return;
     await caller.wait<void>((resolve) => {
       room.goOn = resolve;
     });
   }
+}
+
+function tooLarge(bytesMax: number, flag: string): never {
+  const text = `the answer takes more than ${bytesMax} bytes: read the range in pages, or raise ${flag}`;
+  return refuse(ownError(STATUS.resourceExhausted, text));
 }
 
 /** To the store a bound that is absent is none. */

@@ -66,7 +66,11 @@ async function timeToLive(
   const reply = await caller.askLeader(leaseTimeToLiveRequest(1, 0, lease, false));
   if (reply.op === REPLY_ERROR && reply.code === "LEASE_NOT_FOUND") return { TTL: -1 };
   const { remainingMs, ttlMs } = caller.expect(Op.leaseTimeToLive, reply);
-  const times = { TTL: Math.floor(remainingMs / 1_000), grantedTTL: Math.ceil(ttlMs / 1_000) };
+  // etcd rounds down a time in nanoseconds, so even a lease granted this millisecond has lost a second.
+  const times = {
+    TTL: Math.max(0, Math.ceil(remainingMs / 1_000) - 1),
+    grantedTTL: Math.ceil(ttlMs / 1_000),
+  };
   if (!wantsKeys) return times;
   const { keys } = await caller.read({
     linearizable: true,

@@ -8,7 +8,7 @@ const put = (key: string, value = ""): Init<RequestOp> => ({
 });
 
 describe("etcd's KV service", () => {
-  const served = new Served(1, { etcdResponseBytes: "2MiB" });
+  const served = new Served(1, { etcdResponseBytes: "8MiB", maxAllUnreadBytes: "4MiB" });
   const range = (request: Init<RangeRequest>) => served.client.call(KV.Range, request);
 
   it("begins at revision 1, and tells the latest revision also with a read of the past", async () => {
@@ -76,13 +76,17 @@ describe("etcd's KV service", () => {
 
   it("takes a request of 1.5 MiB, and names the limit of a request and of an answer", async () => {
     const value = "x".repeat(1_536 * 1_024 - 100);
-    await served.put("large/1", value);
-    await served.put("large/2", value);
+    for (let at = 1; at <= 6; at += 1) await served.put(`large/${at}`, value);
     expect((await range({ key: bytes("large/1") })).kvs[0]?.value.length).to.equal(value.length);
     expect(await failureOf(served.put("k".repeat(200), value))).to.equal(
       "3: etcdserver: request is too large",
     );
     expect(await failureOf(range(prefix("large/")))).to.match(/^8: raftkv: .*--etcd-response-bytes/);
+  });
+
+  it("sends an answer that is larger than what clients may leave unread", async () => {
+    const { kvs } = await range({ ...prefix("large/"), limit: 5 });
+    expect(kvs.map(({ value }) => value.length)).to.deep.equal(Array(5).fill(1_536 * 1_024 - 100));
   });
 
   it("finds nothing in a range that ends before it starts, also in a transaction", async () => {
