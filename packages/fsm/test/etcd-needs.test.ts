@@ -3,7 +3,7 @@ import type { Command, CommandResult, Get } from "@raftkv/fsm";
 import { PLAIN_PUT, leaseOfId } from "@raftkv/protocol";
 import type { GetExtra } from "@raftkv/protocol";
 import type { TestLog } from "./support/log.js";
-import { bytes, get, put, putWith, removeDirectories, txn } from "./support/machine.js";
+import { bytes, delRange, get, put, putWith, removeDirectories, txn } from "./support/machine.js";
 import { codeOf, upgradedLog } from "./support/streams.js";
 
 const grant = (id: bigint, lease = leaseOfId(id)): Command => ({
@@ -110,6 +110,19 @@ describe("What etcd's clients need of the state machine", () => {
     expect(found(await log.machine.read(txn([], [all({ sortBy: "value" }, { limit: 2 })])))).to.equal(
       "k2499,k2498 of 2500",
     );
+  });
+
+  it("deletes twenty times as many keys by a range if the command says so", async () => {
+    await log.apply({ kind: "settingsChange", settings: { rangeDeleteKeysMax: 1 } });
+    await log.apply(
+      txn(
+        [],
+        Array.from({ length: 21 }, (_, at) => put(`k${10 + at}`, "v")),
+      ),
+    );
+    expect(codeOf(await log.apply(delRange("k11", null)))).to.equal("TOO_LARGE");
+    expect(codeOf(await log.apply({ ...delRange("k10", null), isLarge: true }))).to.equal("TOO_LARGE");
+    expect(await log.apply({ ...delRange("k11", null), isLarge: true })).to.include({ deleted: 20 });
   });
 
   it("raises the revision, never lowers it, and marks what is below as compacted", async () => {

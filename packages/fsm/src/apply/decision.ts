@@ -1,4 +1,5 @@
-import type { TxnAppend, TxnDelete } from "@raftkv/protocol/model";
+import type { TxnAppend } from "@raftkv/protocol/model";
+import type { DeleteCommand } from "../command/command.js";
 import { expire, routeOf } from "./evaluate.js";
 import { invariant } from "@raftkv/store";
 import type { MutationBatch } from "@raftkv/store";
@@ -64,10 +65,10 @@ export function decide(command: LoadedCommand, context: DecisionContext, loaded:
   }
 }
 
-function decideDelete(command: TxnDelete, { batch, state }: DecisionContext, loaded: Loaded): Decision {
+function decideDelete(command: DeleteCommand, { batch, state }: DecisionContext, loaded: Loaded): Decision {
   const found = loaded.keys.get(command);
   invariant(found !== undefined, "what stands in a range is loaded before it is deleted");
-  const refusal = routeOf(command.range, state) ?? deletionTooLarge(found, state);
+  const refusal = routeOf(command.range, state) ?? deletionTooLarge(command, found, state);
   if (refusal !== null) return { changes: [].values(), conclude: () => refusal };
   const { entries } = found;
   const previous = command.wantPrevious ? entries.toArray() : [];

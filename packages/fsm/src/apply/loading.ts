@@ -1,7 +1,8 @@
 import type { Compare, KeyRange, Txn, TxnAppend, TxnDelete, TxnGet, TxnOp } from "@raftkv/protocol/model";
 import { nameOf } from "../bytes/bytes.js";
 import { compareHolds } from "./compare.js";
-import type { Command } from "../command/command.js";
+import { LARGE_DELETE_FACTOR } from "../command/command.js";
+import type { Command, DeleteCommand } from "../command/command.js";
 import { isOneKey, rangesIntersect, rangeOfKey } from "../bytes/key-range.js";
 import { SKIPS_FORMAT } from "../command/log-format.js";
 import type { MachineState } from "../state/machine-state.js";
@@ -113,11 +114,20 @@ export async function loadReads(
 }
 
 /** The keys of a range delete are too many, or their values, if asked for, too large for an answer. */
-export function deletionTooLarge(found: FoundKeys, state: MachineState): Refused | null {
-  const { rangeDeleteKeysMax, answerBytesMax } = state.settings;
+export function deletionTooLarge(
+  command: DeleteCommand,
+  found: FoundKeys,
+  state: MachineState,
+): Refused | null {
+  const { answerBytesMax } = state.settings;
+  const rangeDeleteKeysMax = keysMaxOf(command, state);
   if (found.entries.length > rangeDeleteKeysMax) return refused("TOO_LARGE", { rangeDeleteKeysMax });
   if (!found.more) return null;
   return refused("TOO_LARGE", { answerBytesMax });
+}
+
+function keysMaxOf({ isLarge }: DeleteCommand, { settings }: MachineState): number {
+  return settings.rangeDeleteKeysMax * (isLarge === true ? LARGE_DELETE_FACTOR : 1);
 }
 
 /** The keys of the moment that is asked about. */
@@ -160,10 +170,10 @@ class Loader implements Loaded {
     if (this.refusal === null) await this.#operations(txn);
   }
 
-  async delete(command: TxnDelete): Promise<void> {
-    const { rangeDeleteKeysMax, answerBytesMax } = this.#state.settings;
+  async delete(command: DeleteCommand): Promise<void> {
+    const { answerBytesMax } = this.#state.settings;
     const { range, wantPrevious } = command;
-    const query: RangeQuery = { range, limit: rangeDeleteKeysMax + 1, keysOnly: !wantPrevious };
+    const query: RangeQuery = { range, limit: keysMaxOf(command, this.#state) + 1, keysOnly: !wantPrevious };
     const found = await this.#store.rangeForEntry(
       wantPrevious ? { ...query, maxBytes: answerBytesMax } : query,
     );

@@ -13,7 +13,7 @@ import type { Settings } from "../state/settings.js";
 /** What an entry of the log asks the state machine to do. Keys and values are bytes; a number that is 0 is none. */
 export type Command =
   | TxnPut
-  | TxnDelete
+  | DeleteCommand
   | NestedTxn
   | TxnIncrement
   | TxnAppend
@@ -52,6 +52,13 @@ export type Command =
   /** The revision is at least `revision` afterwards, and with `compact` so is the floor. */
   | { readonly kind: "revisionRaise"; readonly revision: number; readonly compact: boolean }
   | ({ readonly kind: "alarm"; readonly raise: boolean } & Alarm);
+
+export interface DeleteCommand extends TxnDelete {
+  /** It may delete `LARGE_DELETE_FACTOR` times as many keys as the settings allow. etcd's clients know no such limit. */
+  readonly isLarge?: true;
+}
+
+export const LARGE_DELETE_FACTOR = 20;
 
 /** A lease id that a client chose, and the number that stands for it: `leaseOfId` in the protocol. */
 export interface ChosenLease {

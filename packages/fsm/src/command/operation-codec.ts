@@ -5,7 +5,6 @@ import type {
   PutExtra,
   SortTarget,
   Txn,
-  TxnDelete,
   TxnGet,
   TxnIncrement,
   TxnOp,
@@ -14,6 +13,7 @@ import type {
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { isOneKey, rangeOfKey } from "../bytes/key-range.js";
+import type { DeleteCommand } from "./command.js";
 import { readAppend, writeAppend } from "./stream-codec.js";
 
 /** What stands before a range: how much of it follows. */
@@ -25,6 +25,7 @@ const UNBOUNDED = 2;
 const WANT_PREVIOUS = 1;
 const HAS_LEASE = 2;
 const HAS_PUT_EXTRA = 4;
+const IS_LARGE = 8;
 
 /** Further flags of a put. */
 const KEEP_VALUE = 1;
@@ -100,14 +101,19 @@ export function readIncrement(reader: ByteReader): TxnIncrement {
   return { kind: "increment", key: reader.blob(), by: reader.signed(), ttlMs: reader.varint() };
 }
 
-export function writeDelete(writer: ByteWriter, command: TxnDelete): void {
-  writer.byte(command.wantPrevious ? WANT_PREVIOUS : 0);
+export function writeDelete(writer: ByteWriter, command: DeleteCommand): void {
+  writer.byte((command.wantPrevious ? WANT_PREVIOUS : 0) | (command.isLarge === true ? IS_LARGE : 0));
   writeRange(writer, command.range);
 }
 
-export function readDelete(reader: ByteReader): TxnDelete {
+export function readDelete(reader: ByteReader): DeleteCommand {
   const flags = reader.byte();
-  return { kind: "delete", range: readRange(reader), wantPrevious: (flags & WANT_PREVIOUS) !== 0 };
+  const plain = {
+    kind: "delete",
+    range: readRange(reader),
+    wantPrevious: (flags & WANT_PREVIOUS) !== 0,
+  } as const;
+  return (flags & IS_LARGE) === 0 ? plain : { ...plain, isLarge: true };
 }
 
 /** The numbers of compares, of operations to carry out when they hold, and when not, each before what it counts. */
