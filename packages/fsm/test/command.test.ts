@@ -176,7 +176,7 @@ describe("A command's bytes", () => {
       [[1, 2, ...stamp, 0, 0, 3, 0], /range of form 3/],
       [[1, 3, ...stamp, 0, 1, 5, 0, 0, 0, 0], /target 5/],
       [[1, 3, ...stamp, 0, 1, 0, 4, 0, 0, 0], /relation 4/],
-      [[1, 3, ...stamp, 0, 0, 1, 5], /operation 5 is none of 1 to 4/],
+      [[1, 3, ...stamp, 0, 0, 1, 7], /operation 7 is none of 1 to 6/],
     ];
     for (const [bytes, message] of cases) {
       expect(() => decode(Uint8Array.from(bytes)), String(bytes))

@@ -5,7 +5,9 @@ import { ReplicaDiffersError } from "../errors.js";
 import type { Group } from "../group/group.js";
 import type { HashChecksState } from "../group/replica/hash-checks.js";
 import { droppedLines } from "../log-lines/standard-streams.js";
+import type { Guest } from "../door/guest.js";
 import type { ClientTraffic } from "./client-traffic.js";
+import { registerGuestCalls } from "./guest-calls.js";
 import { registerCertificateMetric } from "./certificate-metric.js";
 import type { ShownCertificate } from "./certificate-metric.js";
 import { registerFollowerMetrics } from "./follower-metrics.js";
@@ -38,6 +40,7 @@ export interface MetricsSource {
     readonly waiting: number;
     readonly cut: number;
     readonly refused: number;
+    readonly guest?: Guest | undefined;
   };
   readonly peers: () => AcceptedPeers;
   readonly traffic: ClientTraffic;
@@ -123,6 +126,7 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
   );
   timings.register(registry);
   traffic.register(registry);
+  registerGuestCalls(registry, () => source.clients().guest);
   registerFollowerMetrics(registry, {
     tickMs: source.tickMs,
     raft: () => {
