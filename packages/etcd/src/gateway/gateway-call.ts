@@ -66,7 +66,7 @@ export class GatewayCall extends ServedCall {
     this.#response.on("drain", () => this.drained());
     this.#request.on("data", (chunk: Buffer) => {
       if (this.#wantsRequests) this.#reader.append(chunk);
-      this.connection.came(chunk.length, WORK_OF_BYTE * chunk.length);
+      this.connection.came(chunk.length, (this.#wantsRequests ? WORK_OF_BYTE : 1) * chunk.length);
       this.pump();
     });
     this.#request.on("end", () => {
@@ -138,10 +138,11 @@ export class GatewayCall extends ServedCall {
   #hasRequest(): boolean {
     const hasObject = this.#reader.hasObject();
     const bytesMax = JSON_FACTOR * this.connection.shared.limits.messageBytes;
-    if (this.#reader.objectBytes <= bytesMax) return hasObject;
-    this.cancel(
-      messageTooLarge(Number(this.#request.headers["content-length"] ?? this.#reader.length), bytesMax),
-    );
+    const namedBytes =
+      this.method.kind === "duplex" ? 0 : Number(this.#request.headers["content-length"] ?? 0);
+    const bytes = Math.max(namedBytes, this.#reader.objectBytes);
+    if (bytes <= bytesMax) return hasObject;
+    this.cancel(messageTooLarge(bytes, bytesMax));
     return false;
   }
 

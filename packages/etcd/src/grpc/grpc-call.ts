@@ -17,8 +17,8 @@ import type { Status } from "./status.js";
 
 /** The headers of a usual call are shorter, and mostly shared with the connection's table. What is beyond counts as kept. */
 const USUAL_HEADER_BYTES = 1024;
-/** A message takes about as long as so many bytes of it. */
-const MESSAGE_WORK_BYTES = 128;
+/** A message of a stream takes about as long as so many bytes of it. */
+const MESSAGE_WORK_BYTES = 1024;
 
 /** One call on a stream of HTTP/2: it cuts the stream into messages, and asks the client for more as they are handed over. */
 export class GrpcCall extends ServedCall implements StreamListener, LongReceiver {
@@ -91,7 +91,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
       this.#leaveLong();
       // Nothing more can come for a call with one request.
       if (this.method.kind !== "duplex") this.#received = null;
-      this.connection.worked(MESSAGE_WORK_BYTES);
+      else this.connection.worked(MESSAGE_WORK_BYTES);
       this.#message(bytes[0] as number, bytes.subarray(PREFIX_BYTES));
     }
     this.#countKept();

@@ -12,6 +12,7 @@ import type { Streams } from "../http2/streams.js";
 import { GrpcCall } from "./grpc-call.js";
 import { LongMessages } from "./long-messages.js";
 import { trailersOf } from "./response-headers.js";
+import { UNSHARED_WORK_BYTES } from "./served-call.js";
 import { ServedConnection } from "./served-connection.js";
 import type { Shared } from "./served-connection.js";
 import type { ServedRoute } from "./served-route.js";
@@ -143,12 +144,14 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
   }
 
   #refuse(stream: Stream, status: Status): null {
+    this.worked(UNSHARED_WORK_BYTES);
     this.streams.end(stream, trailersOf(status, false));
     return null;
   }
 
   /** Answers when the request has ended or has filled its window. Some clients take an earlier answer for a failure. */
   #notGrpc(stream: Stream, { method }: RequestHead): StreamListener {
+    this.worked(UNSHARED_WORK_BYTES);
     const onData = (): void => {
       if (!stream.hasRequestEnded && stream.receiveWindow > 0) return;
       this.streams.respond(stream, NOT_GRPC_HEADERS);

@@ -26,7 +26,7 @@ export function serverLimits(options: NodeOptions): ServerLimits {
       streams: options.grpcConnectionCalls,
       headerBytes: options.http2HeaderBytes,
       windowBytes: options.http2WindowBytes,
-      controlFramesPerSecond: options.http2ControlFrames,
+      controlFrames: options.http2ControlFrames,
       handshakeMs: options.handshakeTimeoutMs,
     },
     decode: { depth: DEPTH_MAX, parts: options.grpcMessageParts },

@@ -8,6 +8,9 @@ import type { Status } from "./status.js";
 /** A client with so much unread on a stream has no more requests of it handed over, since each may cause a response. */
 const STREAM_UNSENT_BYTES_MAX = 4 * 1024 * 1024;
 
+/** The node's shares hold back requests, but not the calls that are canceled, refused or opened as streams. So these count as this much work. */
+export const UNSHARED_WORK_BYTES = 8 * 1024;
+
 /** What a call is by gRPC and through the gateway alike: it hands requests to its handler, and ends once. */
 export abstract class ServedCall implements Call<unknown> {
   abstract readonly connection: ServedConnection;
@@ -77,6 +80,7 @@ export abstract class ServedCall implements Call<unknown> {
   cancel(status: Status): void {
     if (this.isOver) return;
     const { onCancel } = this;
+    this.connection.worked(UNSHARED_WORK_BYTES);
     this.#close(status);
     if (onCancel !== null) this.#run(onCancel);
   }
@@ -84,6 +88,7 @@ export abstract class ServedCall implements Call<unknown> {
   /** A duplex call begins before its first request. */
   open(): void {
     const { open } = this.#served.route;
+    if (this.method.kind !== "unary") this.connection.worked(UNSHARED_WORK_BYTES);
     if (open !== null) this.#run(() => (this.#listener = open(this)));
   }
 

@@ -1,5 +1,6 @@
 import type { Socket } from "node:net";
 import type { GuestConnection, GuestHost } from "@raftkv/node";
+import { LinkProgress } from "@raftkv/protocol";
 import { performance, setImmediate } from "@raftkv/protocol/timers";
 import type { StreamCount } from "../http2/streams.js";
 import type { Connection } from "./call.js";
@@ -10,6 +11,9 @@ import type { Status } from "./status.js";
 
 /** Work is told to the node in steps of this size, which is what it lets any socket do in a turn. */
 const WORK_STEP_BYTES = 32 * 1024;
+/** A client that has more calls waiting does not wait for answers, and is read more slowly. */
+const USUAL_WAITING_CALLS = 2048;
+const WAITING_WORK_BYTES = 2048;
 /** When all clients together have much unread, this is a backlog already. */
 const CROWDED_BACKLOG_BYTES = 64 * 1024;
 
@@ -39,6 +43,9 @@ export abstract class ServedConnection implements Connection, GuestConnection {
   protected isHeld = false;
   /** Calls that have something to hand over, in the order in which they came. */
   readonly #waiting = new Set<ServedCall>();
+  readonly #progress = new LinkProgress();
+  /** Since when the socket has taken nothing of what waits for it. */
+  #stuckSinceMs = this.nowMs;
   #closeListeners: (() => void)[] | null = [];
   #pumped: ServedCall | null = null;
   #earliestDeadlineMs = Infinity;
@@ -74,13 +81,17 @@ export abstract class ServedConnection implements Connection, GuestConnection {
 
   worked(bytes: number): void {
     this.#workBytes += bytes;
-    if (this.#workBytes < WORK_STEP_BYTES || this.isHeld) return;
+    if (this.#workBytes < WORK_STEP_BYTES || this.isHeld || this.socket.destroyed) return;
     const workBytes = this.#workBytes;
     this.#workBytes = 0;
     this.host.worked(this, workBytes);
   }
 
-  look(nowMs: number, _wasAsleep: boolean, _silenceMs: number): void {
+  look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
+    const { socket } = this;
+    if (this.#progress.hasMoved(socket) || socket.writableLength === 0 || wasAsleep)
+      this.#stuckSinceMs = nowMs;
+    else if (nowMs - this.#stuckSinceMs >= silenceMs) this.drop("its responses are not read");
     this.wake();
     if (nowMs < this.#earliestDeadlineMs) return;
     this.#earliestDeadlineMs = Infinity;
@@ -115,6 +126,7 @@ export abstract class ServedConnection implements Connection, GuestConnection {
   admits(call: ServedCall): boolean {
     if ((this.#waiting.size === 0 || this.#pumped === call) && this.#isOpen) return true;
     this.#waiting.add(call);
+    if (this.#waiting.size > USUAL_WAITING_CALLS) this.worked(WAITING_WORK_BYTES);
     return false;
   }
 

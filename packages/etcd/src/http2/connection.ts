@@ -27,6 +27,8 @@ const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
 const UNSENT_BYTES_MAX = 2 * SOCKET_BYTES_MAX;
 /** A frame takes about as long as so many bytes of payload. */
 const FRAME_WORK_BYTES = 128;
+/** Frames without a request count for more: nothing behind this server holds their sender back. */
+const CONTROL_WORK_BYTES = 512;
 const NOTHING = Buffer.alloc(0);
 
 export interface Http2Limits {
@@ -34,7 +36,7 @@ export interface Http2Limits {
   readonly headerBytes: number;
   /** What a stream may send before it is granted more. */
   readonly windowBytes: number;
-  readonly controlFramesPerSecond: number;
+  readonly controlFrames: number;
   /** From the preface to the client's settings, and from this side's last frame to the client's close. */
   readonly handshakeMs: number;
 }
@@ -83,7 +85,9 @@ export class Http2Connection {
     this.#limits = limits;
     this.#events = events;
     this.#dueAtMs = this.heardAtMs + limits.handshakeMs;
-    this.#budget = new ControlBudget(limits.controlFramesPerSecond);
+    this.#budget = new ControlBudget(limits.controlFrames, (frames) =>
+      events.onWork(frames * CONTROL_WORK_BYTES),
+    );
     this.#writer = new FrameWriter(socket, {
       onDirty: () => events.onDirty(),
       onWritten: () => this.#read(null),

@@ -10,6 +10,8 @@ export const SOCKET_BYTES_MAX = 512 * 1024;
 const QUEUE_BYTES_MAX = 64 * 1024;
 /** Two window updates and a ping, and one to spare. */
 const CONTROL_FRAMES_FOR_DATA = 4;
+/** The rest of a request that was answered early, and the client's reset of it. */
+const CONTROL_FRAMES_FOR_END = 2;
 /** A smaller part of a message earns the client nothing, or a window of one byte would pay for its own updates. */
 const EARNING_BYTES_MIN = 1024;
 
@@ -141,6 +143,7 @@ export class Sender {
 
   #finish(stream: Stream, trailers: Buffer): void {
     this.#writer.headers(stream.id, trailers, true);
+    this.#budget.earn(CONTROL_FRAMES_FOR_END);
     this.#onSent(stream);
   }
 

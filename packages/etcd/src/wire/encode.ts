@@ -60,7 +60,7 @@ class Writer {
     if (typeof value === "bigint") {
       WORDS.setBigUint64(0, value);
       this.#varint(WORDS.getUint32(4), WORDS.getUint32(0));
-    } else this.#varint(value >>> 0, Math.floor(value / 2 ** 32) >>> 0);
+    } else this.#varint(value >>> 0, value >>> 0 === value ? 0 : Math.floor(value / 2 ** 32) >>> 0);
   }
 
   #varint(low: number, high: number): void {

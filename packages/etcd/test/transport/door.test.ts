@@ -4,15 +4,16 @@ import { request } from "node:http";
 import type { ClientRequest, IncomingMessage } from "node:http";
 import { connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp } from "node:net";
+import type { Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { connect } from "@raftkv/client";
-import { KV } from "@raftkv/etcd";
+import { KV, Maintenance } from "@raftkv/etcd";
 import { expect } from "chai";
 import { call } from "./support/node-http2.js";
-import { FRAME, HELLO, RawClient, emptyCall } from "./support/raw-frames.js";
+import { FRAME, HELLO, RawClient, emptyCall, frame } from "./support/raw-frames.js";
 import { ServedNode, until } from "./support/served-node.js";
 
 const pem = (name: string): string =>
@@ -65,6 +66,29 @@ describe("one address for all protocols (E6)", () => {
       (first) => new RawClient(node.address, first),
     );
     await until("all are cut", () => clients.every(({ socket }) => socket.destroyed));
+  });
+
+  it("cuts a client that reads nothing, although it is not silent", async () => {
+    node = await ServedNode.start({ clientSilenceMs: 500 });
+    const wide = [frame(FRAME.settings, 0, 0, "00047fffffff"), frame(FRAME.windowUpdate, 0, 0, "70000000")];
+    let socket: Socket | null = null;
+    // The node may take a client for silent before its call has come, if this process stands still just then.
+    await until("a call came", () => {
+      if (socket?.destroyed !== false && node.open.length === 0)
+        ({ socket } = new RawClient(
+          node.address,
+          Buffer.concat([HELLO, ...wide, emptyCall(1, Maintenance.Snapshot)]),
+        ));
+      return node.open.length > 0;
+    });
+    const deaf = (socket as Socket | null)?.pause();
+    const served = await node.nextOpen();
+    await until("it is cut", () => {
+      if (served.unsentBytes === 0) served.send({ blob: Buffer.alloc(1 << 20) });
+      deaf?.write(frame(FRAME.windowUpdate, 0, 0, "00000001"));
+      return served.isOver;
+    });
+    deaf?.destroy();
   });
 
   it("keeps a stream of the gateway whose body outlasts the time for a handshake", async () => {

@@ -300,8 +300,9 @@ export class Door {
 
   #noHttp(error: NodeJS.ErrnoException, socket: Duplex): void {
     const { lines, onTurnedAway } = this.#options;
+    const isInCall = this.#calls.get(socket)?.complete === false;
     // The body of a call may be a stream without end. The guest has its own limit for a message that stays unfinished.
-    if (error.code === TIMED_OUT && this.#calls.get(socket)?.complete === false) return;
+    if (isInCall && error.code === TIMED_OUT) return;
     const remote = remoteOf(socket as Socket);
     const failure = handshakeFailure(error);
     if (failure !== null) {
@@ -312,7 +313,7 @@ export class Door {
     }
     const code = error.code ?? "";
     // It was reset, or went away in the middle: nobody is there to be answered.
-    if (!socket.writable || code === "ECONNRESET") {
+    if (!socket.writable || code === "ECONNRESET" || (isInCall && code === "HPE_INVALID_EOF_STATE")) {
       socket.destroy();
       return;
     }

@@ -11,7 +11,7 @@ export const HTTP2_KNOBS = {
     description: "gRPC calls open on one connection, streams included; its client holds more back",
   },
   grpcAllCalls: {
-    default: 131_072,
+    default: 65_536,
     min: 1,
     max: 10_000_000,
     unit: "count",
@@ -44,6 +44,6 @@ export const HTTP2_KNOBS = {
     max: 100_000_000,
     unit: "count",
     description:
-      "pings, resets, settings and other frames without a request that a connection may send a second",
+      "pings, resets, settings and other frames without a request that a connection may send in 10 s",
   },
 } as const satisfies Readonly<Record<string, Knob>>;

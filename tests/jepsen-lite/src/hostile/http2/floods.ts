@@ -22,7 +22,7 @@ const CANCEL = word(8);
 const WINDOW_SETTING = 4;
 const WINDOW_MAX = 2 ** 31 - 1;
 const CALM_DOWN = "GOAWAY 11";
-const TOO_MANY_FRAMES = /frames without a request came in a second/;
+const TOO_MANY_FRAMES = /frames without a request came in 10 seconds/;
 const LARGE_KEY = Buffer.from("hostile/large");
 
 const PUT = callHeaders(KV.Put.path);
@@ -48,10 +48,11 @@ interface Flood {
   /** What it sends over and over, for as long as the socket takes it. */
   readonly next: (client: RawHttp2) => Buffer;
   readonly isDeaf?: boolean;
+  readonly clients?: number;
 }
 
 /** A client whose connection ends comes again. */
-function flood({ first, next, isDeaf = false }: Flood): Misbehaviour["run"] {
+function flood({ first, next, isDeaf = false, clients = CLIENTS }: Flood): Misbehaviour["run"] {
   const one = async (scene: Scene): Promise<void> => {
     while (!scene.isOver) {
       const client = new RawHttp2(scene.target);
@@ -72,7 +73,7 @@ function flood({ first, next, isDeaf = false }: Flood): Misbehaviour["run"] {
       client.socket.destroy();
     }
   };
-  return async (scene) => void (await Promise.all(Array.from({ length: CLIENTS }, () => one(scene))));
+  return async (scene) => void (await Promise.all(Array.from({ length: clients }, () => one(scene))));
 }
 
 /** Posts the same body to the gateway over and over. */
@@ -106,15 +107,18 @@ export const ETCD_API_FLOODS: readonly Misbehaviour[] = [
     name: "gRPC: flood of streams",
     sends: `${CLIENTS} clients: watch streams without end, none of which is closed`,
     logLine: null,
-    mustSee: [],
+    mustSee: ["calls answered"],
+    secondsMin: 15,
     run: flood({ next: (client) => frame(TYPE.headers, END_HEADERS, client.nextId(), WATCH) }),
   },
   {
     name: "gRPC: flood of resets",
-    sends: `${CLIENTS} clients: reads that are reset as soon as they are sent`,
-    logLine: null,
-    mustSee: [],
+    sends: "one client: reads that are reset as soon as they are sent",
+    logLine: TOO_MANY_FRAMES,
+    mustSee: [CALM_DOWN],
+    secondsMin: 15,
     run: flood({
+      clients: 1,
       next: (client) => {
         const id = client.nextId();
         return Buffer.concat([call(id, RANGE, LARGE_GET), frame(TYPE.reset, 0, id, CANCEL)]);
@@ -134,8 +138,8 @@ export const ETCD_API_FLOODS: readonly Misbehaviour[] = [
   {
     name: "gRPC: flood of pings",
     sends: `${CLIENTS} clients: pings without end`,
-    logLine: null,
-    mustSee: [],
+    logLine: TOO_MANY_FRAMES,
+    mustSee: [CALM_DOWN],
     run: flood({ next: () => frame(TYPE.ping, 0, 0, Buffer.alloc(8)) }),
   },
   {
@@ -154,7 +158,7 @@ export const ETCD_API_FLOODS: readonly Misbehaviour[] = [
   {
     name: "gRPC: readers that stop",
     sends: `${CLIENTS} clients: gets of 16 kB without end, and nothing is read`,
-    logLine: /cut a client/,
+    logLine: /cut a client: (?:its responses are not read|too many bytes of replies|it is silent)/,
     mustSee: [CUT_BY_NODE],
     secondsMin: 12,
     run: flood({
