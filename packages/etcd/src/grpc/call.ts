@@ -83,5 +83,5 @@ export function duplexRoute<Request, Response>(
   method: Method<Request, Response, "duplex">,
   open: NoInfer<DuplexHandler<Request, Response>>,
 ): Route {
-  return { method, handle: null, open: open as DuplexHandler<unknown, unknown> };
+  return { method, handle: null, open };
 }

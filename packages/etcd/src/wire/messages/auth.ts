@@ -6,13 +6,10 @@ import { ResponseHeader } from "./common.js";
 export const PERMISSION_TYPE = { READ: 0, WRITE: 1, READWRITE: 2 } as const;
 
 export const AuthEnableRequest = message({});
-export type AuthEnableRequest = Of<typeof AuthEnableRequest>;
 
 export const AuthDisableRequest = message({});
-export type AuthDisableRequest = Of<typeof AuthDisableRequest>;
 
 export const AuthStatusRequest = message({});
-export type AuthStatusRequest = Of<typeof AuthStatusRequest>;
 
 export const AuthenticateRequest = message({ name: string(1), password: string(2) });
 export type AuthenticateRequest = Of<typeof AuthenticateRequest>;
@@ -54,10 +51,8 @@ export const AuthRoleGetRequest = message({ role: string(1) });
 export type AuthRoleGetRequest = Of<typeof AuthRoleGetRequest>;
 
 export const AuthUserListRequest = message({});
-export type AuthUserListRequest = Of<typeof AuthUserListRequest>;
 
 export const AuthRoleListRequest = message({});
-export type AuthRoleListRequest = Of<typeof AuthRoleListRequest>;
 
 export const AuthRoleDeleteRequest = message({ role: string(1) });
 export type AuthRoleDeleteRequest = Of<typeof AuthRoleDeleteRequest>;

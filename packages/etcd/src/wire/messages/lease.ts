@@ -43,7 +43,6 @@ export const LeaseTimeToLiveResponse = message({
 export type LeaseTimeToLiveResponse = Of<typeof LeaseTimeToLiveResponse>;
 
 export const LeaseLeasesRequest = message({});
-export type LeaseLeasesRequest = Of<typeof LeaseLeasesRequest>;
 
 export const LeaseStatus = message({ ID: signedId(1) });
 export type LeaseStatus = Of<typeof LeaseStatus>;

@@ -22,7 +22,6 @@ export const ALARM_ACTION = { GET: 0, ACTIVATE: 1, DEACTIVATE: 2 } as const;
 export const DOWNGRADE_ACTION = { VALIDATE: 0, ENABLE: 1, CANCEL: 2 } as const;
 
 export const HashRequest = message({});
-export type HashRequest = Of<typeof HashRequest>;
 
 export const HashKVRequest = message({ revision: int64(1) });
 export type HashKVRequest = Of<typeof HashKVRequest>;
@@ -39,7 +38,6 @@ export const HashResponse = message({ header: nested(1, ResponseHeader), hash: u
 export type HashResponse = Of<typeof HashResponse>;
 
 export const SnapshotRequest = message({});
-export type SnapshotRequest = Of<typeof SnapshotRequest>;
 
 export const SnapshotResponse = message({
   header: nested(1, ResponseHeader),
@@ -50,7 +48,6 @@ export const SnapshotResponse = message({
 export type SnapshotResponse = Of<typeof SnapshotResponse>;
 
 export const DefragmentRequest = message({});
-export type DefragmentRequest = Of<typeof DefragmentRequest>;
 
 export const DefragmentResponse = message({ header: nested(1, ResponseHeader) });
 export type DefragmentResponse = Of<typeof DefragmentResponse>;
@@ -84,7 +81,6 @@ export const DowngradeResponse = message({ header: nested(1, ResponseHeader), ve
 export type DowngradeResponse = Of<typeof DowngradeResponse>;
 
 export const StatusRequest = message({});
-export type StatusRequest = Of<typeof StatusRequest>;
 
 export const DowngradeInfo = message({ enabled: bool(1), targetVersion: string(2) });
 export type DowngradeInfo = Of<typeof DowngradeInfo>;

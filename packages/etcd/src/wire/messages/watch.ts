@@ -30,7 +30,6 @@ export const WatchCancelRequest = message({ watch_id: signedId(1) });
 export type WatchCancelRequest = Of<typeof WatchCancelRequest>;
 
 export const WatchProgressRequest = message({});
-export type WatchProgressRequest = Of<typeof WatchProgressRequest>;
 
 export const WatchRequest = message({
   create_request: oneOf(nested(1, WatchCreateRequest)),

@@ -5,7 +5,8 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { startTestCluster } from "@raftkv/etcd/testing";
+import { etcdApi } from "@raftkv/etcd";
+import { startTestCluster } from "@raftkv/node";
 import { metricOf } from "../../harness/metric.js";
 import { Random } from "../../harness/random.js";
 import { until } from "../../harness/until.js";
@@ -30,7 +31,7 @@ const pem = (name: string): string =>
 
 async function withNode(isSecure: boolean, check: (target: Target) => Promise<boolean>): Promise<boolean> {
   const settings = isSecure ? { certFile: pem("server"), keyFile: pem("server-key") } : {};
-  const cluster = await startTestCluster({ nodes: 1, settings });
+  const cluster = await startTestCluster({ nodes: 1, settings }, { lendTo: etcdApi });
   try {
     const [host = "", port = ""] = (cluster.node("n1")?.endpoint ?? "").split(":");
     return await check({ host, port: Number(port) });
