@@ -96,6 +96,7 @@ export class Node implements RunningNode {
     this.#metrics = createMetrics({
       node: options.name,
       fsmSyncMode: options.fsmSyncMode,
+      historyKeepMs: options.historyKeepMs,
       serving: () => this.#serving,
       clients: () => this.#frontend.listener,
       peers: () => this.#transport.accepted,

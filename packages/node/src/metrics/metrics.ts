@@ -50,6 +50,7 @@ export interface MetricsSource {
   /** Ranges that wait until others are read. */
   readonly rangesWaiting: () => number;
   readonly tickMs: number;
+  readonly historyKeepMs: number;
   /** A member's name, by its server id. */
   readonly nameOf: (serverId: string) => string;
   readonly budget: () => {
@@ -223,6 +224,8 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
   );
   gauge(registry, "raftkv_leases", "Leases that are granted", () => machine()?.leasesCount ?? 0);
   registerStreamMetrics(registry, machine);
+  const keepSeconds = (): number => source.historyKeepMs / 1000;
+  gauge(registry, "raftkv_history_keep_seconds", "How long history is kept; 0: for ever", keepSeconds);
   const checked = (): HashChecksState | null => serving()?.data?.hashChecks.state ?? null;
   counter(
     registry,
