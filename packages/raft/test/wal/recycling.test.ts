@@ -96,6 +96,15 @@ describe("recycled segments (W13)", () => {
     expect(await recovered(disk)).to.equal(last);
   });
 
+  it("the old batches behind the last one are not taken for a torn tail, wherever that ends", async () => {
+    const { disk, log } = await recycling();
+    for (let step = 0; step < 24; step += 1) {
+      await append(log, 1);
+      const { tornTail } = await inspectLog({ dir: DIR, fileSystem: disk.intrude() });
+      expect(tornTail, `step ${step}`).to.equal(null);
+    }
+  });
+
   it("spares are bounded, and go when none are wanted, at closing, and at the opening after a crash", async () => {
     const disk = new SimulatedDisk();
     const log = await begun(disk);

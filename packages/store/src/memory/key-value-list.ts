@@ -54,10 +54,11 @@ export class KeyValueList {
   #read: Buffer | null = null;
   #readBytes = 0;
   #usedBytes = 0;
-  readonly #wantsValues: boolean;
+  readonly #takesAll: boolean;
 
-  constructor(wantsValues: boolean) {
-    this.#wantsValues = wantsValues;
+  /** `takesAll`: every key that is there will be added, with its value, so what was read need not be copied. */
+  constructor(takesAll: boolean) {
+    this.#takesAll = takesAll;
   }
 
   /** Adds an entry without a value, which `setValue` gives it. */
@@ -138,7 +139,7 @@ export class KeyValueList {
 
   /** Whether an entry may stay where it was read. It may as long as half of what that keeps in memory is entries of this list (C7). */
   #holds({ bytes, header, keyFrom, to }: ScannedKey): boolean {
-    if (!this.#wantsValues || header.valueFrom < 0) return false;
+    if (!this.#takesAll || header.valueFrom < 0) return false;
     if (bytes !== this.#read) {
       if (this.#readBytes + bytes.length > 2 * this.#usedBytes + READ_BYTES_FREE) return false;
       this.#read = bytes;

@@ -111,12 +111,12 @@ class RangeReader {
     onFound: ((found: ScannedKey) => void) | null,
   ) {
     this.limit = query.limit === undefined || query.limit === 0 ? Number.POSITIVE_INFINITY : query.limit;
-    this.entries = new KeyValueList(query.keysOnly !== true);
+    this.#matches = matcherOf(query);
+    this.entries = new KeyValueList(query.keysOnly !== true && this.#matches === null);
     this.#source = source;
     this.#revision = revision;
     this.#onFound = onFound;
     this.values = new RangeValues(source, this.entries);
-    this.#matches = matcherOf(query);
     this.#countOnly = query.countOnly === true;
     this.#keysOnly = query.keysOnly === true;
     this.#maxBytes = query.maxBytes ?? Number.POSITIVE_INFINITY;
