@@ -71,7 +71,9 @@ export class Life {
 
   /** @throws {NodeFailure} it does not come up. */
   static async begin(options: LifeOptions): Promise<Life> {
-    const { dir, env, shim } = options;
+    const { dir, shim } = options;
+    // A store that a power loss has damaged must be a finding, and not heal unseen.
+    const env = { ...options.env, RAFTKV_MAX_HEALINGS: "0" };
     const disks = new NodeDisks(shim);
     const nodes = await NodeProcesses.prepare({ nodes: 3, dir, env, envOf: (name) => disks.env(name) });
     try {

@@ -35,10 +35,13 @@ const SMALL_DISK = { RAFTKV_SPACE_RESERVE_BYTES: "48MiB", RAFTKV_WAL_SEGMENT_BYT
 /** A log of several segments: damage in any but the newest is none that a crash leaves (W3). */
 const SHORT_SEGMENTS = { RAFTKV_WAL_SEGMENT_BYTES: String(32 * KIB) };
 
+/** Where nothing damages a store, damage is a finding, and must not heal unseen. */
+const NO_HEALING = { RAFTKV_MAX_HEALINGS: "0" };
+
 export interface Wanted {
   readonly withChurn: boolean;
   readonly onSmallDisk: boolean;
-  /** Logs are to be damaged. */
+  /** Logs and stores are to be damaged. */
   readonly withDamage: boolean;
 }
 
@@ -50,7 +53,7 @@ export function nodeSettings(
   return {
     ...CALM,
     ...(onSmallDisk ? SMALL_DISK : {}),
-    ...(withDamage ? SHORT_SEGMENTS : {}),
+    ...(withDamage ? SHORT_SEGMENTS : NO_HEALING),
     ...(withChurn ? churn(random) : {}),
   };
 }
