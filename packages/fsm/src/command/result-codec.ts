@@ -79,6 +79,8 @@ export function resultBytes(result: CommandResult | OpResult): number {
       return entriesBytes(result.entries);
     case "txn":
       return result.results.reduce((sum, one) => sum + ENTRY_BYTES + resultBytes(one), 0);
+    case "streamChange":
+      return result.stream === null ? 0 : result.stream.name.length + result.stream.fence.length;
     case "leaseKeepAlive":
       return result.leases.length * ENTRY_BYTES;
     default:

@@ -126,6 +126,9 @@ export function refused(code: RefusalCode, facts: Readonly<Record<string, number
   return { kind: "refused", code, facts };
 }
 
+/** The name only serves the message, and sessions keep refusals without counting their bytes. */
+const REFUSED_NAME_BYTES_MAX = 128;
+
 /** The name is copied: a session keeps the result for longer than the entry's bytes. */
 export function refusedFor(
   code: RefusalCode,
@@ -133,5 +136,10 @@ export function refusedFor(
   facts: Readonly<Record<string, number>> = {},
   fence: Uint8Array = new Uint8Array(),
 ): Refused {
-  return { kind: "refused", code, facts, stream: { name: Uint8Array.from(name), fence } };
+  return {
+    kind: "refused",
+    code,
+    facts,
+    stream: { name: Uint8Array.from(name.subarray(0, REFUSED_NAME_BYTES_MAX)), fence },
+  };
 }

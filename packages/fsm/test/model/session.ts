@@ -69,6 +69,8 @@ export function resultBytes(result: CommandResult | OpResult): number {
       return bytesOf(result.entries);
     case "txn":
       return result.results.reduce((sum, one) => sum + 32 + resultBytes(one), 0);
+    case "streamChange":
+      return (result.stream?.name.length ?? 0) + (result.stream?.fence.length ?? 0);
     case "leaseKeepAlive":
       return 32 * result.leases.length;
     default:

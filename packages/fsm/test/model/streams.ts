@@ -177,6 +177,6 @@ function bytesOf(chunks: readonly ModelChunk[]): number {
 }
 
 /** With its bytes as text, whatever kind of bytes they are. */
-export function plainStream<Named extends Pick<StreamInfo, "name" | "fence">>(stream: Named): unknown {
+export function plainStream(stream: Pick<StreamInfo, "name" | "fence">): unknown {
   return { ...stream, name: nameOf(stream.name), fence: nameOf(stream.fence) };
 }
