@@ -129,8 +129,9 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
     for (const manifest of storeFiles(nodes, second, /MANIFEST/)) rmSync(manifest);
     await untilNoticed(first, "shared", generation(first));
     const kept = [generation(first), generation(second)];
-    // The store would open now, and only the note on the disk keeps it from serving.
     await nodes.stop(first);
+    // The bits flip back, so only the note on the disk keeps the store from serving.
+    expect(flipIn(nodes, first, "uhe value of shared")).to.be.above(0);
     await Promise.all([nodes.start(first), nodes.start(second)]);
     await Promise.all([untilHealing(first), untilHealing(second)]);
     await nodes.leader({ knownBy: 2 });
