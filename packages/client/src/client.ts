@@ -247,7 +247,7 @@ export class Client {
 
   /** A durable stream of records. Nothing is sent until it is used. @throws {RaftKvError} INVALID_ARGUMENT. */
   stream<K extends Bytes>(name: K): Stream<KindOf<K>> {
-    return new Stream(this.#streams, name as Bytes as KindOf<K>);
+    return new Stream<Bytes>(this.#streams, name) as Stream<KindOf<K>>;
   }
 
   /** The streams whose names begin with a prefix, by name. @throws {RaftKvError} as `get`. */

@@ -229,11 +229,8 @@ describe("on one node", function () {
       const inner = client.namespace("e/");
       await inner
         .txn()
-        .then(
-          put("a", "1"),
-          put("z", "2", { ttlSeconds: 3600 }),
-          put("k\u00000000000000000000", "", { anyKey: true }),
-        )
+        .then(put("a", "1"), put("z", "2", { ttlSeconds: 3600 }))
+        .then(put("k\u00000000000000000000", "", { anyKey: true }))
         .commit();
       await inner.stream("empty").create({ startSeq: 7, keepRecords: 9 });
       const stream = inner.stream("s");

@@ -141,9 +141,9 @@ function positionOf(kv: KeyValue): Position {
   } catch {
     // It is refused below.
   }
-  const { next, timestampMs = null } = (
+  const { next = -1, timestampMs = null } = (
     typeof value === "number" ? { next: value } : Object(value)
-  ) as Position;
+  ) as Partial<Position>;
   if (Number.isSafeInteger(next) && next >= 0) return { next, timestampMs };
   throw new RaftKvError(
     "NOT_A_NUMBER",

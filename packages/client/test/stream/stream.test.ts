@@ -253,7 +253,8 @@ describe("against a real node", function () {
       await client.increment("increment", hour);
       await client
         .txn()
-        .then(put("txn", "", hour), increment("counted", hour), put("stays", "", hour))
+        .then(put("txn", "", hour), increment("counted", hour))
+        .then(put("stays", "", hour))
         .commit();
       await client.stm((tx) => tx.put("stm", "", hour));
       await client.appender().append([put("appender", "", hour)]);

@@ -7,7 +7,7 @@ import type { Chosen, Context } from "../../context.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
 import { unescapeText } from "../../input/arguments.js";
-import { parseLongDuration } from "../../input/duration.js";
+import { parseDuration, parseLongDuration } from "../../input/duration.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { MetricsText } from "../../top/metrics-text.js";
@@ -24,7 +24,6 @@ interface CreateArguments extends StreamArguments {
   readonly new: boolean;
 }
 
-const PROBE_MS = 1_000;
 const NEVER_COMPACTED =
   "warning: this cluster keeps its history for ever, so trimmed records keep their room on the disk: " +
   "start the nodes with --history-keep-ms, or run `raftkv admin compact`\n";
@@ -52,7 +51,7 @@ async function isNeverCompacted(
   leader: string | null,
 ): Promise<boolean> {
   if (leader === null) return false;
-  const found = await probeMetrics(leader, PROBE_MS, findTls(argv, context));
+  const found = await probeMetrics(leader, parseDuration("--timeout", argv.timeout), findTls(argv, context));
   return found.ok && new MetricsText(found.value).value("raftkv_history_keep_seconds") === 0;
 }
 
@@ -60,7 +59,7 @@ async function create(context: Context, argv: CreateArguments): Promise<ExitCode
   const [name, settings] = [filledText("NAME", argv.name), settingsOf(argv)];
   const { info, members } = await withClient(context, argv, async (client, timeoutMs) => ({
     info: await client.stream(name).create({ ...settings, timeoutMs }),
-    members: await client.members.list({ timeoutMs: PROBE_MS }).catch(() => []),
+    members: await client.members.list({ timeoutMs }).catch(() => []),
   }));
   if (argv.json) sayJson(context, info);
   else say(context, info.created ? "created" : "it is there, and has the settings now");
