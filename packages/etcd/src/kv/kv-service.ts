@@ -120,7 +120,7 @@ async function txn(request: TxnRequest, caller: Caller, call: Call<TxnResponse>)
 }
 
 /** Carries out a transaction that writes nothing, without the log. */
-export async function readTxn(caller: Caller, command: Txn, linearizable: boolean): Promise<ResultOf<"txn">> {
+async function readTxn(caller: Caller, command: Txn, linearizable: boolean): Promise<ResultOf<"txn">> {
   const result = await caller.read({
     linearizable,
     isLarge: true,

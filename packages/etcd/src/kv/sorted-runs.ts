@@ -1,4 +1,4 @@
-import { nextTurn } from "../api/turns.js";
+import { nextTurn } from "@raftkv/protocol/timers";
 
 /** Elements that are merged in one turn (C5). */
 const MERGED_PER_TURN = 16_384;

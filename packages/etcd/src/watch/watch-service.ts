@@ -4,6 +4,9 @@ import type { Route } from "../grpc/call.js";
 import { Watch } from "../wire/index.js";
 import { WatchStream } from "./watch-stream.js";
 
+/** The streams beyond so many watches wait for the next tick (C5). */
+const MARKS_PER_TICK = 1_000;
+
 /** All watch streams of this member. */
 export class WatchService {
   readonly routes: readonly Route[];
@@ -47,6 +50,3 @@ export class WatchService {
     }
   }
 }
-
-/** The streams beyond so many watches wait for the next tick (C5). */
-const MARKS_PER_TICK = 1_000;

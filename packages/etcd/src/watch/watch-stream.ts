@@ -1,4 +1,5 @@
 import type { LentEvent, LentOutlet, LentWatches } from "@raftkv/node";
+import { queueMicrotask } from "@raftkv/protocol/timers";
 import { COMPACTED } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
 import type { Call, RequestListener } from "../grpc/call.js";
@@ -131,7 +132,8 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
     const wanted = this.#progressWanted;
     if (this.#byId.size === 0) wanted.length = 0;
     const revision = wanted.length === 0 ? null : this.#watches.syncedRevision();
-    while (revision !== null && revision >= (wanted[0] ?? Infinity)) {
+    if (revision === null) return wanted.length === 0;
+    while (revision >= (wanted[0] ?? Infinity)) {
       wanted.shift();
       // A client resumes all watches behind this revision, which must not take one back before its start.
       if (!this.#hasWatchFromBeyond(revision))

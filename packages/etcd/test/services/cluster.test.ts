@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { expect } from "chai";
 import { Auth, Cluster, GrpcClient, Health, KV, Lease, Maintenance, Watch } from "@raftkv/etcd";
-import { freePorts, startTestCluster } from "@raftkv/etcd/testing";
+import { freePorts, startTestCluster } from "../../dist/testing.js";
 import { SnapshotFileParser } from "@raftkv/node";
 import { PATIENT, Served, bytes, failureOf, until } from "../support/served.js";
 

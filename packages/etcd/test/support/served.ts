@@ -1,8 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { GrpcClient, KV, StatusError } from "@raftkv/etcd";
 import type { Init, KeyValue, PutRequest, Status } from "@raftkv/etcd";
-import { startTestCluster } from "@raftkv/etcd/testing";
-import type { TestCluster, TestClusterOptions } from "@raftkv/etcd/testing";
+import { startTestCluster } from "../../dist/testing.js";
+import type { TestCluster, TestClusterOptions } from "../../dist/testing.js";
 
 /** Any process may stand still for seconds, and no test here is about that. */
 export const PATIENT = { requestTimeoutMs: 50_000, walSegmentBytes: "256KiB", tickMs: 20 } as const;
