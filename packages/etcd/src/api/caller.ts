@@ -8,7 +8,7 @@ import type { Status } from "../grpc/status.js";
 import type { Encoded, Init, Method } from "../wire/index.js";
 import { CANCELED, ownError, statusOfRefused, statusOfThrown } from "./errors.js";
 import type { CallOfClient, LocalMember } from "./local-member.js";
-import type { Command, ResultOf } from "./node-types.js";
+import type { Command, CommandResult, ResultOf } from "./node-types.js";
 
 export interface Reading<Result> {
   readonly linearizable: boolean;
@@ -61,14 +61,17 @@ export class Caller {
     });
   }
 
-  write<Kind extends Command["kind"]>(command: Command & { readonly kind: Kind }): Promise<ResultOf<Kind>> {
-    return this.wait((resolve, fail) =>
-      this.link.write(command, 0, {
-        done: (result) =>
-          result.kind === "refused" ? fail(statusOfRefused(result)) : resolve(result as ResultOf<Kind>),
-        refused: (refusal) => fail(this.member.statusOf(refusal)),
-      }),
+  /** Resolves with the result, also one that is a refusal of the state machine. */
+  propose(command: Command): Promise<CommandResult> {
+    return this.wait((done, fail) =>
+      this.link.write(command, 0, { done, refused: (refusal) => fail(this.member.statusOf(refusal)) }),
     );
+  }
+
+  async write<Kind extends Command["kind"]>(
+    command: Command & { readonly kind: Kind },
+  ): Promise<ResultOf<Kind>> {
+    return accepted<Kind>(await this.propose(command));
   }
 
   read<Result>(reading: Reading<Result>): Promise<Result> {
@@ -125,6 +128,12 @@ export class Caller {
     if (reply.op !== op) throw new Error(`the leader answered request ${op} with reply ${reply.op}`);
     return reply as Extract<Reply, { op: Op }>;
   }
+}
+
+/** @throws {StatusError} the state machine refused the command, which is of this kind. */
+export function accepted<Kind>(result: CommandResult): ResultOf<Kind> {
+  if (result.kind === "refused") throw new StatusError(statusOfRefused(result));
+  return result as ResultOf<Kind>;
 }
 
 /** Runs `work`, which ends the call itself unless it throws. */

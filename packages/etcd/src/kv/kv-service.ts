@@ -1,8 +1,8 @@
 import { isReadOnly, writesTwice } from "@raftkv/protocol";
 import type { Txn } from "@raftkv/protocol";
-import { answering, carryOut } from "../api/caller.js";
+import { accepted, answering, carryOut } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
-import { COMPACTED, DUPLICATE_KEY, REQUEST_TOO_LARGE, refuse, statusOfRefused } from "../api/errors.js";
+import { COMPACTED, DUPLICATE_KEY, REQUEST_TOO_LARGE, refuse } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
 import type { ResultOf } from "../api/node-types.js";
 import { route } from "../grpc/call.js";
@@ -88,11 +88,12 @@ async function deleteRange(caller: Caller, request: DeleteRangeRequest): Promise
     });
     return { header: member.header(revision) };
   }
-  const { deleted, previous, revision } = await caller.write({
-    kind: "delete",
-    range,
-    wantPrevious: request.prev_kv,
-  });
+  const command = { kind: "delete", range, wantPrevious: request.prev_kv } as const;
+  let result = await caller.propose(command);
+  // The large form takes many more keys, but only the newest format of the log has it.
+  if (result.kind === "refused" && "rangeDeleteKeysMax" in result.facts)
+    result = await caller.propose({ ...command, isLarge: true });
+  const { deleted, previous, revision } = accepted<"delete">(result);
   return withLeaseIds(caller, (ids) => ({
     header: member.header(revision),
     deleted,
@@ -126,7 +127,7 @@ async function readTxn(caller: Caller, command: Txn, linearizable: boolean): Pro
     isLarge: true,
     run: ({ machine }) => machine.read(command),
   });
-  return result.kind === "refused" ? refuse(statusOfRefused(result)) : (result as ResultOf<"txn">);
+  return accepted<"txn">(result);
 }
 
 /** etcd takes a transaction of compares alone for serializable too. Nobody has asked for a stale answer then, so it is not here. */

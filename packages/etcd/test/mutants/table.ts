@@ -1,3 +1,5 @@
+import { TRANSPORT_MUTANTS } from "./transport.js";
+
 /** One way to break a rule: a snippet that stands once in a file of `src`, what to put in its place, and the tests that are to notice. */
 export interface Mutant {
   readonly rule: string;
@@ -59,4 +61,5 @@ export const MUTANTS: readonly Mutant[] = [
     "if (wantsLeader(call)) this.#wantLeader.add(call);\n    return open(call);",
     "this.#wantLeader.add(call);\n    return open(call);",
   ]),
+  ...TRANSPORT_MUTANTS,
 ];

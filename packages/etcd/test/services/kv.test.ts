@@ -8,7 +8,11 @@ const put = (key: string, value = ""): Init<RequestOp> => ({
 });
 
 describe("etcd's KV service", () => {
-  const served = new Served(1, { etcdResponseBytes: "8MiB", maxAllUnreadBytes: "4MiB" });
+  const served = new Served(1, {
+    etcdResponseBytes: "8MiB",
+    maxAllUnreadBytes: "4MiB",
+    maxRangeDeleteKeys: 4_250,
+  });
   const range = (request: Init<RangeRequest>) => served.client.call(KV.Range, request);
 
   it("begins at revision 1, and tells the latest revision also with a read of the past", async () => {
@@ -67,10 +71,15 @@ describe("etcd's KV service", () => {
 
     it("counts also the keys that its bounds leave out (E1)", async () => {
       const first = (await range({ key: bytes("many/0000") })).kvs[0]?.mod_revision;
-      const request = { ...prefix("many/"), max_mod_revision: first };
+      const request = { ...prefix("many/0"), max_mod_revision: first };
       const { responses } = await served.client.call(KV.Txn, { success: [{ request_range: request }] });
       for (const found of [await range(request), responses[0]?.response_range])
-        expect([found?.kvs.length, found?.count, found?.more]).to.deep.equal([100, 4_200, false]);
+        expect([found?.kvs.length, found?.count, found?.more]).to.deep.equal([100, 1_000, false]);
+    });
+
+    it("is deleted at once, also with more keys than our own protocol deletes", async () => {
+      await served.putAll(Array.from({ length: 100 }, (_, at) => [`many/more${at}`, ""]));
+      expect((await served.client.call(KV.DeleteRange, prefix("many/"))).deleted).to.equal(4_300);
     });
   });
 

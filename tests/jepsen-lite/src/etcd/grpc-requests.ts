@@ -28,7 +28,7 @@ const bytes = (text: string): Buffer => Buffer.from(text, "latin1");
 /** Draws requests with every option of etcd's, now and then a wrong one. Go sorts up to 12 keys stably, and there are no more. */
 export class GrpcRequests {
   readonly #random: Random;
-  /** etcd before 3.6 is not asked for a sort order that it does not know. */
+  /** etcd before 3.6 ends on a sort order that it does not know, and leaves the header out of some answers about alarms. */
   readonly #isOld: boolean;
   revision = 1;
 
@@ -53,7 +53,7 @@ export class GrpcRequests {
     if (kind < 91) return { method: "keepAlive", body: { ID } };
     if (kind < 92) return { method: Lock.Unlock, body: { key: this.#key() } };
     if (kind < 93) return { method: Election.Leader, body: { name: this.#key() } };
-    if (kind < 94) return { method: Maintenance.Alarm, body: { action: 2, memberID: 5, alarm: 1 } };
+    if (kind < 94 && !this.#isOld) return { method: Maintenance.Alarm, body: { action: 2, memberID: 5, alarm: 1 } };
     return { method: "watch", body: this.#watch() };
   }
 
