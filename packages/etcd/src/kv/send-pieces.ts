@@ -37,7 +37,9 @@ async function drained(caller: Caller, call: Call<unknown>): Promise<void> {
         idleLooks = call.unsentBytes < unsentBytes ? 0 : idleLooks + 1;
         unsentBytes = call.unsentBytes;
         if (idleLooks >= LOOKS)
-          fail(ownError(STATUS.resourceExhausted, `nothing of the answer was read for ${clientSilenceMs} ms`));
+          fail(
+            ownError(STATUS.resourceExhausted, `nothing of the answer was read for ${clientSilenceMs} ms`),
+          );
       }, clientSilenceMs / LOOKS);
     });
   } finally {

@@ -31,6 +31,8 @@ export class GrpcRequests {
   /** etcd before 3.6 ends on a sort order that it does not know, and leaves the header out of some answers about alarms. */
   readonly #isOld: boolean;
   revision = 1;
+  /** A transaction has either reads or puts that may be refused: of several faults each version of etcd names another. */
+  #txnMayFail: "reads" | "puts" = "puts";
 
   constructor(random: Random, isOld: boolean) {
     this.#random = random;
@@ -41,6 +43,7 @@ export class GrpcRequests {
     const random = this.#random;
     const kind = random.below(100);
     const ID = this.#lease();
+    this.#txnMayFail = random.chance(0.3) ? "reads" : "puts";
     if (kind < 22) return { method: KV.Range, body: this.#range(false) };
     if (kind < 42) return { method: KV.Put, body: this.#putAlone() };
     if (kind < 47) return { method: KV.DeleteRange, body: this.#delete(false) };
@@ -53,7 +56,8 @@ export class GrpcRequests {
     if (kind < 91) return { method: "keepAlive", body: { ID } };
     if (kind < 92) return { method: Lock.Unlock, body: { key: this.#key() } };
     if (kind < 93) return { method: Election.Leader, body: { name: this.#key() } };
-    if (kind < 94 && !this.#isOld) return { method: Maintenance.Alarm, body: { action: 2, memberID: 5, alarm: 1 } };
+    if (kind < 94 && !this.#isOld)
+      return { method: Maintenance.Alarm, body: { action: 2, memberID: 5, alarm: 1 } };
     return { method: "watch", body: this.#watch() };
   }
 
@@ -78,7 +82,7 @@ export class GrpcRequests {
     return {
       ...this.#keys(),
       revision: sometimes(
-        isInTxn ? 0.08 : 0.3,
+        isInTxn && this.#txnMayFail === "puts" ? 0 : 0.3,
         isInTxn ? this.#pastRevision() : this.#number(this.#pastRevision()),
       ),
       limit: sometimes(0.5, this.#number(random.below(5))),
@@ -98,6 +102,11 @@ export class GrpcRequests {
   #putAlone(): Init<PutRequest> {
     const put = this.#put();
     return put.ignore_value === true ? { ...put, lease: 0 } : put;
+  }
+
+  #putInTxn(): Init<PutRequest> {
+    const put = this.#put();
+    return this.#txnMayFail === "puts" ? put : { ...put, lease: 0, ignore_value: false, ignore_lease: false };
   }
 
   #put(): Init<PutRequest> {
@@ -138,7 +147,7 @@ export class GrpcRequests {
     const operations = this.#some(3, (): Init<RequestOp> => {
       const kind = random.below(10);
       if (kind < 5) return { request_range: this.#range(true) };
-      return kind < 9 ? { request_put: this.#put() } : { request_delete_range: this.#delete(true) };
+      return kind < 9 ? { request_put: this.#putInTxn() } : { request_delete_range: this.#delete(true) };
     });
     if (depth === 6 || random.chance(0.75)) return operations;
     return operations.toSpliced(random.between(0, operations.length), 0, {

@@ -10,7 +10,7 @@ describe("etcd and raftkv beside each other", () => {
   it("both answer random requests alike", function () {
     this.timeout(LIMIT_MS + 10_000);
     const check = fileURLToPath(new URL("main.js", import.meta.url));
-    const args = [check, "--operations", "200"];
+    const args = [check, "--operations", "200", "--grpc-seed", "3"];
     const options = { encoding: "utf8", timeout: LIMIT_MS } as const;
     const { error, status, stderr, stdout } = spawnSync(process.execPath, args, options);
     if (status === 77) {

@@ -8,7 +8,7 @@ import { Raftkv } from "./raftkv.js";
 import { Requests } from "./requests.js";
 import { Random } from "../harness/random.js";
 
-const USAGE = "usage: npm run check:etcd -- [--seed S] [--operations 2000] [--etcd PROGRAM]";
+const USAGE = "usage: npm run check:etcd -- [--seed S] [--grpc-seed S] [--operations 2000] [--etcd PROGRAM]";
 const SHOWN_MAX = 15;
 const NAMESPACE = Uint8Array.of(0x61, 0xff);
 /** A lease's keys, and all leases: etcd has them in no order. */
@@ -17,19 +17,26 @@ const UNORDERED = new Set(["keys", "leases"]);
 const log = (line: string): void => void process.stdout.write(`${line}\n`);
 
 /** @throws {TypeError | RangeError} an argument that is not in the usage. */
-function readArguments(): { readonly seed: number; readonly operations: number; readonly program: string } {
+function readArguments(): {
+  readonly seed: number;
+  readonly operations: number;
+  readonly grpcSeed: number;
+  readonly program: string;
+} {
   const {
     values: { etcd: program, ...values },
   } = parseArgs({
     options: {
       seed: { type: "string", default: String(1 + Math.floor(Math.random() * 999_999)) },
       operations: { type: "string", default: "2000" },
+      "grpc-seed": { type: "string" },
       etcd: { type: "string", default: "etcd" },
     },
   });
   for (const [name, value] of Object.entries(values))
     if (!/^\d{1,6}$/.test(value)) throw new RangeError(`--${name} is "${value}", but must be a whole number`);
-  return { seed: Number(values.seed), operations: Number(values.operations), program };
+  const grpcSeed = Number(values["grpc-seed"] ?? values.seed);
+  return { seed: Number(values.seed), grpcSeed, operations: Number(values.operations), program };
 }
 
 /** Whether raftkv says the same as etcd; null: it says nothing of that. */
@@ -84,9 +91,11 @@ async function check(etcd: Etcd, raftkv: Raftkv, { operations, seed }: ReturnTyp
 }
 
 async function run(settings: ReturnType<typeof readArguments>): Promise<boolean> {
-  const { operations, program, seed } = settings;
-  log(`again: npm run check:etcd -- --seed ${seed} --operations ${operations} --etcd ${program}`);
-  return (await sameByOwnClient(settings)) && sameOverGrpc(settings, log);
+  const { grpcSeed, operations, program, seed } = settings;
+  log(
+    `again: npm run check:etcd -- --seed ${seed} --grpc-seed ${grpcSeed} --operations ${operations} --etcd ${program}`,
+  );
+  return (await sameByOwnClient(settings)) && sameOverGrpc({ ...settings, seed: grpcSeed }, log);
 }
 
 async function sameByOwnClient(settings: ReturnType<typeof readArguments>): Promise<boolean> {
