@@ -155,6 +155,14 @@ export class MutationBatch {
     return changes;
   }
 
+  /** Takes a revision for a transaction, even if it changes no key. */
+  takeRevision(): void {
+    if (this.#changedInEntry) return;
+    this.#changedInEntry = true;
+    this.#position.revision += 1;
+    this.#target.emptyRevisions.add(this.#position.revision, this.#position.revision);
+  }
+
   /** Raises the revision to `revision`, in an entry that changes no key. The revisions up to it stay empty. */
   raiseRevision(revision: number): void {
     const { emptyRevisions, position } = this.#target;
@@ -180,6 +188,7 @@ export class MutationBatch {
     const { latest, memtables, queue, marks, leaving } = this.#target;
     const position = this.#position;
     if (!this.#changedInEntry) position.revision += 1;
+    else if (this.#sub === 0) this.#target.emptyRevisions.dropLast();
     this.#changedInEntry = true;
     if (leaving.size > 0) leaving.delete(nameOf(put));
     const { lease: leaseBefore, modRevision: revisionBefore, version: versionBefore } = latest.before;

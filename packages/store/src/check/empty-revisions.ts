@@ -21,6 +21,12 @@ export class EmptyRevisions {
     else this.#spans.push([first, last]);
   }
 
+  /** The revision that was added last gets a change after all. */
+  dropLast(): void {
+    const [first, last] = this.#spans.pop() ?? [0, 0];
+    this.add(first, last - 1);
+  }
+
   /** Returns the first revision from `revision` on that is not empty. */
   skip(revision: number): number {
     const spans = this.#spans;

@@ -112,6 +112,20 @@ describe("A store of an earlier format", function () {
     await store.close();
   });
 
+  it("S13: takes revisions by hand as the release did, with a change or without", async () => {
+    const store = await openWithGroup(join(await makeDirectory(), "1"));
+    const batch = store.beginBatch();
+    for (let index = 1; index <= 4; index++) {
+      batch.beginEntry(index, 1);
+      batch.takeRevision();
+      if (index === 2) batch.put(Buffer.from("a"), Buffer.from("v"));
+    }
+    await store.applyMutationsRaft(batch);
+    const { changes, nextRevision } = await store.changes(1, NO_LIMIT);
+    expect([...changes.map(({ revision }) => revision), nextRevision]).to.deep.equal([2, 5]);
+    await store.close();
+  });
+
   it("S3: that fails at any step of its conversion is the old one or the new one, whole", async () => {
     const original = await storeOf(5);
     for (let failAt = 0, format = "5"; format === "5"; failAt++) {
