@@ -36,8 +36,8 @@ export function memtablePatch(bytes: number): Patch {
 /** A lease falls due at half of its time (F5). */
 export const EARLY_LEASES: Patch = {
   url: new URL("state/leases.js", import.meta.resolve("@raftkv/fsm")).href,
-  original: "this.#add({ id, ttlMs, dueMs: logTimeMs + ttlMs, keys: 0, gone: false });",
-  replacement: "this.#add({ id, ttlMs, dueMs: logTimeMs + Math.floor(ttlMs / 2), keys: 0, gone: false });",
+  original: "dueMs: logTimeMs + ttlMs, keys: 0",
+  replacement: "dueMs: logTimeMs + Math.floor(ttlMs / 2), keys: 0",
 };
 
 /** What is broken on purpose, to see that a run notices. */
