@@ -99,7 +99,7 @@ describe("one writer at a time, with processes of their own (W6)", function () {
     const stale = start();
     expect(await stale.ended()).to.equal(DAMAGED);
     expect(stale.output()).to.match(
-      /0000000000000099\.wal is of writer epoch 1, behind a segment of epoch 2; .*raftkv member .*\(WAL_EPOCH\)/s,
+      /0000000000000099\.wal is of writer epoch 1, behind a segment of epoch 2; .*raftkv snapshot restore.*\(WAL_EPOCH\)/,
     );
     const verified = await raftkv(["wal", "verify", "d"], { cwd: cwd() });
     expect(verified.err).to.contain("(WAL_EPOCH)");
