@@ -14,6 +14,7 @@ import {
   leaseListCall,
   leaseRevokeCall,
   leaseTimeToLiveCall,
+  revisionRaiseCall,
 } from "./calls/rare-calls.js";
 import { txnCall } from "./calls/txn-call.js";
 import { APPENDER_OPTIONS, ATTACH_OPTIONS, LEASE_OPTIONS } from "./options/client-options.js";
@@ -343,6 +344,12 @@ export class Client {
     const call = compactCall(toCount("revision", revision, 0));
     const { floor } = (await this.#submit(call, options)) as CompactReply;
     return { floor };
+  }
+
+  /** Raises the cluster's revision to at least `revision`, and compacts to there. @throws {RaftKvError} NOT_UPGRADED; as `put`. */
+  async raiseRevision(revision: number, options: RequestOptions = NO_OPTIONS): Promise<void> {
+    REQUEST_OPTIONS.check("raiseRevision", options);
+    await this.#submit(revisionRaiseCall(toCount("revision", revision, 1)), options);
   }
 
   /** @throws {RaftKvError} as `get`. */

@@ -7,3 +7,4 @@ export { EtcdServer } from "./grpc/server.js";
 export { etcdApi } from "./api/etcd-api.js";
 export { GrpcClient, GrpcStream } from "./client/grpc-client.js";
 export type { CallOptions } from "./client/grpc-client.js";
+export { leaseNumberOf } from "./lease/lease-ids.js";

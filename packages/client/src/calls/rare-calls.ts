@@ -8,6 +8,7 @@ import {
   leaseListRequest,
   leaseRevokeRequest,
   leaseTimeToLiveRequest,
+  revisionRaiseRequest,
   sessionKeepAliveRequest,
   sessionOpenRequest,
 } from "@raftkv/protocol";
@@ -106,6 +107,11 @@ export function sessionKeepAliveCall(): Call {
 
 export function compactCall(revision: number): Call {
   return new RareCall(Op.compact, true, (id, ms) => compactRequest(id, ms, revision), fieldsOf);
+}
+
+export function revisionRaiseCall(revision: number): Call {
+  const request = (id: number, ms: number): WireRequest => revisionRaiseRequest(id, ms, revision, true);
+  return new RareCall(Op.revisionRaise, true, request, fieldsOf);
 }
 
 export function catalogCall(): Call {

@@ -67,6 +67,12 @@ export class EtcdProcesses {
     return etcd;
   }
 
+  /** Sends SIGKILL, and resolves when the member is gone. */
+  async kill(endpoint: string): Promise<void> {
+    const member = this.#processes[this.endpoints.indexOf(endpoint)];
+    if (member?.kill("SIGKILL") === true) await once(member, "close");
+  }
+
   async stop(): Promise<void> {
     const running = this.#processes.filter(
       ({ exitCode, signalCode }) => exitCode === null && signalCode === null,
