@@ -1,4 +1,6 @@
 import type { Txn } from "@raftkv/protocol/model";
+import { judgeEntry, ownerOf, withheld } from "./auth/judge-entry.js";
+import type { UsersView } from "./auth/users.js";
 import type { Catalog } from "./state/catalog.js";
 import type { Command } from "./command/command.js";
 import { CommandReader } from "./command/command-codec.js";
@@ -19,7 +21,7 @@ import { mayBeReserved } from "./stream/reserved-keys.js";
 import { StreamReads } from "./stream/stream-reads.js";
 import { readPut } from "./command/operation-codec.js";
 import { resultBytes } from "./command/result-codec.js";
-import type { CommandResult } from "./command/result.js";
+import type { CommandResult, Refused } from "./command/result.js";
 import type { Settings } from "./state/settings.js";
 import { readTxn } from "./apply/txn.js";
 
@@ -128,6 +130,10 @@ export class StateMachine {
     return this.#state.leases.size;
   }
 
+  get users(): UsersView {
+    return this.#state.users;
+  }
+
   get alarms(): readonly Alarm[] {
     return this.#state.alarms;
   }
@@ -188,8 +194,14 @@ export class StateMachine {
         const reader = this.#reader;
         reader.open(entry.source, entry.bodyFrom, entry.end);
         const command = reader.kind === "put" ? null : reader.command();
+        let denial = this.#state.users.enabled ? judgeEntry(reader, command, this.#state) : null;
+        if (denial?.kind === "leases") {
+          await this.#store.applyMutationsRaft(batch);
+          denial = await this.#state.leaseGuard.check(denial.leases, denial.rights, this.#store);
+          batch = this.#store.beginBatch();
+        }
         let decision: Decision | null = null;
-        if (command !== null && this.#mustLoad(command)) {
+        if (denial === null && command !== null && this.#mustLoad(command)) {
           await this.#store.applyMutationsRaft(batch);
           const logTimeMs = this.#logTimeAfter(reader);
           const loaded = await load(command, this.#store, this.#state, logTimeMs);
@@ -198,7 +210,10 @@ export class StateMachine {
           decision = decide(command, { batch, state: this.#state, logTimeMs, renewedMs }, loaded);
           await this.#store.writeAhead(batch, decision.changes);
         }
-        const result = this.#carryOut(batch, entry, command, decision);
+        const result =
+          denial === null
+            ? this.#carryOut(batch, entry, command, decision)
+            : this.#deny(batch, entry, denial);
         results.push(result);
         answerBytes += resultBytes(result);
         if (answerBytes >= answerBytesMax) break;
@@ -248,6 +263,7 @@ export class StateMachine {
     if (reader.session === 0) return this.#evaluate(batch, entry.index, command, decision);
     const { sessions, settings } = state;
     const session = sessions.find(reader.session);
+    if (reader.user !== 0 && session?.owner === 0) session.owner = ownerOf(reader, state);
     const answer = sessions.answerTo(session, reader, settings);
     if (session !== null) sessions.heard(session, reader.answeredBelow, state.logTimeMs);
     if (answer !== null) return answer;
@@ -256,6 +272,25 @@ export class StateMachine {
       this.#evaluate(batch, entry.index, command, decision);
     if (session !== null) sessions.record(session, reader.number, result, batch.revision, settings);
     return result;
+  }
+
+  /** A missing permission is recorded like any refusal, so that no late copy is carried out. A stranger leaves the session untouched. */
+  #deny(batch: MutationBatch, entry: CommittedEntry, denial: Refused): CommandResult {
+    const state = this.#state;
+    const reader = this.#reader;
+    this.#begin(batch, entry);
+    state.logTimeMs = this.#logTimeAfter(reader);
+    if (reader.session === 0 || denial.code !== "PERMISSION_DENIED") return denial;
+    const { sessions, settings } = state;
+    const session = sessions.find(reader.session);
+    const answer = sessions.answerTo(session, reader, settings);
+    if (session === null) return answer ?? denial;
+    if (session.owner === 0) session.owner = ownerOf(reader, state);
+    sessions.heard(session, reader.answeredBelow, state.logTimeMs);
+    if (answer !== null)
+      return session.results.has(reader.number) ? withheld(answer, denial, batch.revision) : answer;
+    sessions.record(session, reader.number, denial, batch.revision, settings);
+    return denial;
   }
 
   #evaluate(
@@ -275,6 +310,7 @@ export class StateMachine {
       const result = evaluate(command, {
         index,
         session: this.#reader.session,
+        owner: command.kind === "sessionOpen" ? ownerOf(this.#reader, state) : 0,
         batch,
         state,
         compactionFloor,

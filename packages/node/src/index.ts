@@ -30,3 +30,8 @@ export { startTestCluster } from "./testing/test-cluster.js";
 export type { TestCluster, TestClusterOptions } from "./testing/test-cluster.js";
 export { TestNodes } from "./testing/test-nodes.js";
 export type { Guest, GuestConnection, GuestHost } from "./door/guest.js";
+export type { Login } from "./auth/login.js";
+export { NEEDS } from "./auth/needs.js";
+export type { Need, Standing } from "./auth/needs.js";
+export { prepareRootReset } from "./auth/root-reset.js";
+export type { LentAuth } from "./lent/lent-auth.js";

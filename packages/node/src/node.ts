@@ -2,6 +2,7 @@ import { LOG_FORMAT } from "@raftkv/fsm";
 import { levelFailure } from "@raftkv/store";
 import type { LogWriter } from "raft-ts";
 import { clearInterval, performance, setImmediate, setInterval, type Timer } from "@raftkv/protocol/timers";
+import { Authority } from "./auth/authority.js";
 import { Frontend } from "./client/frontend.js";
 import { ReplicaDiffersError } from "./errors.js";
 import { DiskSpace } from "./data-dir/disk-space.js";
@@ -39,6 +40,7 @@ export class Node implements RunningNode {
   readonly #formation: Formation;
   readonly #transport: PeerTransport;
   readonly #space: DiskSpace;
+  readonly #authority: Authority;
   readonly #frontend: Frontend;
   readonly #timings: Timings;
   readonly #metrics: ReturnType<typeof createMetrics>;
@@ -111,7 +113,16 @@ export class Node implements RunningNode {
       nameOf: (id) => this.#formation.member(id)?.name ?? id,
       failure: () => this.#failure,
     });
+    this.#authority = new Authority({
+      options,
+      logger,
+      clusterId: () => this.#formation.record.clusterId ?? "",
+      users: () => this.#serving?.data?.replica.machine.users ?? null,
+      serving: () => this.#servingNow(),
+      whyNot: () => this.#whyNot(),
+    });
     this.#frontend = new Frontend({
+      authority: this.#authority,
       options,
       formation: this.#formation,
       logger,
@@ -126,6 +137,7 @@ export class Node implements RunningNode {
       lendTo: parts.lendTo,
       onRequest: httpRoutes({
         ...this.#statusSource(),
+        authority: this.#authority,
         metrics: this.#metrics.registry,
         snapshots: () => this.#servingNow()?.data?.snapshots ?? null,
       }),
@@ -358,6 +370,7 @@ export class Node implements RunningNode {
     this.#frontend.admission.close();
     await serving?.group.stop();
     this.#frontend.forwarding.stop();
+    this.#authority.close();
     await this.#frontend.listener.close();
     await this.#transport.close();
     await serving?.closeStore({ isClean: !hasFailed() });

@@ -1,3 +1,5 @@
+import { AUTH_ERRORS } from "./auth/auth-errors.js";
+
 /** The facts of an error that are one number each. Every code has at most one of them, and it travels as such. */
 export type ErrorFact = "floor" | "revision" | "lease" | "version";
 
@@ -297,6 +299,7 @@ export const ERRORS = {
     fact: null,
     meaning: "the put was to keep the value or the lease of a key that is not there",
   },
+  ...AUTH_ERRORS,
   RESERVED_KEY: {
     wire: null,
     retryable: false,
@@ -358,7 +361,12 @@ export type WireErrorCode = Exclude<ErrorCode, "STREAM_TRIMMED" | "TLS_FAILED" |
  * These travel as INVALID_ARGUMENT, with their place in here, from 1, as the fact. Older clients cut the connection over a number that they do
  * not know, and do not look at the fact of a code that has none.
  */
-export const MARKED_CODES: readonly ErrorCode[] = ["UNKNOWN_GROUP", "RESERVED_KEY"];
+export const MARKED_CODES: readonly ErrorCode[] = [
+  "UNKNOWN_GROUP",
+  "RESERVED_KEY",
+  "UNAUTHENTICATED",
+  "PERMISSION_DENIED",
+];
 
 /** What is said of each code, by a name that is not narrowed to the table. */
 const KINDS: Readonly<Record<ErrorCode, ErrorKind>> = ERRORS;

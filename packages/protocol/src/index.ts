@@ -1,3 +1,7 @@
+export { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "./auth/auth.js";
+export type * from "./auth/auth.js";
+export { authChangeReply, authQueryReply, loginReply } from "./auth/auth-replies.js";
+export { authChangeRequest, authQueryRequest, loginRequest } from "./auth/auth-requests.js";
 export { ByNumber } from "./by-number.js";
 export {
   ERRORS,

@@ -185,3 +185,9 @@ export interface StreamSeek {
   readonly by: "seq" | "time";
   readonly at: number;
 }
+
+/** What a role may do with the keys of a range. */
+export interface Permission {
+  readonly access: "read" | "write" | "readwrite";
+  readonly range: KeyRange;
+}

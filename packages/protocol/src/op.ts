@@ -30,6 +30,9 @@ export const Op = {
   streamList: 28,
   revisionRaise: 29,
   expiryList: 30,
+  login: 31,
+  authChange: 32,
+  authQuery: 33,
 } as const;
 export type Op = (typeof Op)[keyof typeof Op];
 

@@ -22,6 +22,8 @@ export interface EntryContext {
   readonly index: number;
   /** The session that it belongs to; 0 for none. */
   readonly session: number;
+  /** Who owns a session that it opens; 0 for nobody. */
+  readonly owner: number;
   readonly batch: MutationBatch;
   readonly state: MachineState;
   readonly compactionFloor: number;
@@ -32,7 +34,7 @@ export interface EntryContext {
  * write: nothing can be taken back.
  */
 export function evaluate(command: Command, context: EntryContext): CommandResult {
-  const { batch, index, state } = context;
+  const { batch, state } = context;
   switch (command.kind) {
     case "put":
       return evaluatePut(command, batch, state);
@@ -53,6 +55,9 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
       if (command.revision > batch.revision) batch.raiseRevision(command.revision);
       if (command.compact) compact(command.revision, context);
       return { kind: "revisionRaise", revision: batch.revision };
+    case "authChange":
+      state.leaseGuard.usersChanged();
+      return state.users.change(command.change) ?? { kind: "authChange", authRevision: state.users.revision };
     case "alarm":
       return setAlarm(command, command.raise, state);
     case "delete":
@@ -69,7 +74,7 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
       return { kind: "leaseKeepAlive", leases: command.leases.map(keepAlive) };
     }
     case "sessionOpen":
-      return openSession(index, command.ttlMs, state);
+      return openSession(command.ttlMs, context);
     case "sessionKeepAlive": {
       const session = state.sessions.find(context.session);
       if (session === null) return refused("SESSION_EXPIRED", { session: context.session });
@@ -179,10 +184,10 @@ function setAlarm({ member, type }: Alarm, raise: boolean, state: MachineState):
   return { kind: "alarm", changed: true };
 }
 
-function openSession(session: number, ttlMs: number, state: MachineState): CommandResult {
+function openSession(ttlMs: number, { index: session, owner, state }: EntryContext): CommandResult {
   const { sessionsMax } = state.settings;
   if (state.sessions.size >= sessionsMax) return refused("OVERLOADED", { sessionsMax });
-  state.sessions.open(session, ttlMs, state.logTimeMs);
+  state.sessions.open(session, ttlMs, state.logTimeMs, owner);
   return { kind: "sessionOpen", session, ttlMs };
 }
 

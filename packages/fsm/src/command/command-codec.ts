@@ -1,4 +1,6 @@
 import type { RouteChange } from "@raftkv/protocol/model";
+import type { KeySet } from "../auth/key-set.js";
+import { readUsersChange, writeUsersChange } from "../auth/users-change.js";
 import { ByteReader } from "../bytes/byte-reader.js";
 import { ByteWriter } from "../bytes/byte-writer.js";
 import type { Command, Envelope } from "./command.js";
@@ -46,9 +48,12 @@ export const KINDS = [
   "expire",
   "revisionRaise",
   "alarm",
+  "authChange",
 ] as const satisfies readonly Command["kind"][];
 
 const KIND_BYTES: ReadonlyMap<Command["kind"], number> = new Map(KINDS.map((kind, i) => [kind, i + 1]));
+/** Added to the kind of a command whose envelope has a user. */
+const WITH_USER = 0x80;
 const STAMP_MS_MAX = 2 ** 48 - 1;
 
 /** A command as it was read from an entry. */
@@ -85,8 +90,13 @@ export function encodeInto(
 export function decode(bytes: Uint8Array): DecodedCommand {
   const reader = new CommandReader(LOG_FORMAT);
   reader.open(bytes);
-  const { stampMs, session, number, answeredBelow, predecessor } = reader;
-  return { stampMs, envelope: { session, number, answeredBelow, predecessor }, command: reader.command() };
+  const { stampMs, session, number, answeredBelow, predecessor, user, isForwarded } = reader;
+  const place = { session, number, answeredBelow, predecessor };
+  return {
+    stampMs,
+    envelope: user === 0 ? place : { ...place, user, isForwarded },
+    command: reader.command(),
+  };
 }
 
 /**
@@ -101,6 +111,8 @@ export class CommandReader extends ByteReader implements Envelope {
   number = 0;
   answeredBelow = 0;
   predecessor = 0;
+  user = 0;
+  isForwarded = false;
 
   readonly #logFormat: number;
   readonly #put = {
@@ -125,11 +137,13 @@ export class CommandReader extends ByteReader implements Envelope {
     demandKnownFormat(format, this.#logFormat);
     if (format < LOG_FORMAT_BASE) this.fail(`format ${format}`);
     const number = this.byte();
-    const kind = KINDS[number - 1];
+    const kind = KINDS[(number % WITH_USER) - 1];
     if (kind === undefined) this.fail(`kind ${number} is none of 1 to ${KINDS.length}`);
     this.kind = kind;
     this.format = format;
     this.stampMs = this.uint48();
+    this.user = number < WITH_USER ? 0 : this.varint();
+    this.isForwarded = number >= WITH_USER && this.byte() !== 0;
     this.session = this.varint();
     if (this.session === 0) {
       this.number = 0;
@@ -157,6 +171,12 @@ export class CommandReader extends ByteReader implements Envelope {
     return put;
   }
 
+  /** Passes over a key, and tells whether a set has it. */
+  isKeyIn(keys: KeySet): boolean {
+    const length = this.skipBlob();
+    return keys.has(this.bytes, this.at - length, this.at);
+  }
+
   /** The command behind the envelope, whole: nothing may follow it. */
   command(): Command {
     const command = readCommand(this, this.kind);
@@ -166,9 +186,14 @@ export class CommandReader extends ByteReader implements Envelope {
 }
 
 function write(writer: ByteWriter, command: Command, envelope: Envelope, stampMs: number): void {
-  writer.byte(formatOf(command));
-  writer.byte(KIND_BYTES.get(command.kind) ?? 0);
+  const { user = 0 } = envelope;
+  writer.byte(user === 0 ? formatOf(command) : Math.max(formatOf(command), STREAMS_FORMAT));
+  writer.byte((KIND_BYTES.get(command.kind) ?? 0) + (user === 0 ? 0 : WITH_USER));
   writer.uint48(Math.min(stampMs, STAMP_MS_MAX));
+  if (user !== 0) {
+    writer.varint(user);
+    writer.byte(envelope.isForwarded === true ? 1 : 0);
+  }
   writer.varint(envelope.session);
   if (envelope.session !== 0) {
     writer.varint(envelope.number);
@@ -211,6 +236,9 @@ function writeCommand(writer: ByteWriter, command: Command): void {
     case "revisionRaise":
       writer.varint(command.revision);
       writer.byte(command.compact ? 1 : 0);
+      return;
+    case "authChange":
+      writeUsersChange(writer, command.change);
       return;
     case "alarm":
       writer.byte(command.raise ? 1 : 0);
@@ -280,6 +308,8 @@ function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
       return { kind, keys: readList(reader, () => reader.blob()) };
     case "revisionRaise":
       return { kind, revision: reader.varint(), compact: reader.byte() !== 0 };
+    case "authChange":
+      return { kind, change: readUsersChange(reader) };
     case "alarm":
       return { kind, raise: reader.byte() !== 0, ...readAlarm(reader) };
     case "leaseGrant": {

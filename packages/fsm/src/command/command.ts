@@ -7,6 +7,7 @@ import type {
   TxnIncrement,
   TxnPut,
 } from "@raftkv/protocol/model";
+import type { UsersChange } from "../auth/users-change.js";
 import type { Alarm } from "../state/alarms.js";
 import type { Settings } from "../state/settings.js";
 
@@ -51,6 +52,7 @@ export type Command =
   | { readonly kind: "expire"; readonly keys: readonly Uint8Array[] }
   /** The revision is at least `revision` afterwards, and with `compact` so is the floor. */
   | { readonly kind: "revisionRaise"; readonly revision: number; readonly compact: boolean }
+  | { readonly kind: "authChange"; readonly change: UsersChange }
   | ({ readonly kind: "alarm"; readonly raise: boolean } & Alarm);
 
 export interface DeleteCommand extends TxnDelete {
@@ -90,6 +92,10 @@ export interface Envelope {
    * client does not count a refused one as answered while one that names it may still be under way.
    */
   readonly predecessor: number;
+  /** The number of the user who asks; absent or 0 for none. */
+  readonly user?: number;
+  /** The session is a member's, in which it passes on the writes of all its users. It counts only beside a user. */
+  readonly isForwarded?: boolean;
 }
 
 export const NO_SESSION: Envelope = { session: 0, number: 0, answeredBelow: 0, predecessor: 0 };

@@ -13,7 +13,7 @@ import { NewerFormatError } from "../errors.js";
  *   version would forget over a restart what they promised (R8, R19).
  * - 4: a transaction that counts more keys than `rangeDeleteKeysMax`, or passes over them for their revisions, is refused. Older versions would carry it out.
  * - 5: the kind 15, `hashPart`.
- * - 6: the kinds 16 to 22; puts, deletes, gets and grants with more fields; the setting 12; the pieces `streams`, `lease-ids` and `alarms`.
+ * - 6: the kinds 16 to 23; a user in the envelope; puts, deletes, gets and grants with more fields; the setting 12; the pieces `streams`, `lease-ids`, `alarms`, `users` and `session-owners`.
  *   The keys of streams are reserved.
  */
 export const LOG_FORMAT = 6;
@@ -41,6 +41,7 @@ export function formatOf(command: Command): number {
     case "expire":
     case "revisionRaise":
     case "alarm":
+    case "authChange":
       return STREAMS_FORMAT;
     case "hashCheck":
       return 2;

@@ -1,8 +1,8 @@
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
-import { nameOf } from "../bytes/bytes.js";
 import type { KeyValue } from "@raftkv/store";
-import type { Appended, CommandResult, OpResult, RefusalCode, Refused, TxnOutcome } from "./result.js";
+import type { Appended, CommandResult, OpResult, TxnOutcome } from "./result.js";
+import { readRefusal, writeRefusal } from "./refusal-codec.js";
 import { readStreamInfo, writeStreamInfo } from "./stream-codec.js";
 import { DEFAULT_SETTINGS, readSettings, writeSettings } from "../state/settings.js";
 
@@ -30,6 +30,7 @@ const KINDS = [
   "upkeep",
   "revisionRaise",
   "alarm",
+  "authChange",
 ] as const satisfies readonly CommandResult["kind"][];
 const OPS = [
   "put",
@@ -39,31 +40,6 @@ const OPS = [
   "increment",
   "append",
 ] as const satisfies readonly OpResult["kind"][];
-const CODES = [
-  "LEASE_NOT_FOUND",
-  "SESSION_EXPIRED",
-  "OUT_OF_ORDER",
-  "OUTCOME_UNKNOWN",
-  "CATALOG_VERSION_CONFLICT",
-  "COMPACTED",
-  "FUTURE_REVISION",
-  "OVERLOADED",
-  "TOO_LARGE",
-  "INVALID_ARGUMENT",
-  "WRONG_ROUTE",
-  "PREDECESSOR_FAILED",
-  "APPEND_CONDITION",
-  "STREAM_NOT_FOUND",
-  "STREAM_EXISTS",
-  "STREAM_DELETING",
-  "NOT_A_NUMBER",
-  "COUNTER_OVERFLOW",
-  "LEASE_EXISTS",
-  "KEY_NOT_FOUND",
-  "RESERVED_KEY",
-] as const satisfies readonly RefusalCode[];
-/** Added to the code of a refusal that names a stream. */
-const WITH_STREAM = 0x80;
 
 /** Beside key and value, roughly what an entry takes. */
 export const ENTRY_BYTES = 32;
@@ -166,6 +142,9 @@ export function writeResult(writer: ByteWriter, result: CommandResult): void {
     case "upkeep":
       writer.varint(result.deleted);
       return;
+    case "authChange":
+      writer.varint(result.authRevision);
+      return;
     case "alarm":
       writer.byte(result.changed ? 1 : 0);
       return;
@@ -234,6 +213,8 @@ export function readResult(reader: ByteReader): CommandResult {
     }
     case "upkeep":
       return { kind, deleted: reader.varint() };
+    case "authChange":
+      return { kind, authRevision: reader.varint() };
     case "alarm":
       return { kind, changed: reader.byte() !== 0 };
     case "revisionRaise":
@@ -314,27 +295,6 @@ function readOpResult(reader: ByteReader): OpResult {
     default:
       return reader.fail(`result ${number} of an operation is none of 1 to ${OPS.length}`);
   }
-}
-
-function writeRefusal(writer: ByteWriter, result: Refused): void {
-  writer.byte(CODES.indexOf(result.code) + (result.stream === undefined ? 0 : WITH_STREAM));
-  writeList(writer, Object.entries(result.facts), (_, [name, value]) => {
-    writer.blob(Uint8Array.from(name, (character) => character.charCodeAt(0)));
-    writer.varint(value);
-  });
-  if (result.stream === undefined) return;
-  writer.blob(result.stream.name);
-  writer.blob(result.stream.fence);
-}
-
-function readRefusal(reader: ByteReader): Refused {
-  const number = reader.byte();
-  const code = CODES[number % WITH_STREAM];
-  if (code === undefined) reader.fail(`refusal ${number} is none of 0 to ${CODES.length - 1}`);
-  const facts = Object.fromEntries(readList(reader, () => [nameOf(reader.blob()), reader.varint()] as const));
-  if (number < WITH_STREAM) return { kind: "refused", code, facts };
-  const stream = { name: Uint8Array.from(reader.blob()), fence: Uint8Array.from(reader.blob()) };
-  return { kind: "refused", code, facts, stream };
 }
 
 function writeEntry(writer: ByteWriter, entry: KeyValue): void {

@@ -50,8 +50,9 @@ export type CommandResult =
   /** Of `streamUpkeep` and `expire`: so many keys were deleted. */
   | { readonly kind: "upkeep"; readonly deleted: number }
   | { readonly kind: "revisionRaise"; readonly revision: number }
+  | { readonly kind: "authChange"; readonly authRevision: number }
   | { readonly kind: "alarm"; readonly changed: boolean }
-  /** Of a retry: it was carried out at `revision`, and the answer was too large to be kept. */
+  /** Of a retry: it was carried out at `revision`, and the answer was too large to be kept, or its user may not see it any more. */
   | { readonly kind: "notKept"; readonly revision: number }
   | Refused;
 
@@ -110,6 +111,16 @@ export type RefusalCode =
   | "COUNTER_OVERFLOW"
   | "LEASE_EXISTS"
   | "KEY_NOT_FOUND"
+  /** The entry has no user, or the number of none. Nothing is recorded. */
+  | "UNAUTHENTICATED"
+  /** Its one fact names what is lacking. */
+  | "PERMISSION_DENIED"
+  | "USER_NOT_FOUND"
+  | "USER_EXISTS"
+  | "ROLE_NOT_FOUND"
+  | "ROLE_EXISTS"
+  | "NOT_GRANTED"
+  | "ROOT_NEEDED"
   /** With the fact `occupied`: ordinary keys stand where a new stream's would. */
   | "RESERVED_KEY";
 
@@ -118,6 +129,8 @@ export interface Refused {
   readonly kind: "refused";
   readonly code: RefusalCode;
   readonly facts: Readonly<Record<string, number>>;
+  /** The beginning of the key in the request for which a permission is lacking. */
+  readonly key?: Uint8Array;
   /** The stream that it is about, and its fence; a transaction may name several. */
   readonly stream?: { readonly name: Uint8Array; readonly fence: Uint8Array };
 }

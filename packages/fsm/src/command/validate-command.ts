@@ -82,6 +82,7 @@ export function validateCommand(command: Command, limits: CommandLimits): void {
     case "expire":
     case "revisionRaise":
     case "alarm":
+    case "authChange":
       return;
   }
 }

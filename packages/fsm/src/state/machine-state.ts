@@ -1,3 +1,5 @@
+import { LeaseGuard } from "../auth/lease-guard.js";
+import { Users } from "../auth/users.js";
 import { CATALOG_STATE, FIRST_CATALOG, decodeCatalog, encodeCatalog } from "./catalog.js";
 import type { Catalog } from "./catalog.js";
 import { ownsAllKeys } from "./catalog-change.js";
@@ -17,9 +19,11 @@ const ALARMS_STATE = "alarms";
 const CLOCK_STATE = "clock";
 const LEASE_IDS_STATE = "lease-ids";
 const LEASES_STATE = "leases";
+const OWNERS_STATE = "session-owners";
 const SESSIONS_STATE = "sessions";
 const SETTINGS_STATE = "settings";
 const STREAMS_STATE = "streams";
+const USERS_STATE = "users";
 
 /** What the state machine knows beside the keys: the same on every replica at one applied index (F3). */
 export class MachineState {
@@ -27,6 +31,8 @@ export class MachineState {
   readonly leases = new Leases();
   readonly leaseIds = new LeaseIds();
   readonly streams = new Streams();
+  readonly users = new Users();
+  readonly leaseGuard = new LeaseGuard(this.leases);
   /** In the order in which they were raised. */
   alarms: readonly Alarm[] = [];
   settings: Settings = DEFAULT_SETTINGS;
@@ -54,6 +60,8 @@ export class MachineState {
     decodePiece(ALARMS_STATE, piece(ALARMS_STATE), (reader) => (this.alarms = readAlarms(reader)));
     decodePiece(LEASE_IDS_STATE, piece(LEASE_IDS_STATE), (reader) => this.leaseIds.read(reader));
     decodePiece(STREAMS_STATE, piece(STREAMS_STATE), (reader) => this.streams.read(reader));
+    decodePiece(USERS_STATE, piece(USERS_STATE), (reader) => this.users.read(reader));
+    decodePiece(OWNERS_STATE, piece(OWNERS_STATE), (reader) => this.sessions.readOwners(reader));
   }
 
   get groupId(): number {
@@ -84,6 +92,7 @@ export class MachineState {
   /** `revision` is the store's behind the deletion of the lease's keys. */
   endLease(lease: number, revision: number): void {
     this.leases.remove(lease);
+    this.leaseGuard.ended(lease);
     this.leaseIds.ended(lease, revision, this.settings.leasesMax);
   }
 
@@ -106,11 +115,17 @@ export class MachineState {
       [CLOCK_STATE, [encodePiece((writer) => writer.varint(this.logTimeMs))]],
       [LEASE_IDS_STATE, leaseIds.size === 0 ? [] : withHead(leaseIds.slices(sliceBytes))],
       [LEASES_STATE, withHead(this.leases.slices(sliceBytes))],
+      [OWNERS_STATE, ifAny(this.sessions.ownersPiece())],
       [SESSIONS_STATE, withHead(this.sessions.slices(sliceBytes))],
       [SETTINGS_STATE, [encodePiece((writer) => writeSettings(writer, this.settings))]],
       [STREAMS_STATE, streams.wereUsed ? withHead(streams.slices(sliceBytes)) : []],
+      [USERS_STATE, ifAny(this.users.piece())],
     ]);
   }
+}
+
+function ifAny(piece: Uint8Array | null): Uint8Array[] {
+  return piece === null ? [] : [piece];
 }
 
 function* withHead(slices: Iterable<Uint8Array>): Generator<Uint8Array, void, void> {

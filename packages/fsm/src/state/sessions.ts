@@ -8,6 +8,7 @@ import { KeptResults } from "./kept-results.js";
 import { refused } from "../command/result.js";
 import type { CommandResult, Refused } from "../command/result.js";
 import { resultBytes } from "../command/result-codec.js";
+import { encodePiece } from "./small-state.js";
 import type { Settings } from "./settings.js";
 
 /** A client's session: what makes its retries harmless (F3). Its id is the index of the entry that opened it. */
@@ -16,6 +17,8 @@ export class Session implements Due {
   readonly ttlMs: number;
   dueMs: number;
   gone = false;
+  /** The id of the first user who used it, and nobody else may; 0 before that (A5). */
+  owner = 0;
   readonly results = new KeptResults();
 
   constructor(id: number, ttlMs: number, dueMs: number) {
@@ -60,8 +63,10 @@ export class Sessions {
     return session;
   }
 
-  open(id: number, ttlMs: number, logTimeMs: number): void {
-    this.#add(new Session(id, ttlMs, logTimeMs + ttlMs));
+  open(id: number, ttlMs: number, logTimeMs: number, owner = 0): void {
+    const session = new Session(id, ttlMs, logTimeMs + ttlMs);
+    session.owner = owner;
+    this.#add(session);
   }
 
   close(id: number): void {
@@ -171,6 +176,27 @@ export class Sessions {
       this.#keptBytes += session.results.bytes;
       this.#span += session.results.span;
       this.#add(session);
+    }
+  }
+
+  /** The owners are a piece of their own, so that older versions still read the sessions. Null if there is none. */
+  ownersPiece(): Uint8Array | null {
+    const owned: Session[] = [];
+    for (const session of this.#byId.values()) if (session.owner !== 0) owned.push(session);
+    if (owned.length === 0) return null;
+    return encodePiece((writer) => {
+      writer.varint(owned.length);
+      for (const { id, owner } of owned) {
+        writer.varint(id);
+        writer.varint(owner);
+      }
+    });
+  }
+
+  readOwners(reader: ByteReader): void {
+    for (let left = reader.varint(); left > 0; left--) {
+      const session = this.#byId.get(reader.varint()) ?? reader.fail("it names a session that is not there");
+      session.owner = reader.varint();
     }
   }
 

@@ -10,6 +10,8 @@ export interface StreamsQuery {
   /** Only names behind this one; null: from the first. */
   readonly after: Uint8Array | null;
   readonly limit: number;
+  /** Streams for which this is false are left out. */
+  readonly isShown?: (name: Uint8Array) => boolean;
 }
 
 /** All streams, as a piece of the small state. */
@@ -83,7 +85,7 @@ export class Streams {
       const name = sorted[at];
       if (name === undefined || !name.startsWith(prefix)) return { streams, more: false };
       const stream = this.#byName.get(name);
-      if (stream === undefined || stream.isDeleting) continue;
+      if (stream === undefined || stream.isDeleting || query.isShown?.(stream.name) === false) continue;
       if (streams.length === query.limit) return { streams, more: true };
       streams.push(stream.info);
     }

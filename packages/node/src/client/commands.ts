@@ -3,6 +3,7 @@ import type { Command, Envelope } from "@raftkv/fsm";
 import { Op, leaseOfId } from "@raftkv/protocol";
 import type {
   AppendRequest,
+  AuthChangeRequest,
   CatalogChangeRequest,
   CompactRequest,
   DeleteRequest,
@@ -112,7 +113,18 @@ function stamped(ops: readonly TxnOp[]): readonly TxnOp[] {
  * Where a write stands in its session (F3). What may be done twice without harm has no number there, so nothing of it is
  * kept; keep-alives of leases and the opening of a session take no notice of the frame's session at all.
  */
-export function envelopeOf(request: WriteRequest, place: SessionPlace | null): Envelope {
+export function envelopeOf(
+  request: WriteRequest | AuthChangeRequest,
+  place: SessionPlace | null,
+  user = 0,
+): Envelope {
+  const envelope = placeOf(request, place);
+  if (user === 0) return envelope;
+  const { session, number, answeredBelow, predecessor } = envelope;
+  return { session, number, answeredBelow, predecessor, user };
+}
+
+function placeOf(request: WriteRequest | AuthChangeRequest, place: SessionPlace | null): Envelope {
   if (place === null) return NO_SESSION;
   const { session, answeredBelow } = place;
   switch (request.op) {

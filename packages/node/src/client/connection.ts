@@ -14,6 +14,9 @@ import {
 import type { EncodedEvent, LeaderHint, PackedFrame, WireReply } from "@raftkv/protocol";
 import { WebSocket } from "ws";
 import { clearTimeout, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { loginOfSocket } from "../auth/login.js";
+import type { Login } from "../auth/login.js";
+import { isDenial } from "../auth/refusals.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { ClientTraffic } from "../metrics/client-traffic.js";
 import type { RepeatedLines } from "../log-lines/repeated-lines.js";
@@ -64,6 +67,7 @@ export interface ConnectionHost {
 /** One client: decodes what it sends, collects the replies of a turn, and sends them as one frame. */
 export class ClientConnection implements Requester, Throttled, ThrottledSocket, WatchOutlet {
   readonly socket: Socket;
+  login: Login;
   turn = 0;
   turnBytes = 0;
   largeAnswerAtMs: number | null = null;
@@ -89,6 +93,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#host = host;
     this.#webSocket = webSocket;
     this.socket = socket;
+    this.login = loginOfSocket(socket);
     this.#remote = remote;
     this.#keepAlive = new KeepAlive(webSocket, socket);
     this.#outbox = new Outbox(host.service.limits.frameBytes);
@@ -210,11 +215,13 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   }
 
   applied(requestId: number, result: CommandResult): void {
+    if (result.kind === "refused") this.#host.service.audit.applied(this.login, result);
     const reply = resultReply(requestId, result);
     this.answer(reply, result.kind === "put" && result.previous === null ? 0 : replyBytes(reply));
   }
 
   refused(requestId: number, refusal: RequestRefusal): void {
+    if (isDenial(refusal.code)) this.#host.service.audit.refused(this.login, refusal);
     this.answer(refusalReply(requestId, refusal), 0);
   }
 

@@ -1,5 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { LeaderHint } from "@raftkv/protocol";
+import { ANONYMOUS } from "../auth/login.js";
+import type { Authority } from "../auth/authority.js";
+import { RootReset } from "../auth/root-reset.js";
 import { Forwarding } from "../forward/forwarding.js";
 import { Lender } from "../lent/lender.js";
 import type { LenderOptions } from "../lent/lender.js";
@@ -23,7 +26,7 @@ import type { WriteSpace } from "./admission.js";
 import { KeyValueService } from "./services/key-value-service.js";
 import { ClientListener } from "./listener.js";
 
-export interface FrontendOptions extends Pick<LenderOptions, "serving" | "status"> {
+export interface FrontendOptions extends Pick<LenderOptions, "authority" | "serving" | "status"> {
   readonly options: NodeOptions;
   readonly formation: Formation;
   readonly logger: Logger;
@@ -54,10 +57,14 @@ export class Frontend {
   readonly forwarding: Forwarding;
   readonly #borrower: Borrower | null;
   readonly #formation: Formation;
+  readonly #authority: Authority;
+  readonly #rootReset: RootReset;
 
   constructor(frontend: FrontendOptions) {
-    const { formation, group, logger, onFailed, options, serving, space, timings, whyNot } = frontend;
+    const { authority, formation, group, logger, onFailed, options, serving, space, timings, whyNot } =
+      frontend;
     this.#formation = formation;
+    this.#authority = authority;
     this.admission = new WriteAdmission({
       limitBytes: inflightBytesMax(options),
       group,
@@ -69,6 +76,8 @@ export class Frontend {
       watchesPerConnection: limits.watchesPerConnection,
       progressMs: options.watchProgressMs,
       store: () => serving()?.store ?? null,
+      users: authority.users,
+      onDenied: (login, denial) => authority.audit.refused(login ?? ANONYMOUS, denial),
       whyNot: () => noWatches(serving(), whyNot),
       onFailed,
     });
@@ -82,6 +91,7 @@ export class Frontend {
         leader: group()?.leader ?? null,
         members: memberAddresses(formation),
       }),
+      authority,
       admission: this.admission,
       watches: this.watches,
       serving,
@@ -112,6 +122,7 @@ export class Frontend {
       onAnswered: () => this.#borrower?.flush(),
     });
     const { forwarder } = this.forwarding;
+    this.#rootReset = new RootReset(options.dataDir, forwarder, logger);
     const parts = {
       admission,
       deferred: service.deferredReads,
@@ -152,6 +163,8 @@ export class Frontend {
     this.watches.tick(nowMs);
     this.service.tick(nowMs, hasSpare);
     this.forwarding.forwarder.tick(nowMs);
+    this.#authority.tick(nowMs);
+    this.#rootReset.tick(nowMs);
     this.#borrower?.tick(nowMs);
   }
 }

@@ -21,6 +21,8 @@ export function growsStore(command: Command): boolean {
     case "streamUpkeep":
     case "expire":
     case "revisionRaise":
+    // A permission must be revocable on a full disk too.
+    case "authChange":
     case "alarm":
     case "delete":
     case "leaseRevoke":

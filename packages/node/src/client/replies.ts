@@ -2,6 +2,7 @@ import type { CommandResult, Refused } from "@raftkv/fsm";
 import {
   ERRORS,
   appendReply,
+  authChangeReply,
   catalogChangeReply,
   compactReply,
   deleteReply,
@@ -21,6 +22,7 @@ import {
 import type { WireReply } from "@raftkv/protocol";
 import { CompactedError, FutureRevisionError } from "@raftkv/store";
 import { InvariantViolation } from "raft-ts";
+import { changeRefusalOf, denialOf } from "../auth/refusals.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 
 /** When a table of the state machine that was full may have room again. */
@@ -64,10 +66,12 @@ export function resultReply(requestId: number, result: CommandResult): WireReply
       return compactReply(requestId, result.floor);
     case "catalogChange":
       return catalogChangeReply(requestId, result.version);
+    case "authChange":
+      return authChangeReply(requestId, result.authRevision);
     case "notKept":
       return refusalReply(requestId, {
         code: "OUTCOME_UNKNOWN",
-        message: `it was carried out at revision ${result.revision}, and its answer was too large to be kept`,
+        message: `it was carried out at revision ${result.revision}, and its answer was too large to be kept, or may not be shown any more`,
         revision: result.revision,
       });
     case "refused":
@@ -87,9 +91,19 @@ export function refusalReply(requestId: number, refusal: RequestRefusal): WireRe
 }
 
 /** What the state machine refused, in the words of the protocol. */
-function refusalOf(refused: Refused): RequestRefusal {
+export function refusalOf(refused: Refused): RequestRefusal {
   const { code, facts } = refused;
   switch (code) {
+    case "UNAUTHENTICATED":
+    case "PERMISSION_DENIED":
+      return denialOf(refused);
+    case "USER_NOT_FOUND":
+    case "USER_EXISTS":
+    case "ROLE_NOT_FOUND":
+    case "ROLE_EXISTS":
+    case "NOT_GRANTED":
+    case "ROOT_NEEDED":
+      return changeRefusalOf(refused);
     case "APPEND_CONDITION":
       return conditionRefusal(refused);
     case "STREAM_NOT_FOUND":

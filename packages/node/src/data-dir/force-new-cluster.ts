@@ -65,7 +65,7 @@ export async function forceNewCluster(
 }
 
 /** An opening begins a new segment of the log, which belongs to whoever runs this: the node could not read it. */
-function demandOwner(dataDir: string): void {
+export function demandOwner(dataDir: string): void {
   // Above it may be a volume, which is somebody else's.
   const log = lookAt(join(dataDir, "wal"));
   if (log === null)

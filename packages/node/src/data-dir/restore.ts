@@ -213,6 +213,7 @@ function changedHead(head: Checkpoint, { bumpRevision, markCompacted }: RestoreO
     );
   const state = new Map(head.state);
   state.delete("sessions");
+  state.delete("session-owners");
   return { ...head, revision, state, floor: markCompacted ? revision : head.floor };
 }
 

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, NO_SESSION, NewerFormatError, decode, writeResult } from "@raftkv/fsm";
-import type { Command, CommandResult } from "@raftkv/fsm";
+import type { CommandResult, DecodedCommand } from "@raftkv/fsm";
 import { ProtocolError, decodeForwardCalls, encodeForwardAnswers, encodeReplies } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
@@ -8,6 +8,7 @@ import type { RequestThrottle } from "../client/scheduling/request-throttle.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import { unavailable } from "../group/writes/refusals.js";
 import type { WayBack } from "../peer/acceptor.js";
+import { forwardedEnvelope } from "./call.js";
 import { LeaderDesk } from "./leader-desk.js";
 import type { Asker, LeaderDeskOptions } from "./leader-desk.js";
 
@@ -46,7 +47,7 @@ export class AskingMember implements Asker {
 
   /** @throws {ProtocolError | CommandFormatError} the connection must be cut (C6). */
   received(bytes: Buffer): void {
-    const { answeredBelow, hasLightClients, requests, session, writes } = decodeForwardCalls(bytes);
+    const { answeredBelow, hasLightClients, requests, session, users, writes } = decodeForwardCalls(bytes);
     const nowMs = performance.now();
     if (hasLightClients) this.#options.throttle.otherBegan(this, nowMs);
     const reader = this.#reader;
@@ -54,12 +55,18 @@ export class AskingMember implements Asker {
       const id = reader.varint();
       const number = reader.varint();
       const expiresAtMs = nowMs + reader.varint();
-      const command = this.#decoded(id, reader.blob());
+      const decoded = this.#decoded(id, reader.blob());
       if (number !== 0 && session === 0) reader.fail(`write ${id} has a number and no session`);
-      const envelope = number === 0 ? NO_SESSION : { session, number, answeredBelow, predecessor: 0 };
-      if (command !== null) this.#desk.write(id, command, envelope, expiresAtMs);
+      const place = number === 0 ? NO_SESSION : { session, number, answeredBelow, predecessor: 0 };
+      if (decoded !== null)
+        this.#desk.write(
+          id,
+          decoded.command,
+          forwardedEnvelope(decoded.envelope.user ?? 0, place),
+          expiresAtMs,
+        );
     }
-    for (const frame of requests) this.#desk.serve(frame);
+    for (const [at, frame] of requests.entries()) this.#desk.serve(frame, users[at] ?? 0);
   }
 
   result(id: number, result: CommandResult, index: number): void {
@@ -93,9 +100,9 @@ export class AskingMember implements Asker {
   }
 
   /** Null, and the write is refused, when a member of a newer version has sent what this one does not know. */
-  #decoded(id: number, bytes: Uint8Array): Command | null {
+  #decoded(id: number, bytes: Uint8Array): DecodedCommand | null {
     try {
-      return decode(bytes).command;
+      return decode(bytes);
     } catch (error) {
       if (!(error instanceof NewerFormatError)) throw error;
       this.refused(id, unavailable("the leader runs an older version, which does not know this command"));

@@ -1,4 +1,5 @@
-import type { Command, CommandResult } from "@raftkv/fsm";
+import { NO_SESSION, encodedSize } from "@raftkv/fsm";
+import type { Command, CommandResult, Envelope } from "@raftkv/fsm";
 import { Op, ProtocolError, decodeNodeFrame, encodeReplies } from "@raftkv/protocol";
 import type { Reply, WireReply, WireRequest } from "@raftkv/protocol";
 import { refusalReply } from "../client/replies.js";
@@ -15,9 +16,29 @@ export interface Caller {
   ended(): void;
 }
 
+/** The envelope of a write that a member passes on; `place` is in that member's session. */
+export function forwardedEnvelope(user: number, place: Envelope = NO_SESSION): Envelope {
+  if (user === 0) return place;
+  const { session, number, answeredBelow, predecessor } = place;
+  return { session, number, answeredBelow, predecessor, user, isForwarded: true };
+}
+
+/** The bytes of a command as it is passed on: with its user, and without a session. */
+export function forwardedSize(command: Command, user: number): number {
+  return encodedSize(command, forwardedEnvelope(user));
+}
+
+interface CallOrigin {
+  readonly caller: Caller;
+  /** The number of the user who asks; absent or 0 for none. */
+  readonly user?: number;
+  readonly expiresAtMs: number;
+}
+
 /** Something that only the leader does, from the moment when this node takes it to its answer. Many copies of it may be sent. */
 abstract class LeaderCall {
   readonly caller: Caller;
+  readonly user: number;
   /** Monotonic milliseconds after which nobody waits for it. */
   readonly expiresAtMs: number;
   /** The id of the copy that is under way, the member that it was sent to, and the term in which that member led. */
@@ -27,7 +48,8 @@ abstract class LeaderCall {
   /** An earlier copy was not refused, so it may take effect whatever is said of the later ones (C1). */
   mayBeDone = false;
 
-  constructor(caller: Caller, expiresAtMs: number) {
+  constructor({ caller, user = 0, expiresAtMs }: CallOrigin) {
+    this.user = user;
     this.caller = caller;
     this.expiresAtMs = expiresAtMs;
   }
@@ -38,7 +60,7 @@ export type Call = WriteCall | RequestCall;
 /** A command for the log. */
 export class WriteCall extends LeaderCall implements WriteOrigin {
   command: Command;
-  /** Of the encoded command, without a session. */
+  /** See `forwardedSize`. */
   readonly bytes: number;
   /** Its session and its number there, which it keeps through all copies (F3); 0 before it has them. */
   session = 0;
@@ -47,12 +69,8 @@ export class WriteCall extends LeaderCall implements WriteOrigin {
   /** Null for a write of the node itself, which needs none. */
   #permit: ClientProposal | null = null;
 
-  constructor(
-    command: Command,
-    bytes: number,
-    from: { caller: Caller; expiresAtMs: number; answer: WriteAnswer },
-  ) {
-    super(from.caller, from.expiresAtMs);
+  constructor(command: Command, bytes: number, from: CallOrigin & { answer: WriteAnswer }) {
+    super(from);
     this.command = command;
     this.bytes = bytes;
     this.#answer = from.answer;
@@ -96,11 +114,8 @@ export class RequestCall extends LeaderCall {
   readonly request: WireRequest;
   readonly #onReply: (reply: Reply) => void;
 
-  constructor(
-    request: WireRequest,
-    from: { caller: Caller; expiresAtMs: number; onReply: (reply: Reply) => void },
-  ) {
-    super(from.caller, from.expiresAtMs);
+  constructor(request: WireRequest, from: CallOrigin & { onReply: (reply: Reply) => void }) {
+    super(from);
     this.request = request;
     this.#onReply = from.onReply;
   }

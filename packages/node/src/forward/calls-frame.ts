@@ -1,7 +1,7 @@
-import { ByteWriter, NO_SESSION, encodeInto } from "@raftkv/fsm";
+import { ByteWriter, encodeInto } from "@raftkv/fsm";
 import { encodeForwardCalls, encodeRequests } from "@raftkv/protocol";
 import type { ForwardCalls, PackedFrame } from "@raftkv/protocol";
-import { RequestCall, WriteCall } from "./call.js";
+import { RequestCall, WriteCall, forwardedEnvelope } from "./call.js";
 import type { Call } from "./call.js";
 
 /** Four varints stand in front of each command. */
@@ -10,7 +10,7 @@ const HEAD_BYTES_MAX = 4 * 8;
 /** Encodes calls that have their ids. The numbers of the writes among them are of the session in `head`. */
 export function callsFrame(
   calls: readonly Call[],
-  head: Omit<ForwardCalls, "writes" | "requests">,
+  head: Omit<ForwardCalls, "writes" | "requests" | "users">,
   nowMs: number,
 ): PackedFrame {
   let bytes = 0;
@@ -18,19 +18,21 @@ export function callsFrame(
   const writes = Buffer.allocUnsafe(bytes);
   const writer = new ByteWriter(writes, 0);
   const requests: Buffer[] = [];
+  const users: number[] = [];
   for (const call of calls) {
     if (call instanceof RequestCall) {
       requests.push(requestFrame(call, nowMs));
+      users.push(call.user);
       continue;
     }
     writer.varint(call.id);
     writer.varint(call.number);
     writer.varint(leftMs(call, nowMs));
     writer.varint(call.bytes);
-    encodeInto(call.command, NO_SESSION, 0, writes, writer.at);
+    encodeInto(call.command, forwardedEnvelope(call.user), 0, writes, writer.at);
     writer.at += call.bytes;
   }
-  return encodeForwardCalls({ ...head, writes: writes.subarray(0, writer.at), requests });
+  return encodeForwardCalls({ ...head, writes: writes.subarray(0, writer.at), requests, users });
 }
 
 /** The request as a frame of the client protocol, under the id of this copy and with the time that it has left. */

@@ -1,4 +1,4 @@
-import { NO_SESSION, encodedSize } from "@raftkv/fsm";
+import { MEMBER_USER, NO_SESSION } from "@raftkv/fsm";
 import type { Command, CommandResult } from "@raftkv/fsm";
 import { ByNumber, REPLY_ERROR } from "@raftkv/protocol";
 import type { LeaderHint, Reply } from "@raftkv/protocol";
@@ -7,7 +7,7 @@ import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import { STOPPING, overloaded, unavailable } from "../group/writes/refusals.js";
 import type { ForwardLane } from "../peer/forward-lane.js";
 import { AnsweredWrites } from "./answered-writes.js";
-import { RequestCall, WriteCall, decodedReply } from "./call.js";
+import { RequestCall, WriteCall, decodedReply, forwardedEnvelope, forwardedSize } from "./call.js";
 import type { Call } from "./call.js";
 import { callsFrame, requestFrame } from "./calls-frame.js";
 import { LeaderDesk } from "./leader-desk.js";
@@ -133,6 +133,9 @@ export class Forwarder {
     if (call === undefined) return;
     if (call instanceof RequestCall || result.kind === "notKept") this.#fail(call, UNKNOWN);
     else if (result.kind === "refused" && result.code === "SESSION_EXPIRED") this.#sessionExpired(call);
+    // The session keeps no note of this refusal, so it says nothing of the other copies.
+    else if (result.kind === "refused" && result.code === "UNAUTHENTICATED" && call.mayBeDone)
+      this.#fail(call, UNKNOWN);
     else if (isToBeSentAgain(call, result)) this.#resting.push(call);
     else this.#succeed(call, result, index);
   }
@@ -159,7 +162,7 @@ export class Forwarder {
     if (call === undefined) return;
     const { code } = refusal;
     if (code === "OUTCOME_UNKNOWN" && changesSomething(call)) call.mayBeDone = true;
-    const mayPassLater = code === "UNAVAILABLE" || call.mayBeDone;
+    const mayPassLater = code === "UNAVAILABLE" || (call.mayBeDone && code !== "UNAUTHENTICATED");
     if (code === "NOT_LEADER" || (mayPassLater && isRepeatable(call))) this.#resting.push(call);
     else this.#fail(call, refusal);
   }
@@ -269,12 +272,15 @@ export class Forwarder {
       this.#isOpeningSession = false;
       this.wake();
     };
+    // The session is the member's from its first moment, so that no client can take it (A5).
+    const user = this.#waiting.some((call) => call.user !== 0) ? MEMBER_USER : 0;
     const from = {
+      user,
       caller: { closed: false, permitted: ended, ended },
       expiresAtMs,
       answer: { done, refused },
     };
-    this.add(new WriteCall(command, encodedSize(command, NO_SESSION), from), false);
+    this.add(new WriteCall(command, forwardedSize(command, user), from), false);
   }
 
   #leads(): boolean {
@@ -292,13 +298,13 @@ export class Forwarder {
   #serveHere(call: Call): void {
     this.#noteSent(call, "");
     if (call instanceof RequestCall) {
-      this.#ownDesk.serve(requestFrame(call, performance.now()));
+      this.#ownDesk.serve(requestFrame(call, performance.now()), call.user);
       return;
     }
     const { command, expiresAtMs, id, number, session } = call;
     const answeredBelow = this.#session?.answeredBelow ?? 0;
-    const envelope = number === 0 ? NO_SESSION : { session, number, answeredBelow, predecessor: 0 };
-    this.#ownDesk.write(id, command, envelope, expiresAtMs);
+    const place = number === 0 ? NO_SESSION : { session, number, answeredBelow, predecessor: 0 };
+    this.#ownDesk.write(id, command, forwardedEnvelope(call.user, place), expiresAtMs);
   }
 
   #sendAll(calls: readonly Call[], lane: LeaderLane, nowMs: number): void {

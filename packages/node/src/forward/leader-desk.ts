@@ -4,6 +4,9 @@ import { Op, decodeClientFrame } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
 import { InvariantViolation, logIndex, term } from "raft-ts";
 import type { LogIndex, Term } from "raft-ts";
+import { isForwardedStrangers } from "../auth/door.js";
+import { Login } from "../auth/login.js";
+import { NO_LOGIN } from "../auth/refusals.js";
 import type { WriteAdmission } from "../client/admission.js";
 import type { Requester } from "../client/requester.js";
 import type { KeyValueService } from "../client/services/key-value-service.js";
@@ -57,18 +60,18 @@ export interface LeaderDeskOptions {
 export class LeaderDesk {
   readonly #options: LeaderDeskOptions;
   readonly #asker: Asker;
-  readonly #requester: Requester & WatchOutlet;
+  /** By the number of the user. */
+  readonly #requesters = new Map<number, Requester & WatchOutlet>();
 
   constructor(options: LeaderDeskOptions, asker: Asker) {
     this.#options = options;
     this.#asker = asker;
-    this.#requester = requesterOf(asker);
   }
 
   write(id: number, command: Command, envelope: Envelope, expiresAtMs: number): void {
     const { service, serving, whyNot } = this.#options;
     const now = serving();
-    const refusal = now === null ? unavailable(whyNot()) : refusalOf(command);
+    const refusal = now === null ? unavailable(whyNot()) : refusalOf(command, envelope, now);
     if (refusal !== null) this.#asker.refused(id, refusal);
     else
       service.whenUpgraded(
@@ -78,12 +81,14 @@ export class LeaderDesk {
   }
 
   /** Serves a frame of the client protocol. @throws {ProtocolError} it is none (C6). */
-  serve(frame: Buffer): void {
+  serve(frame: Buffer, user: number): void {
+    const requester = this.#requesters.get(user) ?? requesterOf(this.#asker, user);
+    this.#requesters.set(user, requester);
     const { service } = this.#options;
     const { refused, requests } = decodeClientFrame(frame, service.limits);
     for (const refusal of refused) this.#asker.refused(refusal.requestId, refusal);
     for (const request of requests) {
-      if (LEADERS_OPS.has(request.op)) service.serve(request, null, this.#requester);
+      if (LEADERS_OPS.has(request.op)) service.serve(request, null, requester);
       else this.#asker.refused(request.requestId, NOT_FORWARDED);
     }
   }
@@ -91,8 +96,15 @@ export class LeaderDesk {
   readonly #admit = (proposal: LogProposal): void => this.#options.admission.admitForwarded(proposal);
 }
 
-function refusalOf({ kind }: Command): RequestRefusal | null {
-  return LEADERS_OWN.has(kind) ? NOT_FORWARDED : null;
+function refusalOf(
+  command: Command,
+  { user = 0 }: Envelope,
+  { data, group }: ServingGroup,
+): RequestRefusal | null {
+  if (LEADERS_OWN.has(command.kind)) return NOT_FORWARDED;
+  return isForwardedStrangers(command, user, data?.replica.machine.users ?? null) && group.leads
+    ? NO_LOGIN
+    : null;
 }
 
 class ForwardedProposal implements LogProposal {
@@ -126,8 +138,9 @@ class ForwardedProposal implements LogProposal {
   }
 }
 
-function requesterOf(asker: Asker): Requester & WatchOutlet {
+function requesterOf(asker: Asker, user: number): Requester & WatchOutlet {
   return {
+    login: new Login("", user),
     get closed() {
       return asker.closed;
     },

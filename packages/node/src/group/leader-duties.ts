@@ -2,12 +2,13 @@ import {
   DEFAULT_STREAMS_MAX,
   LOG_FORMAT,
   LogClock,
+  MEMBER_USER,
   NO_SESSION,
   STREAMS_FORMAT,
   encodedSize,
   formatOf,
 } from "@raftkv/fsm";
-import type { Command, CommandResult, Settings, StateMachine } from "@raftkv/fsm";
+import type { Command, CommandResult, Envelope, Settings, StateMachine } from "@raftkv/fsm";
 import { logIndex, term } from "raft-ts";
 import type { LogIndex, Term } from "raft-ts";
 import { Upkeep } from "./upkeep/upkeep.js";
@@ -18,15 +19,16 @@ import type { LogProposal } from "./writes/log-proposal.js";
 class OwnProposal implements LogProposal {
   readonly bytes: number;
   readonly command: Command;
-  readonly envelope = NO_SESSION;
+  readonly envelope: Envelope;
   readonly expiresAtMs = Infinity;
   term: Term = term(0);
   index: LogIndex = logIndex(0);
   readonly #onDone: () => void;
 
-  constructor(command: Command, onDone: () => void) {
+  constructor(command: Command, envelope: Envelope, onDone: () => void) {
+    this.envelope = envelope;
     this.command = command;
-    this.bytes = entryBytes(encodedSize(command, NO_SESSION));
+    this.bytes = entryBytes(encodedSize(command, envelope));
     this.#onDone = onDone;
   }
 
@@ -133,7 +135,10 @@ export class LeaderDuties {
     const machine = this.#options.machine();
     const command = machine === null ? null : (this.#dueCommand(machine) ?? this.#dueUpkeep(machine));
     if (command === null) return null;
-    const proposal: LogProposal = new OwnProposal(command, () => {
+    // Clients compact too, so the entry must say that this is the leader's own wish.
+    const isAsMember = command.kind === "compact" && machine?.users.enabled === true;
+    const envelope = isAsMember ? { ...NO_SESSION, user: MEMBER_USER } : NO_SESSION;
+    const proposal: LogProposal = new OwnProposal(command, envelope, () => {
       if (this.#proposed !== proposal) return;
       this.#proposed = null;
       this.#raises = false;

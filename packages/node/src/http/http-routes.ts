@@ -1,6 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Registry } from "prom-client";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
+import type { Authority } from "../auth/authority.js";
+import { httpRefusal, httpStatusOf } from "../auth/http-guard.js";
 import { whyNotFormed } from "../peer/formation.js";
 import type { Guest } from "../door/guest.js";
 import type { Group } from "../group/group.js";
@@ -19,6 +21,7 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
 };
 
 export interface HttpRoutesOptions extends StatusSource {
+  readonly authority: Authority;
   readonly metrics: Registry;
   /** Null at a witness, and while nothing is served. */
   readonly snapshots: () => GroupSnapshots | null;
@@ -54,6 +57,7 @@ async function answer(
     json(response, 405, { error: `${request.method} is not answered here: ${allowed[0]} is` });
     return;
   }
+  if (await isRefused(options, request, response, url)) return;
   const healing = options.serving()?.group.healing?.reason ?? null;
   switch (url.pathname) {
     case "/health": {
@@ -80,7 +84,7 @@ async function answer(
       await checkpoint(options, request, response);
       return;
     case "/v1/snapshot":
-      await snapshot(options, request, response, url.searchParams.get("consistency") !== "serializable");
+      await snapshot(options, request, response, url);
       return;
     case "/metrics":
       response.writeHead(200, { "content-type": options.metrics.contentType });
@@ -92,6 +96,21 @@ async function answer(
         error: `there is no ${url.pathname}: /health, /ready, /metrics, /v1/status, /v1/snapshot and /v1/admin/checkpoint are`,
       });
   }
+}
+
+/** Answers a request that may not be served. */
+async function isRefused(
+  { authority, options }: HttpRoutesOptions,
+  request: IncomingMessage,
+  response: ServerResponse,
+  url: URL,
+): Promise<boolean> {
+  const refusal = await httpRefusal(request, url, authority, options);
+  if (refusal === null) return false;
+  const code = httpStatusOf(refusal);
+  if (code === 401) response.setHeader("www-authenticate", 'Basic realm="raftkv", charset="UTF-8"');
+  json(response, code, { code: refusal.code, error: refusal.message });
+  return true;
 }
 
 /** Null: it is none. In a path two slashes at its beginning are no host (RFC 9112, 3.2.1), as they would be in a link. */
@@ -149,11 +168,14 @@ async function snapshot(
   options: HttpRoutesOptions,
   request: IncomingMessage,
   response: ServerResponse,
-  linearizable: boolean,
+  url: URL,
 ): Promise<void> {
+  const linearizable = url.searchParams.get("consistency") !== "serializable";
   if (refusesPage(request, response)) return;
   const failed = options.failure()?.message ?? null;
   const reason = failed ?? (linearizable ? await unreadyReason(options) : null);
+  // The node may have caught up with a change of users meanwhile (A2).
+  if (linearizable && (await isRefused(options, request, response, url))) return;
   const snapshots = options.snapshots();
   if (reason !== null || snapshots === null) {
     json(response, 503, {

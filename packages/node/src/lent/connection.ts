@@ -1,12 +1,14 @@
-import { NO_SESSION, encodedSize } from "@raftkv/fsm";
+import { NO_SESSION } from "@raftkv/fsm";
 import type { Command } from "@raftkv/fsm";
 import { REQUEST_OVERHEAD_BYTES } from "@raftkv/protocol";
 import type { Limits, Reply, WireRequest } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
+import type { Authority } from "../auth/authority.js";
+import type { Login } from "../auth/login.js";
 import type { WriteAdmission } from "../client/admission.js";
 import type { RequestScheduler } from "../client/scheduling/request-scheduler.js";
 import { expiryOf } from "../client/time-left.js";
-import { RequestCall, WriteCall } from "../forward/call.js";
+import { RequestCall, WriteCall, forwardedSize } from "../forward/call.js";
 import type { Caller } from "../forward/call.js";
 import type { Forwarder } from "../forward/forwarder.js";
 import { ClientProposal } from "../group/writes/client-proposal.js";
@@ -15,14 +17,7 @@ import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import { unavailable } from "../group/writes/refusals.js";
 import type { Watches } from "../watch/watches.js";
 import { ClientShare } from "./client-share.js";
-import type {
-  LentClient,
-  LentConnection,
-  LentOutlet,
-  LentRead,
-  LentWatches,
-  WriteAnswer,
-} from "./lent-node.js";
+import type { LentClient, LentOutlet, LentRead, LentWatches, WriteAnswer } from "./lent-node.js";
 import { LentReads } from "./lent-reads.js";
 import type { LentReadsOptions, Reader } from "./lent-reads.js";
 import { WatchSet } from "./watch-set.js";
@@ -31,6 +26,7 @@ import { WatchSet } from "./watch-set.js";
 const UNREAD_BYTES_MIN = 256 * 1024;
 
 export interface ConnectionOptions extends LentReadsOptions {
+  readonly authority: Authority;
   readonly admission: WriteAdmission;
   readonly forwarder: Forwarder;
   readonly scheduler: RequestScheduler;
@@ -42,8 +38,8 @@ export interface ConnectionOptions extends LentReadsOptions {
   readonly isCrowded: () => boolean;
 }
 
-/** One client of another protocol. */
-export class Connection implements LentConnection, Caller, Reader {
+/** One client of another protocol. `LoggedIn` says whose its requests are. */
+export class Connection implements Caller, Reader {
   closed = false;
   readonly #options: ConnectionOptions;
   readonly #client: LentClient;
@@ -66,12 +62,13 @@ export class Connection implements LentConnection, Caller, Reader {
     return unsentBytes * 2 > unreadBytesMax || (unsentBytes > UNREAD_BYTES_MIN && isCrowded());
   }
 
-  write(command: Command, deadlineMs: number, answer: WriteAnswer): void {
+  write(command: Command, deadlineMs: number, answer: WriteAnswer, user: number): void {
     if (this.closed) return;
     const nowMs = performance.now();
     const expiresAtMs = expiryOf(deadlineMs, this.#options, nowMs);
-    const call = new WriteCall(command, encodedSize(command, NO_SESSION), {
+    const call = new WriteCall(command, forwardedSize(command, user), {
       caller: this,
+      user,
       expiresAtMs,
       answer,
     });
@@ -87,12 +84,12 @@ export class Connection implements LentConnection, Caller, Reader {
     else this.#share.wait(REQUEST_OVERHEAD_BYTES, () => this.#reads.serve(read, nowMs, expiresAtMs));
   }
 
-  askLeader(request: WireRequest, onReply: (reply: Reply) => void): void {
+  askLeader(request: WireRequest, onReply: (reply: Reply) => void, user: number): void {
     if (this.closed) return;
     const { forwarder, serving, whyNot } = this.#options;
     const nowMs = performance.now();
     const expiresAtMs = expiryOf(request[2], this.#options, nowMs);
-    const call = new RequestCall(request, { caller: this, expiresAtMs, onReply });
+    const call = new RequestCall(request, { caller: this, user, expiresAtMs, onReply });
     const begin = (): void => {
       if (serving() === null) call.fail(unavailable(whyNot()));
       else forwarder.add(call, this.#share.isLight);
@@ -101,12 +98,14 @@ export class Connection implements LentConnection, Caller, Reader {
     else this.#share.wait(REQUEST_OVERHEAD_BYTES, begin);
   }
 
-  watches(outlet: LentOutlet): LentWatches {
-    const { answered, watches } = this.#options;
+  watches(outlet: LentOutlet, login: Login): LentWatches {
+    const { answered, authority, watches } = this.#options;
     const set = new WatchSet(
       {
         watches,
         answered,
+        login,
+        onDenied: (denial) => authority.audit.refused(login, denial),
         whyNoMore: () => this.#whyNoMoreWatches(),
         onCount: (change) => (this.#watches += change),
         onClosed: (closed) => this.#watchSets.delete(closed),

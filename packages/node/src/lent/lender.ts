@@ -9,6 +9,9 @@ import type { Serving } from "../serving.js";
 import { unreadBytesMax } from "../settings/limits.js";
 import type { NodeOptions } from "../settings/options.js";
 import { VERSION } from "../version.js";
+import { ANONYMOUS } from "../auth/login.js";
+import type { LentAuth } from "./lent-auth.js";
+import { LoggedIn } from "./logged-in.js";
 import { Connection } from "./connection.js";
 import type { ConnectionOptions } from "./connection.js";
 import type { LentClient, LentConnection, LentData, LentNode } from "./lent-node.js";
@@ -30,6 +33,7 @@ export class Lender implements LentNode {
   readonly options: NodeOptions;
   readonly limits: Limits;
   readonly logger: Logger;
+  readonly auth: LentAuth;
   readonly #parts: LenderOptions & ConnectionOptions;
 
   constructor(parts: LenderOptions) {
@@ -37,6 +41,7 @@ export class Lender implements LentNode {
     this.options = options;
     this.limits = limits;
     this.logger = logger;
+    this.auth = parts.authority;
     const { requestTimeoutMs } = options;
     this.#parts = {
       ...parts,
@@ -96,7 +101,7 @@ export class Lender implements LentNode {
   }
 
   connect(client: LentClient): LentConnection {
-    return new Connection(this.#parts, client);
+    return new LoggedIn(new Connection(this.#parts, client), this.#parts.authority, ANONYMOUS);
   }
 
   fail(error: unknown): void {

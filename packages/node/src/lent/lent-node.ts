@@ -1,6 +1,19 @@
 import type { Command, CommandResult } from "@raftkv/fsm";
-import type { KeyRange, LeaderHint, Limits, MemberInfo, Reply, WireRequest } from "@raftkv/protocol";
+import type {
+  AuthChange,
+  AuthQuery,
+  AuthView,
+  KeyRange,
+  LeaderHint,
+  Limits,
+  MemberInfo,
+  Reply,
+  WireRequest,
+} from "@raftkv/protocol";
 import type { Change, KeyValue } from "@raftkv/store";
+import type { ReadNeed } from "../auth/judge-read.js";
+import type { Login } from "../auth/login.js";
+import type { LentAuth } from "./lent-auth.js";
 import type { ServingData } from "../client/serving.js";
 import type { Guest } from "../door/guest.js";
 import type { ReadLeave } from "../group/pending-reads.js";
@@ -19,6 +32,7 @@ export interface LentNode {
   readonly options: NodeOptions;
   readonly limits: Limits;
   readonly logger: Logger;
+  readonly auth: LentAuth;
   /** Null until the cluster has formed. */
   readonly clusterId: string | null;
   readonly serverId: string;
@@ -71,6 +85,10 @@ export interface LentClient {
  * need not come after `close`. A deadline of 0 is the node's own.
  */
 export interface LentConnection {
+  /** The same connection, with its requests made and judged as this login's. Those of a connection itself are nobody's. */
+  as(login: Login): LentConnection;
+  changeAuth(change: AuthChange): Promise<{ readonly authRevision: number } | RequestRefusal>;
+  queryAuth(query: AuthQuery): Promise<AuthView | RequestRefusal>;
   /**
    * Has the leader carry out a valid command, at most once, and waits for a leader until the deadline. Its bytes must not change
    * until the answer. OUTCOME_UNKNOWN is the only refusal behind which it may have taken effect. Reads and watches that begin at this
@@ -93,6 +111,8 @@ export interface WriteAnswer {
 }
 
 export interface LentRead {
+  /** What the reader must be allowed, judged in the turn of `run`. If it is absent, the read is for root. */
+  readonly needs?: ReadNeed;
   readonly linearizable: boolean;
   readonly deadlineMs: number;
   /** True for all but the read of one key: it takes turns with the ranges of other clients. */
@@ -131,6 +151,8 @@ export interface LentOutlet {
   tell(watchId: number, events: readonly LentEvent[], moreOfRevision: boolean): void;
   /** The watch has ended, since what it had still to see is compacted. */
   compacted(watchId: number, floor: number): void;
+  /** The watch has ended, since its user may not read its keys any more. */
+  denied?(watchId: number, denial: RequestRefusal): void;
 }
 
 export interface LentWatches {

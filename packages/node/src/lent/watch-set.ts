@@ -1,4 +1,5 @@
 import { queueMicrotask } from "@raftkv/protocol/timers";
+import type { Login } from "../auth/login.js";
 import type { AnsweredWrites } from "../forward/answered-writes.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import { STOPPING } from "../group/writes/refusals.js";
@@ -10,6 +11,8 @@ import type { LentEvent, LentOutlet, LentWatch, LentWatches } from "./lent-node.
 
 export interface WatchSetOptions {
   readonly watches: Watches;
+  readonly login: Login;
+  readonly onDenied: (denial: RequestRefusal) => void;
   readonly answered: Pick<AnsweredWrites, "revision">;
   /** Why the client may have no more watches over all of its sets; null when it may. */
   readonly whyNoMore: () => RequestRefusal | null;
@@ -36,12 +39,18 @@ export class WatchSet implements LentWatches, Outlet {
     return this.#outlet.unsentBytes;
   }
 
+  get login(): Login {
+    return this.#options.login;
+  }
+
   open(watchId: number, watch: LentWatch): number | RequestRefusal {
     const { answered, onCount, watches, whyNoMore } = this.#options;
     if (this.#closed) return STOPPING;
     if (this.#watchers.has(watchId))
       return { code: "INVALID_ARGUMENT", message: `watch ${watchId} is open already` };
-    const refusal = whyNoMore() ?? watches.whyNot();
+    const denial = watches.denialOf(watch.range, this.login);
+    if (denial !== null) this.#options.onDenied(denial);
+    const refusal = denial ?? whyNoMore() ?? watches.whyNot();
     if (refusal !== null) return refusal;
     this.#lastId += 1;
     const now = Math.max(watches.told, answered.revision);
@@ -94,6 +103,11 @@ export class WatchSet implements LentWatches, Outlet {
       },
       // The borrower makes its own marks, of `seenThrough` and `syncedRevision`.
       progress: () => undefined,
+      denied: (denial) => {
+        if (!isOpen()) return;
+        this.#forget(watchId);
+        this.#outlet.denied?.(watchId, denial);
+      },
       compacted: (floor) => {
         if (!isOpen()) return;
         this.#forget(watchId);

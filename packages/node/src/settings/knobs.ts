@@ -1,3 +1,4 @@
+import { AUTH_KNOBS } from "./auth-knobs.js";
 import { CLIENT_KNOBS } from "./client-knobs.js";
 import { ETCD_KNOBS } from "./etcd-knobs.js";
 import { HTTP2_KNOBS } from "./http2-knobs.js";
@@ -211,6 +212,7 @@ export const KNOBS = {
   },
   ...CLIENT_KNOBS,
   ...STREAM_KNOBS,
+  ...AUTH_KNOBS,
   ...ETCD_KNOBS,
   ...HTTP2_KNOBS,
 } as const satisfies Readonly<Record<string, Knob>>;

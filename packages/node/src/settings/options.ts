@@ -43,7 +43,12 @@ export interface NodeOptions extends KnobValues, TlsOptions {
   readonly logStyle?: LogStyle;
   /** Optional likewise; `on` where it is missing. */
   readonly etcdApi?: "on" | "off";
+  /** Optional likewise; `anybody` where it is missing. */
+  readonly statusAccess?: (typeof STATUS_ACCESSES)[number];
+  readonly authWithoutPeerTls?: boolean;
 }
+
+const STATUS_ACCESSES = ["anybody", "login", "root"] as const;
 
 const NAME_ALLOWED =
   "1 to 64 letters, digits, dots, dashes or underscores, beginning with a letter or a digit";
@@ -86,6 +91,10 @@ function parseLogLevel(text: string): LogLevel | null {
 
 function parseLogStyle(text: string): LogStyle | null {
   return LOG_STYLES.find((style) => style === text.trim().toLowerCase()) ?? null;
+}
+
+function parseStatusAccess(text: string): (typeof STATUS_ACCESSES)[number] | null {
+  return STATUS_ACCESSES.find((access) => access === text.trim().toLowerCase()) ?? null;
 }
 
 /** YAML and variables spell a switch in several ways. */
@@ -275,6 +284,8 @@ export function readNodeOptions(settings: Settings): NodeOptions {
     logLevel,
     logStyle: settings.parsed("logStyle", LOG_STYLES.join(", "), parseLogStyle) ?? "auto",
     etcdApi: settings.parsed("etcdApi", "on or off", parseOnOff) ?? "on",
+    statusAccess: settings.parsed("statusAccess", STATUS_ACCESSES.join(", "), parseStatusAccess) ?? "anybody",
+    authWithoutPeerTls: settings.isOn("authWithoutPeerTls"),
     ...knobs,
   };
 }

@@ -51,6 +51,10 @@ export const SETTINGS = {
   peerCertFile: text("members talk over TLS, and this is the certificate that the node shows them (PEM)"),
   peerKeyFile: text("its private key (PEM)"),
   peerTrustedCaFile: text("the CA of all members' certificates (PEM)"),
+  authWithoutPeerTls: onOff("authentication may be turned on though members talk over a network without TLS"),
+  statusAccess: text("anybody, login or root: who gets /metrics and /v1/status while authentication is on", {
+    fallback: "anybody",
+  }),
   etcdApi: text("on or off: whether the client address also serves etcd's v3 API", { fallback: "on" }),
   fsmSyncMode: text("sync or nosync: whether each write of the store is synced; the log always is", {
     fallback: "nosync",

@@ -9,7 +9,7 @@ export type RawNodeOptions = {
   readonly config?: string | undefined;
 } & { readonly [name in RawTextName | RawFlagName]?: string | number | boolean | undefined };
 export type RawTextName = Exclude<keyof NodeOptions, "start" | keyof TlsOptions | RawFlagName> | TlsFileName;
-export type RawFlagName = "init" | "join" | "insecure" | "witness" | "clientCertAuth";
+export type RawFlagName = "init" | "join" | "insecure" | "witness" | "clientCertAuth" | "authWithoutPeerTls";
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** A setting that cannot be used. `setting` is the flag, the variable or the place in a file that was wrong. Exit code 2, unless it may pass. */

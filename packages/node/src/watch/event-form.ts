@@ -1,6 +1,7 @@
 import { ERRORS, encodeWatchEnd, encodeWatchProgress } from "@raftkv/protocol";
 import type { EncodedEvent } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { ChangeEvents } from "./change-events.js";
 import type { WatchOutlet } from "./watcher.js";
 
@@ -15,6 +16,7 @@ export interface EventForm<Event = unknown> {
   /** Nothing at or below `revision` will follow. */
   progress(revision: number): void;
   compacted(floor: number, message: string): void;
+  denied(denial: RequestRefusal): void;
 }
 
 /** The form of the node's own protocol. */
@@ -42,6 +44,10 @@ export class WireForm implements EventForm<EncodedEvent> {
 
   progress(revision: number): void {
     this.#outlet.send(encodeWatchProgress(this.#watchId, revision));
+  }
+
+  denied({ code, message }: RequestRefusal): void {
+    this.#outlet.send(encodeWatchEnd(this.#watchId, { code, message, retryable: false }, {}));
   }
 
   compacted(floor: number, message: string): void {

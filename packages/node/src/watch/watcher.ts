@@ -1,6 +1,7 @@
 import { isSingleKey } from "@raftkv/protocol";
 import type { EncodedEvent, KeyRange, PackedFrame, WatchRequest, WireReply } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
+import type { Login } from "../auth/login.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { ChangeEvents } from "./change-events.js";
 import type { EventForm } from "./event-form.js";
@@ -13,6 +14,8 @@ const PIECE_BYTES = 256 * 1024;
 export interface Outlet {
   /** What was sent and is still in this process, since the client does not read it. */
   readonly unsentBytes: number;
+  /** Whose watches begin now; nobody's if it is absent. */
+  readonly login?: Login;
 }
 
 /** What a watch asks for. */
@@ -40,6 +43,7 @@ export type WatcherState = "live" | "behind" | "blocked" | "ended";
 export class Watcher {
   readonly watchId: number;
   readonly outlet: Outlet;
+  readonly login: Login | undefined;
   readonly keys: WatchedKeys;
   readonly wantsProgress: boolean;
   readonly #form: EventForm;
@@ -65,6 +69,7 @@ export class Watcher {
     this.#form = form;
     this.watchId = request.watchId;
     this.outlet = outlet;
+    this.login = outlet.login;
     this.keys = keysOf(request.range);
     this.wantsProgress = request.progress;
     this.#wantsPut = !request.noPut;
@@ -77,6 +82,12 @@ export class Watcher {
 
   get revision(): number {
     return this.#revision;
+  }
+
+  get range(): KeyRange {
+    const { keys } = this;
+    const [start, end] = keys.kind === "key" ? [keys.name, `${keys.name}\0`] : [keys.start, keys.end];
+    return { start: Buffer.from(start, "latin1"), end: end === null ? null : Buffer.from(end, "latin1") };
   }
 
   /** See `EventForm`. */
@@ -144,6 +155,11 @@ export class Watcher {
   /** What it has still to see was compacted. */
   compacted(floor: number, message: string): void {
     this.#form.compacted(floor, message);
+  }
+
+  /** Its user may not read its keys any more. */
+  denied(denial: RequestRefusal): void {
+    this.#form.denied(denial);
   }
 
   #send(piece: readonly unknown[], revision: number, moreOfRevision: boolean): void {

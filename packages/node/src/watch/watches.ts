@@ -1,7 +1,10 @@
+import type { UsersView } from "@raftkv/fsm";
 import { Op, watchCancelReply, watchReply } from "@raftkv/protocol";
-import type { WatchCancelRequest, WatchRequest } from "@raftkv/protocol";
+import type { KeyRange, WatchCancelRequest, WatchRequest } from "@raftkv/protocol";
 import type { Change, Store } from "@raftkv/store";
 import { performance } from "@raftkv/protocol/timers";
+import { judge } from "../auth/judge-read.js";
+import type { Login } from "../auth/login.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import { CatchingUp } from "./catching-up.js";
 import { ChangeEvents } from "./change-events.js";
@@ -27,6 +30,9 @@ export interface WatchesOptions {
   readonly progressMs: number;
   /** The store that serves; null when there is none, also for the moment in which a snapshot takes its place (S10). */
   readonly store: () => WatchedStore | null;
+  /** Those of that store; null when there are none to be known. */
+  readonly users: () => UsersView | null;
+  readonly onDenied: (login: Login | undefined, denial: RequestRefusal) => void;
   /** Why this node serves no watch; null when it does, or will as soon as there is a store. */
   readonly whyNot: () => RequestRefusal | null;
   readonly onFailed: (error: unknown) => void;
@@ -50,6 +56,8 @@ export class Watches {
   #told = 0;
   /** The last revision that all live watches have: it is below `#told` while they are being told. */
   #delivered = 0;
+  /** The users by which all watches were judged last. */
+  #judged: { readonly users: UsersView; readonly changes: number } | null = null;
 
   constructor(options: WatchesOptions) {
     this.#options = options;
@@ -112,7 +120,10 @@ export class Watches {
       outlet.answer(watchCancelReply(requestId), 0);
       return;
     }
-    const refusal = this.#options.whyNot() ?? this.#refusalOf(watchId, outlet);
+    const refusal =
+      this.#options.whyNot() ??
+      this.denialOf(request.range, outlet.login) ??
+      this.#refusalOf(watchId, outlet);
     if (refusal !== null) {
       outlet.refused(requestId, refusal);
       return;
@@ -140,6 +151,7 @@ export class Watches {
   applied(): void {
     const store = this.#options.store();
     if (store === null) return;
+    this.#endDenied();
     this.#attach();
     const { revision } = store;
     if (revision > this.#told) {
@@ -163,6 +175,34 @@ export class Watches {
   /** Why no watch can begin; null when one can. */
   whyNot(): RequestRefusal | null {
     return this.#options.whyNot();
+  }
+
+  /** Why a login may not watch a range now; null when it may. */
+  denialOf(range: KeyRange, login: Login | undefined): RequestRefusal | null {
+    const users = this.#options.users();
+    if (users !== null) return judge(range, login, users);
+    this.#judged = null;
+    return null;
+  }
+
+  /**
+   * Ends the watches that have lost their permission. It comes before every advance of `told`, beyond which no watch is given anything, so
+   * none gets an event from behind the change, be it live, catching up or behind a snapshot (A2).
+   */
+  #endDenied(): void {
+    const users = this.#options.users();
+    if (users === null || (this.#judged?.users === users && this.#judged.changes === users.changes)) return;
+    this.#judged = { users, changes: users.changes };
+    if (!users.enabled) return;
+    for (const watchers of this.#ofOutlet.values()) {
+      for (const watcher of watchers.values()) {
+        const denial = judge(watcher.range, watcher.login, users);
+        if (denial === null) continue;
+        this.#cancel(watcher);
+        watcher.denied(denial);
+        this.#options.onDenied(watcher.login, denial);
+      }
+    }
   }
 
   #refusalOf(watchId: number, outlet: Outlet): RequestRefusal | null {
@@ -212,6 +252,7 @@ export class Watches {
     const last = changes.at(-1);
     if (store === null || first === undefined || last === undefined) return;
     try {
+      this.#endDenied();
       if (first.revision > this.#told + 1) this.#missed(first.revision - 1);
       this.#told = last.revision;
       this.#tellLive(changes, new ChangeEvents(store));

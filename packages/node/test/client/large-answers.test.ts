@@ -91,7 +91,11 @@ describe("reads with large answers (C5, C7)", () => {
     const reads = new Reads({
       limits: { frameRequests: 100 },
       requestTimeoutMs: 30_000,
-      serving: () => ({ group: { willRead: () => undefined }, store, data: { replica: { machine: {} } } }),
+      serving: () => ({
+        group: { willRead: () => undefined },
+        store,
+        data: { replica: { machine: { users: { enabled: false } } } },
+      }),
       onFailed: (error: unknown) => {
         throw error as Error;
       },
@@ -135,7 +139,11 @@ describe("reads with large answers (C5, C7)", () => {
     const reads = new Reads({
       limits: { frameRequests: 100, rangeEntries: 10, frameBytes: 1_000_000 },
       requestTimeoutMs: 600_000,
-      serving: () => ({ group: { willRead: () => undefined }, store, data: { replica: { machine: {} } } }),
+      serving: () => ({
+        group: { willRead: () => undefined },
+        store,
+        data: { replica: { machine: { users: { enabled: false } } } },
+      }),
       onFailed: (error: unknown) => {
         throw error as Error;
       },

@@ -79,6 +79,7 @@ class Scene {
     };
     const status = () => ({ lease: 3, ttlMs: value().length, remainingMs: 1 });
     const machine = {
+      users: { enabled: false, rightsOf: () => ({ readable: { has: () => true } }) },
       get catalog() {
         return { version: value().length, routes: [] };
       },

@@ -45,6 +45,8 @@ describe("a watch between catching up and live (F6)", () => {
     failures = [];
     outlet = new ScriptedOutlet();
     watches = new Watches({
+      users: () => null,
+      onDenied: () => undefined,
       unsentBytesMax: UNSENT_MAX,
       watchesPerConnection: 100,
       progressMs: PROGRESS_MS,

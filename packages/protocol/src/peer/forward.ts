@@ -1,4 +1,5 @@
 import { ProtocolError } from "../errors.js";
+import { list } from "../reply/key-value.js";
 import { unpackArray } from "../wire/frame-reader.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
@@ -18,6 +19,8 @@ export interface ForwardCalls {
   readonly writes: Buffer;
   /** Frames of the client protocol, with requests about leases and members. */
   readonly requests: readonly Buffer[];
+  /** The number of the user behind each of these frames; 0 for none. */
+  readonly users: readonly number[];
 }
 
 /** What the leader answers in one turn. */
@@ -31,20 +34,21 @@ export interface ForwardAnswers {
 }
 
 export function encodeForwardCalls(calls: ForwardCalls): PackedFrame {
-  const { answeredBelow, hasLightClients, requests, session, writes } = calls;
-  const fields = [CALLS, hasLightClients, session, answeredBelow, writes, requests];
+  const { answeredBelow, hasLightClients, requests, session, users, writes } = calls;
+  const fields = [CALLS, hasLightClients, session, answeredBelow, writes, requests, users];
   return pack(fields, packedBytesMax(fields));
 }
 
 /** @throws {ProtocolError} it is no such frame (C6). */
 export function decodeForwardCalls(bytes: Buffer): ForwardCalls {
-  const fields = fieldsOf(bytes, CALLS, 6);
+  const fields = fieldsOf(bytes, CALLS, 7);
   return {
     hasLightClients: fields[1] === true,
     session: count(fields[2], "the session"),
     answeredBelow: count(fields[3], "the number below which all is answered"),
     writes: bytesOf(fields[4], "the writes"),
     requests: framesOf(fields[5], "the requests"),
+    users: list(fields[6], "the users").map((user) => count(user, "a user")),
   };
 }
 

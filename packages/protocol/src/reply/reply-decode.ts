@@ -1,3 +1,4 @@
+import { authReplyFromWire } from "../auth/auth-replies.js";
 import { MARKED_CODES, errorCodeOfWire, factOfErrorCode } from "../error-codes.js";
 import { ProtocolError } from "../errors.js";
 import type { LeaderHint } from "../errors.js";
@@ -218,6 +219,10 @@ function toRareReply(requestId: number, fields: readonly unknown[]): Reply {
     case Op.streamInfo:
     case Op.streamList:
       return streamReplyFromWire(requestId, op, fields);
+    case Op.login:
+    case Op.authChange:
+    case Op.authQuery:
+      return authReplyFromWire(requestId, op, fields);
     case Op.expiryList: {
       tuple(fields, 4, "the list of expiring keys");
       const keys = list(fields[2], "the keys").map((item) => {

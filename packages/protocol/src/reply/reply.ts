@@ -1,3 +1,4 @@
+import type { AuthReply } from "../auth/auth.js";
 import type { ErrorCode, ErrorFact } from "../error-codes.js";
 import type { LeaderHint } from "../errors.js";
 import type { FrameKeyValues } from "./key-value-columns.js";
@@ -268,4 +269,5 @@ export type Reply =
   | StreamListReply
   | RevisionRaiseReply
   | ExpiryListReply
+  | AuthReply
   | ErrorReply;

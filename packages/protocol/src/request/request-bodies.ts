@@ -1,3 +1,4 @@
+import { wantAuthChange, wantAuthQuery, wantProof } from "../auth/auth-requests.js";
 import { marginOf } from "../cluster/leader-leases.js";
 import { TTL_MS_MAX } from "../limits.js";
 import type { Limits } from "../limits.js";
@@ -65,6 +66,9 @@ export const FIELDS: readonly (number | undefined)[] = [
   7, // streamList
   5, // revisionRaise
   4, // expiryList
+  4, // login
+  4, // authChange
+  4, // authQuery
 ];
 
 /** These may have one more field than FIELDS says. */
@@ -170,6 +174,12 @@ function toRareBody(
       const revision = wantId(fields[3], "the revision", RAISED_REVISION_MAX);
       return { requestId, op, deadlineMs, revision, compact: wantBoolean(fields[4], "whether to compact") };
     }
+    case Op.login:
+      return { requestId, op, deadlineMs, proof: wantProof(fields[3]) };
+    case Op.authChange:
+      return { requestId, op, deadlineMs, change: wantAuthChange(fields[3], limits) };
+    case Op.authQuery:
+      return { requestId, op, deadlineMs, query: wantAuthQuery(fields[3]) };
     case Op.expiryList:
       return { requestId, op, deadlineMs, after: fields[3] === null ? null : wantPage(fields[3]) };
     case Op.leaseGrant: {

@@ -9,6 +9,7 @@ import type {
   TxnAppend,
   TxnIncrement,
 } from "../model.js";
+import type { AuthRequest } from "../auth/auth.js";
 import type { MembersChange } from "../cluster/members.js";
 import type { Op } from "../op.js";
 
@@ -188,6 +189,7 @@ export interface ExpiryListRequest extends RequestFields {
 }
 
 export type ClientRequest =
+  | AuthRequest
   | IncrementRequest
   | AppendRequest
   | StreamChangeRequest

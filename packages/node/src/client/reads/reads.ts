@@ -18,6 +18,7 @@ import type {
 } from "@raftkv/protocol";
 import { StoreClosedError, StoreCorruptError, StoreFailedError } from "@raftkv/store";
 import { performance } from "@raftkv/protocol/timers";
+import { judgeLeaseKeys, judgeRead, rightsOf } from "../../auth/judge-read.js";
 import type { RequestRefusal } from "../../group/writes/log-proposal.js";
 import { LASTING_LEAVE } from "../../group/pending-reads.js";
 import type { ReadLeave } from "../../group/pending-reads.js";
@@ -157,6 +158,7 @@ export class Reads {
     requester: Requester,
     leave: ReadLeave,
   ): void {
+    if (request.op !== Op.get && this.#isDenied(request, data, requester, leave)) return;
     switch (request.op) {
       case Op.get:
         this.#get(request, data, requester, leave);
@@ -176,7 +178,21 @@ export class Reads {
     }
   }
 
-  #get(request: GetRequest, { store }: ServingData, requester: Requester, leave: ReadLeave): void {
+  /** Refuses what the requester may not read of this state. It is called in the turn in which the reading begins (A2). */
+  #isDenied(
+    request: ReadOperation,
+    { machine }: ServingData,
+    requester: Requester,
+    leave: ReadLeave,
+  ): boolean {
+    const denial = judgeRead(request, requester.login, machine.users);
+    if (denial !== null) this.#refuse(request, requester, leave, denial);
+    return denial !== null;
+  }
+
+  #get(request: GetRequest, data: ServingData, requester: Requester, leave: ReadLeave): void {
+    if (this.#isDenied(request, data, requester, leave)) return;
+    const { store } = data;
     const { key, requestId, revision } = request;
     try {
       const entry = revision === 0 ? store.get(key) : store.get(key, { revision });
@@ -191,11 +207,13 @@ export class Reads {
   /** A range is abandoned once nobody waits for it: its client asks again, and the old ones would block all others (C7). */
   async #range(
     request: RangeRequest,
-    { store }: ServingData,
+    data: ServingData,
     requester: Requester,
     leave: ReadLeave,
     isWanted: () => boolean,
   ): Promise<void> {
+    if (this.#isDenied(request, data, requester, leave)) return;
+    const { store } = data;
     const { requestId, revision } = request;
     const query = { ...queryOf(request, this.#options.limits), isWanted };
     try {
@@ -213,14 +231,10 @@ export class Reads {
     }
   }
 
-  async #txn(
-    request: TxnRequest,
-    { machine }: ServingData,
-    requester: Requester,
-    leave: ReadLeave,
-  ): Promise<void> {
+  async #txn(request: TxnRequest, data: ServingData, requester: Requester, leave: ReadLeave): Promise<void> {
+    if (this.#isDenied(request, data, requester, leave)) return;
     try {
-      const reply = resultReply(request.requestId, await machine.read(request));
+      const reply = resultReply(request.requestId, await data.machine.read(request));
       this.#answerValues(request, requester, leave, reply, replyBytes(reply));
     } catch (error) {
       this.#failed(request, error, requester, leave);
@@ -280,12 +294,14 @@ export class Reads {
     else if (!withKeys)
       this.#answer(request, requester, leave, leaseTimeToLiveReply(requestId, status, []), 0);
     else {
-      this.#deferred.add(request, requester, async ({ store }) => {
+      this.#deferred.add(request, requester, async ({ machine: { users }, store }) => {
+        const rights = rightsOf(requester.login, users);
         const { rangeEntries } = this.#options.limits;
         const limit = { maxKeys: rangeEntries, maxBytes: RANGE_REPLY_BYTES };
         try {
           const { keys, more } = await store.keysOfLease(lease, limit);
-          if (more) this.#refuse(request, requester, leave, tooManyKeys(rangeEntries));
+          const refusal = judgeLeaseKeys(keys, rights) ?? (more ? tooManyKeys(rangeEntries) : null);
+          if (refusal !== null) this.#refuse(request, requester, leave, refusal);
           else {
             const reply = leaseTimeToLiveReply(requestId, status, keys);
             this.#answer(request, requester, leave, reply, RANGE_REPLY_BYTES);

@@ -39,7 +39,8 @@ export class FormatGate {
 
   /** Calls `admit` now or later, or refuses the proposal. */
   pass<Proposal extends LogProposal>(proposal: Proposal, admit: (proposal: Proposal) => void): void {
-    if (this.#isOpen || formatOf(proposal.command) < STREAMS_FORMAT) admit(proposal);
+    if (this.#isOpen || (formatOf(proposal.command) < STREAMS_FORMAT && (proposal.envelope.user ?? 0) === 0))
+      admit(proposal);
     else if (this.#waitingBytes > WAITING_BYTES_MAX)
       proposal.refused(overloaded("too many writes wait for the log's format"));
     else {

@@ -1,8 +1,14 @@
 import { CommandTooLargeError, InvalidCommandError, encodedSize, validateCommand } from "@raftkv/fsm";
 import type { Command, CommandLimits } from "@raftkv/fsm";
 import { Op, isReadOnly } from "@raftkv/protocol";
-import type { ClientRequest, Limits, NodeIdentity, SessionPlace } from "@raftkv/protocol";
+import type { AuthChangeRequest, ClientRequest, Limits, NodeIdentity, SessionPlace } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
+import type { Audit } from "../../auth/audit.js";
+import { AuthService } from "../../auth/auth-service.js";
+import type { Authority } from "../../auth/authority.js";
+import { isStrangers } from "../../auth/door.js";
+import { NO_LOGIN } from "../../auth/refusals.js";
+import type { WriteOrigin } from "../../group/writes/client-proposal.js";
 import { ClientProposal } from "../../group/writes/client-proposal.js";
 import { entryBytes } from "../../group/writes/entry-bodies.js";
 import type { LogProposal, RequestRefusal } from "../../group/writes/log-proposal.js";
@@ -28,6 +34,7 @@ export interface KeyValueServiceOptions {
   readonly commandLimits: CommandLimits;
   readonly requestTimeoutMs: number;
   readonly identity: () => Omit<NodeIdentity, "limits">;
+  readonly authority: Authority;
   readonly admission: WriteAdmission;
   readonly watches: Watches;
   /** What serves; null while the cluster has not formed, and once this node is broken. */
@@ -44,6 +51,7 @@ export class KeyValueService {
   readonly #options: KeyValueServiceOptions;
   readonly #reads: Reads;
   readonly #stateReads: StateReads;
+  readonly #auth: AuthService;
   readonly #gate: FormatGate;
   readonly #members: MemberService;
   readonly #leaderLeases: LeaderLeaseService;
@@ -52,6 +60,7 @@ export class KeyValueService {
     this.#options = options;
     this.#reads = new Reads(options);
     this.#stateReads = new StateReads(options, this.#reads.deferred);
+    this.#auth = new AuthService(options);
     this.#gate = new FormatGate(options.serving);
     this.#members = new MemberService(options);
     this.#leaderLeases = new LeaderLeaseService(options);
@@ -59,6 +68,10 @@ export class KeyValueService {
 
   get limits(): Limits {
     return this.#options.limits;
+  }
+
+  get audit(): Audit {
+    return this.#options.authority.audit;
   }
 
   /** Ranges that wait until others are read. */
@@ -93,15 +106,26 @@ export class KeyValueService {
       case Op.memberList:
       case Op.memberChange:
       case Op.leaderTransfer:
-        this.#members.serve(request, requester);
+        this.#auth.guard(request, requester, () => this.#members.serve(request, requester));
         return;
       case Op.leaderLeasesShow:
       case Op.leaderLeasesSet:
-        this.#leaderLeases.serve(request, requester);
+        this.#auth.guard(request, requester, () => this.#leaderLeases.serve(request, requester));
         return;
       case Op.watch:
       case Op.watchCancel:
-        this.#options.watches.serve(request, requester);
+        this.#auth.watch(request, requester);
+        return;
+      case Op.login:
+        this.#auth.login(request, requester);
+        return;
+      case Op.authQuery:
+        this.#auth.query(request, requester);
+        return;
+      case Op.authChange:
+        this.#auth.change(request, requester, (command, origin) =>
+          this.#propose(request, command, session, requester, origin),
+        );
         return;
       case Op.txn:
         // In a session it is one of the writes there, also when it writes nothing: an appender's next batch names it as its predecessor (F3).
@@ -134,19 +158,29 @@ export class KeyValueService {
   readonly #admit = (proposal: ClientProposal): void => this.#options.admission.admit(proposal);
 
   #write(request: WriteRequest, session: SessionPlace | null, requester: Requester): void {
-    const { admission, requestTimeoutMs, serving, timings, whyNot } = this.#options;
-    const { requestId } = request;
-    if (serving() === null) {
-      requester.refused(requestId, unavailable(whyNot()));
-      return;
-    }
     const command = commandOf(request);
     const refusal = this.#refusalOf(request, command, session);
-    if (refusal !== null) {
-      requester.refused(requestId, refusal);
+    if (refusal === null) this.#propose(request, command, session, requester, requester);
+    else requester.refused(request.requestId, refusal);
+  }
+
+  #propose(
+    request: WriteRequest | AuthChangeRequest,
+    command: Command,
+    session: SessionPlace | null,
+    { login }: Requester,
+    origin: WriteOrigin,
+  ): void {
+    const { admission, requestTimeoutMs, serving, timings, whyNot } = this.#options;
+    const { requestId } = request;
+    const now = serving();
+    const users = now?.data?.replica.machine.users ?? null;
+    const user = login?.numberIn(users) ?? 0;
+    if (now === null || (isStrangers(user, users) && now.group.leads)) {
+      origin.refused(requestId, now === null ? unavailable(whyNot()) : NO_LOGIN);
       return;
     }
-    const envelope = envelopeOf(request, session);
+    const envelope = envelopeOf(request, session, user);
     const waitMs = request.deadlineMs === 0 ? requestTimeoutMs : request.deadlineMs;
     const beganMs = performance.now();
     this.#gate.pass(
@@ -155,7 +189,7 @@ export class KeyValueService {
         command,
         envelope,
         requestId,
-        origin: requester,
+        origin,
         expiresAtMs: beganMs + waitMs,
         budget: admission.budget,
         beganMs,

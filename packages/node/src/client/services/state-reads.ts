@@ -1,11 +1,14 @@
-import type { DueKey } from "@raftkv/fsm";
+import type { DueKey, Rights } from "@raftkv/fsm";
 import { Op, expiryListReply, replyBytes, streamInfoReply, streamListReply } from "@raftkv/protocol";
 import type { ExpiryListRequest, StreamInfoRequest, StreamListRequest, WireReply } from "@raftkv/protocol";
+import { judgeRead, rightsOf } from "../../auth/judge-read.js";
+import { NO_LOGIN } from "../../auth/refusals.js";
 import { LASTING_LEAVE } from "../../group/pending-reads.js";
 import type { ReadLeave, ReadRequest } from "../../group/pending-reads.js";
+import type { RequestRefusal } from "../../group/writes/log-proposal.js";
 import { NOT_SHOWN, notLeader } from "../../group/writes/refusals.js";
 import { isStoreGone } from "../../group/upkeep/store-gone.js";
-import { TOO_MUCH_UNREAD } from "../reads/deferred-reads.js";
+import { TOO_LATE, TOO_MUCH_UNREAD } from "../reads/deferred-reads.js";
 import type { DeferredReads, DeferredReadsOptions } from "../reads/deferred-reads.js";
 import type { Requester } from "../requester.js";
 import { readRefusal } from "../serving.js";
@@ -54,10 +57,19 @@ export class StateReads {
   #defer(request: StateRead, requester: Requester, leave: ReadLeave): void {
     if (requester.closed) return;
     if (requester.isBehind) requester.refused(request.requestId, TOO_MUCH_UNREAD);
-    else this.#deferred.add(request, requester, async (data) => this.#read(request, data, requester, leave));
+    else
+      this.#deferred.add(request, requester, async (data, isWanted) =>
+        this.#read(request, data, requester, leave, isWanted),
+      );
   }
 
-  async #read(request: StateRead, data: ServingData, requester: Requester, leave: ReadLeave): Promise<void> {
+  async #read(
+    request: StateRead,
+    data: ServingData,
+    requester: Requester,
+    leave: ReadLeave,
+    isWanted: () => boolean,
+  ): Promise<void> {
     const { group } = data;
     // Log time goes on at the leader alone (F5).
     if (request.op === Op.expiryList && !group.leads) {
@@ -65,9 +77,16 @@ export class StateReads {
       return;
     }
     try {
-      const reply = await replyTo(request, data);
-      if (leave.holds()) requester.answer(reply, replyBytes(reply));
-      else group.readByMajority(this.#whenGranted(request, requester));
+      const { users } = data.machine;
+      const rights = rightsOf(requester.login, users);
+      const denial = judgeRead(request, requester.login, users);
+      const reply =
+        rights === null || denial !== null
+          ? (denial ?? NO_LOGIN)
+          : await replyTo(request, data, rights, isWanted);
+      if (!leave.holds()) group.readByMajority(this.#whenGranted(request, requester));
+      else if ("code" in reply) requester.refused(request.requestId, reply);
+      else requester.answer(reply, replyBytes(reply));
     } catch (error) {
       if (!isStoreGone(error)) throw error;
       this.#unavailable(request, requester);
@@ -79,7 +98,12 @@ export class StateReads {
   }
 }
 
-async function replyTo(request: StateRead, data: ServingData): Promise<WireReply> {
+async function replyTo(
+  request: StateRead,
+  data: ServingData,
+  rights: Rights,
+  isWanted: () => boolean,
+): Promise<WireReply | RequestRefusal> {
   const { machine, store } = data;
   switch (request.op) {
     case Op.streamInfo: {
@@ -92,11 +116,16 @@ async function replyTo(request: StateRead, data: ServingData): Promise<WireReply
       return streamListReply(
         request.requestId,
         store.revision,
-        machine.streams.list({ prefix, after, limit }),
+        machine.streams.list({
+          prefix,
+          after,
+          limit,
+          isShown: (name) => rights.isRoot || rights.toReadStream(name) === null,
+        }),
       );
     }
     case Op.expiryList:
-      return expiryPage(request, data);
+      return expiryPage(request, data, rights, isWanted);
   }
 }
 
@@ -104,10 +133,19 @@ async function replyTo(request: StateRead, data: ServingData): Promise<WireReply
 async function expiryPage(
   { requestId, after }: ExpiryListRequest,
   { group, machine }: ServingData,
-): Promise<WireReply> {
+  rights: Rights,
+  isWanted: () => boolean,
+): Promise<WireReply | RequestRefusal> {
   const name = Buffer.from(after ?? new Uint8Array(DUE_BYTES));
-  const from: DueKey = { dueMs: Number(name.readBigUInt64BE()), key: name.subarray(DUE_BYTES) };
-  const { keys } = await machine.expiring.between(from, Infinity, PAGE_MAX + 1);
+  let from: DueKey | undefined = { dueMs: Number(name.readBigUInt64BE()), key: name.subarray(DUE_BYTES) };
+  const keys: DueKey[] = [];
+  // The name of the next page holds a key, so the search goes on to one that the user may read (A3).
+  while (from !== undefined && keys.length <= PAGE_MAX) {
+    if (!isWanted()) return TOO_LATE;
+    const found: DueKey[] = (await machine.expiring.between(from, Infinity, PAGE_MAX + 2)).keys;
+    from = found.length > PAGE_MAX + 1 ? found.pop() : undefined;
+    keys.push(...found.filter(({ key }) => rights.readable.has(key)));
+  }
   let bytes = 0;
   const end = keys.findIndex(
     ({ key }, at) => at === PAGE_MAX || ((bytes += key.length) > PAGE_BYTES_MAX && at > 0),

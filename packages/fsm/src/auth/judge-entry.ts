@@ -1,0 +1,116 @@
+// Decides whether an entry may be carried out, by the users of the moment in which it is applied (A2).
+import type { TxnOp } from "@raftkv/protocol/model";
+import type { Command } from "../command/command.js";
+import type { CommandReader } from "../command/command-codec.js";
+import { readPut } from "../command/operation-codec.js";
+import { refused } from "../command/result.js";
+import type { CommandResult, Refused } from "../command/result.js";
+import type { MachineState } from "../state/machine-state.js";
+import { NOT_ROOT, NO_LOGIN } from "./rights.js";
+import type { Rights } from "./rights.js";
+import { MEMBER_USER } from "./users.js";
+
+/** The entry passes if its user may write all keys of these leases, which must be read first. */
+export interface LeasesToCheck {
+  readonly kind: "leases";
+  readonly leases: ReadonlySet<number>;
+  readonly rights: Rights;
+}
+
+/** No client can have these proposed, but for the opening of a session, which reaches no data. */
+const WITHOUT_USER: ReadonlySet<Command["kind"]> = new Set([
+  "clock",
+  "settingsChange",
+  "hashCheck",
+  "hashPart",
+  "streamUpkeep",
+  "expire",
+  "sessionOpen",
+]);
+
+export function needsUser({ kind }: Command): boolean {
+  return !WITHOUT_USER.has(kind);
+}
+
+/**
+ * Null lets the entry pass. It changes nothing that is replicated.
+ * @param command null for a put, at whose fields `reader` stands before and after the call.
+ */
+export function judgeEntry(
+  reader: CommandReader,
+  command: Command | null,
+  state: MachineState,
+): Refused | LeasesToCheck | null {
+  if (command !== null && !needsUser(command)) return null;
+  const rights = state.users.rightsOf(reader.user);
+  if (rights === null) return NO_LOGIN;
+  if (reader.session !== 0) {
+    // Ids of sessions can be guessed, and a session holds answers.
+    const owner = state.sessions.find(reader.session)?.owner ?? 0;
+    if (owner !== 0 && owner !== ownerOf(reader, state))
+      return refused("SESSION_EXPIRED", { session: reader.session });
+  }
+  if (command !== null) return judgeCommand(command, rights, state);
+  const { at } = reader;
+  const flags = reader.byte();
+  if (flags === 0 && reader.isKeyIn(rights.writable)) {
+    reader.at = at;
+    return null;
+  }
+  reader.at = at + 1;
+  const put = readPut(reader, flags);
+  reader.at = at;
+  return judgeCommand(put, rights, state);
+}
+
+/** Who owns the entry's session once this entry has used it; 0 if the entry has no user. */
+export function ownerOf({ user, isForwarded }: CommandReader, { users }: MachineState): number {
+  if (user === 0) return 0;
+  return isForwarded || user === MEMBER_USER ? MEMBER_USER : (users.numbered(user)?.id ?? 0);
+}
+
+/** Answers the retry of a command whose user has lost the permission since. "Denied" would promise that it had no effect (C1). */
+export function withheld(kept: CommandResult, denial: Refused, revision: number): CommandResult {
+  if (kept.kind === "refused") return denial;
+  return { kind: "notKept", revision: "revision" in kept ? kept.revision : revision };
+}
+
+function judgeCommand(command: Command, rights: Rights, state: MachineState): Refused | LeasesToCheck | null {
+  switch (command.kind) {
+    case "put":
+    case "txn":
+      return rights.toDo(command) ?? leasesToCheck(attachedBy(command, state), rights, state);
+    case "delete":
+    case "increment":
+    case "append":
+      return rights.toDo(command);
+    case "streamChange":
+      return rights.toWriteStream(command.name);
+    case "leaseRevoke":
+      return leasesToCheck([command.lease], rights, state);
+    case "leaseGrant":
+    case "leaseKeepAlive":
+    case "sessionKeepAlive":
+    case "sessionClose":
+      return null;
+    default:
+      return rights.isRoot ? null : NOT_ROOT;
+  }
+}
+
+/** Lists the leases that an operation may attach keys to, and tells the guard of those keys. */
+function attachedBy(op: TxnOp, state: MachineState, leases: number[] = []): number[] {
+  if (op.kind === "txn") {
+    for (const inner of op.then) attachedBy(inner, state, leases);
+    for (const inner of op.else) attachedBy(inner, state, leases);
+  } else if (op.kind === "put" && op.lease !== 0) {
+    state.leaseGuard.attaching(op.lease, op.key);
+    leases.push(op.lease);
+  }
+  return leases;
+}
+
+function leasesToCheck(named: readonly number[], rights: Rights, state: MachineState): LeasesToCheck | null {
+  const unknown = named.filter((lease) => !state.leaseGuard.isKnownToPass(lease, rights));
+  return unknown.length === 0 ? null : { kind: "leases", leases: new Set(unknown), rights };
+}

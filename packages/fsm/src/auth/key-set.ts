@@ -1,0 +1,54 @@
+import type { KeyRange } from "@raftkv/protocol/model";
+import { compareBytes } from "../bytes/bytes.js";
+
+/** The union of some ranges. Those that touch are joined, so several permissions together can cover one range. */
+export class KeySet {
+  /** Ascending, with a gap between any two. */
+  readonly #ranges: { start: Uint8Array; end: Uint8Array | null }[] = [];
+
+  constructor(ranges: readonly KeyRange[]) {
+    for (const { start, end } of ranges.toSorted((a, b) => compareBytes(a.start, b.start))) {
+      const last = this.#ranges.at(-1);
+      if (last === undefined || (last.end !== null && compareBytes(last.end, start) < 0))
+        this.#ranges.push({ start, end });
+      else if (!reaches(last.end, end)) last.end = end;
+    }
+  }
+
+  /** Whether it has the key that lies in source[from, to). */
+  has(source: Uint8Array, from = 0, to = source.length): boolean {
+    const range = this.#lastFrom(source, from, to);
+    return range !== undefined && (range.end === null || compareWith(source, from, to, range.end) < 0);
+  }
+
+  /** Whether it has all of a range. An empty range is judged by its start, so that it is never free to ask for. */
+  covers({ start, end }: KeyRange): boolean {
+    return this.has(start) && reaches(this.#lastFrom(start, 0, start.length)?.end ?? null, end);
+  }
+
+  /** The last range that begins at or before a key. */
+  #lastFrom(source: Uint8Array, from: number, to: number): KeyRange | undefined {
+    let low = 0;
+    let high = this.#ranges.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (compareWith(source, from, to, (this.#ranges[middle] as KeyRange).start) < 0) high = middle;
+      else low = middle + 1;
+    }
+    return low === 0 ? undefined : this.#ranges[low - 1];
+  }
+}
+
+function reaches(end: Uint8Array | null, other: Uint8Array | null): boolean {
+  return end === null || (other !== null && compareBytes(end, other) >= 0);
+}
+
+/** As `compareBytes`, without a view of the first key. */
+function compareWith(source: Uint8Array, from: number, to: number, other: Uint8Array): number {
+  const shared = Math.min(to - from, other.length);
+  for (let at = 0; at < shared; at++) {
+    const difference = (source[from + at] ?? 0) - (other[at] ?? 0);
+    if (difference !== 0) return difference;
+  }
+  return to - from - other.length;
+}

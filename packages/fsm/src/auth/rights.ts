@@ -1,0 +1,89 @@
+import type { KeyRange, Permission, Txn, TxnOp } from "@raftkv/protocol/model";
+import { refused } from "../command/result.js";
+import type { Refused } from "../command/result.js";
+import { streamRange } from "../stream/chunk.js";
+import { KeySet } from "./key-set.js";
+
+/** A session keeps refusals, so they show no more of a key than this. */
+const SHOWN_BYTES = 128;
+
+export const NO_LOGIN = refused("UNAUTHENTICATED");
+export const NOT_ROOT = refused("PERMISSION_DENIED", { root: 1 });
+
+/**
+ * What one user may do. It never changes: a change of users makes new ones. Each method gives null or a refusal, and looks at the request
+ * alone, so a refusal tells nothing of the data (A3).
+ */
+export class Rights {
+  readonly isRoot: boolean;
+  readonly readable: KeySet;
+  readonly writable: KeySet;
+
+  constructor(permissions: readonly Permission[], isRoot: boolean) {
+    const without = (other: Permission["access"]): KeySet =>
+      new KeySet(permissions.filter(({ access }) => access !== other).map(({ range }) => range));
+    this.isRoot = isRoot;
+    this.readable = without("write");
+    this.writable = without("read");
+  }
+
+  toReadKey(key: Uint8Array): Refused | null {
+    return this.readable.has(key) ? null : lacks("read", key);
+  }
+
+  toRead(range: KeyRange): Refused | null {
+    return this.readable.covers(range) ? null : lacks("readRange", range.start);
+  }
+
+  toReadStream(name: Uint8Array): Refused | null {
+    return this.readable.covers(streamRange(name)) ? null : lacks("readStream", name);
+  }
+
+  toWriteStream(name: Uint8Array): Refused | null {
+    return this.writable.covers(streamRange(name)) ? null : lacks("writeStream", name);
+  }
+
+  /** Both branches are judged, since the branch that is taken depends on the data. */
+  toRun(txn: Txn): Refused | null {
+    let refusal: Refused | null = null;
+    for (const { range } of txn.compares) refusal ??= this.toRead(range);
+    for (const op of txn.then) refusal ??= this.toDo(op);
+    for (const op of txn.else) refusal ??= this.toDo(op);
+    return refusal;
+  }
+
+  /** The keys of the lease that a put names are left to `LeaseGuard`. */
+  toDo(op: TxnOp): Refused | null {
+    switch (op.kind) {
+      case "put":
+        return this.#toWriteKey(op.key) ?? (op.wantPrevious ? this.toReadKey(op.key) : null);
+      case "increment":
+        return this.#toWriteKey(op.key) ?? this.toReadKey(op.key);
+      case "delete":
+        if (!this.writable.covers(op.range)) return lacks("writeRange", op.range.start);
+        return op.wantPrevious ? this.toRead(op.range) : null;
+      case "get":
+        return this.toRead(op.range);
+      case "append":
+        return this.toWriteStream(op.name);
+      case "txn":
+        return this.toRun(op);
+    }
+  }
+
+  #toWriteKey(key: Uint8Array): Refused | null {
+    return this.writable.has(key) ? null : lacks("write", key);
+  }
+}
+
+export const ALL_KEYS: Permission = { access: "readwrite", range: { start: new Uint8Array(), end: null } };
+export const ROOT_RIGHTS = new Rights([ALL_KEYS], true);
+
+type Lack = `${"read" | "write"}${"" | "Range" | "Stream"}`;
+
+function lacks(what: Lack, key: Uint8Array): Refused {
+  return {
+    ...refused("PERMISSION_DENIED", { [what]: 1 }),
+    key: Uint8Array.from(key.subarray(0, SHOWN_BYTES)),
+  };
+}

@@ -1,0 +1,255 @@
+import type { KeyRange, Permission } from "@raftkv/protocol/model";
+import type { ByteReader } from "../bytes/byte-reader.js";
+import type { ByteWriter } from "../bytes/byte-writer.js";
+import { compareBytes } from "../bytes/bytes.js";
+import { refused } from "../command/result.js";
+import type { Refused } from "../command/result.js";
+import { encodePiece } from "../state/small-state.js";
+import { ALL_KEYS, ROOT_RIGHTS, Rights } from "./rights.js";
+import {
+  readName,
+  readPermission,
+  readSecret,
+  writeName,
+  writePermission,
+  writeSecret,
+} from "./users-change.js";
+import type { Secret, UsersChange } from "./users-change.js";
+
+/** The name of the user and of the role that may do everything. */
+export const ROOT = "root";
+/** The number under which a member acts of its own accord. It may do everything, and no client can have it. */
+export const MEMBER_USER = 1;
+
+export interface User {
+  readonly name: string;
+  /** Its first number, by which it owns sessions. */
+  readonly id: number;
+  /** Stands in entries and tickets. A new password brings a new one, which voids all logins; none is given twice (A5). */
+  readonly number: number;
+  readonly secret: Secret;
+  /** Ascending. */
+  readonly roles: readonly string[];
+}
+
+/** What others than the state machine may ask of the users. */
+export type UsersView = Omit<Users, "change" | "read" | "piece">;
+
+/** The users and roles, with etcd's rules for changing them. Names are as in `UsersChange`. */
+export class Users {
+  enabled = false;
+  /** As in etcd, it begins at 1 and every change but `enable` raises it. */
+  revision = 1;
+  lastNumber = MEMBER_USER;
+  /** Counts this object's changes, for those who keep what they concluded from it. */
+  changes = 0;
+  readonly #byName = new Map<string, User>();
+  readonly #byNumber = new Map<number, User>();
+  /** Permissions ascend by their start. */
+  readonly #roles = new Map<string, readonly Permission[]>();
+  readonly #rights = new Map<number, Rights>();
+  #piece: Uint8Array | null = null;
+
+  /** Users, roles, grants of roles and permissions, all together. */
+  get items(): number {
+    let items = 0;
+    for (const { roles } of this.#byName.values()) items += 1 + roles.length;
+    for (const permissions of this.#roles.values()) items += 1 + permissions.length;
+    return items;
+  }
+
+  named(name: string): User | null {
+    return this.#byName.get(name) ?? null;
+  }
+
+  numbered(number: number): User | null {
+    return this.#byNumber.get(number) ?? null;
+  }
+
+  /** In the order in which they were added. */
+  all(): Iterable<User> {
+    return this.#byName.values();
+  }
+
+  roleNames(): Iterable<string> {
+    return this.#roles.keys();
+  }
+
+  permissionsOf(role: string): readonly Permission[] | null {
+    const permissions = this.#roles.get(role) ?? null;
+    return role === ROOT && permissions !== null ? [ALL_KEYS] : permissions;
+  }
+
+  /** Null when nobody has that number. While authentication is off everybody may do everything. */
+  rightsOf(number: number): Rights | null {
+    if (!this.enabled || number === MEMBER_USER) return ROOT_RIGHTS;
+    const known = this.#rights.get(number);
+    if (known !== undefined) return known;
+    const roles = this.#byNumber.get(number)?.roles;
+    if (roles === undefined) return null;
+    const permissions = roles.flatMap((role) => this.#roles.get(role) ?? []);
+    const rights = roles.includes(ROOT) ? ROOT_RIGHTS : new Rights(permissions, false);
+    this.#rights.set(number, rights);
+    return rights;
+  }
+
+  change(change: UsersChange): Refused | null {
+    const outcome = this.#carryOut(change);
+    if (outcome !== true) return outcome === false ? null : outcome;
+    if (change.kind !== "enable") this.revision += 1;
+    this.changes += 1;
+    this.#rights.clear();
+    this.#piece = null;
+    return null;
+  }
+
+  /** Null while nothing was ever changed. */
+  piece(): Uint8Array | null {
+    if (this.revision === 1) return null;
+    return (this.#piece ??= encodePiece((writer) => this.#write(writer)));
+  }
+
+  read(reader: ByteReader): void {
+    const list = <Item>(read: (reader: ByteReader) => Item): Item[] => {
+      const items: Item[] = [];
+      for (let left = reader.varint(); left > 0; left--) items.push(read(reader));
+      return items;
+    };
+    this.enabled = reader.byte() !== 0;
+    this.revision = reader.varint();
+    this.lastNumber = reader.varint();
+    list(() =>
+      this.#set({
+        name: readName(reader),
+        id: reader.varint(),
+        number: reader.varint(),
+        secret: readSecret(reader),
+        roles: list(readName),
+      }),
+    );
+    list(() => this.#roles.set(readName(reader), list(readPermission)));
+  }
+
+  #write(writer: ByteWriter): void {
+    writer.byte(this.enabled ? 1 : 0);
+    for (const number of [this.revision, this.lastNumber, this.#byName.size]) writer.varint(number);
+    for (const { name, id, number, secret, roles } of this.#byName.values()) {
+      writeName(writer, name);
+      writer.varint(id);
+      writer.varint(number);
+      writeSecret(writer, secret);
+      writer.varint(roles.length);
+      for (const role of roles) writeName(writer, role);
+    }
+    writer.varint(this.#roles.size);
+    for (const [name, permissions] of this.#roles) {
+      writeName(writer, name);
+      writer.varint(permissions.length);
+      for (const permission of permissions) writePermission(writer, permission);
+    }
+  }
+
+  /** True if something changed, false if it was so already. */
+  #carryOut(change: UsersChange): Refused | boolean {
+    if (this.enabled && takesRootAway(change)) return refused("ROOT_NEEDED");
+    switch (change.kind) {
+      case "enable":
+      case "disable":
+        return this.#switch(change.kind === "enable");
+      case "userAdd": {
+        if (this.#byName.has(change.name)) return refused("USER_EXISTS");
+        const id = ++this.lastNumber;
+        return this.#set({ name: change.name, id, number: id, secret: change.secret, roles: [] });
+      }
+      case "userPassword":
+        return this.#withUser(change.name, (user) =>
+          this.#set({ ...user, number: ++this.lastNumber, secret: change.secret }),
+        );
+      case "userDelete":
+        return this.#withUser(change.name, ({ name, number }) => {
+          this.#byNumber.delete(number);
+          return this.#byName.delete(name);
+        });
+      case "userGrant":
+        return this.#withUser(change.name, (user) => this.#grant(user, change.role));
+      case "userRevoke":
+        return this.#withUser(
+          change.name,
+          (user) => this.#revoke(user, change.role) || refused("NOT_GRANTED"),
+        );
+      case "roleAdd":
+        if (this.#roles.has(change.name)) return refused("ROLE_EXISTS");
+        this.#roles.set(change.name, []);
+        return true;
+      case "roleDelete":
+        if (!this.#roles.delete(change.name)) return refused("ROLE_NOT_FOUND");
+        for (const user of this.#byName.values()) this.#revoke(user, change.name);
+        return true;
+      case "roleAllow":
+        return this.#permit(change.name, change.permission.range, change.permission);
+      case "roleDeny":
+        return this.#permit(change.name, change.range, null);
+    }
+  }
+
+  #switch(isOn: boolean): Refused | boolean {
+    if (this.enabled === isOn) return false;
+    const root = this.named(ROOT);
+    if (root === null) return refused("USER_NOT_FOUND", { root: 1 });
+    if (!root.roles.includes(ROOT)) return refused("NOT_GRANTED", { root: 1 });
+    this.enabled = isOn;
+    return true;
+  }
+
+  #withUser(name: string, change: (user: User) => Refused | boolean): Refused | boolean {
+    const user = this.named(name);
+    return user === null ? refused("USER_NOT_FOUND") : change(user);
+  }
+
+  /** The role root need not have been added. */
+  #grant(user: User, role: string): Refused | boolean {
+    if (role !== ROOT && !this.#roles.has(role)) return refused("ROLE_NOT_FOUND");
+    return !user.roles.includes(role) && this.#set({ ...user, roles: [...user.roles, role].sort() });
+  }
+
+  #revoke(user: User, role: string): boolean {
+    return (
+      user.roles.includes(role) && this.#set({ ...user, roles: user.roles.filter((one) => one !== role) })
+    );
+  }
+
+  /** Replaces a role's permission for a range, or with null takes it away. */
+  #permit(role: string, range: KeyRange, permission: Permission | null): Refused | true {
+    const before = this.#roles.get(role);
+    if (before === undefined) return refused("ROLE_NOT_FOUND");
+    const at = before.findIndex((one) => isSameRange(one.range, range));
+    if (permission === null) {
+      if (at === -1) return refused("NOT_GRANTED", { permission: 1 });
+      this.#roles.set(role, before.toSpliced(at, 1));
+    } else {
+      const after = at === -1 ? [...before, permission] : before.with(at, permission);
+      this.#roles.set(
+        role,
+        after.sort((a, b) => compareBytes(a.range.start, b.range.start)),
+      );
+    }
+    return true;
+  }
+
+  #set(user: User): true {
+    this.#byNumber.delete(this.#byName.get(user.name)?.number ?? 0);
+    this.#byName.set(user.name, user);
+    this.#byNumber.set(user.number, user);
+    return true;
+  }
+}
+
+function takesRootAway(change: UsersChange): boolean {
+  if (change.kind === "userRevoke") return change.name === ROOT && change.role === ROOT;
+  return (change.kind === "userDelete" || change.kind === "roleDelete") && change.name === ROOT;
+}
+
+function isSameRange(a: KeyRange, b: KeyRange): boolean {
+  if (compareBytes(a.start, b.start) !== 0) return false;
+  return a.end === null || b.end === null ? a.end === b.end : compareBytes(a.end, b.end) === 0;
+}

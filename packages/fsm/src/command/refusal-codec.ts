@@ -1,0 +1,72 @@
+import type { ByteReader } from "../bytes/byte-reader.js";
+import type { ByteWriter } from "../bytes/byte-writer.js";
+import { nameOf } from "../bytes/bytes.js";
+import type { RefusalCode, Refused } from "./result.js";
+
+/** Their numbers in the checkpoint are their places, from 0. */
+const CODES = [
+  "LEASE_NOT_FOUND",
+  "SESSION_EXPIRED",
+  "OUT_OF_ORDER",
+  "OUTCOME_UNKNOWN",
+  "CATALOG_VERSION_CONFLICT",
+  "COMPACTED",
+  "FUTURE_REVISION",
+  "OVERLOADED",
+  "TOO_LARGE",
+  "INVALID_ARGUMENT",
+  "WRONG_ROUTE",
+  "PREDECESSOR_FAILED",
+  "APPEND_CONDITION",
+  "STREAM_NOT_FOUND",
+  "STREAM_EXISTS",
+  "STREAM_DELETING",
+  "NOT_A_NUMBER",
+  "COUNTER_OVERFLOW",
+  "LEASE_EXISTS",
+  "KEY_NOT_FOUND",
+  "RESERVED_KEY",
+  "UNAUTHENTICATED",
+  "PERMISSION_DENIED",
+  "USER_NOT_FOUND",
+  "USER_EXISTS",
+  "ROLE_NOT_FOUND",
+  "ROLE_EXISTS",
+  "NOT_GRANTED",
+  "ROOT_NEEDED",
+] as const satisfies readonly RefusalCode[];
+/** Added to the code of a refusal that names a stream. */
+const WITH_STREAM = 0x80;
+/** Added to the code of a refusal that names a key. */
+const WITH_KEY = 0x40;
+
+export function writeRefusal(writer: ByteWriter, { code, facts, key, stream }: Refused): void {
+  writer.byte(
+    CODES.indexOf(code) + (stream === undefined ? 0 : WITH_STREAM) + (key === undefined ? 0 : WITH_KEY),
+  );
+  writer.varint(Object.keys(facts).length);
+  for (const [name, value] of Object.entries(facts)) {
+    writer.blob(Uint8Array.from(name, (character) => character.charCodeAt(0)));
+    writer.varint(value);
+  }
+  if (key !== undefined) writer.blob(key);
+  if (stream === undefined) return;
+  writer.blob(stream.name);
+  writer.blob(stream.fence);
+}
+
+export function readRefusal(reader: ByteReader): Refused {
+  const number = reader.byte();
+  const code = CODES[number % WITH_KEY];
+  if (code === undefined) reader.fail(`refusal ${number} is none of 0 to ${CODES.length - 1}`);
+  const facts: [string, number][] = [];
+  for (let left = reader.varint(); left > 0; left--) facts.push([nameOf(reader.blob()), reader.varint()]);
+  const copy = (): Uint8Array => Uint8Array.from(reader.blob());
+  return {
+    kind: "refused",
+    code,
+    facts: Object.fromEntries(facts),
+    ...((number & WITH_KEY) === 0 ? {} : { key: copy() }),
+    ...((number & WITH_STREAM) === 0 ? {} : { stream: { name: copy(), fence: copy() } }),
+  };
+}

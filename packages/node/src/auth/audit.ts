@@ -1,0 +1,65 @@
+import type { CommandResult, UsersView } from "@raftkv/fsm";
+import type { AuthChange } from "@raftkv/protocol";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
+import type { Logger } from "../log-lines/logger.js";
+import { RepeatedLines } from "../log-lines/repeated-lines.js";
+import type { Login } from "./login.js";
+import { quoted, shownName } from "./names.js";
+import { denialOf, isDenial } from "./refusals.js";
+
+/** Who asked, as a line shows it. */
+export interface Actor {
+  readonly user: string | null;
+  readonly remote: string;
+}
+
+/** Writes who changed the users and who was refused, at the node that was asked. No line has a password, a hash or a ticket (A6). */
+export class Audit {
+  readonly #logger: Logger;
+  readonly #lines: RepeatedLines;
+  readonly #users: () => UsersView | null;
+
+  constructor(logger: Logger, repeatMs: number, users: () => UsersView | null) {
+    this.#logger = logger;
+    this.#lines = new RepeatedLines(logger, repeatMs);
+    this.#users = users;
+  }
+
+  actor(login: Login): Actor {
+    const users = this.#users();
+    const user = users?.numbered(login.numberIn(users)) ?? null;
+    return { user: user === null ? null : shownName(user.name), remote: login.address };
+  }
+
+  /** Passes over what is no denial. Each code has its own bound, so strangers cannot crowd out the refusals of users. */
+  refused(login: Login, { code, message }: Pick<RequestRefusal, "code" | "message">): void {
+    if (isDenial(code) || code === "LOGIN_FAILED")
+      this.#lines.warn(`refused: ${code}`, { audit: code, ...this.actor(login) }, `refused: ${message}`);
+  }
+
+  applied(login: Login, result: CommandResult): void {
+    if (result.kind === "refused" && isDenial(result.code)) this.refused(login, denialOf(result));
+  }
+
+  /** Every change gets its line, since a bound would let one be hidden behind others. */
+  changed(actor: Actor, change: AuthChange, isKnown: boolean): void {
+    const line = `${isKnown ? "changed" : "may have changed"} the users: ${described(change)}`;
+    this.#logger.info({ audit: change.kind, ...actor }, line);
+  }
+
+  close(): void {
+    this.#lines.close();
+  }
+}
+
+function described(change: AuthChange): string {
+  const words: string[] = [change.kind];
+  if ("name" in change) words.push(quoted(change.name));
+  if ("role" in change) words.push(quoted(change.role));
+  if ("permission" in change) words.push(change.permission.access);
+  const range = "permission" in change ? change.permission.range : "range" in change ? change.range : null;
+  if (range !== null)
+    words.push(`from ${quoted(range.start)}`, range.end === null ? "on" : `to ${quoted(range.end)}`);
+  if ("force" in change && change.force) words.push("by force");
+  return words.join(" ");
+}

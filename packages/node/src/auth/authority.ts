@@ -1,0 +1,194 @@
+import type { Socket } from "node:net";
+import type { Command, User, UsersView } from "@raftkv/fsm";
+import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "@raftkv/protocol";
+import type { AuthChange, LoginResult } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
+import { readRefusal } from "../client/serving.js";
+import type { ServingGroup } from "../client/serving.js";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
+import { unavailable } from "../group/writes/refusals.js";
+import type { LentAuth } from "../lent/lent-auth.js";
+import type { Logger } from "../log-lines/logger.js";
+import type { NodeOptions } from "../settings/options.js";
+import { Audit } from "./audit.js";
+import { commandOf, faultOf, objectionTo } from "./changes.js";
+import { judge } from "./judge-read.js";
+import { Login, OwnLogin, loginOfSocket } from "./login.js";
+import { shownName, storedName } from "./names.js";
+import type { Standing } from "./needs.js";
+import { Passwords } from "./passwords/passwords.js";
+import { WRONG_PASSWORD } from "./refusals.js";
+import { claimedNumber, issueTicket, userOfTicket } from "./tickets.js";
+
+/** A member that is cut off goes by the users that it knows after so long. */
+const CATCH_UP_MS = 1_000;
+
+const NOT_CURRENT = unavailable(
+  "the login failed at a node that no leader confirms, which may not know the latest users",
+);
+
+export interface AuthorityOptions {
+  readonly options: NodeOptions;
+  readonly logger: Logger;
+  readonly clusterId: () => string;
+  /** The users as this node has applied them, also when it does not serve; null at a witness and before the store is open. */
+  readonly users: () => UsersView | null;
+  readonly serving: () => ServingGroup | null;
+  readonly whyNot: () => string;
+}
+
+/** Finds out who a client is, for every protocol of this node. */
+export class Authority implements LentAuth {
+  readonly audit: Audit;
+  readonly own: Login = new OwnLogin();
+  readonly users: () => UsersView | null;
+  readonly #options: AuthorityOptions;
+  readonly #passwords: Passwords;
+  /** When the latest attempt to catch up that is over had begun, and whether a leader confirmed it. */
+  #caughtUp = { fromMs: -Infinity, isConfirmed: false };
+
+  constructor(parts: AuthorityOptions) {
+    const { logRepeatMs, maxWaitingLogins, passwordCost } = parts.options;
+    this.#options = parts;
+    this.users = parts.users;
+    this.audit = new Audit(parts.logger, logRepeatMs, parts.users);
+    this.#passwords = new Passwords({ cost: passwordCost, waitingMax: maxWaitingLogins });
+  }
+
+  get enabled(): boolean {
+    return this.users()?.enabled === true;
+  }
+
+  ofSocket(socket: Socket): Login {
+    return loginOfSocket(socket);
+  }
+
+  isVoid(login: Login): boolean {
+    return login.proven !== 0 && this.users()?.numbered(login.proven) === null;
+  }
+
+  ofTicket(base: Login, ticket: string): Login | null | Promise<Login | null> {
+    const check = (): Login | null => {
+      const users = this.users();
+      const user = users === null ? null : userOfTicket(ticket, users, this.#options.clusterId(), Date.now());
+      return user === null ? null : new Login(base.address, user.number);
+    };
+    const isNew = claimedNumber(ticket) > (this.users()?.lastNumber ?? Infinity);
+    // A node that has just started replays its log, and knows only the users of its checkpoint.
+    return isNew || this.#caughtUp.fromMs === -Infinity ? this.catchUp().then(check) : check();
+  }
+
+  async login(
+    base: Login,
+    name: string,
+    password: Uint8Array,
+    isWanted: () => boolean,
+  ): Promise<LoginResult | RequestRefusal> {
+    const login = await this.ofPassword(base, name, password, isWanted);
+    return login instanceof Login ? this.resultOf(login) : login;
+  }
+
+  /** While authentication is off, a wrong password gives a login that is nobody's. */
+  async ofPassword(
+    base: Login,
+    name: string,
+    password: Uint8Array,
+    isWanted: () => boolean,
+  ): Promise<Login | RequestRefusal> {
+    const { address } = base;
+    const known = this.users();
+    if (known === null) return this.noUsers();
+    const cameMs = performance.now();
+    const users = async (): Promise<UsersView> => {
+      if (this.#caughtUp.fromMs < cameMs) await this.catchUp();
+      return this.users() ?? known;
+    };
+    const asking = { address, name: storedName(name), isWanted };
+    const fits = asking.name.length <= AUTH_NAME_BYTES_MAX && password.length <= PASSWORD_BYTES_MAX;
+    // The copy lets go of the frame while the login waits.
+    const user: User | null | RequestRefusal = fits
+      ? await this.#passwords.check(asking, Uint8Array.from(password), users)
+      : null;
+    if (user !== null) return "code" in user ? user : new Login(address, user.number);
+    if (!this.enabled) return new Login(address, 0);
+    // The line names only users that exist, since people type passwords where the name belongs.
+    this.audit.refused(new Login(address, 0, asking.name), WRONG_PASSWORD);
+    return this.#caughtUp.isConfirmed || !fits ? WRONG_PASSWORD : NOT_CURRENT;
+  }
+
+  /** Tells whose a login is, with a new ticket if a password is behind it. */
+  resultOf(login: Login): LoginResult {
+    const { clusterId, options } = this.#options;
+    const { enabled } = this;
+    const users = this.users();
+    const user = users?.numbered(login.numberIn(users)) ?? null;
+    if (user === null) return { enabled, user, ticket: null, ttlMs: 0 };
+    const ttlMs = login.proven === 0 ? 0 : options.ticketTtlMs;
+    const ticket = ttlMs === 0 ? null : issueTicket(user, clusterId(), Date.now() + ttlMs);
+    return { enabled, user: shownName(user.name), ticket, ttlMs };
+  }
+
+  refusalOf(login: Login, need: Standing): RequestRefusal | null {
+    const refusal = this.judge(login, need);
+    if (refusal !== null) this.audit.refused(login, refusal);
+    return refusal;
+  }
+
+  /** As `refusalOf`, without a line. A node that knows no users has no data to protect either. */
+  judge(login: Login, need: Standing): RequestRefusal | null {
+    const users = this.users();
+    return users === null ? null : judge(need, login, users);
+  }
+
+  catchUp(): Promise<void> {
+    const fromMs = performance.now();
+    const group = this.#options.serving()?.group;
+    return new Promise((resolve) => {
+      const over = (isConfirmed: boolean): void => {
+        if (fromMs > this.#caughtUp.fromMs) this.#caughtUp = { fromMs, isConfirmed };
+        resolve();
+      };
+      if (group === undefined || !group.hasData || group.leader === null) over(false);
+      else
+        group.read({
+          expiresAtMs: fromMs + CATCH_UP_MS,
+          granted: () => over(true),
+          refused: () => over(false),
+        });
+    });
+  }
+
+  /** Makes the command for a change. The log judges who asks; this only keeps others than root from the hasher and from the settings' refusals. */
+  async prepare(
+    change: AuthChange,
+    login: Login,
+    isWanted: () => boolean,
+  ): Promise<Command | RequestRefusal> {
+    if (this.judge(login, "root") !== null) await this.catchUp();
+    const { options, serving } = this.#options;
+    const users = this.users();
+    if (users === null) return this.noUsers();
+    const denial = judge("root", login, users);
+    const peers =
+      serving()
+        ?.group.members.list()
+        .map(({ peer }) => peer) ?? [];
+    const objection = faultOf(change) ?? objectionTo(change, { options, users, peers });
+    if (objection !== null || (denial !== null && "password" in change))
+      return denial ?? (objection as RequestRefusal);
+    return commandOf(change, this.#passwords, { address: login.address, isWanted });
+  }
+
+  noUsers(): RequestRefusal {
+    return readRefusal(this.#options.serving(), this.#options.whyNot);
+  }
+
+  tick(nowMs: number): void {
+    this.#passwords.tick(nowMs);
+  }
+
+  close(): void {
+    this.#passwords.close();
+    this.audit.close();
+  }
+}

@@ -1,0 +1,90 @@
+// What a node does with a change of users before it goes into the log.
+import type { Command, UsersChange, UsersView } from "@raftkv/fsm";
+import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "@raftkv/protocol";
+import type { AuthChange, KeyRange } from "@raftkv/protocol";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
+import { isLoopback, parseHostPort } from "../settings/host-port.js";
+import type { NodeOptions } from "../settings/options.js";
+import { storedName } from "./names.js";
+import type { Asking, Passwords } from "./passwords/passwords.js";
+import { newSecret } from "./passwords/scrypt.js";
+
+const ADDING: ReadonlySet<AuthChange["kind"]> = new Set(["userAdd", "roleAdd", "userGrant", "roleAllow"]);
+
+const PEERS_NOT_SECURED: RequestRefusal = {
+  code: "PEERS_NOT_SECURED",
+  message:
+    "the members talk over a network without TLS, so whoever reaches their ports could act as any user: " +
+    "give them --peer-cert-file, or force it, or start the node with --auth-without-peer-tls",
+};
+
+export interface ChangeContext {
+  readonly options: Pick<
+    NodeOptions,
+    "authWithoutPeerTls" | "listenPeer" | "maxAuthItems" | "peerCertificates"
+  >;
+  readonly users: UsersView;
+  /** The peer addresses of all members. */
+  readonly peers: readonly string[];
+}
+
+/** What is wrong with a change whoever asks. The decoder of the node's own protocol has seen to most of it. */
+export function faultOf(change: AuthChange): RequestRefusal | null {
+  if (!("name" in change)) return null;
+  if (change.name === "" && (change.kind === "userAdd" || change.kind === "roleAdd"))
+    return { code: "INVALID_ARGUMENT", message: "the name is empty" };
+  if (Buffer.byteLength(change.name) > AUTH_NAME_BYTES_MAX) return tooLong("name", AUTH_NAME_BYTES_MAX);
+  if ("password" in change && (change.password?.length ?? 0) > PASSWORD_BYTES_MAX)
+    return tooLong("password", PASSWORD_BYTES_MAX);
+  const range = "permission" in change ? change.permission.range : "range" in change ? change.range : null;
+  return range !== null && isEmpty(range)
+    ? { code: "INVALID_ARGUMENT", message: "the range ends at or before its start" }
+    : null;
+}
+
+/** What this node's settings forbid. The log cannot judge it, since settings differ between members (F1). */
+export function objectionTo(change: AuthChange, context: ChangeContext): RequestRefusal | null {
+  const { options, users } = context;
+  if (change.kind === "enable")
+    return change.force || users.enabled || arePeersSecured(context) ? null : PEERS_NOT_SECURED;
+  const limit = options.maxAuthItems;
+  if (!ADDING.has(change.kind) || users.items < limit) return null;
+  return {
+    code: "TOO_LARGE",
+    message: `there are ${limit} users, roles, grants and permissions (--max-auth-items)`,
+    limit,
+  };
+}
+
+/** Makes the command, with a hash in the place of the password (A6). */
+export async function commandOf(
+  change: AuthChange,
+  passwords: Passwords,
+  asking: Omit<Asking, "name">,
+): Promise<Command | RequestRefusal> {
+  const command = (stored: UsersChange): Command => ({ kind: "authChange", change: stored });
+  if (!("name" in change)) return command({ kind: change.kind });
+  const name = storedName(change.name);
+  if ("role" in change) return command({ ...change, name, role: storedName(change.role) });
+  if (!("password" in change)) return command({ ...change, name });
+  const { kind, password } = change;
+  const secret =
+    password === null ? newSecret("") : await passwords.secretOf({ ...asking, name: "" }, password);
+  return "code" in secret ? secret : command({ kind, name, secret });
+}
+
+/** Members that all talk over loopback cannot be reached from another machine. */
+function arePeersSecured({ options, peers }: ChangeContext): boolean {
+  if (options.peerCertificates !== null || options.authWithoutPeerTls === true) return true;
+  return (
+    isLoopback(options.listenPeer.host) && peers.every((peer) => isLoopback(parseHostPort(peer)?.host ?? ""))
+  );
+}
+
+function isEmpty({ start, end }: KeyRange): boolean {
+  return end !== null && Buffer.compare(start, end) >= 0;
+}
+
+function tooLong(what: string, limit: number): RequestRefusal {
+  return { code: "TOO_LARGE", message: `the ${what} has more than ${limit} bytes`, limit };
+}

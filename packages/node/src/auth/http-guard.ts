@@ -1,0 +1,56 @@
+import type { IncomingMessage } from "node:http";
+import { performance } from "@raftkv/protocol/timers";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
+import type { NodeOptions } from "../settings/options.js";
+import type { Authority } from "./authority.js";
+import { Login } from "./login.js";
+import { NEEDS } from "./needs.js";
+import type { Standing } from "./needs.js";
+import { WRONG_TICKET } from "./refusals.js";
+
+const COLON = 0x3a;
+
+/** Judges a request of plain HTTP, by its header `authorization` (RFC 7617, RFC 6750) or its certificate. Null lets it pass. */
+export async function httpRefusal(
+  request: IncomingMessage,
+  url: URL,
+  authority: Authority,
+  options: NodeOptions,
+): Promise<RequestRefusal | null> {
+  const hashes = url.pathname === "/v1/status" && url.searchParams.get("hash") === "true";
+  const listed = NEEDS.http[hashes ? "/v1/status?hash=true" : url.pathname] ?? "root";
+  const bySetting = options.statusAccess ?? "anybody";
+  const need = listed === "setting" ? bySetting : (listed as Standing);
+  if (need === "anybody") return null;
+  // Whoever has closed these pages wants them closed also at a node that cannot check a login.
+  if (authority.users() === null) return bySetting === "anybody" ? null : authority.noUsers();
+  if (!authority.enabled) return null;
+  const login = await loginOf(request, authority, performance.now() + options.requestTimeoutMs);
+  if (!(login instanceof Login)) return login;
+  if (authority.judge(login, need) !== null) await authority.catchUp();
+  return authority.refusalOf(login, need);
+}
+
+export function httpStatusOf({ code }: RequestRefusal): number {
+  if (code === "UNAUTHENTICATED" || code === "LOGIN_FAILED") return 401;
+  return code === "PERMISSION_DENIED" ? 403 : 503;
+}
+
+async function loginOf(
+  { headers, socket }: IncomingMessage,
+  authority: Authority,
+  expiresAtMs: number,
+): Promise<Login | RequestRefusal> {
+  const base = authority.ofSocket(socket);
+  const [scheme = "", credentials = ""] = (headers.authorization ?? "").split(/ +/);
+  if (scheme.toLowerCase() === "bearer") {
+    const login = await authority.ofTicket(base, credentials);
+    if (login === null) authority.audit.refused(base, WRONG_TICKET);
+    return login ?? WRONG_TICKET;
+  }
+  const pair = Buffer.from(credentials, "base64");
+  const colon = pair.indexOf(COLON);
+  if (scheme.toLowerCase() !== "basic" || colon === -1) return base;
+  const isWanted = (): boolean => !socket.destroyed && performance.now() <= expiresAtMs;
+  return authority.ofPassword(base, pair.toString("utf8", 0, colon), pair.subarray(colon + 1), isWanted);
+}

@@ -1,0 +1,13 @@
+/** The state machine keeps a name with one character for each byte of its UTF-8. */
+export function storedName(name: string): string {
+  return Buffer.from(name).toString("latin1");
+}
+
+export function shownName(stored: string): string {
+  return Buffer.from(stored, "latin1").toString();
+}
+
+/** Quotes a key or a name for a message. */
+export function quoted(text: Uint8Array | string): string {
+  return JSON.stringify(typeof text === "string" ? text : Buffer.from(text).toString());
+}

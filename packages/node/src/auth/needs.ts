@@ -1,0 +1,144 @@
+import { Op } from "@raftkv/protocol";
+
+/** What is judged by who asks alone. */
+export type Standing = "anybody" | "login" | "root";
+
+/**
+ * What an operation needs while authentication is on. All but `anybody` and `setting` need a login, and the role root has everything.
+ *
+ * - `read`, `write`, `readwrite`: that permission for the whole key, range or stream. Previous values need `read` too, and a put with a lease `leaseWrite`.
+ * - `parts`: what each compare and each operation of both branches needs.
+ * - `leaseWrite`: write on all keys of the lease. `leaseRead`: read on all of them, if they are asked for.
+ * - `filtered`: the answer leaves out what the user may not read.
+ * - `self`: root, but a user may see itself and its own roles.
+ * - `setting`: what `--status-access` says.
+ */
+export type Need =
+  | Standing
+  | "read"
+  | "write"
+  | "readwrite"
+  | "parts"
+  | "leaseWrite"
+  | "leaseRead"
+  | "filtered"
+  | "self"
+  | "setting";
+
+/** Every operation that a client can ask for (A1). What is missing here is for root. */
+export const NEEDS: {
+  readonly own: Readonly<Record<keyof typeof Op, Need>>;
+  /** By gRPC path. The JSON gateway calls the same methods. */
+  readonly etcd: Readonly<Record<string, Need>>;
+  readonly http: Readonly<Record<string, Need>>;
+} = {
+  own: {
+    login: "anybody",
+    memberList: "anybody",
+    watchCancel: "anybody",
+    sessionOpen: "login",
+    sessionKeepAlive: "login",
+    sessionClose: "login",
+    leaseGrant: "login",
+    leaseKeepAlive: "login",
+    leaseList: "login",
+    catalog: "login",
+    leaderLeasesShow: "login",
+    get: "read",
+    range: "read",
+    watch: "read",
+    streamInfo: "read",
+    put: "write",
+    delete: "write",
+    append: "write",
+    streamChange: "write",
+    increment: "readwrite",
+    txn: "parts",
+    leaseRevoke: "leaseWrite",
+    leaseTimeToLive: "leaseRead",
+    streamList: "filtered",
+    expiryList: "filtered",
+    authQuery: "self",
+    authChange: "root",
+    compact: "root",
+    revisionRaise: "root",
+    catalogChange: "root",
+    memberChange: "root",
+    leaderTransfer: "root",
+    leaderLeasesSet: "root",
+  },
+  etcd: {
+    "/etcdserverpb.Auth/Authenticate": "anybody",
+    "/etcdserverpb.Cluster/MemberList": "anybody",
+    "/grpc.health.v1.Health/Check": "anybody",
+    "/grpc.health.v1.Health/Watch": "anybody",
+    "/etcdserverpb.Lease/LeaseGrant": "login",
+    "/etcdserverpb.Lease/LeaseKeepAlive": "login",
+    "/etcdserverpb.Lease/LeaseLeases": "login",
+    "/etcdserverpb.KV/Range": "read",
+    "/etcdserverpb.Watch/Watch": "read",
+    "/v3electionpb.Election/Leader": "read",
+    "/v3electionpb.Election/Observe": "read",
+    "/etcdserverpb.KV/Put": "write",
+    "/etcdserverpb.KV/DeleteRange": "write",
+    "/v3lockpb.Lock/Unlock": "write",
+    "/v3lockpb.Lock/Lock": "readwrite",
+    "/v3electionpb.Election/Campaign": "readwrite",
+    "/v3electionpb.Election/Proclaim": "readwrite",
+    "/v3electionpb.Election/Resign": "readwrite",
+    "/etcdserverpb.KV/Txn": "parts",
+    "/etcdserverpb.Lease/LeaseRevoke": "leaseWrite",
+    "/etcdserverpb.Lease/LeaseTimeToLive": "leaseRead",
+    "/etcdserverpb.Auth/UserGet": "self",
+    "/etcdserverpb.Auth/RoleGet": "self",
+    "/etcdserverpb.KV/Compact": "root",
+    "/etcdserverpb.Cluster/MemberAdd": "root",
+    "/etcdserverpb.Cluster/MemberRemove": "root",
+    "/etcdserverpb.Cluster/MemberUpdate": "root",
+    "/etcdserverpb.Cluster/MemberPromote": "root",
+    "/etcdserverpb.Maintenance/Alarm": "root",
+    "/etcdserverpb.Maintenance/Status": "root",
+    "/etcdserverpb.Maintenance/Defragment": "root",
+    "/etcdserverpb.Maintenance/Hash": "root",
+    "/etcdserverpb.Maintenance/HashKV": "root",
+    "/etcdserverpb.Maintenance/Snapshot": "root",
+    "/etcdserverpb.Maintenance/MoveLeader": "root",
+    "/etcdserverpb.Maintenance/Downgrade": "root",
+    "/etcdserverpb.Auth/AuthEnable": "root",
+    "/etcdserverpb.Auth/AuthDisable": "root",
+    "/etcdserverpb.Auth/AuthStatus": "root",
+    "/etcdserverpb.Auth/UserAdd": "root",
+    "/etcdserverpb.Auth/UserList": "root",
+    "/etcdserverpb.Auth/UserDelete": "root",
+    "/etcdserverpb.Auth/UserChangePassword": "root",
+    "/etcdserverpb.Auth/UserGrantRole": "root",
+    "/etcdserverpb.Auth/UserRevokeRole": "root",
+    "/etcdserverpb.Auth/RoleAdd": "root",
+    "/etcdserverpb.Auth/RoleList": "root",
+    "/etcdserverpb.Auth/RoleDelete": "root",
+    "/etcdserverpb.Auth/RoleGrantPermission": "root",
+    "/etcdserverpb.Auth/RoleRevokePermission": "root",
+  },
+  http: {
+    "/health": "anybody",
+    "/ready": "anybody",
+    "/livez": "anybody",
+    "/readyz": "anybody",
+    "/version": "anybody",
+    "/metrics": "setting",
+    "/v1/status": "setting",
+    "/v1/status?hash=true": "root",
+    "/v1/snapshot": "root",
+    "/v1/admin/checkpoint": "root",
+  },
+};
+
+const BY_NUMBER = new Map<number, Need>(
+  Object.entries(Op).map(([name, op]) => [op, NEEDS.own[name as keyof typeof Op]]),
+);
+
+/** What an operation of the node's own protocol needs before its keys are looked at. */
+export function standingFor(op: Op): Standing {
+  const need = BY_NUMBER.get(op) ?? "root";
+  return need === "anybody" || need === "root" ? need : "login";
+}

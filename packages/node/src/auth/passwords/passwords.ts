@@ -1,0 +1,139 @@
+import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
+import type { Secret, User, UsersView } from "@raftkv/fsm";
+import { delay, performance } from "@raftkv/protocol/timers";
+import type { RequestRefusal } from "../../group/writes/log-proposal.js";
+import { STOPPING, unavailable } from "../../group/writes/refusals.js";
+import { FairQueue } from "./fair-queue.js";
+import type { Queued } from "./fair-queue.js";
+import { Hasher } from "./hasher.js";
+import { newSecret, newSetting } from "./scrypt.js";
+
+/** After a wrong password the thread rests three times as long as it worked, so guessing gets a quarter of a core. */
+const REST_FACTOR = 3;
+/** A busy machine stretches the work, and the rest is not stretched with it. */
+const REST_MS_MAX = 300;
+const SWEEP_MS = 250;
+
+const TOO_MANY: RequestRefusal = {
+  code: "OVERLOADED",
+  message: "too many passwords wait for their check",
+  retryAfterMs: 1_000,
+};
+
+export interface PasswordsOptions {
+  readonly cost: number;
+  readonly waitingMax: number;
+  readonly hasher?: Pick<Hasher, "hash" | "close">;
+}
+
+export interface Asking extends Queued {
+  readonly isWanted: () => boolean;
+}
+
+interface Job extends Asking {
+  readonly run: () => Promise<void>;
+  readonly refuse: (refusal: RequestRefusal) => void;
+}
+
+/** Checks and hashes passwords, one after the other and fairly (A7). */
+export class Passwords {
+  readonly #cost: number;
+  readonly #hasher: Pick<Hasher, "hash" | "close">;
+  readonly #queue: FairQueue<Job>;
+  /**
+   * A keyed digest of each password that was right, so that hundreds of clients of one user cost one scrypt. It is looked at only in a login's
+   * turn: any sooner, it would tell a guesser at once whether a guess is right.
+   */
+  readonly #proven = new WeakMap<Secret, Buffer>();
+  readonly #digestKey = randomBytes(32);
+  #isRunning = false;
+  #closed = false;
+  #hasHashed = false;
+  #restMs = 0;
+  #sweepAtMs = 0;
+
+  constructor({ cost, waitingMax, hasher = new Hasher() }: PasswordsOptions) {
+    this.#cost = cost;
+    this.#hasher = hasher;
+    this.#queue = new FairQueue(waitingMax);
+  }
+
+  /** Resolves with null if name or password is wrong. `users` is asked in the login's turn. */
+  check(
+    asking: Asking,
+    password: Uint8Array,
+    users: () => Promise<UsersView>,
+  ): Promise<User | null | RequestRefusal> {
+    return this.#inTurn(asking, async () => this.#check(asking.name, password, await users()));
+  }
+
+  secretOf(asking: Asking, password: Uint8Array): Promise<Secret | RequestRefusal> {
+    return this.#inTurn(asking, async () => newSecret(await this.#hash(newSetting(this.#cost), password)));
+  }
+
+  tick(nowMs: number): void {
+    if (!this.#isRunning || nowMs < this.#sweepAtMs) return;
+    this.#sweepAtMs = nowMs + SWEEP_MS;
+    for (const job of this.#queue.remove(({ isWanted }) => !isWanted())) job.refuse(TOO_MANY);
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const job of this.#queue.remove(() => true)) job.refuse(STOPPING);
+    this.#hasher.close();
+  }
+
+  async #check(name: string, password: Uint8Array, users: UsersView): Promise<User | null> {
+    const user = users.named(name);
+    const digest = createHmac("sha256", this.#digestKey).update(password).digest();
+    if (user !== null && this.#proven.get(user.secret)?.equals(digest) === true) return user;
+    const own = user === null || user.secret.hash.length === 0 ? null : Buffer.from(user.secret.hash);
+    // While authentication is off anybody may list the users, so there is nothing to hide.
+    if (own === null && !users.enabled) return null;
+    const beganMs = performance.now();
+    const hash = Buffer.from(await this.#hash(own?.toString() ?? this.#standIn(users), password));
+    if (user === null || own?.length !== hash.length || !timingSafeEqual(own, hash)) {
+      this.#restMs = Math.min(REST_MS_MAX, REST_FACTOR * (performance.now() - beganMs));
+      return null;
+    }
+    this.#proven.set(user.secret, digest);
+    return user;
+  }
+
+  /** An unknown user costs what a real one does, also when the setting has changed since the passwords were set. */
+  #standIn(users: UsersView): string {
+    for (const { secret } of users.all())
+      if (secret.hash.length > 0) return Buffer.from(secret.hash).toString();
+    return newSetting(this.#cost);
+  }
+
+  #hash(setting: string, password: Uint8Array): Promise<string> {
+    if (this.#closed) throw new Error(STOPPING.message);
+    this.#hasHashed = true;
+    return this.#hasher.hash(setting, password);
+  }
+
+  #inTurn<Result>(asking: Asking, work: () => Promise<Result>): Promise<Result | RequestRefusal> {
+    if (this.#closed) return Promise.resolve(STOPPING);
+    return new Promise((resolve) => {
+      const failed = (error: Error): void =>
+        resolve(unavailable(`the password was not checked: ${error.message}`));
+      const run = (): Promise<void> => work().then(resolve, failed);
+      this.#queue.add({ ...asking, run, refuse: resolve })?.refuse(TOO_MANY);
+      if (!this.#isRunning) void this.#run();
+    });
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    for (let job = this.#queue.take(); job !== null; job = this.#queue.take()) {
+      this.#hasHashed = false;
+      this.#restMs = 0;
+      if (job.isWanted()) await job.run();
+      else job.refuse(TOO_MANY);
+      if (this.#restMs > 0) await delay(this.#restMs);
+      if (this.#hasHashed) this.#queue.passTurn(job);
+    }
+    this.#isRunning = false;
+  }
+}

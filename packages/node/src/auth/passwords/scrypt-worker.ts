@@ -1,0 +1,18 @@
+// The thread in which passwords are hashed.
+import { constants, getPriority, setPriority } from "node:os";
+import { parentPort } from "node:worker_threads";
+import { hashWith } from "./scrypt.js";
+
+// On Linux a nice value belongs to the calling thread (setpriority(2), BUGS). Elsewhere it would slow the whole node.
+const { PRIORITY_BELOW_NORMAL } = constants.priority;
+try {
+  if (process.platform === "linux" && getPriority() < PRIORITY_BELOW_NORMAL)
+    setPriority(PRIORITY_BELOW_NORMAL);
+} catch {
+  // A service's filter of system calls may forbid it. The pauses between wrong passwords still protect the node.
+}
+
+parentPort?.on("message", ({ setting, password }: { setting: string; password: Uint8Array }) => {
+  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- A port of a thread has no origin.
+  parentPort?.postMessage(hashWith(setting, password));
+});

@@ -1,0 +1,63 @@
+import type { Refused } from "@raftkv/fsm";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
+import { quoted } from "./names.js";
+
+export const NO_LOGIN: RequestRefusal = {
+  code: "UNAUTHENTICATED",
+  message: "authentication is on: log in. A login ends when its user is deleted or gets another password",
+};
+export const NOT_ROOT: RequestRefusal = { code: "PERMISSION_DENIED", message: "this needs the role root" };
+export const WRONG_PASSWORD: RequestRefusal = {
+  code: "LOGIN_FAILED",
+  message: "the name or the password is wrong",
+};
+export const WRONG_TICKET: RequestRefusal = {
+  code: "LOGIN_FAILED",
+  message: "the ticket is not valid, or not any more",
+};
+
+const LACKS: Readonly<Record<string, string>> = {
+  read: "read the key",
+  write: "write the key",
+  readRange: "read all that is asked for from the key",
+  writeRange: "write all that is to be deleted from the key",
+  readStream: "read the keys of the stream",
+  writeStream: "write the keys of the stream",
+};
+
+/** Whether the client was refused for who it is. */
+export function isDenial(code: string): boolean {
+  return code === "UNAUTHENTICATED" || code === "PERMISSION_DENIED";
+}
+
+/** Puts the state machine's UNAUTHENTICATED or PERMISSION_DENIED into words. They repeat only what the request said (A3). */
+export function denialOf({ code, facts, key }: Refused): RequestRefusal {
+  if (code === "UNAUTHENTICATED") return NO_LOGIN;
+  const [fact = "root"] = Object.keys(facts);
+  if (fact === "root") return NOT_ROOT;
+  const what =
+    key === undefined ? `write all keys of the lease ${facts[fact]}` : `${LACKS[fact]} ${quoted(key)}`;
+  return { code: "PERMISSION_DENIED", message: `the user may not ${what}` };
+}
+
+/** Puts a refused change of users into words. */
+export function changeRefusalOf({ code, facts }: Refused): RequestRefusal {
+  const forRoot = "authentication needs a user root with the role root";
+  if ("root" in facts)
+    return { code, message: `${forRoot}: ${code === "NOT_GRANTED" ? "grant it" : "add that user"} first` };
+  if (code === "ROOT_NEEDED") return { code, message: `${forRoot}, and it is on` };
+  if (code === "NOT_GRANTED") {
+    const message =
+      "permission" in facts
+        ? "the role has no permission for exactly that range"
+        : "the user does not have that role";
+    return { code, message };
+  }
+  const what = code.startsWith("USER") ? "user" : "role";
+  return {
+    code,
+    message: code.endsWith("EXISTS")
+      ? `there is a ${what} of that name already`
+      : `there is no ${what} of that name`,
+  };
+}

@@ -1,0 +1,30 @@
+import type { Socket } from "node:net";
+import type { LoginResult } from "@raftkv/protocol";
+import type { Login } from "../auth/login.js";
+import type { Standing } from "../auth/needs.js";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
+
+/** How another protocol finds out who its clients are. */
+export interface LentAuth {
+  /** Whether authentication is on, as far as this member has applied the log. */
+  readonly enabled: boolean;
+  /** The node itself, which may do everything. */
+  readonly own: Login;
+  /** Nobody, or the common name of the socket's verified certificate. It is made once for a connection. */
+  ofSocket(socket: Socket): Login;
+  /** Null when the ticket is not valid. `base` is the connection's login. */
+  ofTicket(base: Login, ticket: string): Login | null | Promise<Login | null>;
+  /** Whether the user of a ticket was deleted since, or has another password. */
+  isVoid(login: Login): boolean;
+  /** Checks a password in its turn. While authentication is off it does not fail. */
+  login(
+    base: Login,
+    name: string,
+    password: Uint8Array,
+    isWanted: () => boolean,
+  ): Promise<LoginResult | RequestRefusal>;
+  /** Judges by this member's state, and writes the audit line. */
+  refusalOf(login: Login, need: Standing): RequestRefusal | null;
+  /** Resolves when this member has applied all that was acknowledged before the call, or after a second without a leader's word. */
+  catchUp(): Promise<void>;
+}

@@ -1,0 +1,29 @@
+function final<const Wire extends number | null>(wire: Wire, meaning: string) {
+  return { wire, retryable: false, outcomeKnown: true, exitCode: 5, fact: null, meaning } as const;
+}
+
+/** The error codes of authentication. The first two reach clients of every version, so they travel as marked codes. */
+export const AUTH_ERRORS = {
+  UNAUTHENTICATED: final(
+    null,
+    "authentication is on, and there is no login, or its user was deleted or has another password",
+  ),
+  PERMISSION_DENIED: final(
+    null,
+    "the user lacks a permission that the request needs; the message says which",
+  ),
+  LOGIN_FAILED: final(35, "the name or the password is wrong, or the ticket is not valid any more"),
+  USER_NOT_FOUND: final(36, "there is no user of that name"),
+  USER_EXISTS: final(37, "there is a user of that name already"),
+  ROLE_NOT_FOUND: final(38, "there is no role of that name"),
+  ROLE_EXISTS: final(39, "there is a role of that name already"),
+  NOT_GRANTED: final(
+    40,
+    "the user does not have that role, or the role has no permission for exactly that range",
+  ),
+  ROOT_NEEDED: final(41, "the user root and its role root must stay while authentication is on"),
+  PEERS_NOT_SECURED: final(
+    42,
+    "authentication is not turned on, since the members talk over a network without TLS",
+  ),
+} as const;
