@@ -13,6 +13,8 @@ import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { contentsOf } from "../export-format.js";
 import { StreamImport } from "../export/stream-import.js";
+import { fromEtcdOptions, wantsEtcd } from "../from-etcd/options.js";
+import type { FromEtcdArguments } from "../from-etcd/options.js";
 import { ExportReader } from "../input/export-reader.js";
 import type { ExportEntry } from "../input/export-reader.js";
 import { counted, wholeNumber } from "../input/numbers.js";
@@ -20,7 +22,7 @@ import { say, sayJson } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
 import { clusterOptions, textOption } from "./options.js";
 
-interface ImportArguments extends ClusterOptions {
+interface ImportArguments extends ClusterOptions, FromEtcdArguments {
   readonly file: string;
   readonly batch: string | undefined;
 }
@@ -143,6 +145,7 @@ async function putAll(
 }
 
 async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
+  if (wantsEtcd(argv)) return (await import("../from-etcd/command.js")).importFromEtcd(context, argv);
   const keysMax = argv.batch === undefined ? BATCH_KEYS : wholeNumber("--batch", argv.batch, 1);
   const input = inputOf(context, argv.file);
   const progress = new ProgressBar(context.err, {
@@ -180,7 +183,7 @@ export function importCommand(parser: Argv, context: Context, chosen: Chosen, he
     heading.usage,
     heading.describe,
     (command) =>
-      clusterOptions(command, "how long to try to connect")
+      fromEtcdOptions(clusterOptions(command, "how long to try to connect"))
         .positional("file", {
           type: "string",
           default: "-",
@@ -192,7 +195,8 @@ export function importCommand(parser: Argv, context: Context, chosen: Chosen, he
             "It may be repeated: an import that failed has put a part of the keys.",
         )
         .example("$0 import all.jsonl", "what `raftkv export > all.jsonl` wrote")
-        .example("gunzip -c users.jsonl.gz | $0 import --json", '{"keys":1042}'),
+        .example("gunzip -c users.jsonl.gz | $0 import --json", '{"keys":1042}')
+        .example("$0 import --from-etcd 10.0.0.1:2379 --follow", "copy an etcd, and follow it until Ctrl-C"),
     (argv) => {
       chosen.action = () => run(context, argv);
     },

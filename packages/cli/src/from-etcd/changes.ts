@@ -1,0 +1,70 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { Watch } from "@raftkv/etcd";
+import type { GrpcStream, WatchRequest, WatchResponse } from "@raftkv/etcd";
+import { ALL_KEYS } from "./all-keys.js";
+import { mayPass } from "./link.js";
+import type { Link } from "./link.js";
+
+const REOPEN_MS = 250;
+
+/** A watch of all keys of etcd, which is opened again when it breaks. */
+export class Changes {
+  readonly #source: Link;
+  #stream: GrpcStream<WatchRequest, WatchResponse> | null = null;
+  /** What the stream has told and nobody has taken yet. Null is its end. */
+  #told: { readonly response: WatchResponse | null; readonly error?: unknown } | null = null;
+  #wake: (() => void) | null = null;
+
+  constructor(source: Link) {
+    this.#source = source;
+  }
+
+  /**
+   * The next response, or null when there is none within `waitMs` or the watch broke.
+   * @param revision the first that is wanted, should the watch have to be opened.
+   */
+  async next(revision: number, waitMs: number): Promise<WatchResponse | null> {
+    const stream = this.#stream ?? (await this.#open(revision));
+    if (this.#told === null) {
+      const timer = setTimeout(() => this.#wake?.(), waitMs);
+      await new Promise<void>((resolve) => (this.#wake = resolve));
+      clearTimeout(timer);
+    }
+    if (this.#told === null) return null;
+    const { error, response } = this.#told;
+    this.#told = null;
+    if (response !== null) {
+      this.#read(stream);
+      return response;
+    }
+    this.close();
+    if (error !== undefined && !mayPass(error)) throw error;
+    await delay(REOPEN_MS);
+    return null;
+  }
+
+  close(): void {
+    this.#stream?.cancel();
+    this.#stream = null;
+    this.#told = null;
+  }
+
+  async #open(start_revision: number): Promise<GrpcStream<WatchRequest, WatchResponse>> {
+    const stream = await this.#source.attempt(async (client, { metadata = {} }) =>
+      client.open(Watch.Watch, { metadata }),
+    );
+    stream.send({ create_request: { ...ALL_KEYS, start_revision } });
+    this.#stream = stream;
+    this.#read(stream);
+    return stream;
+  }
+
+  #read(stream: GrpcStream<WatchRequest, WatchResponse>): void {
+    const tell = (response: WatchResponse | null, error?: unknown): void => {
+      if (this.#stream !== stream) return;
+      this.#told = { response, error };
+      this.#wake?.();
+    };
+    stream.next().then(tell, (error: unknown) => tell(null, error));
+  }
+}

@@ -1,0 +1,189 @@
+import type { Client } from "@raftkv/client";
+import { StatusError, toId } from "@raftkv/etcd";
+import { withClient } from "../connect/cluster-request.js";
+import type { ClusterOptions } from "../connect/cluster-request.js";
+import { findEndpoints, namedCluster, parseEndpoints, wantedCluster } from "../connect/endpoints.js";
+import { findTls, requestOver } from "../connect/tls.js";
+import type { Tls } from "../connect/tls.js";
+import type { Context } from "../context.js";
+import { CliError, usageError } from "../errors.js";
+import { EXIT } from "../exit-codes.js";
+import type { ExitCode } from "../exit-codes.js";
+import { unescapeText } from "../input/arguments.js";
+import { parseDuration } from "../input/duration.js";
+import { counted, wholeNumber } from "../input/numbers.js";
+import { say, sayJson } from "../output/output.js";
+import { Progress, nowAndThen } from "../output/progress-lines.js";
+import { countKeys } from "./all-keys.js";
+import { Link } from "./link.js";
+import type { LinkOptions } from "./link.js";
+import { Mirror, PATIENCE_MS } from "./mirror.js";
+import { BUMP_REVISION } from "./options.js";
+import type { FromEtcdArguments } from "./options.js";
+
+type Arguments = ClusterOptions & FromEtcdArguments;
+type Warn = LinkOptions["warn"];
+
+const SHOWN_FROM_KEYS = 10_000;
+const STOP_SIGNALS = ["SIGINT", "SIGTERM"] as const;
+
+/** `raftkv import --from-etcd`. */
+export async function importFromEtcd(context: Context, argv: Arguments): Promise<ExitCode> {
+  const warn: Warn = (text) => void context.err.write(`warning: ${text}\n`);
+  const timeoutMs = parseDuration("--timeout", argv.timeout);
+  const bumpRevision =
+    argv.bumpRevision === undefined ? BUMP_REVISION : wholeNumber("--bump-revision", argv.bumpRevision, 1);
+  const source = new Link(await sourceOf(context, argv, warn), timeoutMs);
+  const target = new Link(targetOf(context, argv, warn), timeoutMs);
+  try {
+    await withClient(context, argv, async (client) => {
+      await checkSides(source, target, argv);
+      source.patienceMs = target.patienceMs = Math.max(timeoutMs, PATIENCE_MS);
+      await move(context, argv, { client, source, target, bumpRevision, timeoutMs, warn });
+    });
+    return EXIT.done;
+  } catch (error) {
+    throw error instanceof StatusError ? refusalOf(error) : error;
+  } finally {
+    source.close();
+    target.close();
+  }
+}
+
+interface Move {
+  readonly client: Client;
+  readonly source: Link;
+  readonly target: Link;
+  readonly bumpRevision: number;
+  readonly timeoutMs: number;
+  readonly warn: Warn;
+}
+
+async function move(context: Context, argv: Arguments, { timeoutMs, ...parts }: Move): Promise<void> {
+  const { source, target } = parts;
+  const tell = (line: string): void => void context.err.write(`${line}\n`);
+  const tellNowAndThen = nowAndThen(tell);
+  const progress = new Progress(context.err, {
+    shownFrom: SHOWN_FROM_KEYS,
+    format: (total) => `copying {bar} {percentage}% of ${total} keys`,
+    line: (percent) => `copying: ${percent}%`,
+  });
+  const mirror = new Mirror({
+    ...parts,
+    onCopied: (keys, total) => progress.at(keys, total),
+    onFollowed: (revision, latest) =>
+      tellNowAndThen(`at revision ${revision} of etcd, ${latest - revision} behind`),
+  });
+  try {
+    await mirror.copy().finally(() => progress.end());
+    if (argv.follow) {
+      source.patienceMs = Infinity;
+      await untilSwitch((stop) => {
+        stop.addEventListener("abort", () => (source.patienceMs = timeoutMs));
+        tell(
+          `copied revision ${mirror.revision}; following. To switch, stop etcd's writers and press Ctrl-C`,
+        );
+        return mirror.follow(stop);
+      }).catch((error: unknown) => {
+        if (!(error instanceof CliError) || error.code !== "UNAVAILABLE") throw error;
+        const message = `${error.message}; etcd was followed up to revision ${mirror.revision}`;
+        throw new CliError(error.code, error.exitCode, message, { etcdRevision: mirror.revision });
+      });
+    }
+    const [keys, leases, revision] = [await countKeys(target), mirror.leaseCount, await target.revision()];
+    if (argv.json) sayJson(context, { keys, leases, etcdRevision: mirror.revision, revision });
+    else {
+      const what = `${counted(keys, "key")} and ${counted(leases, "lease")}`;
+      say(context, `imported ${what} of etcd's revision ${mirror.revision}; the cluster is at ${revision}`);
+    }
+  } finally {
+    await mirror.close();
+  }
+}
+
+/** The first Ctrl-C asks `body` to finish. The second one ends the process. */
+async function untilSwitch(body: (stop: AbortSignal) => Promise<void>): Promise<void> {
+  const stop = new AbortController();
+  const onSignal = (): void => {
+    for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
+    stop.abort();
+  };
+  for (const signal of STOP_SIGNALS) process.on(signal, onSignal);
+  try {
+    await body(stop.signal);
+  } finally {
+    for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
+  }
+}
+
+/** @throws {CliError} before anything is changed. */
+async function checkSides(source: Link, target: Link, { replace }: Arguments): Promise<void> {
+  await source.revision();
+  const keys = await countKeys(target).catch((error: unknown) => {
+    if (!(error instanceof CliError)) throw error;
+    throw new CliError(error.code, error.exitCode, `${error.message}; the import needs --etcd-api on`);
+  });
+  if (source.clusterId === target.clusterId) throw usageError("--from-etcd names the cluster itself");
+  if (keys === 0 || replace) return;
+  const hint = "--replace makes it equal to etcd, and deletes the keys that etcd lacks";
+  throw usageError(`the cluster has ${counted(keys, "key")}; ${hint}`, "NOT_EMPTY");
+}
+
+function refusalOf({ message }: StatusError): CliError {
+  const isAboutUser = /user name is empty|permission denied|authentication failed/.test(message);
+  const hint = isAboutUser ? "; --from-user must name a user who may read all keys and leases" : "";
+  return new CliError("ETCD_REFUSED", EXIT.refused, message + hint);
+}
+
+async function sourceOf(context: Context, argv: Arguments, warn: Warn): Promise<LinkOptions> {
+  const endpoints = parseEndpoints("--from-etcd", unescapeText(argv.fromEtcd ?? ""));
+  return {
+    name: "etcd",
+    addresses: endpoints.map(({ address }) => address),
+    tls: await sourceTls(context, argv),
+    user: sourceUser(context, argv),
+    clusterId: null,
+    warn,
+  };
+}
+
+async function sourceTls({ cwd, env }: Context, argv: Arguments): Promise<Tls | null> {
+  const files = { cacert: argv.fromCacert, cert: argv.fromCert, tlsKey: argv.fromKey };
+  // The variables name the certificates for the cluster.
+  const others = Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith("RAFTKV_")));
+  try {
+    const tls = findTls({ endpoints: argv.fromEtcd, ...files }, { cwd, env: others });
+    // This refuses files that do not go together.
+    await requestOver(tls);
+    return tls;
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    const message = error.message
+      .replaceAll(/--(cacert|cert|key)\b/g, "--from-$1")
+      .replace(/ \(RAFTKV_.*\)/, "");
+    throw usageError(message, error.code);
+  }
+}
+
+function sourceUser({ env }: Context, { fromUser }: Arguments): LinkOptions["user"] {
+  if (fromUser === undefined) return null;
+  const [name = "", ...rest] = unescapeText(fromUser).split(":");
+  const password = rest.length > 0 ? rest.join(":") : env["RAFTKV_FROM_PASSWORD"];
+  if (name === "" || password === undefined)
+    throw usageError("--from-user must be NAME:PASSWORD, or NAME with RAFTKV_FROM_PASSWORD set");
+  return { name, password };
+}
+
+/** Only etcd's API grants a lease with a given id. */
+function targetOf(context: Context, argv: Arguments, warn: Warn): LinkOptions {
+  const { cwd, env } = context;
+  const clusterId = namedCluster(argv, env) ?? wantedCluster(argv.endpoints, env, cwd);
+  return {
+    name: "the cluster",
+    addresses: findEndpoints(argv.endpoints, env, cwd).map(({ address }) => address),
+    tls: findTls(argv, context),
+    user: null,
+    clusterId: clusterId === null ? null : toId(BigInt(`0x${clusterId.slice(0, 16)}`)),
+    warn,
+  };
+}

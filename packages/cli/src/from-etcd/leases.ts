@@ -1,0 +1,139 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { Lease, STATUS, StatusError } from "@raftkv/etcd";
+import type { Id } from "@raftkv/etcd";
+import { says } from "./link.js";
+import type { Link } from "./link.js";
+
+const GRANTS_AT_ONCE = 64;
+const RENEWALS_AT_ONCE = 1_000;
+const RENEW_EVERY_MS = 200;
+const RENEWAL_MS_MAX = 10_000;
+/** etcd cannot tell the time of a lease that has ended since the revision that is copied. Its keys get this long. */
+const ENDED_TTL_SECONDS = 5;
+
+interface Copied {
+  readonly ttlSeconds: number;
+  renewAtMs: number;
+  /** By this revision of etcd the lease and its keys were gone. */
+  endedBy: number | null;
+}
+
+/** The copies of etcd's leases, with the same ids and times to live. They are kept alive for as long as etcd has the originals. */
+export class Leases {
+  /** A copy has expired, and its keys with it, because this process or the cluster stood still. */
+  hasLost = false;
+  readonly #source: Link;
+  readonly #target: Link;
+  readonly #copies = new Map<Id, Copied>();
+  readonly #closed = new AbortController();
+
+  constructor({ source, target }: { readonly source: Link; readonly target: Link }) {
+    this.#source = source;
+    this.#target = target;
+    void this.#keepAlive();
+  }
+
+  get count(): number {
+    return [...this.#copies.values()].filter(({ endedBy }) => endedBy === null).length;
+  }
+
+  /** Makes sure that keys can be put with this lease. */
+  async copy(ID: Id): Promise<void> {
+    if (ID === 0 || this.#copies.has(ID)) return;
+    const ttlSeconds = (await this.#grantedSeconds(ID)) || ENDED_TTL_SECONDS;
+    const renewAtMs = await this.#target.call(Lease.LeaseGrant, { ID, TTL: ttlSeconds }).then(
+      () => nextRenewalMs(ttlSeconds),
+      (error: unknown) => {
+        if (says(error, "lease already exists")) return 0;
+        throw error;
+      },
+    );
+    this.#copies.set(ID, { ttlSeconds, renewAtMs, endedBy: null });
+  }
+
+  /** Copies the leases that are new, and notes those that have ended. Watches tell neither. */
+  async compare(): Promise<void> {
+    const listed = new Set((await this.#source.call(Lease.LeaseLeases, {})).leases.map(({ ID }) => ID));
+    const missing: Copied[] = [];
+    await forEach([...listed], (id) => this.copy(id));
+    await forEach([...this.#copies], async ([id, copied]) => {
+      if (listed.has(id)) copied.endedBy = null;
+      // A member that lags lists too few leases. The time to live comes from the leader.
+      else if (copied.endedBy === null && (await this.#grantedSeconds(id)) === 0) missing.push(copied);
+    });
+    if (missing.length === 0) return;
+    const revision = await this.#source.revision();
+    for (const copied of missing) copied.endedBy = revision;
+  }
+
+  /** @param revision of etcd, up to which all changes are durable in the cluster. Earlier ones may still need a lease that has ended. */
+  async revokeEnded(revision: number): Promise<void> {
+    const ended = [...this.#copies].filter(([, { endedBy }]) => endedBy !== null && endedBy <= revision);
+    await forEach(ended, async ([ID]) => {
+      this.#copies.delete(ID);
+      await this.#target.call(Lease.LeaseRevoke, { ID }).catch((error: unknown) => {
+        if (!says(error, "requested lease not found")) throw error;
+      });
+    });
+  }
+
+  /** Gives every copy its whole time, and forgets those that have expired. */
+  renewAll(): Promise<void> {
+    return this.#renew([...this.#copies]);
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+
+  /** 0 when etcd has no such lease. */
+  async #grantedSeconds(ID: Id): Promise<number> {
+    return (await this.#source.call(Lease.LeaseTimeToLive, { ID })).grantedTTL;
+  }
+
+  async #keepAlive(): Promise<void> {
+    const { signal } = this.#closed;
+    while (await delay(RENEW_EVERY_MS, true, { signal }).catch(() => false)) {
+      const nowMs = performance.now();
+      const due = [...this.#copies].filter(([, { renewAtMs }]) => renewAtMs <= nowMs);
+      // They stay due. A cluster that stays away fails the import's own calls too.
+      await this.#renew(due).catch(() => undefined);
+    }
+  }
+
+  async #renew(leases: readonly (readonly [Id, Copied])[]): Promise<void> {
+    for (let at = 0; at < leases.length; at += RENEWALS_AT_ONCE) {
+      await this.#target.attempt(async (client, options) => {
+        const waiting = new Map(leases.slice(at, at + RENEWALS_AT_ONCE));
+        const stream = client.open(Lease.LeaseKeepAlive, options);
+        for (const ID of waiting.keys()) stream.send({ ID });
+        for await (const { ID, TTL } of stream) {
+          const copied = waiting.get(ID);
+          if (copied !== undefined) this.#renewed(ID, copied, TTL > 0);
+          waiting.delete(ID);
+          if (waiting.size === 0) return;
+        }
+        throw new StatusError({ code: STATUS.unavailable, message: "renewals were left unanswered" });
+      }, RENEWAL_MS_MAX);
+    }
+  }
+
+  #renewed(id: Id, copied: Copied, isAlive: boolean): void {
+    copied.renewAtMs = nextRenewalMs(copied.ttlSeconds);
+    if (isAlive || this.#copies.get(id) !== copied) return;
+    this.#copies.delete(id);
+    this.hasLost = true;
+  }
+}
+
+function nextRenewalMs(ttlSeconds: number): number {
+  return performance.now() + (ttlSeconds * 1_000) / 3;
+}
+
+async function forEach<T>(items: readonly T[], act: (item: T) => Promise<void>): Promise<void> {
+  const left = items.values();
+  const some = async (): Promise<void> => {
+    for (const item of left) await act(item);
+  };
+  await Promise.all(Array.from({ length: GRANTS_AT_ONCE }, some));
+}

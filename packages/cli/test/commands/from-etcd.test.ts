@@ -1,0 +1,231 @@
+import { expect } from "chai";
+import { spawn, spawnSync } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { Auth, GrpcClient, KV, Lease, Watch } from "@raftkv/etcd";
+import type { Id } from "@raftkv/etcd";
+import { startTestCluster } from "@raftkv/etcd/testing";
+import type { TestCluster } from "@raftkv/etcd/testing";
+import { freePorts } from "@raftkv/node";
+import { raftkv } from "../support/captured.js";
+import { eventually } from "../support/eventually.js";
+
+const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
+const ALL = { key: Buffer.of(0), range_end: Buffer.of(0) };
+const LARGE_ID = 7_587_869_000_000_000_001n;
+const TTL = 600;
+const SETTINGS = { walSegmentBytes: "256KiB", tickMs: 20, requestTimeoutMs: 50_000 } as const;
+
+/** One address that speaks etcd's API. Each call has its own connection, since the tests restart servers. */
+class Side {
+  endpoint = "";
+
+  readonly call: GrpcClient["call"] = async (method, request) => {
+    const client = new GrpcClient(`http://${this.endpoint}`);
+    return client.call(method, request).finally(() => client.close());
+  };
+
+  async put(key: string, value = "", lease: Id = 0): Promise<number> {
+    const { header } = await this.call(KV.Put, { key: Buffer.from(key), value: Buffer.from(value), lease });
+    return header?.revision ?? 0;
+  }
+
+  async contents(): Promise<string[]> {
+    const { kvs } = await this.call(KV.Range, ALL);
+    const { leases } = await this.call(Lease.LeaseLeases, {});
+    const keys = kvs.map(({ key, lease, value }) => `${key.toString("hex")}=${value.toString()} ${lease}`);
+    return [...keys, ...leases.map(({ ID }) => `lease ${ID}`).sort()];
+  }
+
+  async clear(): Promise<void> {
+    await this.call(KV.DeleteRange, ALL);
+    for (const { ID } of (await this.call(Lease.LeaseLeases, {})).leases)
+      await this.call(Lease.LeaseRevoke, { ID });
+  }
+}
+
+describe("import --from-etcd", function () {
+  this.timeout(120_000);
+  const [source, target] = [new Side(), new Side()];
+  const clusters: TestCluster[] = [];
+  const children: ChildProcess[] = [];
+
+  before(async () => {
+    for (const side of [source, target]) {
+      const cluster = await startTestCluster({ nodes: 1, settings: SETTINGS });
+      clusters.push(cluster);
+      side.endpoint = cluster.endpoint("n1");
+    }
+  });
+  beforeEach(() => Promise.all([source.clear(), target.clear()]));
+  afterEach(() => children.splice(0).forEach((child) => child.kill("SIGKILL")));
+  after(() => Promise.all(clusters.map((cluster) => cluster.close())));
+
+  const argumentsFor = (from: string, ...more: string[]): string[] => [
+    ...`import --endpoints ${target.endpoint} --timeout 50s --from-etcd ${from}`.split(" "),
+    ...more,
+  ];
+
+  const isEqual = (what: string): Promise<true> =>
+    eventually(what, async () => String(await source.contents()) === String(await target.contents()) || null);
+
+  async function floorOfTarget(): Promise<number> {
+    const client = new GrpcClient(`http://${target.endpoint}`);
+    const stream = client.open(Watch.Watch);
+    stream.send({ create_request: { ...ALL, start_revision: 1 } });
+    await stream.next();
+    const response = await stream.next().finally(() => client.close());
+    return response?.compact_revision ?? 0;
+  }
+
+  async function follow(...more: string[]) {
+    const child = spawn(process.execPath, [BIN, ...argumentsFor(source.endpoint, "--follow", ...more)]);
+    children.push(child);
+    const run = { child, said: "", ended: once(child, "close") };
+    for (const output of [child.stdout, child.stderr])
+      output.on("data", (data) => (run.said += String(data)));
+    await eventually("it follows", async () => run.said.includes("following") || child.exitCode);
+    expect(child.exitCode, run.said).to.equal(null);
+    return run;
+  }
+
+  // It comes first, since the cluster's revision never goes down again.
+  it("follows keys and leases over a lost connection and a compaction, stays above etcd's revision, and catches up at Ctrl-C", async () => {
+    await source.put("stays");
+    await source.put("goes");
+    await source.call(Lease.LeaseGrant, { ID: 5, TTL });
+    await source.put("revoked", "", 5);
+    const run = await follow("--bump-revision", "2");
+    await source.call(Lease.LeaseGrant, { ID: LARGE_ID, TTL });
+    await source.call(Lease.LeaseGrant, { ID: 6, TTL });
+    await source.put("leased", "", LARGE_ID);
+    await source.call(Lease.LeaseRevoke, { ID: 5 });
+    await isEqual("changes arrive");
+    expect(run.said).not.to.include("copying again");
+
+    run.child.kill("SIGSTOP");
+    await clusters[0]?.stop("n1");
+    await clusters[0]?.restart("n1");
+    await clusters[0]?.leader();
+    await source.call(KV.DeleteRange, { key: Buffer.from("goes") });
+    await source.put("new", "1");
+    await source.call(KV.Compact, { revision: await source.put("new", "2") });
+    run.child.kill("SIGCONT");
+    await isEqual("what was compacted arrives");
+    expect(run.said).to.include("etcd has compacted what was still to be read; copying again");
+
+    await target.call(Lease.LeaseRevoke, { ID: LARGE_ID });
+    await isEqual("a lease that the cluster lost comes back");
+
+    run.child.kill("SIGSTOP");
+    let last = 0;
+    for (let count = 0; count < 10; count += 1) last = await source.put("last", String(count));
+    run.child.kill("SIGINT");
+    run.child.kill("SIGCONT");
+    expect(await run.ended, run.said).to.deep.equal([0, null]);
+    expect(run.said).to.include(`imported 4 keys and 2 leases of etcd's revision ${last};`);
+    expect(await target.contents()).to.deep.equal(await source.contents());
+    expect(await floorOfTarget()).to.be.above(last + 1);
+  });
+
+  it("stops following when somebody else writes to the cluster", async () => {
+    const run = await follow();
+    await target.put("switched");
+    expect(await run.ended, run.said).to.deep.equal([5, null]);
+    expect(run.said).to.include("(OTHER_WRITER)");
+    expect((await target.call(KV.Range, { key: Buffer.from("switched") })).count).to.equal(1);
+  });
+
+  it("copies several pages, and leases with their ids and times, and keeps the order of a lock's queue", async () => {
+    const success = Array.from({ length: 120 }, (_, at) => ({
+      request_put: { key: Buffer.of(at, 255), value: Buffer.from(String(at)) },
+    }));
+    await source.call(KV.Txn, { success });
+    let revision = 0;
+    for (const [name, ID] of [["c", LARGE_ID] as const, ["a", -3] as const, ["b", 9] as const]) {
+      await source.call(Lease.LeaseGrant, { ID, TTL });
+      revision = await source.put(`lock/${name}`, "", ID);
+    }
+    const [dead] = await freePorts(1);
+    const { code, err, out } = await raftkv(argumentsFor(`127.0.0.1:${dead},${source.endpoint}`, "--json"));
+    expect(code, err).to.equal(0);
+    expect(JSON.parse(out.toString())).to.include({ keys: 123, leases: 3, etcdRevision: revision });
+    expect(await target.contents()).to.deep.equal(await source.contents());
+    expect(await target.call(Lease.LeaseTimeToLive, { ID: LARGE_ID })).to.include({ grantedTTL: TTL });
+    const { kvs } = await target.call(KV.Range, {
+      key: Buffer.from("lock/"),
+      range_end: Buffer.from("lock0"),
+    });
+    const [a = 0, b = 0, c = 0] = kvs.map(({ create_revision }) => create_revision);
+    expect([a - c, b - a]).to.deep.equal([1, 1]);
+    expect(await floorOfTarget()).to.be.above(revision + 1_000_000_000);
+  });
+
+  it("leaves a cluster with keys alone, unless it is to replace them", async () => {
+    for (const key of ["b", "d", "e"]) await source.put(key, "new");
+    for (const key of ["a", "b", "c", "f"]) await target.put(key, "old");
+    await target.put("e", "new");
+    const before = await target.call(KV.Range, ALL);
+    const refused = await raftkv(argumentsFor(source.endpoint));
+    expect(refused.err).to.include("(NOT_EMPTY)");
+    expect(refused.code).to.equal(2);
+    expect(await target.call(KV.Range, ALL)).to.deep.equal(before);
+    const { code, err } = await raftkv(argumentsFor(source.endpoint, "--replace"));
+    expect(code, err).to.equal(0);
+    expect(await target.contents()).to.deep.equal(await source.contents());
+  });
+
+  it("names what is wrong with its command line", async () => {
+    const cases = [
+      [argumentsFor(target.endpoint, "--replace"), "names the cluster itself"],
+      [argumentsFor("nowhere"), '--from-etcd is "nowhere"'],
+      [argumentsFor(source.endpoint, "all.jsonl"), "takes no FILE"],
+      [argumentsFor(source.endpoint, "--from-user", "root"), "RAFTKV_FROM_PASSWORD"],
+      [argumentsFor(source.endpoint, "--from-cacert", "none.pem"), '--from-cacert is "none.pem"'],
+      [["import", "--follow"], "--follow goes with --from-etcd"],
+    ] as const;
+    for (const [args, text] of cases) {
+      const { code, err } = await raftkv(args);
+      expect(err).to.include(text);
+      expect(code, err).to.equal(2);
+    }
+  });
+
+  it("copies a real etcd that demands a user", async function () {
+    if (spawnSync("etcd", ["--version"]).error !== undefined) {
+      process.stdout.write("      skipped: etcd is not installed (Debian: apt-get install etcd-server)\n");
+      this.skip();
+    }
+    const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+    const dir = mkdtempSync(join(tmpdir(), "raftkv-etcd-"));
+    const flags = [
+      `--listen-client-urls=${client} --advertise-client-urls=${client} --listen-peer-urls=${peer}`,
+      `--initial-advertise-peer-urls=${peer} --initial-cluster=default=${peer} --bcrypt-cost=4`,
+    ];
+    const child = spawn("etcd", [`--data-dir=${dir}`, ...flags.join(" ").split(" ")], { stdio: "ignore" });
+    const ended = once(child, "close");
+    try {
+      const etcd = Object.assign(new Side(), { endpoint: new URL(client ?? "").host });
+      await eventually("etcd serves", () => etcd.put("plain", "1").catch(() => null));
+      await etcd.put("leased", "2", (await etcd.call(Lease.LeaseGrant, { TTL })).ID);
+      const contents = await etcd.contents();
+      await etcd.call(Auth.UserAdd, { name: "root", password: "a:b" });
+      await etcd.call(Auth.RoleAdd, { name: "root" });
+      await etcd.call(Auth.UserGrantRole, { user: "root", role: "root" });
+      await etcd.call(Auth.AuthEnable, {});
+      const refused = await raftkv(argumentsFor(etcd.endpoint));
+      expect(refused.err).to.match(/--from-user must name .*\(ETCD_REFUSED\)/);
+      const { code, err } = await raftkv(argumentsFor(`${client}`, "--from-user", "root:a:b"));
+      expect(code, err).to.equal(0);
+      expect(await target.contents()).to.deep.equal(contents);
+    } finally {
+      child.kill("SIGKILL");
+      await ended;
+      rmSync(dir, { recursive: true, force: true });
+    }
+  });
+});
