@@ -42,6 +42,7 @@ export class Load {
   readonly #timeoutMs: number;
   readonly #endpoints: () => readonly string[];
   readonly #clients = new Set<Client>();
+  readonly #closers: (() => void)[] = [];
   readonly #loops: Promise<void>[] = [];
   readonly #alongside = new Set<Promise<void>>();
   readonly #end = new AbortController();
@@ -89,6 +90,11 @@ export class Load {
         await pause(CONNECT_RETRY_MS);
       }
     }
+  }
+
+  /** For connections that are not of `client`. */
+  atClose(close: () => void): void {
+    this.#closers.push(close);
   }
 
   newProcess(): number {
@@ -215,6 +221,7 @@ export class Load {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#end.abort();
+    for (const close of this.#closers) close();
     await Promise.all([...this.#clients].map((client) => client.close()));
   }
 }

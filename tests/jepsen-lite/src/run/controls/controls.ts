@@ -306,4 +306,24 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       caughtBy: byFinding("nothing was tested: partition"),
     },
   },
+  {
+    name: "progress overtakes",
+    about:
+      "an etcd stream's progress mark names the node's revision, although a watch still reads history (F6)",
+    seed: 23,
+    run: {
+      kind: "jepsen",
+      patches: [
+        {
+          url: at("@raftkv/etcd", "watch/watch-stream.js"),
+          original: "this.#watches.syncedRevision()",
+          replacement: "this.#host.member.node.revision",
+        },
+      ],
+      workload: "etcd",
+      nemesis: "none",
+      seconds: 20,
+      caughtBy: byCheck("etcd"),
+    },
+  },
 ];

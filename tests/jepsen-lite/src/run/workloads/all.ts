@@ -2,6 +2,8 @@ import { append } from "./append.js";
 import { appender } from "./appender.js";
 import { bank } from "./bank.js";
 import { counter } from "./counter.js";
+import { etcd } from "./etcd.js";
+import { increment } from "./increment.js";
 import { lease } from "./lease.js";
 import { lock } from "./lock.js";
 import { register } from "./register.js";
@@ -21,4 +23,6 @@ export const WORKLOADS: readonly Workload[] = [
   lock,
   watch,
   stream,
+  increment,
+  etcd,
 ];
