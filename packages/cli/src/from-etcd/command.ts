@@ -62,7 +62,11 @@ interface Move {
 async function move(context: Context, argv: Arguments, { timeoutMs, ...parts }: Move): Promise<void> {
   const { source, target } = parts;
   const tell = (line: string): void => void context.err.write(`${line}\n`);
-  const tellNowAndThen = nowAndThen(tell);
+  let told = "";
+  const tellNowAndThen = nowAndThen((line) => {
+    if (line !== told) tell(line);
+    told = line;
+  });
   const progress = new Progress(context.err, {
     shownFrom: SHOWN_FROM_KEYS,
     format: (total) => `copying {bar} {percentage}% of ${total} keys`,

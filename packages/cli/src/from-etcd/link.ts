@@ -90,7 +90,8 @@ export class Link {
         if (!mayPass(error) || this.#isClosed) throw error;
         if (turn === this.#turn) this.moveOn();
         if (failures % addresses.length !== 0) continue;
-        const text = `${name} does not answer at ${addresses.join(",")}: ${error.message}`;
+        const cause = /\(caused by: (.*)\)$/s.exec(error.message)?.[1] ?? error.message;
+        const text = `${name} does not answer at ${addresses.join(",")}: ${cause}`;
         if (performance.now() - startMs >= this.patienceMs)
           throw new CliError("UNAVAILABLE", EXIT.unavailable, text);
         // One failure at one address is a connection that broke, which a new one mends.

@@ -101,9 +101,10 @@ export class Mirror {
     const sides = { source, target, leases: this.#leases, writer: this.#writer };
     await copyAt(revision, sides, (keys) => onCopied(keys, total));
     await this.#stayAbove(await source.revision());
+    // In this order a lease that expires is noticed now, or by its revision at the next look.
+    await this.#noteTarget();
     await this.#renewLeases();
     this.revision = revision;
-    await this.#noteTarget();
   }
 
   /** @throws what was thrown, unless a new copy mends it. */

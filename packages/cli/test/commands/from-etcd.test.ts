@@ -6,11 +6,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { Auth, GrpcClient, KV, Lease, Watch } from "@raftkv/etcd";
+import { Auth, GrpcClient, KV, Lease, Watch, etcdApi } from "@raftkv/etcd";
 import type { Id } from "@raftkv/etcd";
-import { startTestCluster } from "@raftkv/etcd/testing";
-import type { TestCluster } from "@raftkv/etcd/testing";
-import { freePorts } from "@raftkv/node";
+import { freePorts, startTestCluster } from "@raftkv/node";
+import type { TestCluster } from "@raftkv/node";
 import { raftkv } from "../support/captured.js";
 import { eventually } from "../support/eventually.js";
 
@@ -56,7 +55,7 @@ describe("import --from-etcd", function () {
 
   before(async () => {
     for (const side of [source, target]) {
-      const cluster = await startTestCluster({ nodes: 1, settings: SETTINGS });
+      const cluster = await startTestCluster({ nodes: 1, settings: SETTINGS }, { lendTo: etcdApi });
       clusters.push(cluster);
       side.endpoint = cluster.endpoint("n1");
     }

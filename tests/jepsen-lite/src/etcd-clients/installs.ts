@@ -42,7 +42,7 @@ const PYTHON_PACKAGES = [
   "protobuf<3.21",
   "tenacity<7",
   "etcd3gw==2.8.0",
-  "patroni[etcd3]==4.1.5",
+  "patroni[etcd3,psycopg2-binary]==4.1.5",
 ];
 const PYTHON: Language = {
   name: "python",

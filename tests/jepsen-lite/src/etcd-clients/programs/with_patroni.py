@@ -30,11 +30,11 @@ def leader_of(cluster):
 
 one, two = node("one"), node("two")
 print("at first:", leader_of(one.get_cluster()), leader_of(two.get_cluster()))
-print("initialize:", one.initialize(sysid="1"), two.initialize(sysid="2"))
+print("initialize:", bool(one.initialize(sysid="1")), bool(two.initialize(sysid="2")))
 print("configuration:", bool(one.set_config_value(json.dumps({"ttl": 60}))))
 for dcs in one, two:
     print("member:", dcs.touch_member({"conn_url": "postgres://127.0.0.1/postgres", "state": "running"}))
-print("race:", one.attempt_to_acquire_leader(), two.attempt_to_acquire_leader())
+print("race:", bool(one.attempt_to_acquire_leader()), bool(two.attempt_to_acquire_leader()))
 cluster = seen(two, lambda it: len(it.members) == 2 and leader_of(it))
 print("the replica sees:", leader_of(cluster), sorted(it.name for it in cluster.members), cluster.initialize, cluster.config.data)
 for ttl in 61, 62:
@@ -46,20 +46,20 @@ print("kill the leader")
 sys.stdin.readline()
 print("renew:", one.update_leader(seen(one, leader_of), 200))
 print("position:", seen(two, lambda it: it.status.last_lsn == 200).status.last_lsn)
-print("race:", two.attempt_to_acquire_leader())
+print("race:", bool(two.attempt_to_acquire_leader()))
 print("ask for a switchover:", bool(two.manual_failover("one", "two")))
 cluster = seen(one, lambda it: it.failover and it.failover.candidate)
 print("step down for:", cluster.failover.candidate, one.delete_leader(cluster.leader))
 seen(two, lambda it: not leader_of(it))
-print("race:", two.attempt_to_acquire_leader())
+print("race:", bool(two.attempt_to_acquire_leader()))
 print("the old primary sees:", leader_of(seen(one, lambda it: leader_of(it) == "two")))
 
 # The new primary takes a short lease and falls silent.
 two.set_ttl(5)
 two.refresh_lease()
-print("short lease:", two.take_leader())
+print("short lease:", bool(two.take_leader()))
 seen(one, lambda it: not leader_of(it))
-print("failover:", one.attempt_to_acquire_leader())
+print("failover:", bool(one.attempt_to_acquire_leader()))
 print("remove:", bool(one.delete_cluster()))
 # Patroni's threads never end.
 os._exit(0)

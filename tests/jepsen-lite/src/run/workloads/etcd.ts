@@ -89,8 +89,9 @@ function registerProcess({ load, pauseMs, random: all }: Stage, asked: number[])
     const key = `${REGISTERS}${at}/${Math.floor(asked[at] / OPERATIONS_OF_REGISTER)}`;
     const [value, expected] = [random.below(VALUES), random.below(VALUES)];
     const put = { key: Buffer.from(key), value: Buffer.from(String(value)) };
-    if (random.chance(0.5)) await load.ask(NAME, own, { op: "read", key }, () => read(member, key));
-    else if (random.chance(0.5)) {
+    const op = random.pick(["read", "read", "write", "cas"] as const);
+    if (op === "read") await load.ask(NAME, own, { op: "read", key }, () => read(member, key));
+    else if (op === "write") {
       await load.ask(NAME, own, { op: "write", key, value }, async () => {
         await member.call(KV.Put, put, "writes");
         return {};
