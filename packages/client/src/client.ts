@@ -3,6 +3,7 @@ import type { CatalogChangeReply, CatalogReply, CompactReply, LeaseInfo } from "
 import type { RouteChange } from "@raftkv/protocol";
 import { Appender } from "./appender.js";
 import type { AppenderOptions } from "./appender.js";
+import { Auth } from "./auth/auth.js";
 import { toBytes } from "./bytes.js";
 import type { Bytes, KindOf } from "./bytes.js";
 import type { Call } from "./calls/call.js";
@@ -87,6 +88,8 @@ export class Client {
   readonly members: Members;
   /** Whether the leader answers reads by leases. */
   readonly leaderLeases: LeaderLeases;
+  /** Users and roles, and whether they are in force. */
+  readonly auth: Auth;
 
   /** Use `connect`, or `namespace`. */
   constructor(channel: Channel, namespace: Namespace | null = null, family?: Family) {
@@ -107,6 +110,7 @@ export class Client {
     });
     this.members = new Members(submit);
     this.leaderLeases = new LeaderLeases(submit);
+    this.auth = new Auth(submit, namespace);
   }
 
   /**
@@ -217,9 +221,7 @@ export class Client {
     return this.#ranges.count(keys, options);
   }
 
-  /**
-   * A transaction: `client.txn().if(…).then(…).else(…).commit()`. With `txn<string>()` the compiler knows that the keys in its results are strings, and takes no others.
-   */
+  /** A transaction: `client.txn().if(…).then(…).else(…).commit()`. With `txn<string>()` its keys are typed as strings. */
   txn<K extends Bytes = Bytes>(): Txn<K> {
     return new Txn<K>((transaction, options) => this.#submit(txnCall(transaction), options));
   }

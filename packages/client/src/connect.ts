@@ -12,7 +12,7 @@ import { unavailable } from "./requests/outcome.js";
  * still serves serializable gets.
  * @throws {RaftKvError} INVALID_ARGUMENT; UNAVAILABLE: no endpoint answered within `timeoutMs`, with what each said;
  *   WRONG_CLUSTER, UNSUPPORTED_VERSION, TLS_FAILED: every endpoint refused for good; MIXED_CLUSTERS: they are of
- *   several clusters, and there is no `clusterId`. Or the signal's reason.
+ *   several clusters, and there is no `clusterId`; LOGIN_FAILED. Or the signal's reason.
  */
 export async function connect(options: GivenConnectOptions): Promise<Client> {
   const settings = toSettings(options);
@@ -54,7 +54,10 @@ export async function connect(options: GivenConnectOptions): Promise<Client> {
       const onAbort = (): void => fail(signal?.reason);
       signal?.addEventListener("abort", onAbort, { once: true });
       onChange = () => {
-        const refusal = finder.limits === null ? finder.refusalOfAll : finder.otherClusters.mixture;
+        const refusal =
+          finder.limits === null
+            ? finder.refusalOfAll
+            : (finder.otherClusters.mixture ?? channel.logins?.failure ?? null);
         if (refusal !== null) fail(refusal);
         else if (finder.limits === null) return;
         else if (finder.hasHeardAll) succeed();

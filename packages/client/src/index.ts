@@ -2,6 +2,8 @@ export { connect } from "./connect.js";
 export { Client } from "./client.js";
 export type { IncrementOptions, PutOptions } from "./options/client-options.js";
 export { Appender, type AppendCallback, type AppenderOptions } from "./appender.js";
+export { Auth, type Access, type AuthStatus, type EnableAuthOptions } from "./auth/auth.js";
+export type { Password } from "./auth/credentials.js";
 export { KeyValue, type KeyValueJson } from "./key-value.js";
 export { Lease, type AttachOptions, type LeaseOptions } from "./lease.js";
 export {
@@ -62,4 +64,7 @@ export {
   type LeaderHint,
   type MemberInfo,
   type MemberRole,
+  type Permission,
+  type RoleInfo,
+  type UserInfo,
 } from "@raftkv/protocol";

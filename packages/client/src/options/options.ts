@@ -1,5 +1,7 @@
 import { DEADLINE_MS_MAX, RaftKvError, TTL_MS_MAX } from "@raftkv/protocol";
 import type { RouteChange } from "@raftkv/protocol";
+import { toCredentials } from "../auth/credentials.js";
+import type { Credentials, Password } from "../auth/credentials.js";
 import { toBytes } from "../bytes.js";
 import { OptionNames } from "./option-names.js";
 import type { NamesOf } from "./option-names.js";
@@ -14,6 +16,10 @@ export interface ConnectOptions {
   readonly endpoints: readonly string[];
   /** All nodes are dialled over TLS, with these certificates. A function is asked for each connection: it can give renewed ones. */
   readonly tls?: TlsOptions | (() => TlsOptions);
+  /** Who the client logs in as. It may be given before the cluster has that user, or authentication on. */
+  readonly user?: string;
+  /** That user's password, or a function that gives it. */
+  readonly password?: Password;
   /** Deadline of the connecting itself, and of every request that names none. 5,000 ms. */
   readonly timeoutMs?: number;
   /** Refuse nodes of any other cluster. Without it the endpoints must all be of one, which is the client's from then on. */
@@ -74,6 +80,8 @@ export interface DeleteOptions extends RequestOptions {
 const CONNECT_OPTIONS = new OptionNames<GivenConnectOptions>({
   endpoints: true,
   tls: true,
+  user: true,
+  password: true,
   timeoutMs: true,
   clusterId: true,
   onMixedClusters: true,
@@ -110,6 +118,7 @@ export interface Settings {
   readonly endpoints: readonly string[];
   /** What the next connection is made with; null: without TLS. */
   readonly secureDial: (() => SecureDial) | null;
+  readonly credentials: Credentials | null;
   readonly timeoutMs: number;
   readonly clusterId: string | null;
   readonly onMixedClusters: (reason: RaftKvError) => void;
@@ -138,6 +147,7 @@ export function toSettings(options: GivenConnectOptions): Settings {
   const { clusterId = null, clientName = `raftkv-client-${process.pid}` } = options;
   return {
     ...dial,
+    credentials: toCredentials(options.user, options.password),
     timeoutMs: toMilliseconds("timeoutMs", options.timeoutMs, 5_000),
     clusterId: clusterId === null ? null : toText("clusterId", clusterId),
     onMixedClusters: toCallback("onMixedClusters", options.onMixedClusters) ?? warn,

@@ -1,5 +1,6 @@
 import { ProtocolError, RaftKvError } from "@raftkv/protocol";
 import type { ErrorReply, Reply } from "@raftkv/protocol";
+import type { Logins } from "../auth/logins.js";
 import type { Call } from "../calls/call.js";
 import { brokenError } from "./chain.js";
 import type { Chain } from "./chain.js";
@@ -8,7 +9,7 @@ import type { LeaderFinder } from "../transport/leader-finder.js";
 import type { Settings } from "../options/options.js";
 import { closedError, expired, unknownOutcome } from "./outcome.js";
 import { PendingRequest, isRefusal, refusalError } from "./pending-request.js";
-import { afterRefusal } from "./retry.js";
+import { afterLoginMs, afterRefusal } from "./retry.js";
 import { SendQueue } from "./send-queue.js";
 import { SessionKeeper, leaveSession } from "./session.js";
 import type { Session, SessionTransport } from "./session.js";
@@ -36,9 +37,11 @@ export class Dispatcher implements SessionTransport {
   readonly #deadlines = new Timeouts<PendingRequest>((request) => this.#expire(request));
   readonly #delays = new Timeouts<Delay>((delay) => this.#queue.add(delay.request));
   readonly #queue: SendQueue;
+  readonly #logins: Logins | null;
   #closed = false;
 
-  constructor(finder: LeaderFinder, settings: Settings) {
+  constructor(finder: LeaderFinder, settings: Settings, logins: Logins | null = null) {
+    this.#logins = logins;
     this.#finder = finder;
     this.#settings = settings;
     this.#sessions = new SessionKeeper(settings.sessionTtlMs, this);
@@ -187,6 +190,11 @@ export class Dispatcher implements SessionTransport {
     return limits === null ? null : call.fault(limits);
   }
 
+  /** A number for a request that is sent past the queue. */
+  nextRead(): number {
+    return this.#queue.nextRead();
+  }
+
   /** Tells the node, if it is still there, that nobody listens any more. */
   cancelWatch(connection: Connection, watchId: number): void {
     connection.cancelWatch(watchId, this.#queue.nextRead());
@@ -207,6 +215,10 @@ export class Dispatcher implements SessionTransport {
     const verdict = afterRefusal(reply, standing);
     request.refusals += 1;
     if (reply.code !== "OUTCOME_UNKNOWN") request.refusal = { reply, address: connection.address };
+    if (reply.code === "UNAUTHENTICATED" && this.#logins !== null) {
+      void this.#logins.logIn(connection).then((failure) => this.#afterLogin(request, failure));
+      return;
+    }
     switch (verdict.kind) {
       case "give up":
         this.#fail(request, refusalError(reply, connection.address));
@@ -232,6 +244,16 @@ export class Dispatcher implements SessionTransport {
         this.#delays.add(new Delay(request), verdict.delayMs);
         break;
     }
+  }
+
+  /** No session records the want of a login, so a write goes again under its number, and in its order (F3). */
+  #afterLogin(request: PendingRequest, failure: RaftKvError | null): void {
+    if (request.ended) return;
+    const delayMs = afterLoginMs(request.refusals);
+    if (failure !== null)
+      this.#fail(request, request.isOpen ? unknownOutcome("the login ended", failure) : failure);
+    else if (delayMs === 0) this.#queue.add(request);
+    else this.#delays.add(new Delay(request), delayMs);
   }
 
   /** A batch came to be carried out before the one that must come first. */

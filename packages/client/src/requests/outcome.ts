@@ -20,7 +20,7 @@ export function unknownOutcome(what: string, cause?: unknown): RaftKvError {
 
 /** With what a request ends that the node at `address` is too old for. A copy that another node got may still be carried out (C1). */
 export function notUpgraded({ isOpen }: PendingRequest, address: string): RaftKvError {
-  const message = `${address} is too old for streams, counters and times to live: upgrade every member`;
+  const message = `${address} is too old for streams, counters, times to live and users: upgrade every member`;
   const error = new RaftKvError("NOT_UPGRADED", message);
   return isOpen ? unknownOutcome("an older node took over", error) : error;
 }

@@ -64,6 +64,8 @@ export function afterRefusal(reply: ErrorReply, standing: Standing): Verdict {
       if (standing.isOpen) return { kind: "unknown" };
       // In another session an appender's batch would lose its place.
       return { kind: standing.inChain ? "give up" : "new session" };
+    case "UNAUTHENTICATED":
+    case "PERMISSION_DENIED":
     case "INVALID_ARGUMENT":
     case "TOO_LARGE":
       // Judged by this node before it looked whether the request was carried out, and another may judge otherwise.
@@ -71,6 +73,11 @@ export function afterRefusal(reply: ErrorReply, standing: Standing): Verdict {
     default:
       return reply.retryable ? later(reply, standing) : { kind: "give up" };
   }
+}
+
+/** The delay before a request goes again behind a login. A node that lags may refuse it several times. */
+export function afterLoginMs(refusals: number): number {
+  return refusals <= 1 ? 0 : Math.ceil(backoffMs(refusals - 2, RETRY_MS) / DELAY_STEP_MS) * DELAY_STEP_MS;
 }
 
 function later(reply: ErrorReply, { refusals }: Standing): Verdict {

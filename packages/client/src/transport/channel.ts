@@ -1,3 +1,4 @@
+import { Logins } from "../auth/logins.js";
 import { Dispatcher } from "../requests/dispatcher.js";
 import type { Requester } from "./connection-listeners.js";
 import type { Dial } from "./connection-pool.js";
@@ -19,15 +20,25 @@ export class Channel {
   readonly dispatcher: Dispatcher;
   readonly watches: WatchSet;
   readonly leases: LeaseKeeper;
+  /** Null for a client without a user. */
+  readonly logins: Logins | null;
   #closing: Promise<void> | null = null;
 
   /** @param onChange is called whenever requests that found no node may find one. */
   constructor(settings: Settings, onChange: () => void) {
-    const { timeoutMs } = settings;
+    const { credentials, timeoutMs } = settings;
+    const logins: Logins | null =
+      credentials === null
+        ? null
+        : new Logins(credentials, timeoutMs, {
+            nextRequestId: () => dispatcher.nextRead(),
+            anyConnection: () => finder.connectionFor("serializable"),
+          });
     const requester: Requester = {
       replied: (connection, replies) => dispatcher.replied(connection, replies),
       watched: (connection, events) => watches.watched(connection, events),
       watchEnded: (watchId, refusal) => watches.watchEnded(watchId, refusal),
+      logIn: logins === null ? null : (connection) => logins.logIn(connection),
       roomAgain: () => dispatcher.schedule(),
     };
     const dial: Dial = (address, clusterId, topology) =>
@@ -52,10 +63,11 @@ export class Channel {
       left: (connection) => watches.left(connection),
     };
     const finder = new LeaderFinder(settings, owner, dial);
-    const dispatcher = new Dispatcher(finder, settings);
+    const dispatcher: Dispatcher = new Dispatcher(finder, settings, logins);
     const watches = new WatchSet(dispatcher, timeoutMs, () => unavailable(finder, timeoutMs));
     this.settings = settings;
     this.finder = finder;
+    this.logins = logins;
     this.dispatcher = dispatcher;
     this.watches = watches;
     this.leases = new LeaseKeeper(dispatcher, timeoutMs, () => finder.limits);
@@ -69,6 +81,7 @@ export class Channel {
       this.#closing = new Promise<void>((resolve) => {
         gone = resolve;
       });
+      this.logins?.close();
       this.leases.close();
       this.watches.close();
       this.dispatcher.close();

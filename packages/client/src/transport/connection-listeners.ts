@@ -15,6 +15,8 @@ export interface Requester {
   replied(connection: Connection, replies: readonly Reply[]): void;
   watched(connection: Connection, events: WatchEvents): void;
   watchEnded(watchId: number, refusal: Refusal): void;
+  /** Null without a user. A connection opens when this has resolved for it, whatever came of the login. */
+  readonly logIn: ((connection: Connection) => Promise<unknown>) | null;
   /** A connection that was congested takes requests again. */
   roomAgain(): void;
 }

@@ -6,6 +6,7 @@ import {
   PROTOCOL_VERSION_MIN,
   ProtocolError,
   RaftKvError,
+  VERSION_OF_STREAMS,
   decodeHelloAnswer,
   decodeNodeFrame,
   encodeHello,
@@ -72,6 +73,9 @@ export class Connection {
   #handshakeTimer: Timer | null;
   /** Null until the node has welcomed the client. */
   #silence: SilenceDetector | null = null;
+  /** The node's latest news of each kind, held back from its welcome until the first login is through. */
+  #held: Map<string, NodeFrame> | null = null;
+  #login: { readonly id: number; readonly resolve: (reply: Reply | null) => void } | null = null;
 
   constructor(
     address: string,
@@ -143,7 +147,7 @@ export class Connection {
   }
 
   get isOpen(): boolean {
-    return this.welcome !== null && !this.#ended;
+    return this.welcome !== null && !this.#ended && this.#held === null;
   }
 
   /** Whether it may be asked what needs a leader. */
@@ -206,6 +210,20 @@ export class Connection {
     if (this.isWritable) this.#sendFrame([watchCancelRequest(requestId, 0, watchId)], null);
   }
 
+  /** Sends a login, also before the connection is open. Resolves with the reply; with null if the connection ends. */
+  logIn(id: number, request: WireRequest): Promise<Reply | null> {
+    if (this.#ended || !this.knowsLogins) return Promise.resolve(null);
+    return new Promise((resolve) => {
+      this.#login = { id, resolve };
+      this.#sendFrame([request], null);
+    });
+  }
+
+  /** An older node would cut the connection over a login. It has no users either. */
+  get knowsLogins(): boolean {
+    return this.welcome !== null && this.welcome.version >= VERSION_OF_STREAMS;
+  }
+
   /** Whether the socket still takes frames. One that the node is closing does not, and would drop them silently. */
   get isWritable(): boolean {
     return this.isOpen && this.#socket.readyState === WebSocket.OPEN;
@@ -245,6 +263,7 @@ export class Connection {
     if (this.#handshakeTimer !== null) clearTimeout(this.#handshakeTimer);
     this.#handshakeTimer = null;
     this.#silence?.stop();
+    this.#login?.resolve(null);
   }
 
   #sendFrame(frame: readonly WireRequest[], session: Session | null, expectedBytes = 0): void {
@@ -278,8 +297,17 @@ export class Connection {
     } else {
       const frame = this.#decode(decodeNodeFrame, data);
       if (frame === null) return;
-      this.#take(frame);
+      if (this.#login !== null && frame.kind === "replies") this.#findLogin(frame.replies);
+      if (this.#held === null) this.#take(frame);
+      else if (frame.kind === "leader" || frame.kind === "members") this.#held.set(frame.kind, frame);
     }
+  }
+
+  #findLogin(replies: readonly Reply[]): void {
+    const reply = replies.find(({ requestId }) => requestId === this.#login?.id);
+    if (reply === undefined) return;
+    this.#login?.resolve(reply);
+    this.#login = null;
   }
 
   #take(frame: NodeFrame): void {
@@ -334,13 +362,24 @@ export class Connection {
     this.#handshakeTimer = null;
     this.#silence = new SilenceDetector(this.#stream, this.#settings.silenceTimeoutMs, {
       ping: () => {
-        if (this.isWritable) this.#socket.ping();
+        if (this.#socket.readyState === WebSocket.OPEN) this.#socket.ping();
       },
       gone: (silentMs) => {
         this.fail(new RaftKvError("UNAVAILABLE", `the node was silent for ${Math.round(silentMs)} ms`));
       },
     });
-    this.#topology.opened(this, welcome);
+    const { logIn } = this.#requester;
+    if (logIn === null || !this.knowsLogins) this.#topology.opened(this, welcome);
+    else void this.#openAfter(logIn(this), welcome);
+  }
+
+  async #openAfter(login: Promise<unknown>, welcome: Welcome): Promise<void> {
+    const held = new Map<string, NodeFrame>();
+    this.#held = held;
+    await login;
+    this.#held = null;
+    if (!this.#ended) this.#topology.opened(this, welcome);
+    for (const frame of held.values()) if (!this.#ended) this.#take(frame);
   }
 }
 

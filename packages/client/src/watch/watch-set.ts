@@ -164,7 +164,9 @@ export class WatchSet implements WatchPlaces {
     const address = place.connection?.address ?? "the node";
     place.connection = null; // nothing is left there to cancel
     this.#takeAway(place);
-    this.#refused(place, refusalError(refusal, address));
+    // Placing it again logs in, or ends it if that cannot be done.
+    if (refusal.code === "UNAUTHENTICATED") this.#place(place);
+    else this.#refused(place, refusalError(refusal, address));
   }
 
   /** Ends all watches without an error, since the program has asked for it (C4). */

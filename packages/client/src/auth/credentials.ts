@@ -1,0 +1,49 @@
+import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX, RaftKvError } from "@raftkv/protocol";
+import { toBytes } from "../bytes.js";
+import type { Bytes } from "../bytes.js";
+
+/** A function is asked each time that the password is needed, so it can give one that was changed. */
+export type Password = Bytes | (() => Bytes | Promise<Bytes>);
+
+/** The password lies in a closure, where no inspection and no JSON finds it. */
+export interface Credentials {
+  readonly user: string;
+  /** @throws {RaftKvError} LOGIN_FAILED: the caller's function failed, or gave no password. */
+  password(): Promise<Uint8Array>;
+}
+
+/** Checks the options `user` and `password` of `connect`; null without either. @throws {RaftKvError} INVALID_ARGUMENT. */
+export function toCredentials(user: string | undefined, password: Password | undefined): Credentials | null {
+  if (user === undefined && password === undefined) return null;
+  if (user === undefined || password === undefined) {
+    const message = "user and password go together; a user who comes by certificate needs neither";
+    throw new RaftKvError("INVALID_ARGUMENT", message);
+  }
+  if (typeof password === "function") return { user: toName("user", user), password: () => ask(password) };
+  const bytes = toPassword(password);
+  return { user: toName("user", user), password: () => Promise.resolve(bytes) };
+}
+
+async function ask(password: () => Bytes | Promise<Bytes>): Promise<Uint8Array> {
+  try {
+    return toPassword(await password());
+  } catch (cause) {
+    throw new RaftKvError("LOGIN_FAILED", "the function that was given as password gave none", { cause });
+  }
+}
+
+/** Returns a copy. @throws {RaftKvError} INVALID_ARGUMENT, which never shows what was given. */
+export function toPassword(password: unknown): Uint8Array {
+  const bytes = toBytes("password", password);
+  // An empty one is what a variable gives that nobody has set.
+  if (bytes.length > 0 && bytes.length <= PASSWORD_BYTES_MAX) return Uint8Array.from(bytes);
+  throw new RaftKvError("INVALID_ARGUMENT", `a password has 1 to ${PASSWORD_BYTES_MAX} bytes`);
+}
+
+/** @throws {RaftKvError} INVALID_ARGUMENT. */
+export function toName(what: "user" | "role", name: unknown): string {
+  if (typeof name === "string" && name !== "" && toBytes(what, name).length <= AUTH_NAME_BYTES_MAX)
+    return name;
+  const message = `the name of a ${what} is a text of 1 to ${AUTH_NAME_BYTES_MAX} bytes`;
+  throw new RaftKvError("INVALID_ARGUMENT", message);
+}

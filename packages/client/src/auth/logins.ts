@@ -1,0 +1,172 @@
+import { Op, ProtocolError, RaftKvError, loginRequest } from "@raftkv/protocol";
+import type { LoginProof, LoginReply } from "@raftkv/protocol";
+import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
+import { backoffMs } from "../requests/backoff.js";
+import { isRefusal, refusalError } from "../requests/pending-request.js";
+import { wantedWaitMs } from "../requests/retry.js";
+import type { Connection } from "../transport/connection.js";
+import type { Credentials } from "./credentials.js";
+
+const RETRY_MS = { first: 50, last: 1_000 };
+/** A connection waits so long for the ticket that another one is earning, whose node may stand still. */
+const TICKET_WAIT_MS = 1_000;
+/** A ticket is renewed no sooner and no later than this, whatever a node says of its time (C6). */
+const RENEW_MS = { soonest: 50, latest: 3_600_000 };
+
+export interface LoginsOwner {
+  /** A number that no other request has. */
+  nextRequestId(): number;
+  /** Any connection that is open. */
+  anyConnection(): Connection | null;
+}
+
+/**
+ * Logs a client's connections in. The password earns a ticket, which every member takes and which is renewed in time. So a node
+ * hashes the password once in the life of a client, and not when all clients come back after a failover.
+ */
+export class Logins {
+  /** Why the latest login was refused for good; null if it was not. */
+  failure: RaftKvError | null = null;
+  readonly #credentials: Credentials;
+  readonly #timeoutMs: number;
+  readonly #owner: LoginsOwner;
+  /** A connection has one login at a time, which all share who need it. */
+  readonly #underWay = new Map<Connection, Promise<RaftKvError | null>>();
+  readonly #timers = new Set<Timer>();
+  #ticket: string | null = null;
+  #byPassword: Promise<unknown> | null = null;
+  #renewal: Timer | null = null;
+  #closed = false;
+
+  constructor(credentials: Credentials, timeoutMs: number, owner: LoginsOwner) {
+    this.#credentials = credentials;
+    this.#timeoutMs = timeoutMs;
+    this.#owner = owner;
+  }
+
+  /**
+   * Resolves with the error if the cluster refuses the password, and never rejects. Null does not promise a login: authentication may
+   * be off, or the node unable to tell. A request that needs the login is refused then, and has this called again.
+   */
+  logIn(connection: Connection, isRenewal = false): Promise<RaftKvError | null> {
+    const joined = this.#underWay.get(connection);
+    if (joined !== undefined) return joined;
+    const limit = this.#after(this.#timeoutMs, () => {
+      const message = `the login was not through within ${this.#timeoutMs} ms`;
+      connection.fail(new RaftKvError("UNAVAILABLE", message));
+      this.#underWay.delete(connection);
+    });
+    const login = this.#prove(connection, isRenewal)
+      .then(
+        () => (this.failure = null),
+        (error: RaftKvError) => (error.retryable ? null : (this.failure = error)),
+      )
+      .finally(() => {
+        this.#cancel(limit);
+        this.#underWay.delete(connection);
+      });
+    this.#underWay.set(connection, login);
+    return login;
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const timer of this.#timers) this.#cancel(timer);
+  }
+
+  /** Tries the cheapest proof first. */
+  async #prove(connection: Connection, isRenewal: boolean): Promise<void> {
+    if (isRenewal && (await this.#isTaken(connection, { kind: "connection" }))) return;
+    if (this.#ticket === null && this.#byPassword !== null)
+      await this.#pause(TICKET_WAIT_MS, this.#byPassword);
+    const ticket = this.#ticket;
+    if (ticket !== null) {
+      if (await this.#isTaken(connection, { kind: "ticket", ticket })) return;
+      if (this.#ticket === ticket) this.#ticket = null;
+    }
+    const byPassword = this.#credentials
+      .password()
+      .then((password) =>
+        this.#ask(connection, { kind: "password", name: this.#credentials.user, password }),
+      );
+    this.#byPassword = byPassword;
+    try {
+      await byPassword;
+    } finally {
+      if (this.#byPassword === byPassword) this.#byPassword = null;
+    }
+  }
+
+  async #isTaken(connection: Connection, proof: LoginProof): Promise<boolean> {
+    try {
+      const { ticket, user } = await this.#ask(connection, proof);
+      return user === this.#credentials.user && (ticket !== null || proof.kind === "ticket");
+    } catch (error) {
+      if ((error as RaftKvError).retryable) throw error;
+      return false;
+    }
+  }
+
+  async #ask(connection: Connection, proof: LoginProof): Promise<LoginReply> {
+    for (let tries = 0; ; tries += 1) {
+      const id = this.#owner.nextRequestId();
+      const reply = await connection.logIn(id, loginRequest(id, this.#timeoutMs, proof));
+      if (reply === null) throw new RaftKvError("UNAVAILABLE", "the connection ended");
+      if (reply.op === Op.login) {
+        if (reply.ticket !== null && reply.user === this.#credentials.user)
+          this.#keep(reply.ticket, reply.ttlMs);
+        return reply;
+      }
+      if (!isRefusal(reply))
+        connection.fail(new ProtocolError(`a login was answered as operation ${reply.op}`));
+      else if (reply.code !== "OVERLOADED") throw refusalError(reply, connection.address);
+      else await this.#pause(wantedWaitMs(reply) ?? backoffMs(tries, RETRY_MS));
+    }
+  }
+
+  #keep(ticket: string, ttlMs: number): void {
+    this.#ticket = ticket;
+    this.#renewIn(Math.min(Math.max(ttlMs / 2, RENEW_MS.soonest), RENEW_MS.latest));
+  }
+
+  #renewIn(delayMs: number): void {
+    this.#cancel(this.#renewal);
+    this.#renewal = this.#after(delayMs, () => {
+      if (this.#ticket === null) return;
+      // A new ticket replaces this timer. Without one there is another try before the old ticket ends.
+      this.#renewIn(Math.max(delayMs / 2, RETRY_MS.last));
+      const connection = this.#owner.anyConnection();
+      if (connection !== null) void this.logIn(connection, true);
+    });
+  }
+
+  /** Resolves after `delayMs`, or as soon as `sooner` has settled. */
+  #pause(delayMs: number, sooner?: Promise<unknown>): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#after(delayMs, resolve);
+      const end = (): void => {
+        this.#cancel(timer);
+        resolve();
+      };
+      sooner?.then(end, end);
+    });
+  }
+
+  /** No timer outlives the client (C4). */
+  #after(delayMs: number, then: () => void): Timer | null {
+    if (this.#closed) return null;
+    const timer = setTimeout(() => {
+      this.#timers.delete(timer);
+      then();
+    }, delayMs);
+    this.#timers.add(timer);
+    return timer;
+  }
+
+  #cancel(timer: Timer | null): void {
+    if (timer === null) return;
+    clearTimeout(timer);
+    this.#timers.delete(timer);
+  }
+}

@@ -1,0 +1,38 @@
+import { Op, authChangeRequest, authQueryRequest } from "@raftkv/protocol";
+import type { AuthChange, AuthQuery, KeyRange } from "@raftkv/protocol";
+import { rangeFault } from "./call.js";
+import type { Call } from "./call.js";
+
+/** Its result is the reply itself. */
+export function authChangeCall(change: AuthChange): Call {
+  const range = rangeIn(change);
+  return {
+    op: Op.authChange,
+    route: "write",
+    isWrite: true,
+    isIdempotent: false,
+    isOfVersion3: true,
+    fault: (limits) => (range === null ? null : rangeFault(range, limits)),
+    toWire: (id, deadlineMs) => authChangeRequest(id, deadlineMs, change),
+    resultOf: (reply) => (reply.op === Op.authChange ? reply : undefined),
+  };
+}
+
+/** Its result is the reply itself, whose bytes are views of the frame. */
+export function authQueryCall(query: AuthQuery): Call {
+  return {
+    op: Op.authQuery,
+    route: "linearizable",
+    isWrite: false,
+    isIdempotent: false,
+    isOfVersion3: true,
+    fault: () => null,
+    toWire: (id, deadlineMs) => authQueryRequest(id, deadlineMs, query),
+    resultOf: (reply) => (reply.op === Op.authQuery ? reply : undefined),
+  };
+}
+
+function rangeIn(change: AuthChange): KeyRange | null {
+  if (change.kind === "roleAllow") return change.permission.range;
+  return change.kind === "roleDeny" ? change.range : null;
+}

@@ -1,0 +1,132 @@
+import { inspect } from "node:util";
+import { connect, put } from "@raftkv/client";
+import type { Client, ConnectOptions, RaftKvError } from "@raftkv/client";
+import { expect } from "chai";
+import { realCluster } from "../support/real-cluster.js";
+
+const PATIENCE_MS = 30_000;
+
+const codeOf = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => "no error",
+    (error: unknown) => (error as RaftKvError).code,
+  );
+
+describe("a client with a login", function () {
+  this.timeout(60_000);
+  const real = realCluster({ settings: { passwordCost: 4, tickMs: 20 } });
+  const clients: Client[] = [];
+  let root: Client;
+
+  async function as(user: string, password: NonNullable<ConnectOptions["password"]>): Promise<Client> {
+    const client = await connect({
+      endpoints: real.cluster.endpoints,
+      user,
+      password,
+      timeoutMs: PATIENCE_MS,
+    });
+    clients.push(client);
+    return client;
+  }
+
+  /** The user may read and write the keys that begin with its name and a slash. */
+  async function addUser(name: string, password: string): Promise<void> {
+    await root.auth.addRole(name);
+    await root.namespace(`${name}/`).auth.allow(name, "readwrite", { prefix: "" });
+    await root.auth.addUser(name, password);
+    await root.auth.grant(name, name);
+  }
+
+  before(async () => {
+    root = await as("root", "of root");
+    await root.auth.addUser("root", "of root");
+    await root.auth.grant("root", "root");
+  });
+  beforeEach(() => root.auth.enable());
+  afterEach(() => Promise.all(clients.splice(1).map((client) => client.close())));
+  after(() => root.close());
+
+  it("loses no request and no event when authentication is turned on, and its batches keep their order (F3, F6)", async () => {
+    await root.auth.disable();
+    const early = (await as("early", "secret")).namespace("early/");
+    const { revision } = await early.put("0", "");
+    const events = early.watch({ prefix: "" }, { fromRevision: revision })[Symbol.asyncIterator]();
+    expect((await events.next()).value).to.include({ revision });
+    await addUser("early", "secret");
+    await root.auth.enable();
+    const appender = early.appender();
+    await Promise.all(["1", "2", "3"].map((key) => appender.append([put(key, "")])));
+    await appender.close();
+    const { entries } = await early.getRange({ prefix: "" });
+    expect(entries.map(({ modRevision }) => modRevision - revision)).to.deep.equal([0, 1, 2, 3]);
+    for (const later of [1, 2, 3])
+      expect((await events.next()).value).to.include({ revision: revision + later });
+    await (await early.lease({ ttlSeconds: 600 })).revoke();
+    await early.stream("log").append([{ body: "a" }]);
+    expect(await codeOf(real.client.get("early/0"))).to.equal("UNAUTHENTICATED");
+  });
+
+  it("comes back by its ticket when the leader is killed, and does not need the password", async () => {
+    await addUser("steady", "secret");
+    let isKnown = true;
+    // With one endpoint it has met two nodes at most, and one of those goes.
+    const endpoints = [real.cluster.endpoint(await real.cluster.leader())];
+    const password = (): string => (isKnown ? "secret" : "forgotten");
+    const client = await connect({ endpoints, user: "steady", password, timeoutMs: PATIENCE_MS });
+    clients.push(client);
+    await client.put("steady/a", "");
+    isKnown = false;
+    for (const name of real.cluster.names) {
+      await real.cluster.kill(name);
+      await real.cluster.restart(name);
+      await client.put("steady/a", name);
+    }
+  });
+
+  it("asks its function for the password that was changed, while a fixed one fails", async () => {
+    let password = "first";
+    await addUser("changing", password);
+    const [asking, fixed] = [await as("changing", async () => password), await as("changing", password)];
+    await root.auth.setPassword("changing", (password = "second"));
+    await asking.put("changing/a", "");
+    expect(await codeOf(fixed.put("changing/a", ""))).to.equal("LOGIN_FAILED");
+  });
+
+  it("is refused other keys, and its watch ends with the permission", async () => {
+    await addUser("narrow", "secret");
+    const client = await as("narrow", "secret");
+    expect(await codeOf(client.put("other", ""))).to.equal("PERMISSION_DENIED");
+    const { revision } = await client.put("narrow/a", "");
+    const events = client.watch("narrow/a", { fromRevision: revision })[Symbol.asyncIterator]();
+    await events.next();
+    expect(await client.auth.user("narrow")).to.deep.equal({
+      name: "narrow",
+      roles: ["narrow"],
+      hasPassword: true,
+    });
+    await root.auth.deny("narrow", { prefix: "narrow/" });
+    expect(await codeOf(events.next())).to.equal("PERMISSION_DENIED");
+  });
+
+  it("shows the password in no error and no inspection", async () => {
+    const broken = (): string => {
+      throw new Error("the vault is down");
+    };
+    const failures = await Promise.all(
+      [
+        as("root", "hunter2"),
+        as("nobody", "hunter2"),
+        as("root", broken),
+        as("root", "hunter2".repeat(200)),
+        as("", "hunter2"),
+      ].map((connecting) => connecting.catch((error: unknown) => error)),
+    );
+    const codes = ["LOGIN_FAILED", "LOGIN_FAILED", "LOGIN_FAILED", "INVALID_ARGUMENT", "INVALID_ARGUMENT"];
+    expect(failures.map((error) => (error as RaftKvError).code)).to.deep.equal(codes);
+    const shown =
+      inspect([failures, root], { depth: null, showHidden: true }) + JSON.stringify([failures, root]);
+    expect(shown)
+      .to.contain("the vault is down")
+      .and.not.match(/hunter2|of root/);
+  });
+});
