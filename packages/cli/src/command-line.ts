@@ -90,13 +90,18 @@ async function buildParser(
 
 /** Flags that are there or not; the parser would quietly read `--json=yes` as false. */
 const FLAGS = new Set(
-  "json detach init join insecure witness client-cert-auth prefix from-key keys-only count-only prev put delete once learner force yes check control mark-compacted hash listen no-wait follow backwards verbatim require-fence skip-trimmed clear new chunks".split(
+  "json detach init join insecure witness client-cert-auth prefix from-key keys-only count-only prev put delete once learner force yes check control mark-compacted hash listen no-wait follow backwards verbatim require-fence skip-trimmed clear new chunks no-password auth-without-peer-tls".split(
     " ",
   ),
 );
 
 function checkFlags(args: readonly string[]): void {
   for (const arg of args) {
+    const secret = /^--(?:new-)?(?:user-)?password(?==|$)/.exec(arg)?.[0];
+    if (secret !== undefined)
+      throw usageError(
+        `there is no ${secret}, since other processes can read arguments: give --password-file or --new-password-file, or be asked`,
+      );
     const match = /^--([a-z-]+)=(.*)$/s.exec(arg);
     if (match === null || !FLAGS.has(match[1] ?? "") || match[2] === "true" || match[2] === "false") continue;
     throw usageError(
@@ -159,6 +164,8 @@ function explain(message: string, help: string, args: readonly string[]): string
       const allowed = known.join(", ").replace(/, ([^,]*)$/, " or $1");
       return `unknown command: ${word}${instead(command, word) ?? `; say ${allowed}`}`;
     }
+    if (word !== undefined && /^raftkv (?:user (?:add|passwd)|auth reset-root)$/.test(command))
+      return "there is an argument too many: a password is asked for, or read from --new-password-file";
     return `unknown argument: ${typed}${instead(command, typed) ?? more}`;
   }
   const valueless = /^Not enough arguments following: (.*)$/s.exec(message)?.[1];

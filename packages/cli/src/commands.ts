@@ -63,6 +63,18 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     const { leaderCommands } = await import("./commands/leader.js");
     return leaderCommands;
   }),
+  auth: group("auth", "turn authentication on and off", async () => {
+    const { authCommands } = await import("./commands/auth/auth.js");
+    return authCommands;
+  }),
+  user: group("user", "users, their passwords and their roles", async () => {
+    const { userCommands } = await import("./commands/auth/user.js");
+    return userCommands;
+  }),
+  role: group("role", "roles, and which keys they may read and write", async () => {
+    const { roleCommands } = await import("./commands/auth/role.js");
+    return roleCommands;
+  }),
   routes: group("routes", "which group holds which keys", async () => {
     const { routesCommands } = await import("./commands/routes.js");
     return routesCommands;

@@ -1,13 +1,19 @@
 import type { IncomingMessage } from "node:http";
 import type { NodeStatus } from "@raftkv/node";
 import { splitAddress } from "../connect/address.js";
+import { headersOf } from "../connect/login.js";
+import type { Login } from "../connect/login.js";
 import { requestOver, whyNoAnswer, whyNoTls } from "../connect/tls.js";
 import type { Tls } from "../connect/tls.js";
 
 /** An answer, or why there is none. Probing never throws: that a node is down is what it is there to find out. */
 export type Probe<T> =
   | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly reason: string };
+  | { readonly ok: false; readonly reason: string; readonly denial?: Denial };
+
+/** The code with which a node has turned the asker away. */
+export type Denial = "UNAUTHENTICATED" | "LOGIN_FAILED" | "PERMISSION_DENIED";
+const DENIALS: readonly Denial[] = ["UNAUTHENTICATED", "LOGIN_FAILED", "PERMISSION_DENIED"];
 
 /** Larger answers are none of ours. */
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
@@ -21,11 +27,12 @@ interface Question {
   readonly timeoutMs: number;
   /** Null: without TLS. */
   readonly tls: Tls | null;
+  readonly login?: Login | null;
   readonly method?: "GET" | "POST";
 }
 
 async function httpRequest(address: string, path: string, question: Question): Promise<Probe<HttpAnswer>> {
-  const { method = "GET", timeoutMs, tls } = question;
+  const { login = null, method = "GET", timeoutMs, tls } = question;
   const parts = splitAddress(address);
   if (parts === null) return { ok: false, reason: `${address} is no HOST:PORT` };
   const startRequest = await requestOver(tls);
@@ -35,20 +42,23 @@ async function httpRequest(address: string, path: string, question: Question): P
       reason: await whyNoAnswer(error, tls),
     });
     // A connection of its own: one that is kept alive would outlive the command, or the node.
-    const request = startRequest({ ...parts, method, path, agent: false }, (response) => {
-      const chunks: Buffer[] = [];
-      let bytes = 0;
-      response.on("data", (chunk: Buffer) => {
-        bytes += chunk.length;
-        if (bytes > ANSWER_BYTES_MAX) request.destroy(new Error("the answer is too long"));
-        else chunks.push(chunk);
-      });
-      response.once("error", (error) => resolve(fail(error)));
-      response.once("end", () => {
-        clearTimeout(timer);
-        resolve(answerOf(response, Buffer.concat(chunks).toString()));
-      });
-    });
+    const request = startRequest(
+      { ...parts, method, path, headers: headersOf(login), agent: false },
+      (response) => {
+        const chunks: Buffer[] = [];
+        let bytes = 0;
+        response.on("data", (chunk: Buffer) => {
+          bytes += chunk.length;
+          if (bytes > ANSWER_BYTES_MAX) request.destroy(new Error("the answer is too long"));
+          else chunks.push(chunk);
+        });
+        response.once("error", (error) => resolve(fail(error)));
+        response.once("end", () => {
+          clearTimeout(timer);
+          resolve(answerOf(response, Buffer.concat(chunks).toString()));
+        });
+      },
+    );
     const timer = setTimeout(() => request.destroy(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs);
     request.once("error", (error: NodeJS.ErrnoException) => {
       clearTimeout(timer);
@@ -59,10 +69,18 @@ async function httpRequest(address: string, path: string, question: Question): P
 }
 
 async function answerOf(response: IncomingMessage, body: string): Promise<Probe<HttpAnswer>> {
+  const denial = denialOf(response, body);
+  if (denial !== null) return { ok: false, reason: probeReason(body) ?? denial, denial };
   const reason = whyNoRoom(response, body) ?? (await whyNoTls(response));
   return reason === null
     ? { ok: true, value: { status: response.statusCode ?? 0, body } }
     : { ok: false, reason };
+}
+
+/** Null when the answer is not about who asks. */
+export function denialOf({ statusCode }: IncomingMessage, body: string): Denial | null {
+  if (statusCode !== 401 && statusCode !== 403) return null;
+  return DENIALS.find((code) => body.includes(`"code":"${code}"`)) ?? null;
 }
 
 /** A node that turns a request away before it reads it says so in the status line, or in plain text. */
@@ -91,11 +109,17 @@ export async function probeStatus(
     timeoutMs,
     hash = false,
     tls = null,
-  }: { readonly timeoutMs: number; readonly hash?: boolean | number; readonly tls?: Tls | null },
+    login = null,
+  }: {
+    readonly timeoutMs: number;
+    readonly hash?: boolean | number;
+    readonly tls?: Tls | null;
+    readonly login?: Login | null;
+  },
 ): Promise<Probe<NodeStatus>> {
   const revision = typeof hash === "number" ? `&revision=${hash}` : "";
   const query = hash === false ? "" : `?hash=true${revision}`;
-  const answer = await httpRequest(address, `/v1/status${query}`, { timeoutMs, tls });
+  const answer = await httpRequest(address, `/v1/status${query}`, { timeoutMs, tls, login });
   if (!answer.ok) return answer;
   const { status, body } = answer.value;
   if (status === 421) return { ok: false, reason: "it is a node's address for other nodes" };
@@ -117,8 +141,9 @@ export async function probeMetrics(
   address: string,
   timeoutMs: number,
   tls: Tls | null,
+  login: Login | null = null,
 ): Promise<Probe<string>> {
-  const answer = await httpRequest(address, "/metrics", { timeoutMs, tls });
+  const answer = await httpRequest(address, "/metrics", { timeoutMs, tls, login });
   if (!answer.ok) return answer;
   const { body, status } = answer.value;
   return status === 200 ? { ok: true, value: body } : { ok: false, reason: `it answered HTTP ${status}` };
@@ -132,7 +157,8 @@ export async function isListening(
   tls: Tls | null,
 ): Promise<boolean> {
   const status = await probeStatus(address, { timeoutMs, tls });
-  return status.ok && status.value.pid === pid;
+  // A node that shows its status to users only does not say which process it is.
+  return status.ok ? status.value.pid === pid : status.denial !== undefined;
 }
 
 /** Whether the node knows a leader and serves linearizable reads. */
@@ -169,8 +195,14 @@ export async function postCheckpoint(
   address: string,
   timeoutMs: number,
   tls: Tls | null,
+  login: Login | null = null,
 ): Promise<Probe<CheckpointMade>> {
-  const answer = await httpRequest(address, "/v1/admin/checkpoint", { timeoutMs, tls, method: "POST" });
+  const answer = await httpRequest(address, "/v1/admin/checkpoint", {
+    timeoutMs,
+    tls,
+    login,
+    method: "POST",
+  });
   if (!answer.ok) return answer;
   const { body, status } = answer.value;
   if (status !== 200) return { ok: false, reason: probeReason(body) ?? `HTTP ${status}` };

@@ -17,6 +17,8 @@ export class Recovery {
   readonly #tls: Tls | null;
   #said: string | null = null;
   #status: NodeStatus | null = null;
+  /** It shows its status to users only. */
+  #isGuarded = false;
 
   /** @param tls how the node is asked; null: without TLS. */
   constructor(directory: string, node: ClusterNode, process: StartedNode, tls: Tls | null) {
@@ -31,6 +33,7 @@ export class Recovery {
     const status = await probeStatus(this.node.client, { timeoutMs, tls: this.#tls });
     // Somebody else may have its port.
     if (status.ok && status.value.pid === this.#process.pid) this.#status = status.value;
+    this.#isGuarded ||= !status.ok && status.denial !== undefined;
   }
 
   get hasEnded(): boolean {
@@ -38,7 +41,7 @@ export class Recovery {
   }
 
   get listens(): boolean {
-    return this.#status !== null;
+    return this.#status !== null || this.#isGuarded;
   }
 
   /** Whether its data directory was seen in use. */

@@ -8,10 +8,11 @@ import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.j
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { demandOneCluster, readNodeRows } from "../output/node-table.js";
+import { demandAccess, demandOneCluster, readNodeRows } from "../output/node-table.js";
 import type { NodeRow } from "../output/node-table.js";
 import { wholeNumber } from "../input/numbers.js";
 import { say, sayJson, sayTable } from "../output/output.js";
+import { findLogin } from "../connect/login.js";
 import { findTls } from "../connect/tls.js";
 import { leasesCommand } from "./admin/leases.js";
 import { clusterOptions, flagOption, jsonOption, textOption, timeoutOption } from "./options.js";
@@ -23,7 +24,13 @@ async function members(
 ): Promise<readonly NodeRow[]> {
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
-  const rows = await readNodeRows(endpoints, { timeoutMs, hash, tls: findTls(argv, context) });
+  const rows = await readNodeRows(endpoints, {
+    timeoutMs,
+    hash,
+    tls: findTls(argv, context),
+    login: await findLogin(argv, context),
+  });
+  demandAccess(rows);
   // Before anything is done, or compared.
   demandOneCluster(rows, namedCluster(argv, context.env));
   return rows;
@@ -54,10 +61,12 @@ function demandAll(
 async function checkpoint(context: Context, argv: ClusterOptions): Promise<ExitCode> {
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const tls = findTls(argv, context);
+  const login = await findLogin(argv, context);
   const nodes = await members(context, argv, false);
   const rows = await Promise.all(
     nodes.map(async ({ endpoint, name, reachable, reason }) => {
-      const made = reachable ? await postCheckpoint(endpoint, timeoutMs, tls) : null;
+      const made = reachable ? await postCheckpoint(endpoint, timeoutMs, tls, login) : null;
+      if (made?.ok === false) demandAccess([made]);
       return {
         name,
         endpoint,

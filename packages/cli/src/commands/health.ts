@@ -7,9 +7,10 @@ import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.j
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { demandOneCluster, readNodeRows } from "../output/node-table.js";
+import { demandAccess, demandOneCluster, readNodeRows } from "../output/node-table.js";
 import type { NodeRow } from "../output/node-table.js";
 import { sayJson, sayTable } from "../output/output.js";
+import { findLogin } from "../connect/login.js";
 import { findTls } from "../connect/tls.js";
 import type { Tls } from "../connect/tls.js";
 import { clusterOptions } from "./options.js";
@@ -27,7 +28,9 @@ interface Health {
 }
 
 async function healthOf(row: NodeRow, timeoutMs: number, tls: Tls | null): Promise<Health> {
-  const { endpoint, name, reachable, reason } = row;
+  const { denial, endpoint, name, reason } = row;
+  // Health and readiness are for everybody, also where the status is not.
+  const reachable = row.reachable || denial === "UNAUTHENTICATED" || denial === "PERMISSION_DENIED";
   if (!reachable) return { name, endpoint, reachable, healthy: false, ready: false, reason };
   const [health, ready] = await Promise.all([
     probeHealth(endpoint, timeoutMs, tls),
@@ -42,7 +45,8 @@ async function run(context: Context, argv: ClusterOptions): Promise<ExitCode> {
   const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
   const wanted = namedCluster(argv, context.env);
   const tls = findTls(argv, context);
-  const nodes = await readNodeRows(endpoints, { timeoutMs, tls });
+  const nodes = await readNodeRows(endpoints, { timeoutMs, tls, login: await findLogin(argv, context) });
+  demandAccess(nodes.filter(({ denial }) => denial === "LOGIN_FAILED"));
   const rows = await Promise.all(nodes.map((node) => healthOf(node, timeoutMs, tls)));
   if (argv.json) sayJson(context, rows);
   else {

@@ -5,6 +5,7 @@ import type { Argv } from "yargs";
 import { unescapeText } from "../input/arguments.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
+import { dataInput } from "../connect/login.js";
 import type { Heading } from "../commands.js";
 import type { Chosen, Context } from "../context.js";
 import { fileArgument } from "../input/directory-argument.js";
@@ -33,9 +34,9 @@ const PIPELINE_SIZE = 4;
 const SHOWN_FROM_KEYS = 10_000;
 
 /** @throws {CliError} BAD_INPUT: there is no such file, it cannot be opened, or it is a directory. */
-function inputOf(context: Context, shielded: string): Readable {
-  const file = unescapeText(shielded);
-  if (file === "-") return context.input;
+function inputOf(context: Context, argv: ImportArguments): Readable {
+  const file = unescapeText(argv.file);
+  if (file === "-") return dataInput(argv, context);
   const path = fileArgument(context, "FILE", file);
   try {
     if (statSync(path).isDirectory()) throw usageError(`${file} is a directory`, "BAD_INPUT");
@@ -147,7 +148,7 @@ async function putAll(
 async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
   if (wantsEtcd(argv)) return (await import("../from-etcd/command.js")).importFromEtcd(context, argv);
   const keysMax = argv.batch === undefined ? BATCH_KEYS : wholeNumber("--batch", argv.batch, 1);
-  const input = inputOf(context, argv.file);
+  const input = inputOf(context, argv);
   const progress = new ProgressBar(context.err, {
     shownFrom: SHOWN_FROM_KEYS,
     format: (total) => `importing {bar} {percentage}% of ${total} keys`,

@@ -33,7 +33,7 @@ export function timeoutOption(value: string, describe: string) {
   } as const;
 }
 
-/** Where a cluster is, and how it is reached over TLS. The names are etcdctl's; `tls-key` is typed `--key` (key-option.ts). */
+/** Where a cluster is, how it is reached over TLS, and as whom. The names are etcdctl's; `tls-key` is typed `--key` (key-option.ts). */
 export function endpointOptions<T>(parser: Argv<T>) {
   const local = "else the cluster in .raftkv here or above";
   return parser
@@ -44,7 +44,12 @@ export function endpointOptions<T>(parser: Argv<T>) {
     )
     .option("cacert", textOption("talk over TLS, and trust this CA: a file in PEM", "$RAFTKV_CACERT"))
     .option("cert", textOption("the certificate to show to nodes that want one", "$RAFTKV_CERT"))
-    .option("tls-key", textOption("its private key", "$RAFTKV_KEY"));
+    .option("tls-key", textOption("its private key", "$RAFTKV_KEY"))
+    .option("user", textOption("log in as this user", "$RAFTKV_USER"))
+    .option(
+      "password-file",
+      textOption("a file with the password; - is standard input", "$RAFTKV_PASSWORD_FILE, else ask"),
+    );
 }
 
 /** What `withClient` takes. */

@@ -6,10 +6,11 @@ import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.j
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { demandOneCluster, readNodeRows } from "../output/node-table.js";
+import { demandAccess, demandOneCluster, readNodeRows } from "../output/node-table.js";
 import type { NodeRow } from "../output/node-table.js";
 import { sayJson, sayTable } from "../output/output.js";
 import type { Cell } from "../output/output.js";
+import { findLogin } from "../connect/login.js";
 import { findTls } from "../connect/tls.js";
 import { endpointOptions, flagOption, jsonOption, timeoutOption } from "./options.js";
 
@@ -95,7 +96,9 @@ export function statusCommand(parser: Argv, context: Context, chosen: Chosen, he
         const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
         const wanted = namedCluster(argv, context.env);
         const tls = findTls(argv, context);
-        const rows = await readNodeRows(endpoints, { timeoutMs, hash: argv.hash || "quick", tls });
+        const login = await findLogin(argv, context);
+        const rows = await readNodeRows(endpoints, { timeoutMs, hash: argv.hash || "quick", tls, login });
+        demandAccess(rows);
         if (argv.json) sayJson(context, rows.map(json));
         else {
           await sayRows(context, rows);

@@ -10,6 +10,7 @@ import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { demandOneCluster } from "../output/node-table.js";
 import { say, sayJson } from "../output/output.js";
+import { findLogin } from "../connect/login.js";
 import { findTls } from "../connect/tls.js";
 import { figuresOf } from "../top/figures.js";
 import type { ClusterFigures } from "../top/figures.js";
@@ -31,7 +32,7 @@ async function run(context: Context, argv: TopOptions): Promise<ExitCode> {
   const intervalMs = parseDuration("--interval", argv.interval);
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
-  const sampler = new Sampler(endpoints, timeoutMs, findTls(argv, context));
+  const sampler = new Sampler(endpoints, timeoutMs, findTls(argv, context), await findLogin(argv, context));
   if (context.out.isTTY === true && !argv.once && !argv.json)
     return live(context, sampler, intervalMs, namedCluster(argv, context.env));
   let before = await reached(sampler, context, argv);

@@ -6,6 +6,8 @@ import type { ClusterIdArgument } from "./endpoints.js";
 import { CliError } from "../errors.js";
 import { EXIT, isExitCode } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
+import { findLogin, withLoginHint } from "./login.js";
+import type { LoginArguments } from "./login.js";
 import { findTls, inOptions } from "./tls.js";
 import type { TlsArguments } from "./tls.js";
 
@@ -13,7 +15,7 @@ import type { TlsArguments } from "./tls.js";
 const FRAME_BYTES_MAX = 384 * 1024 * 1024;
 
 /** What every command that talks to a cluster takes; see commands/options.ts. */
-export interface ClusterOptions extends TlsArguments, ClusterIdArgument {
+export interface ClusterOptions extends TlsArguments, ClusterIdArgument, LoginArguments {
   readonly timeout: string;
   readonly json: boolean;
 }
@@ -33,6 +35,7 @@ export async function withClient<T>(
   const clusterId =
     namedCluster(options, context.env) ?? wantedCluster(options.endpoints, context.env, context.cwd);
   const tls = findTls(options, context);
+  const login = await findLogin(options, context);
   // Not loaded by those whose command line is wrong, nor for a help text.
   const { RaftKvError, connect } = await import("@raftkv/client");
   const deadline = performance.now() + timeoutMs;
@@ -41,6 +44,7 @@ export async function withClient<T>(
   try {
     client = await connect({
       endpoints: endpoints.map(({ address }) => address),
+      ...login,
       timeoutMs,
       clientName: "raftkv-cli",
       maxFrameBytes: FRAME_BYTES_MAX,
@@ -56,7 +60,7 @@ export async function withClient<T>(
     if (!(error instanceof RaftKvError)) throw error;
     const { code, exitCode } = error;
     const said = error.message.replace(`within ${leftMs} ms`, `within ${options.timeout.trim()}`);
-    const message = inFlags(said);
+    const message = withLoginHint(code, inFlags(said));
     const isOut = code === "UNAVAILABLE" || code === "WRONG_CLUSTER";
     const hint = isOut ? stoppedHint(options.endpoints, context.env, context.cwd) : null;
     throw new CliError(

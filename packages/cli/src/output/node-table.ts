@@ -1,8 +1,10 @@
 import type { NodeStatus, StatusMember } from "@raftkv/node";
 import { normalAddress } from "../connect/address.js";
 import { probeStatus } from "../cluster/probe.js";
-import type { Probe } from "../cluster/probe.js";
+import type { Denial, Probe } from "../cluster/probe.js";
 import type { Endpoint } from "../connect/endpoints.js";
+import { withLoginHint } from "../connect/login.js";
+import type { Login } from "../connect/login.js";
 import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { Tls } from "../connect/tls.js";
@@ -21,10 +23,20 @@ export interface NodeRow {
   /** Null when it was reached. */
   readonly reason: string | null;
   readonly status: NodeStatus | null;
+  /** It answers, but not to this user. */
+  readonly denial?: Denial | undefined;
 }
 
 function rowOf({ address, name }: Endpoint, probe: Probe<NodeStatus>): NodeRow {
-  if (!probe.ok) return { name, endpoint: address, reachable: false, reason: probe.reason, status: null };
+  if (!probe.ok)
+    return {
+      name,
+      endpoint: address,
+      reachable: false,
+      reason: probe.reason,
+      status: null,
+      denial: probe.denial,
+    };
   return { name: probe.value.name, endpoint: address, reachable: true, reason: null, status: probe.value };
 }
 
@@ -80,14 +92,15 @@ interface Question {
   readonly hash?: HashWanted;
   /** Null: without TLS. */
   readonly tls?: Tls | null;
+  readonly login?: Login | null;
 }
 
 async function askNode(address: string, question: Question): Promise<Probe<NodeStatus>> {
-  const { hash = false, timeoutMs, tls = null } = question;
-  if (hash !== "quick") return probeStatus(address, { timeoutMs, hash, tls });
-  const status = await probeStatus(address, { timeoutMs, tls });
+  const { hash = false, login = null, timeoutMs, tls = null } = question;
+  if (hash !== "quick") return probeStatus(address, { timeoutMs, hash, tls, login });
+  const status = await probeStatus(address, { timeoutMs, tls, login });
   if (!status.ok || status.value.keys > QUICKLY_HASHED_KEYS) return status;
-  const hashed = await probeStatus(address, { timeoutMs, hash: true, tls });
+  const hashed = await probeStatus(address, { timeoutMs, hash: true, tls, login });
   return hashed.ok ? hashed : status;
 }
 
@@ -106,6 +119,15 @@ export async function readNodeRows(
   return all.sort((a, b) =>
     (a.name ?? a.endpoint).localeCompare(b.name ?? b.endpoint, "en", { numeric: true }),
   );
+}
+
+/** @throws {CliError} UNAUTHENTICATED, LOGIN_FAILED, PERMISSION_DENIED: a node has turned the user away. */
+export function demandAccess(
+  answers: readonly { readonly denial?: Denial | undefined; readonly reason: string | null }[],
+): void {
+  for (const { denial, reason } of answers)
+    if (denial !== undefined)
+      throw new CliError(denial, EXIT.refused, withLoginHint(denial, reason ?? denial));
 }
 
 /**
@@ -135,10 +157,10 @@ export function demandOneCluster(rows: readonly NodeRow[], wanted: string | null
 export async function endpointsOfOneCluster(
   endpoints: readonly Endpoint[],
   wanted: string | null,
-  { timeoutMs, tls }: Question,
+  { login = null, timeoutMs, tls }: Question,
 ): Promise<readonly Endpoint[]> {
   if (endpoints.length === 1) return endpoints;
-  const question = { timeoutMs: Math.min(timeoutMs, WHICH_CLUSTER_MS), tls: tls ?? null };
+  const question = { timeoutMs: Math.min(timeoutMs, WHICH_CLUSTER_MS), tls: tls ?? null, login };
   const rows = await Promise.all(
     endpoints.map(async (one) => rowOf(one, await askNode(one.address, question))),
   );

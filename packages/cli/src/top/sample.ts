@@ -1,6 +1,7 @@
 import { probeMetrics } from "../cluster/probe.js";
 import type { Endpoint } from "../connect/endpoints.js";
-import { readNodeRows } from "../output/node-table.js";
+import type { Login } from "../connect/login.js";
+import { demandAccess, readNodeRows } from "../output/node-table.js";
 import type { NodeRow } from "../output/node-table.js";
 import type { Tls } from "../connect/tls.js";
 import { MetricsText } from "./metrics-text.js";
@@ -13,8 +14,13 @@ export interface NodeSample {
   readonly metrics: MetricsText | null;
 }
 
-async function sampleNode(row: NodeRow, timeoutMs: number, tls: Tls | null): Promise<NodeSample> {
-  const found = row.reachable ? await probeMetrics(row.endpoint, timeoutMs, tls) : null;
+async function sampleNode(
+  row: NodeRow,
+  timeoutMs: number,
+  tls: Tls | null,
+  login: Login | null,
+): Promise<NodeSample> {
+  const found = row.reachable ? await probeMetrics(row.endpoint, timeoutMs, tls, login) : null;
   const metrics = found?.ok === true ? new MetricsText(found.value) : null;
   return { row, atMs: performance.now(), metrics };
 }
@@ -27,9 +33,16 @@ export class Sampler {
   readonly #given: readonly Endpoint[];
   readonly #timeoutMs: number;
   readonly #tls: Tls | null;
+  readonly #login: Login | null;
   #endpoints: readonly Endpoint[];
 
-  constructor(endpoints: readonly Endpoint[], timeoutMs: number, tls: Tls | null) {
+  constructor(
+    endpoints: readonly Endpoint[],
+    timeoutMs: number,
+    tls: Tls | null,
+    login: Login | null = null,
+  ) {
+    this.#login = login;
     this.#given = endpoints;
     this.#endpoints = endpoints;
     this.#timeoutMs = timeoutMs;
@@ -37,9 +50,14 @@ export class Sampler {
   }
 
   async take(): Promise<readonly NodeSample[]> {
-    const rows = await readNodeRows(this.#endpoints, { timeoutMs: this.#timeoutMs, tls: this.#tls });
+    const rows = await readNodeRows(this.#endpoints, {
+      timeoutMs: this.#timeoutMs,
+      tls: this.#tls,
+      login: this.#login,
+    });
+    demandAccess(rows);
     if (rows.some(({ reachable }) => reachable)) this.#endpoints = this.#known(rows);
-    return Promise.all(rows.map((row) => sampleNode(row, this.#timeoutMs, this.#tls)));
+    return Promise.all(rows.map((row) => sampleNode(row, this.#timeoutMs, this.#tls, this.#login)));
   }
 
   /** Those that were given, and those that a node which answers names as members. */

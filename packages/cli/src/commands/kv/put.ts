@@ -2,6 +2,7 @@ import type { Argv } from "yargs";
 import { bytesOf } from "../../input/arguments.js";
 import { argumentBytes, encodedBytes, inputBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
+import { dataInput } from "../../connect/login.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import type { Chosen, Context } from "../../context.js";
@@ -32,11 +33,12 @@ const VALUE = {
   describe: "the value: any bytes; - reads standard input",
 } as const;
 
-async function valueOf(context: Context, { endpoints, value, valueEncoding }: PutArguments): Promise<Buffer> {
+async function valueOf(context: Context, argv: PutArguments): Promise<Buffer> {
+  const { endpoints, value, valueEncoding } = argv;
   if (!bytesOf(value).equals(Buffer.from("-"))) return argumentBytes("VALUE", value, valueEncoding);
   // Nobody shall type a value, only to be told that there is no cluster to put it into.
   findEndpoints(endpoints, context.env, context.cwd);
-  return inputBytes(await readValue(context.input), valueEncoding);
+  return inputBytes(await readValue(dataInput(argv, context)), valueEncoding);
 }
 
 async function put(context: Context, argv: PutArguments): Promise<ExitCode> {

@@ -1,5 +1,6 @@
 import type { OperationResult, TxnResult } from "@raftkv/client";
 import type { Argv } from "yargs";
+import { dataInput } from "../../connect/login.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { Chosen, Context } from "../../context.js";
 import { findEndpoints } from "../../connect/endpoints.js";
@@ -23,13 +24,14 @@ const HINT =
   'compares, as version("k") = "0"; an empty line; what is done if all hold, as put k v; an empty line; what is done ' +
   "if not. Ctrl-D ends it\n";
 
-async function readPlan(context: Context, { endpoints }: ClusterOptions): Promise<TxnPlan> {
-  if ((context.input as { isTTY?: boolean }).isTTY === true) {
+async function readPlan(context: Context, argv: ClusterOptions): Promise<TxnPlan> {
+  const input = dataInput(argv, context);
+  if ((input as { isTTY?: boolean }).isTTY === true) {
     // Nobody shall type a transaction, only to be told that there is no cluster for it.
-    findEndpoints(endpoints, context.env, context.cwd);
+    findEndpoints(argv.endpoints, context.env, context.cwd);
     context.err.write(HINT);
   }
-  const bytes = await readValue(context.input);
+  const bytes = await readValue(input);
   const encoding = encodingOf(bytes);
   const text = decodeText(bytes, encoding);
   if (text === null)

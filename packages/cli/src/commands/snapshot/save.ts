@@ -14,7 +14,7 @@ import { basename, dirname, join } from "node:path";
 import type { SnapshotFileParser } from "@raftkv/node";
 import { unescapeText } from "../../input/arguments.js";
 import { splitAddress } from "../../connect/address.js";
-import { probeReason } from "../../cluster/probe.js";
+import { denialOf, probeReason } from "../../cluster/probe.js";
 import type { Context } from "../../context.js";
 import { fileArgument } from "../../input/directory-argument.js";
 import { parseDuration } from "../../input/duration.js";
@@ -27,10 +27,12 @@ import { endpointsOfOneCluster } from "../../output/node-table.js";
 import { counted } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { Progress } from "../../output/progress-lines.js";
+import { findLogin, headersOf, withLoginHint } from "../../connect/login.js";
+import type { Login, LoginArguments } from "../../connect/login.js";
 import { findTls, requestOver, whyNoAnswer, whyNoTls } from "../../connect/tls.js";
 import type { Tls, TlsArguments } from "../../connect/tls.js";
 
-export interface SaveArguments extends TlsArguments, ClusterIdArgument {
+export interface SaveArguments extends TlsArguments, ClusterIdArgument, LoginArguments {
   readonly file: string;
   readonly timeout: string;
   readonly json: boolean;
@@ -54,7 +56,11 @@ export async function save(context: Context, argv: SaveArguments): Promise<ExitC
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const given = findEndpoints(argv.endpoints, context.env, context.cwd);
   const wanted = namedCluster(argv, context.env) ?? wantedCluster(argv.endpoints, context.env, context.cwd);
-  const endpoints = await endpointsOfOneCluster(given, wanted, { timeoutMs, tls: findTls(argv, context) });
+  const endpoints = await endpointsOfOneCluster(given, wanted, {
+    timeoutMs,
+    tls: findTls(argv, context),
+    login: await findLogin(argv, context),
+  });
   const file = openTemporary(temporary);
   const onSignal = (signal: NodeJS.Signals): void => {
     rmSync(temporary, { force: true });
@@ -136,8 +142,9 @@ async function firstThatGives(
 ): Promise<{ readonly response: IncomingMessage; readonly address: string }> {
   const reasons: string[] = [];
   const tls = findTls(argv, context);
+  const login = await findLogin(argv, context);
   for (const { address } of endpoints) {
-    const asked = await ask(address, argv.consistency, timeoutMs, tls);
+    const asked = await ask(address, argv.consistency, timeoutMs, tls, login);
     if (typeof asked !== "string") return { response: asked, address };
     reasons.push(`${address}: ${asked}`);
   }
@@ -154,13 +161,14 @@ async function ask(
   consistency: string,
   timeoutMs: number,
   tls: Tls | null,
+  login: Login | null,
 ): Promise<IncomingMessage | string> {
   const parts = splitAddress(address);
   if (parts === null) return "it is no HOST:PORT";
   const startRequest = await requestOver(tls);
   return new Promise((done) => {
     const path = `/v1/snapshot?consistency=${consistency}`;
-    const request = startRequest({ ...parts, path, agent: false }, (response) => {
+    const request = startRequest({ ...parts, path, headers: headersOf(login), agent: false }, (response) => {
       clearTimeout(timer);
       done(response.statusCode === 200 ? response : refusal(response));
     });
@@ -173,6 +181,7 @@ async function ask(
   });
 }
 
+/** @throws {CliError} the node has turned the user away, as every other would. */
 async function refusal(response: IncomingMessage): Promise<string> {
   let body = "";
   try {
@@ -180,6 +189,9 @@ async function refusal(response: IncomingMessage): Promise<string> {
   } catch {
     // What was said until then is all that is known.
   }
+  const denial = denialOf(response, body);
+  if (denial !== null)
+    throw new CliError(denial, EXIT.refused, withLoginHint(denial, probeReason(body) ?? denial));
   return (await whyNoTls(response)) ?? probeReason(body) ?? `it answered HTTP ${response.statusCode}`;
 }
 

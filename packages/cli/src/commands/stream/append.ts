@@ -1,6 +1,7 @@
 import type { Readable } from "node:stream";
 import type { AppendResult, RaftKvError, StreamWriter } from "@raftkv/client";
 import type { Argv } from "yargs";
+import { dataInput } from "../../connect/login.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { Chosen, Context } from "../../context.js";
 import { usageError } from "../../errors.js";
@@ -88,8 +89,9 @@ async function append(context: Context, argv: AppendArguments): Promise<ExitCode
     ...(argv.matchSeq === undefined ? {} : { matchSeq: wholeNumber("--match-seq", argv.matchSeq) }),
     ...(argv.fence === undefined ? {} : { fence: filledText("--fence", argv.fence) }),
   };
+  const input = dataInput(argv, context);
   const { first, next, records } = await withClient(context, argv, (client) => {
-    if ((context.input as { isTTY?: boolean }).isTTY === true)
+    if ((input as { isTTY?: boolean }).isTTY === true)
       context.err.write("each line is a record; Ctrl-D ends it\n");
     return appendLines(context, client.stream(name).writer(options), argv);
   });

@@ -2,6 +2,7 @@ import type { StreamCreateOptions } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { probeMetrics } from "../../cluster/probe.js";
 import { withClient } from "../../connect/cluster-request.js";
+import { findLogin } from "../../connect/login.js";
 import { findTls } from "../../connect/tls.js";
 import type { Chosen, Context } from "../../context.js";
 import { EXIT } from "../../exit-codes.js";
@@ -51,7 +52,12 @@ async function isNeverCompacted(
   leader: string | null,
 ): Promise<boolean> {
   if (leader === null) return false;
-  const found = await probeMetrics(leader, parseDuration("--timeout", argv.timeout), findTls(argv, context));
+  const found = await probeMetrics(
+    leader,
+    parseDuration("--timeout", argv.timeout),
+    findTls(argv, context),
+    await findLogin(argv, context),
+  );
   return found.ok && new MetricsText(found.value).value("raftkv_history_keep_seconds") === 0;
 }
 

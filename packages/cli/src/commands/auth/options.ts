@@ -1,0 +1,43 @@
+import type { Auth } from "@raftkv/client";
+import type { Argv } from "yargs";
+import { withClient } from "../../connect/cluster-request.js";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
+import type { Context } from "../../context.js";
+import { usageError } from "../../errors.js";
+import { EXIT } from "../../exit-codes.js";
+import type { ExitCode } from "../../exit-codes.js";
+import { textArgument } from "../../input/byte-text.js";
+import { say, sayJson } from "../../output/output.js";
+import { clusterOptions, textOption } from "../options.js";
+
+export const newPasswordOption = textOption("a file with the new password; - is standard input", "ask");
+
+/** The options of a command whose first argument names a user or a role. */
+export function namedOptions<T>(parser: Argv<T>, what: "user" | "role") {
+  return clusterOptions(parser).positional("name", {
+    type: "string",
+    demandOption: true,
+    describe: `of the ${what}`,
+  });
+}
+
+/** @throws {CliError} USAGE. */
+export function nameOf(what: string, shielded: string): string {
+  const name = textArgument(what, shielded);
+  if (name === "") throw usageError(`${what} is empty`);
+  return name;
+}
+
+export function withAuth<T>(
+  context: Context,
+  argv: ClusterOptions,
+  body: (auth: Auth, options: { readonly timeoutMs: number }) => Promise<T>,
+): Promise<T> {
+  return withClient(context, argv, (client, timeoutMs) => body(client.auth, { timeoutMs }));
+}
+
+export function sayDone(context: Context, json: boolean, text: string, facts: object): ExitCode {
+  if (json) sayJson(context, facts);
+  else say(context, text);
+  return EXIT.done;
+}

@@ -1,0 +1,160 @@
+import type { Access, Permission, RoleInfo } from "@raftkv/client";
+import type { Argv } from "yargs";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
+import type { Chosen, Context } from "../../context.js";
+import { usageError } from "../../errors.js";
+import { EXIT } from "../../exit-codes.js";
+import type { ExitCode } from "../../exit-codes.js";
+import { unescapeText } from "../../input/arguments.js";
+import { shownBytes } from "../../input/byte-text.js";
+import type { Encoding } from "../../input/byte-text.js";
+import { keyRangeOptions, keysOf } from "../../input/key-arguments.js";
+import type { KeyArguments } from "../../input/key-arguments.js";
+import { bytesFields, sayJson, sayTable } from "../../output/output.js";
+import { clusterOptions, encodingOption } from "../options.js";
+import { nameOf, namedOptions, sayDone, withAuth } from "./options.js";
+
+const ACCESSES: readonly Access[] = ["read", "write", "readwrite"];
+
+interface RoleArguments extends ClusterOptions {
+  readonly name: string;
+}
+
+function keysOptions<T>(parser: Argv<T>) {
+  return keyRangeOptions(namedOptions(parser, "role"))
+    .positional("key", { type: "string", demandOption: true, describe: "the key, or the first one" })
+    .positional("end", { type: "string", describe: "the range ends before it" })
+    .option("key-encoding", encodingOption("keys"));
+}
+
+/** Describes a range in the way that it was most likely given. */
+function keysText({ end, start }: Permission["range"], encoding: Encoding): string {
+  const first = shownBytes(start, encoding);
+  if (end === null) return start.length === 0 ? "all keys" : `from ${first}`;
+  if (Buffer.concat([start, Buffer.of(0)]).equals(end)) return `key ${first}`;
+  const afterPrefix = Buffer.concat([start.subarray(0, -1), Buffer.of((start.at(-1) ?? 0) + 1)]);
+  if (start.length > 0 && afterPrefix.equals(end)) return `prefix ${first}`;
+  return `from ${first} before ${shownBytes(end, encoding)}`;
+}
+
+function roleJson({ name, permissions }: RoleInfo) {
+  return {
+    name,
+    permissions: permissions.map(({ access, range: { end, start } }) => ({
+      access,
+      ...bytesFields("start", start),
+      ...(end === null ? { end: null, endBase64: null } : bytesFields("end", end)),
+    })),
+  };
+}
+
+async function show(
+  context: Context,
+  argv: ClusterOptions & { readonly keyEncoding: Encoding },
+  name: string | null,
+): Promise<ExitCode> {
+  const roles = await withAuth(context, argv, async (auth, options) =>
+    name === null ? auth.roles(options) : [await auth.role(name, options)],
+  );
+  const rows = roles.flatMap((role) =>
+    role.permissions.length === 0
+      ? [[role.name, null, null]]
+      : role.permissions.map(({ access, range }) => [role.name, access, keysText(range, argv.keyEncoding)]),
+  );
+  const objects = roles.map(roleJson);
+  if (argv.json) sayJson(context, name === null ? objects : objects[0]);
+  else await sayTable(context, ["role", "access", "keys"], rows);
+  return EXIT.done;
+}
+
+async function allow(
+  context: Context,
+  argv: RoleArguments & KeyArguments & { readonly access: string },
+): Promise<ExitCode> {
+  const [role, keys] = [nameOf("NAME", argv.name), keysOf(argv)];
+  const access = ACCESSES.find((one) => one === argv.access.toLowerCase());
+  if (access === undefined)
+    throw usageError(`ACCESS is "${unescapeText(argv.access)}", but must be one of ${ACCESSES.join(", ")}`);
+  await withAuth(context, argv, (auth, options) => auth.allow(role, access, keys, options));
+  return sayDone(context, argv.json, `role ${role} has the permission`, { role, access });
+}
+
+async function deny(context: Context, argv: RoleArguments & KeyArguments): Promise<ExitCode> {
+  const [role, keys] = [nameOf("NAME", argv.name), keysOf(argv)];
+  await withAuth(context, argv, (auth, options) => auth.deny(role, keys, options));
+  return sayDone(context, argv.json, `role ${role} has lost the permission`, { role });
+}
+
+async function change(
+  context: Context,
+  argv: RoleArguments,
+  how: "addRole" | "deleteRole",
+): Promise<ExitCode> {
+  const role = nameOf("NAME", argv.name);
+  await withAuth(context, argv, (auth, options) => auth[how](role, options));
+  return sayDone(context, argv.json, `${how === "addRole" ? "added" : "deleted"} role ${role}`, { role });
+}
+
+export function roleCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+  return parser
+    .usage("$0 role <command>\n\nWhich keys the users of a role may read and write.")
+    .command(
+      "add <name>",
+      "add a role, which has no permission yet",
+      (command) => namedOptions(command, "role").example("$0 role add invoices", "one for each service"),
+      (argv) => {
+        chosen.action = () => change(context, argv, "addRole");
+      },
+    )
+    .command(
+      "list",
+      "all roles, with their permissions",
+      (command) =>
+        clusterOptions(command)
+          .option("key-encoding", encodingOption("keys"))
+          .example("$0 role list", "one row a permission"),
+      (argv) => {
+        chosen.action = () => show(context, argv, null);
+      },
+    )
+    .command(
+      "show <name>",
+      "one role's permissions",
+      (command) =>
+        namedOptions(command, "role")
+          .option("key-encoding", encodingOption("keys"))
+          .example("$0 role show invoices", "a user may look at its own roles"),
+      (argv) => {
+        chosen.action = () => show(context, argv, nameOf("NAME", argv.name));
+      },
+    )
+    .command(
+      "allow <name> <access> <key> [end]",
+      "let a role read or write a key or a range",
+      (command) =>
+        keysOptions(command)
+          .positional("access", { type: "string", demandOption: true, describe: ACCESSES.join(", ") })
+          .example("$0 role allow invoices readwrite invoices/ --prefix", "keys, streams and locks below it"),
+      (argv) => {
+        chosen.action = () => allow(context, argv);
+      },
+    )
+    .command(
+      "deny <name> <key> [end]",
+      "take back what allow gave for exactly these keys",
+      (command) =>
+        keysOptions(command).example("$0 role deny invoices invoices/ --prefix", "it holds at once"),
+      (argv) => {
+        chosen.action = () => deny(context, argv);
+      },
+    )
+    .command(
+      "delete <name>",
+      "delete a role",
+      (command) => namedOptions(command, "role").example("$0 role delete invoices", "its users lose it"),
+      (argv) => {
+        chosen.action = () => change(context, argv, "deleteRole");
+      },
+    )
+    .demandCommand(1, "role: say add, list, show, allow, deny or delete");
+}

@@ -1,0 +1,142 @@
+import type { UserInfo } from "@raftkv/client";
+import type { Argv } from "yargs";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
+import { dataInput, findLogin, withoutPassword } from "../../connect/login.js";
+import type { Chosen, Context } from "../../context.js";
+import { usageError } from "../../errors.js";
+import { EXIT } from "../../exit-codes.js";
+import type { ExitCode } from "../../exit-codes.js";
+import { unescapeText } from "../../input/arguments.js";
+import { newPassword } from "../../input/password.js";
+import { sayJson, sayTable } from "../../output/output.js";
+import { clusterOptions, flagOption } from "../options.js";
+import { nameOf, namedOptions, newPasswordOption, sayDone, withAuth } from "./options.js";
+
+interface UserArguments extends ClusterOptions {
+  readonly name: string;
+}
+
+interface PasswordArguments extends UserArguments {
+  readonly newPasswordFile: string | undefined;
+  readonly noPassword: boolean;
+}
+
+function passwordOptions<T>(parser: Argv<T>) {
+  return namedOptions(parser, "user")
+    .option("new-password-file", newPasswordOption)
+    .option("no-password", flagOption("the user comes by a certificate with this common name only"));
+}
+
+function roleOptions<T>(parser: Argv<T>) {
+  return namedOptions(parser, "user").positional("role", {
+    type: "string",
+    demandOption: true,
+    describe: "the role's name",
+  });
+}
+
+async function setPassword(context: Context, argv: PasswordArguments, isNew: boolean): Promise<ExitCode> {
+  const { newPasswordFile: file, noPassword } = argv;
+  const user = withoutPassword("NAME", nameOf("NAME", argv.name));
+  if (noPassword && file !== undefined)
+    throw usageError("--no-password and --new-password-file say two things: give one of them");
+  if (file !== undefined && unescapeText(file) === "-") dataInput(argv, context);
+  // People expect to be asked for their own password first.
+  await findLogin(argv, context);
+  const password = noPassword ? null : await newPassword(context, user, file);
+  await withAuth(context, argv, (auth, options) =>
+    isNew ? auth.addUser(user, password, options) : auth.setPassword(user, password, options),
+  );
+  const text = isNew ? `added user ${user}` : `${user} has ${noPassword ? "no" : "the new"} password`;
+  return sayDone(context, argv.json, text, { user, hasPassword: !noPassword });
+}
+
+async function setRole(
+  context: Context,
+  argv: UserArguments & { readonly role: string },
+  change: "grant" | "revoke",
+): Promise<ExitCode> {
+  const [user, role] = [nameOf("NAME", argv.name), nameOf("ROLE", argv.role)];
+  await withAuth(context, argv, (auth, options) => auth[change](user, role, options));
+  const text = `${user} has ${change === "grant" ? "the" : "lost the"} role ${role}`;
+  return sayDone(context, argv.json, text, { user, role });
+}
+
+async function sayUsers(context: Context, json: boolean, found: UserInfo | readonly UserInfo[]) {
+  const rows = [found].flat().map(({ hasPassword, name, roles }) => [name, hasPassword, roles.join(", ")]);
+  if (json) sayJson(context, found);
+  else await sayTable(context, ["user", "password", "roles"], rows);
+  return EXIT.done;
+}
+
+export function userCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+  return parser
+    .usage("$0 user <command>\n\nWho may log in, and with which roles.")
+    .command(
+      "add <name>",
+      "add a user, who has no role yet",
+      (command) => passwordOptions(command).example("$0 user add billing", "asks for the password, twice"),
+      (argv) => {
+        chosen.action = () => setPassword(context, argv, true);
+      },
+    )
+    .command(
+      "list",
+      "all users, with their roles",
+      (command) => clusterOptions(command).example("$0 user list", "one row a user"),
+      (argv) => {
+        chosen.action = async () =>
+          sayUsers(context, argv.json, await withAuth(context, argv, (auth, options) => auth.users(options)));
+      },
+    )
+    .command(
+      "show <name>",
+      "one user's roles",
+      (command) => namedOptions(command, "user").example("$0 user show billing", "a user may look at itself"),
+      (argv) => {
+        chosen.action = async () => {
+          const name = nameOf("NAME", argv.name);
+          const user = await withAuth(context, argv, (auth, options) => auth.user(name, options));
+          return sayUsers(context, argv.json, user);
+        };
+      },
+    )
+    .command(
+      "passwd <name>",
+      "give a user another password, which ends its logins",
+      (command) =>
+        passwordOptions(command).example("$0 user passwd billing --new-password-file new.txt", "no question"),
+      (argv) => {
+        chosen.action = () => setPassword(context, argv, false);
+      },
+    )
+    .command(
+      "grant <name> <role>",
+      "give a user a role",
+      (command) => roleOptions(command).example("$0 user grant root root", "the role root may do everything"),
+      (argv) => {
+        chosen.action = () => setRole(context, argv, "grant");
+      },
+    )
+    .command(
+      "revoke <name> <role>",
+      "take a role from a user",
+      (command) => roleOptions(command).example("$0 user revoke billing invoices", "it holds at once"),
+      (argv) => {
+        chosen.action = () => setRole(context, argv, "revoke");
+      },
+    )
+    .command(
+      "delete <name>",
+      "delete a user, which ends its logins",
+      (command) => namedOptions(command, "user").example("$0 user delete billing", "its keys stay"),
+      (argv) => {
+        chosen.action = async () => {
+          const user = nameOf("NAME", argv.name);
+          await withAuth(context, argv, (auth, options) => auth.deleteUser(user, options));
+          return sayDone(context, argv.json, `deleted user ${user}`, { user });
+        };
+      },
+    )
+    .demandCommand(1, "user: say add, list, show, passwd, grant, revoke or delete");
+}

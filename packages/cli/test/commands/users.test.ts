@@ -1,0 +1,144 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { PassThrough } from "node:stream";
+import { startTestCluster } from "@raftkv/node";
+import type { TestCluster } from "@raftkv/node";
+import { expect } from "chai";
+import { runCommandLine } from "../../dist/command-line.js";
+import { raftkv } from "../support/captured.js";
+import { temporaryDirectory } from "../support/temporary.js";
+
+const PASSWORDS: Readonly<Record<string, string>> = { root: "rööt secret", ann: "secret of ann " };
+
+describe("raftkv auth, user and role", function () {
+  this.timeout(60_000);
+  const cwd = temporaryDirectory();
+  let cluster: TestCluster;
+
+  /** Returns the exit code with the code of the error, or what was printed. */
+  async function run(user: string | null, line: string, input: string | Buffer = ""): Promise<string> {
+    writeFileSync(join(cwd(), "password"), `${PASSWORDS[user ?? ""] ?? "wrong secret"}\n`);
+    const login = user === null ? {} : { RAFTKV_USER: user, RAFTKV_PASSWORD_FILE: "password" };
+    const env = { RAFTKV_ENDPOINTS: cluster.endpoint("n1"), ...login };
+    const args = [...line.split(" "), "--timeout=30s"];
+    const { code, err, out } = await raftkv(args, { env, cwd: cwd(), input: Buffer.from(input) });
+    expect(err + out.toString(), line).not.to.contain("secret");
+    return code === 0 ? out.toString() : `${code} ${/\((\w+)\)$/m.exec(err)?.[1] ?? err}`;
+  }
+
+  before(async () => {
+    cluster = await startTestCluster({ nodes: 1, settings: { passwordCost: 4, statusAccess: "login" } });
+    const env = { RAFTKV_ENDPOINTS: cluster.endpoint("n1") };
+    const steps = [
+      ...Object.entries(PASSWORDS).map(([name, password]) => [
+        `user add ${name} --new-password-file -`,
+        password,
+      ]),
+      ...["user grant root root", "role add team", "user grant ann team"].map((line) => [line]),
+      ["role allow team readwrite team/ --prefix"],
+      ["auth enable"],
+    ];
+    for (const [line = "", input = ""] of steps) {
+      const { code, err } = await raftkv([...line.split(" "), "--timeout=30s"], {
+        env,
+        input: Buffer.from(input),
+      });
+      expect(code, err).to.equal(0);
+    }
+  });
+  after(() => cluster.close());
+
+  it("change and show users and roles", async () => {
+    for (const line of [
+      "add r",
+      "allow r read a",
+      "allow r write b d",
+      "allow r read x --from-key",
+      "allow r read p --prefix",
+      "deny r a",
+    ])
+      expect(await run("root", `role ${line}`)).to.contain("role r");
+    expect((await run("root", "role show r")).replaceAll(/ +/g, " ")).to.equal(
+      "ROLE ACCESS KEYS\nr write from b before d\nr read prefix p\nr read from x\n",
+    );
+    for (const line of ["add cert --no-password", "grant cert r", "grant cert team", "revoke cert team"])
+      await run("root", `user ${line}`);
+    expect(JSON.parse(await run("root", "user show cert --json"))).to.deep.equal({
+      name: "cert",
+      roles: ["r"],
+      hasPassword: false,
+    });
+    await run("root", "user delete cert");
+    await run("root", "role delete r");
+    expect(await run("root", "user list")).to.equal(
+      "USER  PASSWORD  ROLES\nann   yes       team\nroot  yes       root\n",
+    );
+    expect(await run("root", "role show r")).to.equal("5 ROLE_NOT_FOUND");
+    expect(await run("root", "auth status")).to.equal("authentication is on\n");
+  });
+
+  it("log every command in, also those that use HTTP", async () => {
+    for (const line of ["kv put a 1", "admin checkpoint", "admin hash", "snapshot save file"]) {
+      const refusals = [await run(null, line), await run("nobody", line), await run("ann", line)];
+      expect(refusals, line).to.deep.equal(["5 UNAUTHENTICATED", "5 LOGIN_FAILED", "5 PERMISSION_DENIED"]);
+      expect(await run("root", line), line).not.to.match(/^\d /);
+    }
+    for (const line of ["status", "top --once --interval 100ms"]) {
+      expect(await run(null, line), line).to.equal("5 UNAUTHENTICATED");
+      expect(await run("ann", line), line).to.contain("leader");
+    }
+    expect(await run(null, "health")).to.match(/yes +yes/);
+  });
+
+  it("read a password as editors save it", async () => {
+    const password = PASSWORDS["root"] ?? "";
+    const utf16 = Buffer.from(`\ufeff${password}\r\n`, "utf16le");
+    for (const saved of [password, `${password}\r\n`, `\ufeff${password}\n\n`, utf16])
+      expect(await run("root", "auth status --password-file -", saved)).to.contain("is on");
+    for (const saved of ["", "\n", `${password}\nsecret`])
+      expect(await run("root", "auth status --password-file -", saved)).to.equal("2 USAGE");
+  });
+
+  it("refuse a password in an argument, or where the data is to come from, and repeat none", async () => {
+    const lines = [
+      "kv get a --password=secret",
+      "kv get a --user root:secret",
+      "kv get a --password-file secret",
+      "user add bob secret",
+      "user add bob:secret",
+      "user add bob",
+      ...["kv put a -", "kv txn", "import", "stream append s"].map((line) => `${line} --password-file -`),
+    ];
+    for (const line of lines) expect(await run("root", line, PASSWORDS["root"]), line).to.equal("2 USAGE");
+  });
+
+  it("ask at a terminal, and show nothing of what is typed", async () => {
+    const [input, out, err] = [
+      Object.assign(new PassThrough(), { isTTY: true }),
+      new PassThrough(),
+      new PassThrough(),
+    ];
+    const typed = [PASSWORDS["root"], "secret of ann!\u007f ", PASSWORDS["ann"]];
+    let said = "";
+    err.on("data", (text: Buffer) => {
+      said += text.toString();
+      if (said.endsWith(": ")) setImmediate(() => input.write(`${typed.shift()}\r`));
+    });
+    const args = [
+      "user",
+      "passwd",
+      "ann",
+      "--user",
+      "root",
+      "--timeout=30s",
+      "--endpoints",
+      cluster.endpoint("n1"),
+    ];
+    expect(
+      await runCommandLine(args, { input, out, err, env: {}, cwd: cwd(), commandName: null }),
+      said,
+    ).to.equal(0);
+    expect(said).to.equal("password of root: \nnew password of ann: \nonce more: \n");
+    expect(await run("ann", "kv put team/a 1")).to.contain("revision");
+  });
+});
