@@ -14,6 +14,8 @@ export interface Reading<Result> {
   readonly linearizable: boolean;
   /** It takes turns with the ranges of other clients. */
   readonly isLarge: boolean;
+  /** The keys that the user must be allowed to read. Without it the read is for root. */
+  readonly needs?: NonNullable<LentRead["needs"]>;
   /** May be run a second time, when the leader's lease ended meanwhile (R19). */
   run(data: LentData): Result | Promise<Result>;
   /** Frees a result that nobody gets. */
@@ -31,15 +33,20 @@ type Settle<Result> = (resolve: (result: Result) => void, fail: (status: Status)
 export class Caller {
   readonly member: LocalMember;
   readonly link: LentConnection;
-  readonly #call: CallOfClient | null;
+  readonly #call: CallOfClient;
   #isCanceled = false;
   #fail: ((status: Status) => void) | null = null;
 
-  /** @param call null for requests that belong to no client. */
-  constructor(member: LocalMember, call: CallOfClient | null) {
+  constructor(member: LocalMember, call: CallOfClient, link: LentConnection = member.linkOf(call)) {
     this.member = member;
-    this.link = call === null ? member.ownLink : member.linkOf(call);
+    this.link = link;
     this.#call = call;
+  }
+
+  /** A caller in the same name, whose requests are finished although the client leaves. */
+  lasting(): Caller {
+    const { member } = this;
+    return new Caller(member, this.#call, member.ownLink.as(member.identityOf(this.#call).login));
   }
 
   get isCanceled(): boolean {
@@ -80,6 +87,7 @@ export class Caller {
         linearizable: reading.linearizable,
         isLarge: reading.isLarge,
         deadlineMs: 0,
+        ...(reading.needs === undefined ? {} : { needs: reading.needs }),
         refused: (refusal) => {
           if (!this.member.readsLater(this.#call, refusal, read)) fail(this.member.statusOf(refusal));
         },

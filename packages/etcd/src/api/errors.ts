@@ -35,6 +35,19 @@ export const TOO_FEW_STARTED = etcd(
   "re-configuration failed due to not enough started members",
 );
 export const AUTH_NOT_ENABLED = etcd(STATUS.failedPrecondition, "authentication is not enabled");
+export const NO_ROOT_USER = etcd(STATUS.failedPrecondition, "root user does not exist");
+export const NO_ROOT_ROLE = etcd(STATUS.failedPrecondition, "root user does not have root role");
+export const PERMISSION_NOT_GRANTED = etcd(
+  STATUS.failedPrecondition,
+  "permission is not granted to the role",
+);
+export const USER_EMPTY = etcd(STATUS.invalidArgument, "user name is empty");
+export const ROLE_EMPTY = etcd(STATUS.invalidArgument, "role name is empty");
+export const AUTH_FAILED = etcd(STATUS.invalidArgument, "authentication failed, invalid user ID or password");
+export const NO_PERMISSION_GIVEN = etcd(STATUS.invalidArgument, "permission not given");
+export const BAD_AUTH_MANAGEMENT = etcd(STATUS.invalidArgument, "invalid auth management");
+export const PERMISSION_DENIED = etcd(STATUS.permissionDenied, "permission denied");
+export const INVALID_TOKEN = etcd(STATUS.unauthenticated, "invalid auth token");
 export const NOT_LEADER = etcd(STATUS.failedPrecondition, "not leader");
 export const NOT_FOR_LEARNER = etcd(STATUS.failedPrecondition, "rpc not supported for learner");
 export const BAD_TRANSFEREE = etcd(STATUS.failedPrecondition, "bad leader transferee");
@@ -42,6 +55,18 @@ export const CANCELED = etcd(STATUS.canceled, "request canceled");
 export const NO_LEADER = etcd(STATUS.unavailable, "no leader");
 export const TIMED_OUT = etcd(STATUS.unavailable, "request timed out");
 export const CORRUPT = etcd(STATUS.dataLoss, "corrupt cluster");
+
+const OF_USERS: Readonly<Record<string, Status>> = {
+  UNAUTHENTICATED: USER_EMPTY,
+  PERMISSION_DENIED,
+  LOGIN_FAILED: AUTH_FAILED,
+  ROOT_NEEDED: BAD_AUTH_MANAGEMENT,
+  USER_NOT_FOUND: etcd(STATUS.failedPrecondition, "user name not found"),
+  USER_EXISTS: etcd(STATUS.failedPrecondition, "user name already exists"),
+  ROLE_NOT_FOUND: etcd(STATUS.failedPrecondition, "role name not found"),
+  ROLE_EXISTS: etcd(STATUS.failedPrecondition, "role name already exists"),
+  NOT_GRANTED: etcd(STATUS.failedPrecondition, "role is not granted to the user"),
+};
 
 /** An error for which etcd has no text. */
 export function ownError(code: number, text: string): Status {
@@ -93,7 +118,7 @@ export function statusOf(
     case "INVALID_ARGUMENT":
       return ownError(STATUS.invalidArgument, message);
     default:
-      return ownError(STATUS.failedPrecondition, `${code}: ${message}`);
+      return OF_USERS[code] ?? ownError(STATUS.failedPrecondition, `${code}: ${message}`);
   }
 }
 

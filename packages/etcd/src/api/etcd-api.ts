@@ -1,5 +1,6 @@
 import type { Borrower, LentNode } from "@raftkv/node";
 import { authRoutes } from "../auth/auth-service.js";
+import { guardLogin } from "../auth/login-gate.js";
 import { clusterRoutes } from "../cluster/cluster-service.js";
 import { concurrencyRoutes } from "../concurrency/concurrency-service.js";
 import { EtcdServer } from "../grpc/server.js";
@@ -31,7 +32,7 @@ export function etcdApi(node: LentNode): Borrower {
     ...authRoutes(member),
   ];
   const server = new EtcdServer({
-    routes: [...routes.map((route) => gate.guard(route)), ...healthRoutes()],
+    routes: [...routes.map((route) => gate.guard(guardLogin(member, route))), ...healthRoutes()],
     versions: () => VERSIONS,
     health: (query) => probe.whyUnhealthy(query),
     options: node.options,

@@ -1,7 +1,9 @@
 import type { LentConnection, LentNode, LentRead, RequestRefusal } from "@raftkv/node";
 import { setTimeout } from "@raftkv/protocol/timers";
+import { Identities } from "../auth/identities.js";
+import type { Identity } from "../auth/identities.js";
 import { memberIdOf } from "../cluster/member-ids.js";
-import type { Call, Connection } from "../grpc/call.js";
+import type { Call } from "../grpc/call.js";
 import type { Status } from "../grpc/status.js";
 import { toId } from "../wire/index.js";
 import type { Id, ResponseHeader } from "../wire/index.js";
@@ -10,7 +12,7 @@ import type { Machine } from "./node-types.js";
 
 const READ_AGAIN_MS = 50;
 
-export type CallOfClient = Pick<Call<unknown>, "connection" | "isOver">;
+export type CallOfClient = Pick<Call<unknown>, "connection" | "context" | "isOver">;
 
 /** This node as etcd's clients see it, and what all services share. */
 export class LocalMember {
@@ -36,7 +38,7 @@ export class LocalMember {
     return this.#machine;
   }
 
-  /** For requests that belong to no client, or must be finished when their client has left. */
+  /** For requests that belong to no client, or must be finished when their client has left. It is nobody's until `as` says whose. */
   get ownLink(): LentConnection {
     this.#ownLink ??= this.node.connect({ unsentBytes: 0, onFull: () => undefined });
     return this.#ownLink;
@@ -49,17 +51,26 @@ export class LocalMember {
     return { cluster_id: this.#clusterId, member_id: this.id, revision, raft_term: node.term };
   }
 
-  /** All calls of a connection share one client's part of the node (C5). */
-  linkOf({ connection }: CallOfClient): LentConnection {
-    return (connection.context as LentConnection | null) ?? this.#connect(connection);
+  identitiesOf({ connection }: CallOfClient): Identities {
+    connection.context ??= new Identities(this.node, connection);
+    return connection.context as Identities;
+  }
+
+  /** As the login gate has found it. While authentication is off no token is looked at. */
+  identityOf(call: CallOfClient): Identity {
+    return (call.context as Identity | null) ?? this.identitiesOf(call).own;
+  }
+
+  linkOf(call: CallOfClient): LentConnection {
+    return this.identityOf(call).link;
   }
 
   /**
    * The node refuses the reads of a client that has much left to read (C7). etcd's clients do not ask again, so the read waits. Returns
    * false if the refusal has another reason.
    */
-  readsLater(call: CallOfClient | null, refusal: RequestRefusal, read: LentRead): boolean {
-    if (refusal.code !== "OVERLOADED" || call === null || call.connection.unsentBytes === 0) return false;
+  readsLater(call: CallOfClient, refusal: RequestRefusal, read: LentRead): boolean {
+    if (refusal.code !== "OVERLOADED" || call.connection.unsentBytes === 0) return false;
     setTimeout(() => {
       if (!call.isOver) this.linkOf(call).read(read);
     }, READ_AGAIN_MS);
@@ -68,17 +79,5 @@ export class LocalMember {
 
   statusOf(refusal: { readonly code: string; readonly message: string }): Status {
     return statusOf(refusal, this.node.leader !== null);
-  }
-
-  #connect(connection: Connection): LentConnection {
-    const link = this.node.connect({
-      get unsentBytes() {
-        return connection.unsentBytes;
-      },
-      onFull: (isFull) => connection.setFull(isFull),
-    });
-    connection.context = link;
-    connection.whenClosed(() => link.close());
-    return link;
   }
 }

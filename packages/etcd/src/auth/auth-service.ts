@@ -1,36 +1,151 @@
+import type { RequestRefusal } from "@raftkv/node";
+import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX, singleKey } from "@raftkv/protocol";
+import type { AuthChange, AuthQuery, AuthView, Permission } from "@raftkv/protocol";
 import { answering } from "../api/caller.js";
-import { AUTH_NOT_ENABLED, ownError } from "../api/errors.js";
+import type { Caller } from "../api/caller.js";
+import { AUTH_FAILED, AUTH_NOT_ENABLED, BAD_AUTH_MANAGEMENT, ROLE_EMPTY, USER_EMPTY } from "../api/errors.js";
+import { NO_PERMISSION_GIVEN, NO_ROOT_ROLE, NO_ROOT_USER, PERMISSION_NOT_GRANTED } from "../api/errors.js";
+import { ownError, refuse } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
-import { route } from "../grpc/call.js";
 import type { Route } from "../grpc/call.js";
 import { STATUS } from "../grpc/status.js";
 import type { Status } from "../grpc/status.js";
-import { Auth } from "../wire/index.js";
-import type { Method } from "../wire/index.js";
+import { rangeOf } from "../kv/keys.js";
+import type { Keys } from "../kv/keys.js";
+import { checkKeys } from "../kv/validate.js";
+import { Auth, NO_BYTES } from "../wire/index.js";
 
-const missing = (what: string): Status => ({
-  code: STATUS.failedPrecondition,
-  message: `etcdserver: ${what}`,
-});
-const NO_USER = missing("user name not found");
-const NO_ROLE = missing("role name not found");
-const NO_USERS = ownError(STATUS.unimplemented, "this version has no users and roles");
+/** By etcd's numbers. */
+const ACCESSES: readonly Permission["access"][] = ["read", "write", "readwrite"];
+const TO_THE_END = Uint8Array.of(0);
 
-/** Answers as an etcd does that has authentication off, and neither users nor roles. */
+/** etcd's texts for the codes whose meaning depends on the call. */
+type Texts = Readonly<Record<string, Status>>;
+
 export function authRoutes(member: LocalMember): Route[] {
-  const header = async () => ({ header: member.header() });
-  const refusing = (status: Status, ...methods: Method<unknown, unknown, "unary">[]): Route[] =>
-    methods.map((method) => route(method, (_request, call) => call.fail(status)));
+  const change = async (caller: Caller, asked: AuthChange, texts: Texts = {}) => {
+    checkNames(asked);
+    answerOf(member, await caller.link.changeAuth(asked), texts);
+    return { header: member.header() };
+  };
+  const query = async (caller: Caller, asked: AuthQuery): Promise<AuthView> => {
+    checkNames(asked);
+    return answerOf(member, await caller.link.queryAuth(asked));
+  };
+  const permitted = (keys: Keys, whenEmpty: Status): Permission["range"] => {
+    const range = (keys.key.length === 0 ? null : rangeOf(keys)) ?? refuse(whenEmpty);
+    checkKeys(keys, member.node.limits);
+    return range;
+  };
   return [
-    answering(member, Auth.AuthStatus, async () => ({ header: member.header(), authRevision: 1 })),
-    answering(member, Auth.AuthDisable, header),
-    answering(member, Auth.UserList, header),
-    answering(member, Auth.RoleList, header),
-    ...refusing(AUTH_NOT_ENABLED, Auth.Authenticate),
-    ...refusing(missing("root user does not exist"), Auth.AuthEnable),
-    ...refusing(NO_USER, Auth.UserGet, Auth.UserDelete, Auth.UserChangePassword),
-    ...refusing(NO_USER, Auth.UserGrantRole, Auth.UserRevokeRole),
-    ...refusing(NO_ROLE, Auth.RoleGet, Auth.RoleDelete, Auth.RoleGrantPermission, Auth.RoleRevokePermission),
-    ...refusing(NO_USERS, Auth.UserAdd, Auth.RoleAdd),
+    answering(member, Auth.AuthEnable, (_request, caller) =>
+      change(
+        caller,
+        { kind: "enable", force: false },
+        { USER_NOT_FOUND: NO_ROOT_USER, NOT_GRANTED: NO_ROOT_ROLE },
+      ),
+    ),
+    answering(member, Auth.AuthDisable, (_request, caller) => change(caller, { kind: "disable" })),
+    answering(member, Auth.AuthStatus, async (_request, caller) => {
+      const { authRevision, enabled } = await query(caller, { kind: "status" });
+      return { header: member.header(), enabled, authRevision };
+    }),
+    answering(member, Auth.Authenticate, async ({ name, password }, caller, call) => {
+      const bytes = Buffer.from(password);
+      if (bytes.length > PASSWORD_BYTES_MAX || Buffer.byteLength(name) > AUTH_NAME_BYTES_MAX)
+        refuse(AUTH_FAILED);
+      const { own } = member.identitiesOf(call);
+      const result = await member.node.auth.login(own.login, name, bytes, () => !caller.isCanceled);
+      const { enabled, ticket } = answerOf(member, result);
+      if (!enabled) refuse(AUTH_NOT_ENABLED);
+      return { header: member.header(), token: ticket ?? refuse(AUTH_FAILED) };
+    }),
+    answering(member, Auth.UserAdd, async (request, caller) => {
+      if (request.name === "") refuse(USER_EMPTY);
+      const password = request.options?.no_password === true ? null : passwordOf(request);
+      return change(caller, { kind: "userAdd", name: request.name, password });
+    }),
+    answering(member, Auth.UserGet, async ({ name }, caller) => {
+      const { users } = await query(caller, { kind: "user", name });
+      return { header: member.header(), roles: users.flatMap(({ roles }) => roles) };
+    }),
+    answering(member, Auth.UserList, async (_request, caller) => {
+      const { users } = await query(caller, { kind: "users" });
+      return { header: member.header(), users: users.map(({ name }) => name) };
+    }),
+    answering(member, Auth.UserDelete, ({ name }, caller) => change(caller, { kind: "userDelete", name })),
+    answering(member, Auth.UserChangePassword, async (request, caller) => {
+      const { name } = request;
+      const { users } = await query(caller, { kind: "user", name });
+      // In etcd a user who was added without a password never gets one.
+      const password = users[0]?.hasPassword === true ? passwordOf(request) : null;
+      return change(caller, { kind: "userPassword", name, password });
+    }),
+    answering(member, Auth.UserGrantRole, ({ role, user }, caller) =>
+      change(caller, { kind: "userGrant", name: user, role }),
+    ),
+    answering(member, Auth.UserRevokeRole, ({ name, role }, caller) =>
+      change(caller, { kind: "userRevoke", name, role }),
+    ),
+    answering(member, Auth.RoleAdd, async ({ name }, caller) =>
+      name === "" ? refuse(ROLE_EMPTY) : change(caller, { kind: "roleAdd", name }),
+    ),
+    answering(member, Auth.RoleGet, async ({ role }, caller) => {
+      const { roles } = await query(caller, { kind: "role", name: role });
+      return {
+        header: member.header(),
+        perm: roles.flatMap(({ permissions }) => permissions.map(toPermission)),
+      };
+    }),
+    answering(member, Auth.RoleList, async (_request, caller) => {
+      const { roles } = await query(caller, { kind: "roles" });
+      return { header: member.header(), roles: roles.map(({ name }) => name) };
+    }),
+    answering(member, Auth.RoleDelete, ({ role }, caller) =>
+      change(caller, { kind: "roleDelete", name: role }),
+    ),
+    answering(member, Auth.RoleGrantPermission, async ({ name, perm }, caller) => {
+      if (perm === null) refuse(NO_PERMISSION_GIVEN);
+      const access = ACCESSES[perm.permType] ?? refuse(BAD_AUTH_MANAGEMENT);
+      const range = permitted(perm, BAD_AUTH_MANAGEMENT);
+      return change(caller, { kind: "roleAllow", name, permission: { access, range } });
+    }),
+    answering(member, Auth.RoleRevokePermission, async (request, caller) => {
+      const range = permitted(request, PERMISSION_NOT_GRANTED);
+      const texts = { NOT_GRANTED: PERMISSION_NOT_GRANTED };
+      return change(caller, { kind: "roleDeny", name: request.role, range }, texts);
+    }),
   ];
+}
+
+function answerOf<Answer extends object>(
+  member: LocalMember,
+  result: Answer | RequestRefusal,
+  texts: Texts = {},
+): Answer {
+  if (!("code" in result)) return result;
+  return refuse(texts[result.code] ?? member.statusOf(result));
+}
+
+function checkNames(asked: AuthChange | AuthQuery): void {
+  const names = ["name" in asked ? asked.name : "", "role" in asked ? asked.role : ""];
+  if (names.some((name) => Buffer.byteLength(name) > AUTH_NAME_BYTES_MAX))
+    refuse(ownError(STATUS.invalidArgument, `a name has at most ${AUTH_NAME_BYTES_MAX} bytes`));
+}
+
+function passwordOf(request: { readonly password: string; readonly hashedPassword: string }): Buffer {
+  if (request.hashedPassword !== "")
+    refuse(ownError(STATUS.invalidArgument, "a bcrypt hash cannot be taken: send the password"));
+  const bytes = Buffer.from(request.password);
+  if (bytes.length <= PASSWORD_BYTES_MAX) return bytes;
+  return refuse(ownError(STATUS.invalidArgument, `a password has at most ${PASSWORD_BYTES_MAX} bytes`));
+}
+
+function toPermission({ access, range: { end, start } }: Permission) {
+  const isOneKey = end !== null && Buffer.compare(end, singleKey(start).end ?? start) === 0;
+  return {
+    permType: ACCESSES.indexOf(access),
+    key: start,
+    range_end: isOneKey ? NO_BYTES : (end ?? TO_THE_END),
+  };
 }

@@ -6,7 +6,7 @@ import type { LentEvent } from "@raftkv/node";
 import { EVERYTHING, prefixRange, singleKey } from "@raftkv/protocol";
 import type { Compare, KeyRange, TxnGet, TxnPut } from "@raftkv/protocol";
 import { clearInterval, setInterval } from "@raftkv/protocol/timers";
-import { Caller } from "../api/caller.js";
+import type { Caller } from "../api/caller.js";
 import type { Entry } from "../api/node-types.js";
 import { RangeScan } from "../kv/range-scan.js";
 import { checkPut } from "../kv/validate.js";
@@ -58,7 +58,7 @@ export async function inQueue<Result>(
   const key = Buffer.concat([prefix, Buffer.from(lease.toString(16))]);
   const get: TxnGet = { ...EVERYTHING, kind: "get", range: singleKey(key) };
   // Its answers come although the client leaves: a key that nobody knows of would block the queue while its lease lives.
-  const lasting = new Caller(caller.member, null);
+  const lasting = caller.lasting();
   const then = [checkedPut(caller, key, value, lease)];
   const { results, revision } = await lasting.write({
     kind: "txn",
@@ -100,7 +100,7 @@ export async function waiters(
   prefix: Uint8Array,
   maxCreateRevision = Number.MAX_SAFE_INTEGER,
 ): Promise<{ readonly entries: Entry[]; readonly revision: number }> {
-  const scan = await RangeScan.begin(caller, true, 0);
+  const scan = await RangeScan.begin(caller, prefixRange(prefix), true, 0);
   try {
     let entries: Entry[] = [];
     await scan.each(prefixRange(prefix), { maxCreateRevision }, async (page) => {
@@ -134,6 +134,8 @@ export async function follow(
       if (finish !== null && events.some(isLast)) end();
     },
     compacted: end,
+    // The read that follows is refused.
+    denied: end,
   });
   // A node that heals its store tells no events. The read that follows is refused then, and the client asks another member.
   const looker = setInterval(() => {

@@ -24,6 +24,8 @@ export interface Connection {
 export interface Call<Response> {
   readonly connection: Connection;
   readonly isGateway: boolean;
+  /** The services keep their own things here; null at first. */
+  context: unknown;
   /** By `performance.now()` of our timers; `Infinity` if the client named none. The transport ends the call then. */
   readonly deadlineMs: number;
   readonly isOver: boolean;

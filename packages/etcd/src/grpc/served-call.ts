@@ -20,6 +20,7 @@ export abstract class ServedCall implements Call<unknown> {
   readonly deadlineMs: number;
   isOver = false;
   requestBytes = 0;
+  context: unknown = null;
   onCancel: (() => void) | null = null;
   onDrain: (() => void) | null = null;
   readonly #served: ServedRoute;

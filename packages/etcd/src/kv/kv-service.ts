@@ -84,6 +84,7 @@ async function deleteRange(caller: Caller, request: DeleteRangeRequest): Promise
     const revision = await caller.read({
       linearizable: true,
       isLarge: false,
+      needs: "login",
       run: ({ store }) => store.revision,
     });
     return { header: member.header(revision) };
@@ -125,6 +126,7 @@ async function readTxn(caller: Caller, command: Txn, linearizable: boolean): Pro
   const result = await caller.read({
     linearizable,
     isLarge: true,
+    needs: command,
     run: ({ machine }) => machine.read(command),
   });
   return accepted<"txn">(result);

@@ -1,5 +1,7 @@
 /** The put and the read of one key. Most calls are these, so each is one object and no promise. */
 import type { LentData, LentRead, ReadLeave, RequestRefusal, WriteAnswer } from "@raftkv/node";
+import { singleKey } from "@raftkv/protocol";
+import type { KeyRange } from "@raftkv/protocol";
 import { statusOfRefused, statusOfThrown } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
 import type { CommandResult, Entry } from "../api/node-types.js";
@@ -42,6 +44,11 @@ export class KeyRead implements LentRead {
     this.#member = member;
     this.#request = request;
     this.#call = call;
+  }
+
+  /** It is made only where authentication is on. */
+  get needs(): KeyRange {
+    return singleKey(this.#request.key);
   }
 
   run({ store }: LentData, leave: ReadLeave): number | null {

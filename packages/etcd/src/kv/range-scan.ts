@@ -21,11 +21,17 @@ export class RangeScan {
     this.latestRevision = latestRevision;
   }
 
-  /** The caller must `release` it. @param revision 0 is the latest. */
-  static begin(caller: Caller, linearizable: boolean, revision: number): Promise<RangeScan> {
+  /** The caller must `release` it. @param range null has no keys. @param revision 0 is the latest. */
+  static begin(
+    caller: Caller,
+    range: KeyRange | null,
+    linearizable: boolean,
+    revision: number,
+  ): Promise<RangeScan> {
     return caller.read({
       linearizable,
       isLarge: false,
+      needs: range ?? "login",
       run: ({ store }) => new RangeScan(caller, store.hold(revision || store.revision), store.revision),
       discard: (scan) => scan.release(),
     });
@@ -71,6 +77,7 @@ export class RangeScan {
     return caller.read({
       linearizable: false,
       isLarge: true,
+      needs: query.range,
       run: () => this.#held.rangeList({ ...query, isWanted: () => !caller.isCanceled }),
       bytesOf: ({ entries }) => bytesOf(entries),
     });

@@ -53,7 +53,12 @@ export class Ranges {
   }
 
   async answer(caller: Caller, request: RangeRequest, call: Call<RangeResponse>): Promise<void> {
-    const scan = await RangeScan.begin(caller, !request.serializable, clamped(request.revision));
+    const scan = await RangeScan.begin(
+      caller,
+      rangeOf(request),
+      !request.serializable,
+      clamped(request.revision),
+    );
     const room = this.#room.enter();
     try {
       const pieces = [encode(RangeResponse, { header: caller.member.header(scan.latestRevision) })];

@@ -29,8 +29,16 @@ export class KeepAlives {
 
   open(call: Call<LeaseKeepAliveResponse>): RequestListener<LeaseKeepAliveRequest> {
     const stream = new KeepAliveStream(call);
+    const member = this.#member;
+    const { login } = member.identityOf(call);
     return {
       onRequest: ({ ID }) => {
+        // The renewals of all users share an entry in the node's own name, so each login is judged here.
+        const refusal = member.node.auth.refusalOf(login, "login");
+        if (refusal !== null) {
+          call.fail(member.statusOf(refusal));
+          return;
+        }
         stream.asked();
         this.#waiting.push({ stream, id: ID });
         this.#sendSoon();
@@ -68,7 +76,7 @@ export class KeepAlives {
       answer(new Map());
       return;
     }
-    member.ownLink.write({ kind: "leaseKeepAlive", leases }, 0, {
+    member.ownLink.as(member.node.auth.own).write({ kind: "leaseKeepAlive", leases }, 0, {
       done(result) {
         if (result.kind === "refused") fail(statusOfRefused(result));
         else if (result.kind === "leaseKeepAlive")

@@ -39,6 +39,8 @@ export async function withLeaseIds<Response>(
   const response = respond(ids);
   if (!ids.hasMissed) return response;
   // The write is done, so a failure to catch up must not be told as its failure.
-  await caller.read({ linearizable: false, isLarge: false, run: () => null }).catch(() => null);
+  await caller
+    .read({ linearizable: false, isLarge: false, needs: "anybody", run: () => null })
+    .catch(() => null);
   return respond(ids);
 }

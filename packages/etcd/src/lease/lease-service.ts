@@ -1,4 +1,4 @@
-import { Op, REPLY_ERROR, leaseTimeToLiveRequest } from "@raftkv/protocol";
+import { EVERYTHING, Op, REPLY_ERROR, leaseTimeToLiveRequest, singleKey } from "@raftkv/protocol";
 import { answering } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
 import { LEASE_NOT_FOUND, TTL_TOO_LARGE, refuse } from "../api/errors.js";
@@ -35,6 +35,7 @@ export function leaseRoutes(member: LocalMember): Route[] {
       const leases = await caller.read({
         linearizable: true,
         isLarge: true,
+        needs: "login",
         run: ({ machine }) => machine.leases(),
       });
       // etcd lists them in the order in which they expire.
@@ -75,7 +76,14 @@ async function timeToLive(
   const { keys } = await caller.read({
     linearizable: true,
     isLarge: true,
+    needs: "login",
     run: ({ store }) => store.keysOfLease(lease, { maxKeys: Infinity, maxBytes: Infinity }),
   });
+  if (caller.member.node.auth.enabled) {
+    // The user must be allowed to read each of the keys, and which those are is known only now.
+    const then = keys.map((key) => ({ ...EVERYTHING, kind: "get", range: singleKey(key) }) as const);
+    const needs = { kind: "txn", compares: [], then, else: [] } as const;
+    await caller.read({ linearizable: false, isLarge: true, needs, run: () => null });
+  }
   return { ...times, keys };
 }

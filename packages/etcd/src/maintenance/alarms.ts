@@ -35,7 +35,8 @@ export async function serveAlarm(caller: Caller, request: AlarmRequest): Promise
   const { member } = caller;
   const { action, alarm: type, memberID } = request;
   if (action === ALARM_ACTION.GET) {
-    if (member.machine !== null) await caller.read({ linearizable: true, isLarge: false, run: () => null });
+    if (member.machine !== null)
+      await caller.read({ linearizable: true, isLarge: false, needs: "anybody", run: () => null });
     const alarms = alarmsOf(member, await member.node.status(false));
     return alarms.filter(({ alarm }) => type === ALARM_TYPE.NONE || alarm === type);
   }

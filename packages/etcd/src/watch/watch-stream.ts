@@ -1,7 +1,8 @@
-import type { LentEvent, LentOutlet, LentWatches } from "@raftkv/node";
+import type { LentEvent, LentOutlet, LentWatches, RequestRefusal } from "@raftkv/node";
 import { queueMicrotask } from "@raftkv/protocol/timers";
 import { COMPACTED } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
+import { LOG_IN_AGAIN, reasonOfDenial } from "./denials.js";
 import type { Call, RequestListener } from "../grpc/call.js";
 import { rangeOf } from "../kv/keys.js";
 import { clamped } from "../kv/selection.js";
@@ -63,15 +64,20 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
   #nextId = 0;
   #nextNumber = 1;
   #isPaused = false;
+  /** A refused watch waits for this member to catch up, and the requests behind it wait too. */
+  #isWaiting = false;
+  /** It needed no login when it was opened, or had one. */
+  readonly #wasAdmitted: boolean;
 
   constructor(host: StreamHost, call: Call<WatchResponse>) {
     this.#host = host;
     this.#call = call;
     this.#ids = new LeaseIds(host.member);
     this.#watches = host.member.linkOf(call).watches(this);
+    this.#wasAdmitted = !host.member.node.auth.enabled || host.member.identityOf(call).proof === "token";
     call.onCancel = () => this.#close();
     call.onDrain = () => {
-      if (this.#isPaused) call.resume();
+      if (this.#isPaused && !this.#isWaiting) call.resume();
       this.#isPaused = false;
     };
   }
@@ -123,6 +129,17 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
     this.#call.send({ header, watch_id: watch.id, canceled: true, compact_revision: floor });
   }
 
+  denied(number: number, refusal: Pick<RequestRefusal, "code" | "message">): void {
+    const watch = this.#byNumber.get(number);
+    if (watch === undefined) return;
+    if (!watch.isMidRevision) this.#sendHeld(watch, watch.heldRevision);
+    this.#forget(watch);
+    if (this.#endsForLogin(refusal.code)) return;
+    const { member } = this.#host;
+    const cancel_reason = reasonOfDenial(refusal.code, member.identityOf(this.#call));
+    this.#call.send({ header: member.header(), watch_id: watch.id, canceled: true, cancel_reason });
+  }
+
   /**
    * Answers requests for progress, once every watch of the stream has been sent all events up to the revision of the answer: caches
    * serve reads by it. Returns whether none is left.
@@ -156,7 +173,7 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
     return this.#byId.size;
   }
 
-  #create(request: WatchCreateRequest): void {
+  #create(request: WatchCreateRequest, hasCaughtUp = false): void {
     const { member } = this.#host;
     const refuse = (cancel_reason: string): void =>
       this.#answer({
@@ -188,7 +205,11 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
     });
     if (typeof opened !== "number") {
       if (opened.code === "TOO_LARGE") refuse(`raftkv: ${opened.message}`);
-      else {
+      else if (opened.code === "UNAUTHENTICATED" || opened.code === "PERMISSION_DENIED") {
+        if (!hasCaughtUp) this.#createLater(request);
+        else if (!this.#endsForLogin(opened.code))
+          refuse(reasonOfDenial(opened.code, member.identityOf(this.#call)));
+      } else {
         // Clients give a canceled watch up, but open a broken stream again at another member.
         this.#call.fail(member.statusOf(opened));
         this.#close();
@@ -212,6 +233,32 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
     if (startRevision > opened) this.#early.add(watch);
     if (watch.wantsProgress) this.#host.notifies(this);
     this.#answer({ header: member.header(opened), watch_id: watch.id, created: true });
+  }
+
+  /** The leader may have acknowledged a permission that this member has yet to apply. */
+  #createLater(request: WatchCreateRequest): void {
+    const { node } = this.#host.member;
+    this.#isWaiting = true;
+    this.#call.pause();
+    node.auth
+      .catchUp()
+      .then(() => this.#goOn(request))
+      .catch((error: unknown) => node.fail(error));
+  }
+
+  #goOn(request: WatchCreateRequest): void {
+    this.#isWaiting = false;
+    if (this.#call.isOver) return;
+    this.#create(request, true);
+    if (!this.#isPaused) this.#call.resume();
+  }
+
+  /** A stream keeps the token that it was opened with. Clients open a broken one again with a new token, and resume its watches. */
+  #endsForLogin(code: string): boolean {
+    if (code !== "UNAUTHENTICATED" || !this.#wasAdmitted) return false;
+    this.#call.fail(LOG_IN_AGAIN);
+    this.#close();
+    return true;
   }
 
   #whyNot({ key, range_end: end, start_revision: start, watch_id: id }: WatchCreateRequest): string | null {

@@ -1,3 +1,5 @@
+import { AUTH_TEXT } from "./etcdctl-auth-script.js";
+
 /**
  * What `check:etcdctl` types, one command a line. Words are split at blanks, but not within '…'. Behind ` # ` stand remarks, split by `; `:
  *
@@ -262,6 +264,7 @@ role get none
 role delete none
 role grant-permission none read a
 get a --user=nobody:secret
+${AUTH_TEXT}
 downgrade cancel # new
 downgrade validate 3.1 # new
 del '' --prefix

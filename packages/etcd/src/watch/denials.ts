@@ -1,0 +1,12 @@
+import { INVALID_TOKEN, PERMISSION_DENIED, USER_EMPTY, ownError } from "../api/errors.js";
+import type { Identity } from "../auth/identities.js";
+import { STATUS } from "../grpc/status.js";
+
+export const LOG_IN_AGAIN = ownError(STATUS.unavailable, "the stream needs a new token: open it again");
+
+/** Why a watch is canceled, as Go prints a gRPC error. etcd's clients compare the whole text. */
+export function reasonOfDenial(code: string, { proof }: Identity): string {
+  if (proof === "invalid token") return `rpc error: code = Unauthenticated desc = ${INVALID_TOKEN.message}`;
+  if (code === "UNAUTHENTICATED") return `rpc error: code = InvalidArgument desc = ${USER_EMPTY.message}`;
+  return `rpc error: code = PermissionDenied desc = ${PERMISSION_DENIED.message}`;
+}
