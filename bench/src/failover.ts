@@ -2,12 +2,10 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { EXIT_FAILED, runCommand } from "./command.js";
+import { SIGNALS, runTrial } from "./failover-trial.js";
+import type { TrialOptions } from "./failover-trial.js";
 import type { LoaderGroup } from "./loader/group.js";
-import { epochMicros } from "./loader/outage.js";
-import { JOB_DEFAULTS } from "./loader/protocol.js";
-import type { Outage } from "./loader/protocol.js";
 import { currentCommit, describeThisMachine } from "./machine.js";
 import { integer, names, number, parseValues } from "./options.js";
 import { Progress } from "./progress.js";
@@ -15,7 +13,6 @@ import { failoverTable } from "./report/failover-table.js";
 import type { FailoverResults, Harm, Trial } from "./report/failover-table.js";
 import { plainTable } from "./report/plain.js";
 import { installedSides, withFolder, withLoaders, withSide } from "./running.js";
-import { waitFor } from "./sides/servers.js";
 import { SIDES } from "./sides/index.js";
 import type { NamedSide } from "./sides/index.js";
 import type { RunningSide, Side } from "./sides/side.js";
@@ -37,13 +34,7 @@ first acknowledged write, and the longest time that any client was without an an
   --help
 `;
 
-const SIGNALS: Readonly<Record<Harm, NodeJS.Signals>> = { kill: "SIGKILL", stop: "SIGSTOP", end: "SIGTERM" };
 const TEXTS = ["times", "harms", "peers", "clients", "timeout-ms", "after", "dir", "out"];
-/** Load goes on for so long before the harm. */
-const BEFORE_MS = 1_500;
-const BEFORE_SPREAD_MS = 500;
-const RUN_SECONDS_MAX = 600;
-const HEALED_LIMIT_MS = 60_000;
 
 interface Subject {
   readonly side: Side;
@@ -51,13 +42,9 @@ interface Subject {
   readonly loaders: LoaderGroup;
 }
 
-interface FailoverOptions {
+interface FailoverOptions extends TrialOptions {
   readonly harms: readonly Harm[];
   readonly times: number;
-  readonly clients: number;
-  readonly timeoutMs: number;
-  readonly afterSeconds: number;
-  readonly signal: AbortSignal;
 }
 
 async function main(args: readonly string[], signal: AbortSignal): Promise<number> {
@@ -141,40 +128,6 @@ async function runTrials(subjects: readonly Subject[], options: FailoverOptions)
     progress.stop();
   }
   return trials;
-}
-
-async function runTrial(
-  { loaders, running }: Subject,
-  harm: Harm,
-  { afterSeconds, clients, signal, timeoutMs }: FailoverOptions,
-): Promise<Outage> {
-  const nothing = (): void => undefined;
-  const job = {
-    ...JOB_DEFAULTS,
-    mode: "outage",
-    clients,
-    connections: clients,
-    warmupSeconds: 0,
-    seconds: RUN_SECONDS_MAX,
-    afterMarkSeconds: afterSeconds,
-    timeoutMs,
-  } as const;
-  const result = loaders.run(job, { onMeasuring: nothing, onProgress: nothing, onRecovered: nothing });
-  // Not at the same point of a heartbeat each time.
-  await Promise.race([delay(BEFORE_MS + Math.random() * BEFORE_SPREAD_MS), result]);
-  const leader = await running.leader();
-  running.signal(leader, SIGNALS[harm]);
-  loaders.control({ mark: Math.round(epochMicros()) });
-  const { outage } = await result;
-  if (outage === undefined) throw new Error("the loader told nothing of the outage");
-  if (harm === "stop") running.signal(leader, "SIGCONT");
-  else await running.restart(leader);
-  const isHealed = async (): Promise<boolean> => {
-    const serving = await Promise.all([...running.pids().keys()].map((name) => running.isServing(name)));
-    return serving.every(Boolean);
-  };
-  await waitFor(`the return of ${leader}`, isHealed, { limitMs: HEALED_LIMIT_MS, signal });
-  return outage;
 }
 
 await runCommand(HELP, (signal) => main(process.argv.slice(2), signal));

@@ -1,4 +1,4 @@
-// Loads raftkv through @raftkv/client, or the bare echo, in a process of its own: `main.js raftkv|echo HOST:PORT,…`.
+// Loads raftkv through @raftkv/client, or the bare echo, in a process of its own: `main.js raftkv|echo HOST:PORT,… [USER PASSWORD-FILE]`.
 // Speaks the protocol of protocol.ts on standard input and output.
 import { createInterface } from "node:readline";
 import type { Control, Job, Report } from "./protocol.js";
@@ -6,7 +6,7 @@ import { Run } from "./run.js";
 import { connectTarget } from "./target.js";
 import type { Target, TargetKind } from "./target.js";
 
-const [kind = "raftkv", endpoints = ""] = process.argv.slice(2);
+const [kind = "raftkv", endpoints = "", ...login] = process.argv.slice(2);
 const targets: Target[] = [];
 /** In an object, since a variable that only `start` sets would seem constant where it is read. */
 const present: { run: Run | null } = { run: null };
@@ -18,7 +18,7 @@ function report(line: Report): void {
 /** The connections live over all jobs of this process: connecting is not what is measured. */
 async function start(job: Job): Promise<void> {
   while (targets.length < job.connections) {
-    targets.push(await connectTarget(kind as TargetKind, endpoints.split(","), job.timeoutMs));
+    targets.push(await connectTarget(kind as TargetKind, endpoints.split(","), job.timeoutMs, login));
   }
   const run = new Run(job, targets.slice(0, job.connections), report);
   present.run = run;

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { connectEcho } from "../echo/client.js";
@@ -24,9 +25,11 @@ export async function connectTarget(
   kind: TargetKind,
   endpoints: readonly string[],
   timeoutMs: number,
+  [user, passwordFile]: readonly string[] = [],
 ): Promise<Target> {
   if (kind === "echo") return connectEcho(endpoints[0] as string);
-  const client = await connect({ endpoints, timeoutMs });
+  const login = user === undefined ? {} : { user, password: readFileSync(passwordFile ?? "") };
+  const client = await connect({ endpoints, timeoutMs, ...login });
   return {
     client,
     put: (key, value) => client.put(key, value),

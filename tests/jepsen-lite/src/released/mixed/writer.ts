@@ -22,7 +22,7 @@ export class Writer {
   /** It waits so long between two puts. */
   pauseMs = PAUSE_MS.usual;
 
-  private constructor(client: Client, prefix: string) {
+  constructor(client: Client, prefix: string) {
     this.client = client;
     this.#prefix = prefix;
     const fail = (error: unknown): void => {
