@@ -12,6 +12,8 @@ const UNANSWERED_MAX = 256;
 interface Renewal {
   readonly stream: KeepAliveStream;
   readonly id: Id;
+  /** What waits for its answer. */
+  readonly behind: (() => void)[];
 }
 
 /**
@@ -21,6 +23,8 @@ interface Renewal {
 export class KeepAlives {
   readonly #member: LocalMember;
   readonly #waiting: Renewal[] = [];
+  /** The latest renewal of each lease that has no answer yet. */
+  readonly #unanswered = new Map<Id, Renewal>();
   #isBusy = false;
 
   constructor(member: LocalMember) {
@@ -40,11 +44,19 @@ export class KeepAlives {
           return;
         }
         stream.asked();
-        this.#waiting.push({ stream, id: ID });
+        const renewal = { stream, id: ID, behind: [] };
+        this.#waiting.push(renewal);
+        this.#unanswered.set(ID, renewal);
         this.#sendSoon();
       },
       onEnd: () => stream.ended(),
     };
+  }
+
+  /** etcd renews at once, so there a revoke never overtakes a renewal, whose client would take the lease for lost. */
+  async whenAnswered(id: Id): Promise<void> {
+    const renewal = this.#unanswered.get(id);
+    if (renewal !== undefined) await new Promise<void>((resolve) => renewal.behind.push(resolve));
   }
 
   #sendSoon(): void {
@@ -55,13 +67,16 @@ export class KeepAlives {
 
   #send(): void {
     const member = this.#member;
+    const taken = this.#waiting.splice(0, member.node.limits.operationsInTxn);
     // A client that has left may rely on the end of its lease.
-    const batch = this.#waiting
-      .splice(0, member.node.limits.operationsInTxn)
-      .filter(({ stream }) => !stream.call.isOver);
+    const batch = taken.filter(({ stream }) => !stream.call.isOver);
     const leases = [...new Set(batch.map(({ id }) => leaseNumberOf(id)))].filter((lease) => lease !== 0);
     const finish = (each: (renewal: Renewal) => void): void => {
       for (const renewal of batch) each(renewal);
+      for (const renewal of taken) {
+        if (this.#unanswered.get(renewal.id) === renewal) this.#unanswered.delete(renewal.id);
+        for (const resolve of renewal.behind) resolve();
+      }
       this.#isBusy = false;
       this.#sendSoon();
     };

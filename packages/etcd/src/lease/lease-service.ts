@@ -23,6 +23,7 @@ export function leaseRoutes(member: LocalMember): Route[] {
     answering(member, Lease.LeaseRevoke, async ({ ID }, caller) => {
       refuseUnderAlarm(member, false);
       if (ID === 0) refuse(LEASE_NOT_FOUND);
+      await keepAlives.whenAnswered(ID);
       const { revision } = await caller.write({ kind: "leaseRevoke", lease: leaseNumberOf(ID) });
       return { header: member.header(revision) };
     }),

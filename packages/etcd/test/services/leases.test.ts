@@ -48,6 +48,17 @@ describe("etcd's leases, locks and elections", () => {
     expect((await lastIndex()) - before).to.be.below(300);
   });
 
+  it("are renewed before they are revoked, when the requests come in that order", async () => {
+    const ID = await grant();
+    const stream = served.client.open(Lease.LeaseKeepAlive);
+    stream.send({ ID });
+    await stream.next();
+    stream.send({ ID });
+    await served.client.call(Lease.LeaseRevoke, { ID });
+    expect((await stream.next())?.TTL).to.equal(600);
+    stream.cancel();
+  });
+
   it("give a lock to one after the other, and not to one who left or lost its lease (E3)", async () => {
     const { client } = served;
     const name = bytes("lock");
