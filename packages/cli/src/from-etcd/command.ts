@@ -3,6 +3,7 @@ import { StatusError, toId } from "@raftkv/etcd";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import { findEndpoints, namedCluster, parseEndpoints, wantedCluster } from "../connect/endpoints.js";
+import { findLogin } from "../connect/login.js";
 import { findTls, requestOver } from "../connect/tls.js";
 import type { Tls } from "../connect/tls.js";
 import type { Context } from "../context.js";
@@ -34,7 +35,7 @@ export async function importFromEtcd(context: Context, argv: Arguments): Promise
   const bumpRevision =
     argv.bumpRevision === undefined ? BUMP_REVISION : wholeNumber("--bump-revision", argv.bumpRevision, 1);
   const source = new Link(await sourceOf(context, argv, warn), timeoutMs);
-  const target = new Link(targetOf(context, argv, warn), timeoutMs);
+  const target = new Link(await targetOf(context, argv, warn), timeoutMs);
   try {
     await withClient(context, argv, async (client) => {
       await checkSides(source, target, argv);
@@ -179,14 +180,15 @@ function sourceUser({ env }: Context, { fromUser }: Arguments): LinkOptions["use
 }
 
 /** Only etcd's API grants a lease with a given id. */
-function targetOf(context: Context, argv: Arguments, warn: Warn): LinkOptions {
+async function targetOf(context: Context, argv: Arguments, warn: Warn): Promise<LinkOptions> {
+  const login = await findLogin(argv, context);
   const { cwd, env } = context;
   const clusterId = namedCluster(argv, env) ?? wantedCluster(argv.endpoints, env, cwd);
   return {
     name: "the cluster",
     addresses: findEndpoints(argv.endpoints, env, cwd).map(({ address }) => address),
     tls: findTls(argv, context),
-    user: null,
+    user: login === null ? null : { name: login.user, password: login.password },
     clusterId: clusterId === null ? null : toId(BigInt(`0x${clusterId.slice(0, 16)}`)),
     warn,
   };

@@ -90,6 +90,16 @@ describe("raftkv auth, user and role", function () {
     expect(await run(null, "health")).to.match(/yes +yes/);
   });
 
+  it("tell a wrong login while authentication is off", async () => {
+    await run("root", "auth disable");
+    const answers = [
+      await run("ann", "auth whoami"),
+      await run("ann", "auth whoami --password-file -", "no"),
+    ];
+    await run("root", "auth enable");
+    expect(answers).to.deep.equal(["ann\n", "5 UNAUTHENTICATED"]);
+  });
+
   it("read a password as editors save it", async () => {
     const password = PASSWORDS["root"] ?? "";
     const utf16 = Buffer.from(`\ufeff${password}\r\n`, "utf16le");

@@ -2,7 +2,7 @@ import { ProtocolError, RaftKvError } from "@raftkv/protocol";
 import type { AuthChange, AuthQuery, AuthView, KeyRange, Namespace } from "@raftkv/protocol";
 import type { Permission, RoleInfo, UserInfo } from "@raftkv/protocol";
 import type { Bytes } from "../bytes.js";
-import { authChangeCall, authQueryCall } from "../calls/auth-calls.js";
+import { WHOAMI_CALL, authChangeCall, authQueryCall } from "../calls/auth-calls.js";
 import type { Call } from "../calls/call.js";
 import { checkRangeFields, ownRange, toKeyRange } from "../key-range.js";
 import type { Range } from "../key-range.js";
@@ -42,6 +42,12 @@ export class Auth {
   ) {
     this.#submit = submit;
     this.#namespace = namespace;
+  }
+
+  /** Who the cluster takes this client for; null for nobody. It shows a wrong password while authentication is still off. */
+  async whoami(options: RequestOptions = NO_OPTIONS): Promise<string | null> {
+    REQUEST_OPTIONS.check("auth.whoami", options);
+    return this.#submit(WHOAMI_CALL, options) as Promise<string | null>;
   }
 
   async status(options: RequestOptions = NO_OPTIONS): Promise<AuthStatus> {

@@ -1,4 +1,4 @@
-import { Op, authChangeRequest, authQueryRequest } from "@raftkv/protocol";
+import { Op, authChangeRequest, authQueryRequest, loginRequest } from "@raftkv/protocol";
 import type { AuthChange, AuthQuery, KeyRange } from "@raftkv/protocol";
 import { rangeFault } from "./call.js";
 import type { Call } from "./call.js";
@@ -31,6 +31,18 @@ export function authQueryCall(query: AuthQuery): Call {
     resultOf: (reply) => (reply.op === Op.authQuery ? reply : undefined),
   };
 }
+
+/** Its result is the name of the connection's user, or null. */
+export const WHOAMI_CALL: Call = {
+  op: Op.login,
+  route: "linearizable",
+  isWrite: false,
+  isIdempotent: false,
+  isOfVersion3: true,
+  fault: () => null,
+  toWire: (id, deadlineMs) => loginRequest(id, deadlineMs, { kind: "connection" }),
+  resultOf: (reply) => (reply.op === Op.login ? reply.user : undefined),
+};
 
 function rangeIn(change: AuthChange): KeyRange | null {
   if (change.kind === "roleAllow") return change.permission.range;

@@ -266,4 +266,20 @@ export const MUTANTS: readonly Mutant[] = [
     replacement: "welcome.version > VERSION_OF_STREAMS",
     tests: ["stream/outages"],
   },
+  {
+    rule: "F3",
+    says: "a request fails that is refused when authentication is turned on",
+    file: "requests/dispatcher.ts",
+    original: 'reply.code === "UNAUTHENTICATED" &&',
+    replacement: 'reply.code === "LOGIN_FAILED" &&',
+    tests: ["auth/logins"],
+  },
+  {
+    rule: "F6",
+    says: "a watch ends when authentication is turned on",
+    file: "watch/watch-set.ts",
+    original: 'refusal.code === "UNAUTHENTICATED"',
+    replacement: 'refusal.code === "LOGIN_FAILED"',
+    tests: ["auth/logins"],
+  },
 ];

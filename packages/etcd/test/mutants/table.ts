@@ -26,8 +26,25 @@ const counts = mutantsIn("kv/range-counts.ts", "services/kv");
 const watches = mutantsIn("watch/watch-stream.ts", "services/watch");
 const queue = mutantsIn("concurrency/queue.ts", "services/leases");
 const gate = mutantsIn("api/gate.ts", "services/cluster");
+const guarded = (file: string) => mutantsIn(file, "services/auth");
 
 export const MUTANTS: readonly Mutant[] = [
+  guarded("auth/login-gate.ts")("A1", "any user may do what is for root", [
+    "auth.refusalOf(login, need)",
+    'auth.refusalOf(login, "login")',
+  ]),
+  guarded("kv/one-key.ts")("A1", "a get is judged by another key", [
+    "singleKey(this.#request.key)",
+    'singleKey(Buffer.from("ann/"))',
+  ]),
+  guarded("lease/lease-service.ts")("A1", "a lease shows keys that the user may not read", [
+    "isLarge: true, needs, run",
+    'isLarge: true, needs: needs && "login", run',
+  ]),
+  guarded("lease/keep-alives.ts")("A1", "a deleted user keeps its leases alive", [
+    'refusalOf(login, "login")',
+    'refusalOf(login, "anybody")',
+  ]),
   ranges("E1", "a later page has the count of the first", ["count - given);", "count);"]),
   counts("E1", "a count is taken from another revision", [
     "`${revision} ${start.length}",

@@ -1,5 +1,7 @@
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "../../context.js";
+import { CliError } from "../../errors.js";
+import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
 import { directoryArgument } from "../../input/directory-argument.js";
 import { newPassword } from "../../input/password.js";
@@ -63,6 +65,18 @@ export function authCommands(parser: Argv, context: Context, chosen: Chosen): Ar
       },
     )
     .command(
+      "whoami",
+      "try a login, also while authentication is off",
+      (command) => clusterOptions(command).example("$0 auth whoami --user billing", "before auth enable"),
+      (argv) => {
+        chosen.action = async () => {
+          const user = await withAuth(context, argv, (auth, options) => auth.whoami(options));
+          if (user !== null) return sayDone(context, argv.json, user, { user });
+          throw new CliError("UNAUTHENTICATED", EXIT.refused, "nobody: there is no login, or it is wrong");
+        };
+      },
+    )
+    .command(
       "reset-root",
       "give root a new password through the files of a stopped node",
       (command) =>
@@ -78,5 +92,5 @@ export function authCommands(parser: Argv, context: Context, chosen: Chosen): Ar
         chosen.action = () => resetRoot(context, argv);
       },
     )
-    .demandCommand(1, "auth: say enable, disable, status or reset-root");
+    .demandCommand(1, "auth: say enable, disable, status, whoami or reset-root");
 }

@@ -1,0 +1,36 @@
+import { Op, REPLY_ERROR } from "@raftkv/protocol";
+import type { WireRequest } from "@raftkv/protocol";
+import { expect } from "chai";
+import { Logins } from "../../dist/auth/logins.js";
+import type { Connection } from "../../dist/transport/connection.js";
+
+describe("a client's ticket", () => {
+  it("is earned once for connections that come together, and renewed before it ends, also at a busy node", async () => {
+    const proofs: string[] = [];
+    let onRenewal = (): void => {};
+    const renewed = new Promise<void>((resolve) => (onRenewal = resolve));
+    const logIn = async (_id: number, request: WireRequest): Promise<object> => {
+      const [kind, ticket] = request[3] as [number, unknown];
+      const proof = ["password", `ticket ${String(ticket)}`, "connection"][kind - 1] ?? "";
+      proofs.push(proof);
+      if (proof === "connection" && !proofs.slice(0, -1).includes(proof))
+        return { op: REPLY_ERROR, code: "OVERLOADED", retryAfterMs: 1 };
+      if (proof === "connection") onRenewal();
+      const isRenewed = proofs.includes("connection");
+      return { op: Op.login, user: "ann", ticket: isRenewed ? "B" : "A", ttlMs: isRenewed ? 3_600_000 : 100 };
+    };
+    const connection = (): Connection => ({ logIn }) as unknown as Connection;
+    const first = connection();
+    const credentials = { user: "ann", password: async () => Buffer.from("secret") };
+    const logins = new Logins(credentials, 60_000, { nextRequestId: () => 2, anyConnection: () => first });
+    try {
+      await Promise.all([logins.logIn(first), logins.logIn(connection())]);
+      await renewed;
+      await logins.logIn(first);
+      await logins.logIn(connection());
+      expect(proofs).to.deep.equal(["password", "ticket A", "connection", "connection", "ticket B"]);
+    } finally {
+      logins.close();
+    }
+  });
+});
