@@ -182,7 +182,7 @@ export class Model {
         if (command.compact) this.floor = Math.max(this.floor, command.revision);
         return { kind: "revisionRaise", revision: this.revision };
       case "authChange":
-        throw new Error("users have a model of their own, in auth/model.ts");
+        throw new Error("users have a model of their own, in auth/plain-model.ts");
       case "alarm": {
         const { member, type, raise } = command;
         const others = this.alarms.filter((alarm) => alarm.member !== member || alarm.type !== type);

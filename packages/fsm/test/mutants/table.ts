@@ -1,10 +1,12 @@
 import { FORMAT_6_MUTANTS } from "./format-6.js";
 import { mutant } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
+import { USERS_MUTANTS } from "./users.js";
 
 /** At least one for each rule that is the state machine's; F6 is the node's. Those without a rule break what commands mean. */
 export const MUTANTS: readonly Mutant[] = [
   ...FORMAT_6_MUTANTS,
+  ...USERS_MUTANTS,
   mutant(
     "F1",
     "the floor that refuses a compaction is that of this replica's checkpoint",

@@ -1,3 +1,4 @@
+import { AUTH } from "./auth.js";
 import { BETWEEN_MEMBERS } from "./between-members.js";
 import { mutantsIn } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
@@ -22,6 +23,7 @@ const watches = mutantsIn("watch/watches.ts", "watch/watch-states");
 export const MUTANTS: readonly Mutant[] = [
   ...BETWEEN_MEMBERS,
   ...UPKEEP,
+  ...AUTH,
   opening("S3", "the store stays open after a failed opening, and a second opening cannot lock it", [
     "await closeStore({ isClean: false });",
     "",

@@ -16,8 +16,8 @@ export class LentNodes {
   readonly #relays: Server[] = [];
   readonly #forwardLanes = new Set<Socket>();
 
-  static async start(count: number): Promise<LentNodes> {
-    const cluster = new LentNodes(await TestNodes.create(count, CALM));
+  static async start(count: number, settings: Readonly<Record<string, string>> = {}): Promise<LentNodes> {
+    const cluster = new LentNodes(await TestNodes.create(count, { ...CALM, ...settings }));
     await cluster.#start();
     return cluster;
   }

@@ -1,0 +1,140 @@
+import { expect } from "chai";
+import type { Command, UsersChange } from "@raftkv/fsm";
+import { TestLog } from "../support/log.js";
+import type { Around } from "../support/log.js";
+import { bytes, put, putWith, removeDirectories } from "../support/machine.js";
+import { SECRET, addUser, change, outcome, range } from "./support.js";
+
+describe("users in the state machine", () => {
+  let log: TestLog;
+  let root: number;
+  let ann: number;
+  let bob: number;
+  const apply = async (command: Command, around: Around): Promise<string> =>
+    outcome(await log.apply(command, around));
+  const allow = (name: string, start: string, end: string): Promise<string> =>
+    change(log, { kind: "roleAllow", name, permission: { access: "readwrite", range: range(start, end) } });
+
+  beforeEach(async () => {
+    log = await TestLog.open();
+    root = await addUser(log, "root");
+    ann = await addUser(log, "ann");
+    bob = await addUser(log, "bob");
+    await allow("ann", "a", "b");
+    await allow("bob", "b", "c");
+    await change(log, { kind: "enable" });
+  });
+  afterEach(async () => {
+    await log.close();
+    await removeDirectories();
+  });
+
+  it("refuse changes and count the revision as etcd does", async () => {
+    const steps: readonly (readonly [UsersChange, string, number])[] = [
+      [{ kind: "enable" }, "authChange", 0],
+      [{ kind: "userAdd", name: "ann", secret: SECRET }, "USER_EXISTS", 0],
+      [{ kind: "roleAdd", name: "ann" }, "ROLE_EXISTS", 0],
+      [{ kind: "userGrant", name: "eve", role: "none" }, "USER_NOT_FOUND", 0],
+      [{ kind: "userGrant", name: "ann", role: "none" }, "ROLE_NOT_FOUND", 0],
+      [{ kind: "userGrant", name: "ann", role: "ann" }, "authChange", 0],
+      [{ kind: "roleDeny", name: "ann", range: range("a", "aa") }, "NOT_GRANTED", 0],
+      [{ kind: "userDelete", name: "root" }, "ROOT_NEEDED", 0],
+      [{ kind: "roleDelete", name: "root" }, "ROOT_NEEDED", 0],
+      [{ kind: "userRevoke", name: "root", role: "root" }, "ROOT_NEEDED", 0],
+      [{ kind: "roleDelete", name: "ann" }, "authChange", 1],
+      [{ kind: "userRevoke", name: "ann", role: "ann" }, "NOT_GRANTED", 0],
+      [{ kind: "disable" }, "authChange", 1],
+      [{ kind: "roleDelete", name: "root" }, "authChange", 1],
+      [{ kind: "enable" }, "NOT_GRANTED", 0],
+      [{ kind: "userGrant", name: "root", role: "root" }, "authChange", 1],
+      [{ kind: "enable" }, "authChange", 0],
+      [{ kind: "disable" }, "authChange", 1],
+      [{ kind: "userDelete", name: "root" }, "authChange", 1],
+      [{ kind: "enable" }, "USER_NOT_FOUND", 0],
+    ];
+    for (const [at, [wanted, expected, raise]] of steps.entries()) {
+      const before = log.machine.users.revision;
+      expect([await change(log, wanted), log.machine.users.revision - before], `step ${at}`).to.deep.equal([
+        expected,
+        raise,
+      ]);
+    }
+  });
+
+  it("A2: refuse an entry without a user and record nothing, so that it can come again with one", async () => {
+    const place = { session: await log.openSession(), number: 1, answeredBelow: 1 };
+    expect(await apply(put("a", "1"), place)).to.equal("UNAUTHENTICATED");
+    expect(await apply({ kind: "clock" }, {})).to.equal("clock");
+    expect(await apply(put("a", "1"), { ...place, user: ann })).to.equal("put");
+  });
+
+  it("A5: give no number twice, and void it with the password, also over a restart", async () => {
+    await change(log, { kind: "userDelete", name: "bob" });
+    await log.restart();
+    const again = await addUser(log, "bob");
+    await change(log, { kind: "userPassword", name: "ann", secret: SECRET });
+    expect(await apply(put("b", "1"), { user: bob })).to.equal("UNAUTHENTICATED");
+    expect(await apply(put("b", "1"), { user: again })).to.equal("put");
+    expect(await apply(put("a", "1"), { user: ann })).to.equal("UNAUTHENTICATED");
+  });
+
+  it("A5: keep a session and its answers from other users, also over a restart and a new password", async () => {
+    const place = { session: await log.openSession(), number: 1, answeredBelow: 1 };
+    await log.apply(put("a", "secret"), { user: ann });
+    const first = await log.apply(putWith("a", "2", { wantPrevious: true }), { ...place, user: ann });
+    await log.restart();
+    expect(await apply(put("b", "1"), { ...place, user: bob })).to.equal("SESSION_EXPIRED");
+    expect(await apply({ kind: "sessionClose" }, { ...place, number: 0, user: bob })).to.equal(
+      "SESSION_EXPIRED",
+    );
+    await change(log, { kind: "userPassword", name: "ann", secret: SECRET });
+    const user = log.machine.users.named("ann")?.number ?? 0;
+    expect(await log.apply(put("a", "2"), { ...place, user })).to.have.property(
+      "revision",
+      "revision" in first && first.revision,
+    );
+  });
+
+  it("A5: let a member's session carry all its users, and no client", async () => {
+    const place = { session: await log.openSession(), answeredBelow: 1, isForwarded: true };
+    expect(await apply(put("a", "1"), { ...place, number: 1, user: ann })).to.equal("put");
+    expect(await apply(put("b", "1"), { ...place, number: 2, user: bob })).to.equal("put");
+    expect(await apply(put("a", "1"), { ...place, number: 2, user: ann, isForwarded: false })).to.equal(
+      "SESSION_EXPIRED",
+    );
+  });
+
+  it("A2: withhold a kept answer once the permission is gone, without denying that the write was done", async () => {
+    const place = { session: await log.openSession(), number: 1, answeredBelow: 1, user: ann };
+    const command = putWith("a", "2", { wantPrevious: true });
+    await log.apply(command, place);
+    await change(log, { kind: "roleDeny", name: "ann", range: range("a", "b") });
+    expect(await log.apply(command, place)).to.deep.equal({ kind: "notKept", revision: log.store.revision });
+  });
+
+  it("C1: record a denial, so that a late copy and a successor fail after the permission has come", async () => {
+    const place = { session: await log.openSession(), number: 1, answeredBelow: 1, user: ann };
+    await log.apply(put("c", "1"), place);
+    await allow("ann", "c", "d");
+    await log.restart();
+    expect(await log.apply(put("c", "1"), place)).to.deep.include({
+      code: "PERMISSION_DENIED",
+      key: Uint8Array.from(bytes("c")),
+    });
+    expect(await apply(put("a", "1"), { ...place, number: 2, predecessor: 1 })).to.equal(
+      "PREDECESSOR_FAILED",
+    );
+  });
+
+  it("A4: judge a lease by the keys that it has now, and name none of them", async () => {
+    await log.apply({ kind: "leaseGrant", ttlMs: 1_000 }, { user: ann });
+    const lease = log.store.applied.index;
+    expect(await apply(putWith("a", "1", { lease }), { user: ann })).to.equal("put");
+    expect(await apply(putWith("b", "1", { lease }), { user: bob })).to.equal("PERMISSION_DENIED");
+    await log.apply(putWith("z", "1", { lease }), { user: root });
+    const denial = { kind: "refused", code: "PERMISSION_DENIED", facts: { lease } };
+    expect(await log.apply({ kind: "leaseRevoke", lease }, { user: ann })).to.deep.equal(denial);
+    await log.apply(put("z", "1"), { user: root });
+    expect(await apply({ kind: "leaseRevoke", lease }, { user: ann })).to.equal("leaseRevoke");
+  });
+});

@@ -1,0 +1,103 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "chai";
+import { forceNewCluster, restoreSnapshot } from "@raftkv/node";
+import { Op, putRequest, sessionOpenRequest } from "@raftkv/protocol";
+import { CLIENT_MUTUAL_TLS, clientTls, getSecurely } from "../support/certificates.js";
+import { TestNodes, until } from "../support/nodes.js";
+import { RawClient } from "../support/raw-client.js";
+import { KEY, REQUESTS } from "./requests.js";
+import { SETTINGS, adding, change, logIn, loggedIn, outcome, passwordOf } from "./support.js";
+
+const CERTIFIED = "raftkv test client";
+
+describe("users in the life of a cluster", () => {
+  let nodes: TestNodes;
+  let root: RawClient;
+  const start = async (options = nodes.option("n1")): Promise<void> => {
+    await nodes.start("n1", options);
+    await nodes.leader();
+    root = await loggedIn(nodes.endpoint("n1"), "root");
+  };
+  const outcomes = async (): Promise<string[]> => {
+    const stranger = await RawClient.greeted(nodes.endpoint("n1"));
+    return [outcome(await stranger.one(REQUESTS.range)), outcome(await root.one(REQUESTS.range))];
+  };
+
+  before(async () => {
+    nodes = await TestNodes.create(1, SETTINGS);
+    await start();
+    await change(root, ...adding("root", null), { kind: "userAdd", name: CERTIFIED, password: null });
+    await change(
+      root,
+      { kind: "userGrant", name: CERTIFIED, role: "root" },
+      { kind: "enable", force: false },
+    );
+    root = await loggedIn(nodes.endpoint("n1"), "root");
+    await root.one(sessionOpenRequest(1, 0, 600_000));
+  });
+  after(() => nodes.close());
+
+  it("the leader still compacts history of its own accord", async () => {
+    await root.one(putRequest(1, 0, KEY, KEY));
+    await nodes.stop("n1");
+    await start({ ...nodes.option("n1"), historyKeepMs: 10 });
+    await until("history is compacted", async () => {
+      const reply = await root.one([1, Op.get, 0, KEY, 0, 1]);
+      return outcome(reply) === "COMPACTED" || null;
+    });
+  });
+
+  it("a certificate is the user of its common name, who has no password", async () => {
+    expect(outcome(await logIn(root, { kind: "password", name: CERTIFIED, password: Buffer.of() }))).to.equal(
+      "LOGIN_FAILED",
+    );
+    const plain = nodes.option("n1");
+    await nodes.stop("n1");
+    const secure = await TestNodes.create(1, CLIENT_MUTUAL_TLS);
+    await nodes.start("n1", { ...plain, clientCertificates: secure.option("n1").clientCertificates });
+    await secure.close();
+    await nodes.leader();
+    const statusAs = async (name: string): Promise<number> =>
+      (await getSecurely(nodes.endpoint("n1"), "/v1/status?hash=true", clientTls(name))).status;
+    expect([await statusAs("client"), await statusAs("server")]).to.deep.equal([200, 401]);
+    await nodes.stop("n1");
+    await start(plain);
+  });
+
+  it("a restored cluster has the users, but takes no ticket of the original", async () => {
+    const reply = await logIn(root, { kind: "connection" });
+    const ticket = (reply.op === Op.login && reply.ticket) || "";
+    const url = `http://${nodes.endpoint("n1")}/v1/snapshot?consistency=serializable`;
+    const response = await fetch(url, { headers: { authorization: `Bearer ${ticket}` } });
+    const [file, dataDir] = [join(nodes.dir, "saved"), join(nodes.dir, "restored")];
+    writeFileSync(file, Buffer.from(await response.arrayBuffer()));
+    await nodes.stop("n1");
+    const original = nodes.option("n1");
+    const targets = [{ name: "n1", dataDir }];
+    await restoreSnapshot({
+      file,
+      members: original.initialCluster,
+      targets,
+      bumpRevision: 0,
+      markCompacted: false,
+      control: true,
+      onProgress: () => undefined,
+    });
+    await start({ ...original, dataDir });
+    expect(await outcomes()).to.deep.equal(["UNAUTHENTICATED", "ok"]);
+    expect(outcome(await logIn(root, { kind: "ticket", ticket }))).to.equal("LOGIN_FAILED");
+    await nodes.stop("n1");
+    await start(original);
+  });
+
+  it("a cluster that is forced anew has the users", async () => {
+    await nodes.stop("n1");
+    await forceNewCluster(nodes.option("n1").dataDir, () => true);
+    await start();
+    expect(await outcomes()).to.deep.equal(["UNAUTHENTICATED", "ok"]);
+    expect(await logIn(root, { kind: "password", name: "root", password: passwordOf("root") })).to.include({
+      user: "root",
+    });
+  });
+});

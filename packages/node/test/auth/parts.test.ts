@@ -1,0 +1,198 @@
+import { expect } from "chai";
+import { pino } from "pino";
+import type { User, UsersView } from "@raftkv/fsm";
+import type { Change } from "@raftkv/store";
+import { Audit } from "../../dist/auth/audit.js";
+import { objectionTo } from "../../dist/auth/changes.js";
+import type { ChangeContext } from "../../dist/auth/changes.js";
+import { ANONYMOUS } from "../../dist/auth/login.js";
+import { FairQueue } from "../../dist/auth/passwords/fair-queue.js";
+import { Passwords } from "../../dist/auth/passwords/passwords.js";
+import { hashWith, newSecret, newSetting } from "../../dist/auth/passwords/scrypt.js";
+import { issueTicket, userOfTicket } from "../../dist/auth/tickets.js";
+import type { EventForm } from "../../dist/watch/event-form.js";
+import { Watches } from "../../dist/watch/watches.js";
+import type { WatchedStore } from "../../dist/watch/watches.js";
+import { until } from "../support/nodes.js";
+import { WATCH } from "./requests.js";
+
+const RIGHT = Buffer.from("right");
+const ANN: User = {
+  name: "ann",
+  id: 2,
+  number: 2,
+  roles: [],
+  secret: newSecret(hashWith(newSetting(3), RIGHT)),
+};
+const USERS = {
+  enabled: true,
+  named: (name: string) => (name === ANN.name ? ANN : null),
+  numbered: (number: number) => (number === ANN.number ? ANN : null),
+  all: () => [ANN],
+} as unknown as UsersView;
+
+describe("passwords (A7)", () => {
+  const checking = (waitingMax: number) => {
+    const hashed: string[] = [];
+    const hash = (setting: string, password: Uint8Array): Promise<string> => {
+      hashed.push(`${setting.split("$")[2]} ${Buffer.from(password).toString()}`);
+      return Promise.resolve(hashWith(setting, password));
+    };
+    const passwords = new Passwords({ cost: 5, waitingMax, hasher: { hash, close: () => undefined } });
+    const check = (address: string, name: string, password: string) =>
+      passwords.check({ address, name, isWanted: () => true }, Buffer.from(password), () =>
+        Promise.resolve(USERS),
+      );
+    return { hashed, check };
+  };
+
+  it("are hashed as in the second example of RFC 7914", () => {
+    const hash = hashWith(
+      `$scrypt$ln=10,r=8,p=16$${Buffer.from("NaCl").toString("base64")}$`,
+      Buffer.from("password"),
+    );
+    expect(Buffer.from(hash.split("$")[4] ?? "", "base64").toString("hex")).to.match(
+      /^fdbabe1c9d3472007856e7190d01e9fe/,
+    );
+  });
+
+  it("of an unknown user cost what those of a real one do", async () => {
+    const { check, hashed } = checking(10);
+    expect([await check("a", "ann", "wrong"), await check("a", "eve", "right")]).to.deep.equal([null, null]);
+    expect(hashed).to.deep.equal(["ln=3,r=8,p=1 wrong", "ln=3,r=8,p=1 right"]);
+  });
+
+  it("of a crowd of one user cost one hash, and wait for few of a guesser's", async () => {
+    const { check, hashed } = checking(100);
+    const guesses = Array.from({ length: 20 }, (_, at) => check("guesser", `name ${at}`, "guess"));
+    const crowd = await Promise.all(Array.from({ length: 50 }, () => check("good", "ann", "right")));
+    expect(new Set(crowd)).to.deep.equal(new Set([ANN]));
+    expect(hashed.length).to.be.at.most(5);
+    expect(await check("good", "ann", "wrong")).to.equal(null);
+    await Promise.all(guesses);
+  });
+
+  it("that are known to be right get no answer out of turn", async () => {
+    const { check } = checking(1);
+    await check("a", "ann", "right");
+    const answers = await Promise.all(
+      ["wrong", "wrong", "wrong", "right"].map((guess) => check("a", "ann", guess)),
+    );
+    expect(answers.at(-1)).to.include({ code: "OVERLOADED" });
+  });
+
+  it("make room for a newcomer at the cost of the longest line, and a /64 is one address", () => {
+    const queue = new FairQueue<{ address: string; name: string }>(3);
+    for (const host of ["1", "2", "3"]) queue.add({ address: `2001:db8::${host}`, name: "x" });
+    expect(queue.add({ address: "2001:db8:0:1::1", name: "x" })?.address).to.equal("2001:db8::3");
+    expect(queue.add({ address: "2001:db8::4", name: "y" })?.address).to.equal("2001:db8::2");
+    const order = [];
+    for (let item = queue.take(); item !== null; item = queue.take()) {
+      order.push(item.address);
+      queue.passTurn(item);
+    }
+    expect(order).to.deep.equal(["2001:db8::1", "2001:db8:0:1::1", "2001:db8::4"]);
+  });
+});
+
+describe("a ticket (A5)", () => {
+  it("is valid until its time, in its cluster, and with no bit changed", () => {
+    const ticket = issueTicket(ANN, "c", 1_000);
+    expect(userOfTicket(ticket, USERS, "c", 999)).to.equal(ANN);
+    expect([
+      userOfTicket(ticket, USERS, "c", 1_000),
+      userOfTicket(ticket, USERS, "d", 0),
+      userOfTicket("", USERS, "c", 0),
+    ]).to.deep.equal([null, null, null]);
+    for (let bit = 0; bit < 44 * 8; bit++) {
+      const bytes = Buffer.from(ticket, "base64url");
+      bytes[bit >> 3] = (bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7));
+      expect(userOfTicket(bytes.toString("base64url"), USERS, "c", 0), `bit ${bit}`).to.equal(null);
+    }
+  });
+});
+
+describe("audit lines (A6)", () => {
+  it("are bounded for refusals, and show no password", () => {
+    const lines: string[] = [];
+    const audit = new Audit(pino({}, { write: (line) => void lines.push(line) }), 60_000, () => USERS);
+    for (let at = 0; at < 1_000; at++) audit.refused(ANONYMOUS, { code: "UNAUTHENTICATED", message: "no" });
+    audit.changed(audit.actor(ANONYMOUS), { kind: "userAdd", name: "ann", password: RIGHT }, true);
+    audit.close();
+    expect(lines).to.have.lengthOf(12);
+    expect(lines[10]).to.include('changed the users: userAdd \\"ann\\""');
+    expect(lines[11]).to.include("990 more");
+  });
+});
+
+describe("turning authentication on", () => {
+  const codeWith = (host: string, peer: string, more: object, force = false): string | undefined => {
+    const options = { listenPeer: { host, port: 1 }, peerCertificates: null, maxAuthItems: 9, ...more };
+    return objectionTo({ kind: "enable", force }, {
+      options,
+      users: { enabled: false },
+      peers: ["127.0.0.1:1", peer],
+    } as unknown as ChangeContext)?.code;
+  };
+
+  it("needs TLS between members, loopback alone, force, or the node's setting", () => {
+    expect([codeWith("0.0.0.0", "[::1]:2", {}), codeWith("127.0.0.1", "far:2", {})]).to.deep.equal([
+      "PEERS_NOT_SECURED",
+      "PEERS_NOT_SECURED",
+    ]);
+    const allowed = [
+      codeWith("127.0.0.1", "[::1]:2", {}),
+      codeWith("0.0.0.0", "far:2", { peerCertificates: {} }),
+      codeWith("0.0.0.0", "far:2", { authWithoutPeerTls: true }),
+      codeWith("0.0.0.0", "far:2", {}, true),
+    ];
+    expect(allowed.filter(Boolean)).to.deep.equal([]);
+  });
+});
+
+describe("a watch that loses its permission (A2)", () => {
+  const changeAt = (revision: number): Change =>
+    ({ kind: "put", key: Buffer.from("d/k"), revision, sub: 0 }) as unknown as Change;
+  const usersWho = (may: boolean): UsersView =>
+    ({
+      enabled: true,
+      changes: 0,
+      rightsOf: () => (may ? { toRead: () => null } : null),
+    }) as unknown as UsersView;
+
+  for (const how of ["the same batch", "a snapshot"]) {
+    it(`gets nothing of what ${how} brought, whether it was live or catching up`, async () => {
+      let users = usersWho(true);
+      const store = {
+        revision: 5,
+        onChanges: null as WatchedStore["onChanges"],
+        changes: (from: number) => Promise.resolve({ changes: [changeAt(from)], nextRevision: from + 1 }),
+      };
+      const watches = new Watches({
+        unsentBytesMax: 1_000,
+        watchesPerConnection: 10,
+        progressMs: 1_000,
+        store: () => store as unknown as WatchedStore,
+        users: () => users,
+        whyNot: () => null,
+        onDenied: () => undefined,
+        onFailed: (error) => expect.fail(String(error)),
+      });
+      const told: unknown[] = [];
+      const form = {
+        eventOf: ({ revision }: Change) => revision,
+        bytesOf: () => 1,
+        tell: (events: number[]) => told.push(...events.filter((revision) => revision > 5)),
+        denied: () => told.push("denied"),
+      } as unknown as EventForm;
+      watches.applied();
+      for (const fromRevision of [0, 2]) watches.begin({ ...WATCH, fromRevision }, { unsentBytes: 0 }, form);
+      users = usersWho(false);
+      store.revision = 6;
+      if (how === "the same batch") store.onChanges?.([changeAt(6)]);
+      watches.applied();
+      await until("no watch is behind", () => watches.behind === 0 || null);
+      expect(told).to.deep.equal(["denied", "denied"]);
+    });
+  }
+});
