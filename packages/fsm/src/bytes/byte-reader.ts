@@ -20,6 +20,10 @@ export class ByteReader {
     this.#to = to;
   }
 
+  get isAtEnd(): boolean {
+    return this.at >= this.#to;
+  }
+
   byte(): number {
     if (this.at >= this.#to) throw this.#error(`it ends after ${this.#to - this.#from} bytes`);
     this.at += 1;

@@ -105,7 +105,6 @@ export function decode(bytes: Uint8Array): DecodedCommand {
  */
 export class CommandReader extends ByteReader implements Envelope {
   kind: Command["kind"] = "clock";
-  format = LOG_FORMAT_BASE;
   stampMs = 0;
   session = 0;
   number = 0;
@@ -140,7 +139,6 @@ export class CommandReader extends ByteReader implements Envelope {
     const kind = KINDS[(number % WITH_USER) - 1];
     if (kind === undefined) this.fail(`kind ${number} is none of 1 to ${KINDS.length}`);
     this.kind = kind;
-    this.format = format;
     this.stampMs = this.uint48();
     this.user = number < WITH_USER ? 0 : this.varint();
     this.isForwarded = number >= WITH_USER && this.byte() !== 0;
@@ -314,7 +312,8 @@ function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
       return { kind, raise: reader.byte() !== 0, ...readAlarm(reader) };
     case "leaseGrant": {
       const ttlMs = reader.varint();
-      if (reader.format < STREAMS_FORMAT) return { kind, ttlMs };
+      // A user in the envelope raises the format too, so that does not tell whether an id follows.
+      if (reader.isAtEnd) return { kind, ttlMs };
       return { kind, ttlMs, chosen: { lease: reader.varint(), id: BigInt.asIntN(64, reader.wide()) } };
     }
     case "sessionOpen":

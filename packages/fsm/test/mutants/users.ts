@@ -3,17 +3,50 @@ import type { Mutant } from "./mutant.js";
 
 /** Users, permissions and the owners of sessions. */
 export const USERS_MUTANTS: readonly Mutant[] = [
-mutant("A2","a put on the fast path is not judged","auth/judge-entry.ts",["flags === 0 && reader.isKeyIn(rights.writable)","flags === 0"]),
-mutant("A2","a kept answer is given again without the permission","state-machine.ts",["withheld(answer, denial, batch.revision)","withheld(answer, denial, batch.revision) && answer"]),
-mutant("A2","a lost permission is remembered","auth/users.ts",["    this.#rights.clear();\n",""]),
-mutant("A2","a denial is not recorded","state-machine.ts",["    sessions.record(session, reader.number, denial, batch.revision, settings);\n",""]),
-mutant("A2","a range is judged by its start","auth/key-set.ts",["?.end ?? null, end)","?.end ?? null, end && start)"]),
-mutant("A3","a compare needs no permission","auth/rights.ts",["    for (const { range } of txn.compares) refusal ??= this.toRead(range);\n",""]),
-mutant("A3","the second branch is not judged","auth/rights.ts",["    for (const op of txn.else) refusal ??= this.toDo(op);\n",""]),
-mutant("A3","a put shows the previous value without read","auth/rights.ts",["(op.wantPrevious ? this.toReadKey(op.key) : null)","null"]),
-mutant("A4","who has passed a lease once passes for good","auth/judge-entry.ts",["    state.leaseGuard.attaching(op.lease, op.key);\n",""]),
-mutant("A4","one writable key opens a lease","auth/lease-guard.ts",["!keys.every(","!keys.some("]),
-mutant("A5","another user may use a session","auth/judge-entry.ts",["owner !== 0 && owner !== ownerOf(reader, state)","owner < 0"]),
-mutant("A5","a new password keeps the old logins","auth/users.ts",["number: ++this.lastNumber, secret","secret"]),
-mutant("A5","a restart forgets who owns a session","state/sessions.ts",["session.owner = reader.varint();","session.owner = 0 * reader.varint();"]),
+  mutant("A2", "a put on the fast path is not judged", "auth/judge-entry.ts", [
+    "flags === 0 && reader.isKeyIn(rights.writable)",
+    "flags === 0",
+  ]),
+  mutant("A2", "a kept answer is given again without the permission", "state-machine.ts", [
+    "withheld(answer, denial, batch.revision)",
+    "withheld(answer, denial, batch.revision) && answer",
+  ]),
+  mutant("A2", "a lost permission is remembered", "auth/users.ts", ["    this.#rights.clear();\n", ""]),
+  mutant("A2", "a denial is not recorded", "state-machine.ts", [
+    "    sessions.record(session, reader.number, denial, batch.revision, settings);\n",
+    "",
+  ]),
+  mutant("A2", "a range is judged by its start", "auth/key-set.ts", [
+    "?.end ?? null, end)",
+    "?.end ?? null, end && start)",
+  ]),
+  mutant("A3", "a compare needs no permission", "auth/rights.ts", [
+    "    for (const { range } of txn.compares) refusal ??= this.toRead(range);\n",
+    "",
+  ]),
+  mutant("A3", "the second branch is not judged", "auth/rights.ts", [
+    "    for (const op of txn.else) refusal ??= this.toDo(op);\n",
+    "",
+  ]),
+  mutant("A3", "a put shows the previous value without read", "auth/rights.ts", [
+    "(op.wantPrevious ? this.toReadKey(op.key) : null)",
+    "null",
+  ]),
+  mutant("A4", "who has passed a lease once passes for good", "auth/judge-entry.ts", [
+    "    state.leaseGuard.attaching(op.lease, op.key);\n",
+    "",
+  ]),
+  mutant("A4", "one writable key opens a lease", "auth/lease-guard.ts", ["!keys.every(", "!keys.some("]),
+  mutant("A5", "another user may use a session", "auth/judge-entry.ts", [
+    "owner !== 0 && owner !== ownerOf(reader, state)",
+    "owner < 0",
+  ]),
+  mutant("A5", "a new password keeps the old logins", "auth/users.ts", [
+    "number: ++this.lastNumber, secret",
+    "secret",
+  ]),
+  mutant("A5", "a restart forgets who owns a session", "state/sessions.ts", [
+    "session.owner = reader.varint();",
+    "session.owner = 0 * reader.varint();",
+  ]),
 ];

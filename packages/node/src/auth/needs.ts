@@ -76,6 +76,7 @@ export const NEEDS: {
     "/etcdserverpb.Lease/LeaseKeepAlive": "login",
     "/etcdserverpb.Lease/LeaseLeases": "login",
     "/etcdserverpb.KV/Range": "read",
+    "/etcdserverpb.KV/RangeStream": "read",
     "/etcdserverpb.Watch/Watch": "read",
     "/v3electionpb.Election/Leader": "read",
     "/v3electionpb.Election/Observe": "read",

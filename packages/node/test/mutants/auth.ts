@@ -3,19 +3,65 @@ import type { Mutant } from "./mutant.js";
 
 /** Errors in who may do what, and in logins. */
 export const AUTH: readonly Mutant[] = [
-mutantsIn("auth/auth-service.ts","auth/operations")("A1","changes of members are for any user",["const need = standingFor(op);","const need = standingFor(op === Op.memberChange ? Op.leaseList : op);"]),
-mutantsIn("auth/http-guard.ts","auth/operations")("A1","a snapshot is for any user",["(listed as Standing)","(listed === \"root\" ? \"login\" : (listed as Standing))"]),
-mutantsIn("lent/logged-in.ts","auth/members")("A1","a lent read that names no need is for anybody",["needs ?? \"root\"","needs ?? \"anybody\""]),
-mutantsIn("auth/judge-read.ts","auth/operations")("A2","a range is not judged",["  if (request.op === Op.range) return worded(rights.toRead(request.range));\n",""]),
-mutantsIn("watch/watches.ts","auth/parts")("A2","a watch gets the batch that took its permission",["      this.#endDenied();\n      if (first","      if (first"]),
-mutantsIn("watch/watches.ts","auth/parts")("A2","a watch outlives the snapshot that took its permission",["    this.#endDenied();\n    this.#attach();","    this.#attach();"]),
-mutantsIn("forward/calls-frame.ts","auth/members")("A2","a forwarded request loses its user",["users.push(call.user);","users.push(1);"]),
-mutantsIn("client/services/state-reads.ts","auth/operations")("A3","expiring keys are listed to all",["rights.readable.has(key)","rights.readable.has(key) || true"]),
-mutantsIn("auth/judge-read.ts","auth/operations")("A4","the keys of a lease are shown to all",["keys.every((key) => rights.readable.has(key))","keys.length >= 0"]),
-mutantsIn("auth/tickets.ts","auth/parts")("A5","a ticket never expires",["nowMs < bytes","0 * nowMs < bytes"]),
-mutantsIn("auth/tickets.ts","auth/parts")("A5","a ticket opens every cluster with its key",[".update(clusterId)",".update(clusterId.slice(0, 0))"]),
-mutantsIn("auth/queries.ts","auth/operations")("A6","a listing shows hashes",["{ name: shownName(name), roles:","{ name: shownName(name) + Buffer.from(secret.hash).toString(), roles:"]),
-mutantsIn("auth/passwords/passwords.ts","auth/parts")("A7","an unknown user is refused at no cost",["own === null && !users.enabled","own === null"]),
-mutantsIn("auth/passwords/passwords.ts","auth/parts")("A7","a guesser keeps the turn",["if (this.#hasHashed) this","if (!this.#hasHashed) this"]),
-mutantsIn("auth/root-reset.ts","auth/members")("A8","a reset is repeated at every start",["rmSync(join(this.#dataDir, FILE),","rmSync(join(this.#dataDir, \"none\"),"]),
+  mutantsIn("auth/auth-service.ts", "auth/operations")("A1", "changes of members are for any user", [
+    "const need = standingFor(op);",
+    "const need = standingFor(op === Op.memberChange ? Op.leaseList : op);",
+  ]),
+  mutantsIn("auth/http-guard.ts", "auth/operations")("A1", "a snapshot is for any user", [
+    "(listed as Standing)",
+    '(listed === "root" ? "login" : (listed as Standing))',
+  ]),
+  mutantsIn("lent/logged-in.ts", "auth/members")("A1", "a lent read that names no need is for anybody", [
+    'needs ?? "root"',
+    'needs ?? "anybody"',
+  ]),
+  mutantsIn("auth/judge-read.ts", "auth/operations")("A2", "a range is not judged", [
+    "  if (request.op === Op.range) return worded(rights.toRead(request.range));\n",
+    "",
+  ]),
+  mutantsIn("watch/watches.ts", "auth/parts")("A2", "a watch gets the batch that took its permission", [
+    "      this.#endDenied();\n      if (first",
+    "      if (first",
+  ]),
+  mutantsIn("watch/watches.ts", "auth/parts")(
+    "A2",
+    "a watch outlives the snapshot that took its permission",
+    ["    this.#endDenied();\n    this.#attach();", "    this.#attach();"],
+  ),
+  mutantsIn("forward/calls-frame.ts", "auth/members")("A2", "a forwarded request loses its user", [
+    "users.push(call.user);",
+    "users.push(1);",
+  ]),
+  mutantsIn("client/services/state-reads.ts", "auth/operations")("A3", "expiring keys are listed to all", [
+    "rights.readable.has(key)",
+    "rights.readable.has(key) || true",
+  ]),
+  mutantsIn("auth/judge-read.ts", "auth/operations")("A4", "the keys of a lease are shown to all", [
+    "keys.every((key) => rights.readable.has(key))",
+    "keys.length >= 0",
+  ]),
+  mutantsIn("auth/tickets.ts", "auth/parts")("A5", "a ticket never expires", [
+    "nowMs < bytes",
+    "0 * nowMs < bytes",
+  ]),
+  mutantsIn("auth/tickets.ts", "auth/parts")("A5", "a ticket opens every cluster with its key", [
+    ".update(clusterId)",
+    ".update(clusterId.slice(0, 0))",
+  ]),
+  mutantsIn("auth/queries.ts", "auth/operations")("A6", "a listing shows hashes", [
+    "{ name: shownName(name), roles:",
+    "{ name: shownName(name) + Buffer.from(secret.hash).toString(), roles:",
+  ]),
+  mutantsIn("auth/passwords/passwords.ts", "auth/parts")("A7", "an unknown user is refused at no cost", [
+    "own === null && !users.enabled",
+    "own === null",
+  ]),
+  mutantsIn("auth/passwords/passwords.ts", "auth/parts")("A7", "a guesser keeps the turn", [
+    "if (this.#hasHashed) this",
+    "if (!this.#hasHashed) this",
+  ]),
+  mutantsIn("auth/root-reset.ts", "auth/members")("A8", "a reset is repeated at every start", [
+    "rmSync(join(this.#dataDir, FILE),",
+    'rmSync(join(this.#dataDir, "none"),',
+  ]),
 ];
