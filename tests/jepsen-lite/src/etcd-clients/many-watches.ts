@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
 import { GrpcClient, KV, Lease, Watch } from "@raftkv/etcd";
 import type { Id } from "@raftkv/etcd";
@@ -49,6 +50,7 @@ export class ManyWatches {
   constructor(endpoints: readonly string[], size: Size) {
     this.#endpoints = endpoints;
     this.#size = size;
+    setMaxListeners(size.streams, this.#end.signal);
     this.#clients = Array.from(
       { length: size.streams },
       (_, at) => new GrpcClient(`http://${endpoints[at % endpoints.length]}`),
