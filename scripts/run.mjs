@@ -55,6 +55,7 @@ const TASKS = {
   "check:rolling": (args) => compiled("tests/jepsen-lite/dist/members/rolling-main.js", args),
   "check:snapshot": (args) => compiled("tests/jepsen-lite/dist/snapshot/main.js", args),
   "check:watches": (args) => compiled("tests/jepsen-lite/dist/watches/main.js", args),
+  "check:users": (args) => compiled("tests/jepsen-lite/dist/users/main.js", args),
   "check:sync-order": (args) => compiled("tests/jepsen-lite/dist/sync-order/main.js", args),
   "check:group-commit": (args) => compiled("tests/jepsen-lite/dist/group-commit/main.js", args),
   "power-loss": (args) => compiled("tests/jepsen-lite/dist/power-loss/main.js", args),
