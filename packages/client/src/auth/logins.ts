@@ -81,10 +81,8 @@ export class Logins {
     if (this.#ticket === null && this.#byPassword !== null)
       await this.#pause(TICKET_WAIT_MS, this.#byPassword);
     const ticket = this.#ticket;
-    if (ticket !== null) {
-      if (await this.#isTaken(connection, { kind: "ticket", ticket })) return;
-      if (this.#ticket === ticket) this.#ticket = null;
-    }
+    // A ticket that is refused stays until the password has earned another, since the node may only lag.
+    if (ticket !== null && (await this.#isTaken(connection, { kind: "ticket", ticket }))) return;
     const byPassword = this.#credentials
       .password()
       .then((password) =>
@@ -100,7 +98,9 @@ export class Logins {
 
   async #isTaken(connection: Connection, proof: LoginProof): Promise<boolean> {
     try {
-      const { ticket, user } = await this.#ask(connection, proof);
+      const { enabled, ticket, user } = await this.#ask(connection, proof);
+      // A node that has just started may know of no user yet. It needs no login then, and is spared the password.
+      if (!enabled && proof.kind === "ticket") return true;
       return user === this.#credentials.user && (ticket !== null || proof.kind === "ticket");
     } catch (error) {
       if ((error as RaftKvError).retryable) throw error;
@@ -130,12 +130,12 @@ export class Logins {
     this.#renewIn(Math.min(Math.max(ttlMs / 2, RENEW_MS.soonest), RENEW_MS.latest));
   }
 
-  #renewIn(delayMs: number): void {
+  #renewIn(delayMs: number, retryMs = Math.max(delayMs / 4, RETRY_MS.last)): void {
     this.#cancel(this.#renewal);
     this.#renewal = this.#after(delayMs, () => {
-      if (this.#ticket === null) return;
+      if (this.failure !== null) return;
       // A new ticket replaces this timer. Without one there is another try before the old ticket ends.
-      this.#renewIn(Math.max(delayMs / 2, RETRY_MS.last));
+      this.#renewIn(retryMs, retryMs);
       const connection = this.#owner.anyConnection();
       if (connection !== null) void this.logIn(connection, true);
     });
