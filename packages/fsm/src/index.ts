@@ -13,6 +13,8 @@ export type {
   Compare,
   CompareNumberTarget,
   CompareRelation,
+  KeyRange,
+  Permission,
   RouteChange,
   Txn,
   TxnDelete as Delete,

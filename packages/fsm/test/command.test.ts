@@ -109,7 +109,7 @@ function encode(command: Command, envelope: Envelope = NO_SESSION, stampMs = 0):
 }
 
 describe("A command's bytes", () => {
-  it("are read as they were written, of every kind, with and without a session", () => {
+  it("are read as they were written, of every kind, with and without a session and a user", () => {
     for (const command of COMMANDS) {
       expect(decode(encode(command))).to.deep.equal({ envelope: NO_SESSION, stampMs: 0, command });
       expect(decode(encode(command, IN_SESSION, 2 ** 48 - 1))).to.deep.equal({
@@ -117,6 +117,11 @@ describe("A command's bytes", () => {
         stampMs: 2 ** 48 - 1,
         command,
       });
+      for (const envelope of [
+        { ...NO_SESSION, user: 2, isForwarded: true },
+        { ...IN_SESSION, user: 300, isForwarded: false },
+      ])
+        expect(decode(encode(command, envelope))).to.deep.equal({ envelope, stampMs: 0, command });
     }
   });
 

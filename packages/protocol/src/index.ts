@@ -5,6 +5,7 @@ export { authChangeRequest, authQueryRequest, loginRequest } from "./auth/auth-r
 export { ByNumber } from "./by-number.js";
 export {
   ERRORS,
+  MARKED_CODES,
   errorCodeOfWire,
   factOfErrorCode,
   wireOfErrorCode,

@@ -1,5 +1,4 @@
-import type { Command, Op } from "@raftkv/fsm";
-import type { KeyRange, Permission } from "@raftkv/protocol/model";
+import type { Command, KeyRange, Op, Permission } from "@raftkv/fsm";
 
 export const KEYS = ["a", "b", "c", "d"];
 /** Every range of the test begins and ends at one of these, so a range is permitted if each of them in it is. */

@@ -1,7 +1,6 @@
 import { expect } from "chai";
 import { MEMBER_USER } from "@raftkv/fsm";
-import type { Command, Op } from "@raftkv/fsm";
-import type { KeyRange, Permission } from "@raftkv/protocol/model";
+import type { Command, KeyRange, Op, Permission } from "@raftkv/fsm";
 import { TestLog } from "../support/log.js";
 import { bytes, get, putWith, removeDirectories, txn } from "../support/machine.js";
 import { BOUNDS, KEYS, PlainUser } from "./plain-model.js";

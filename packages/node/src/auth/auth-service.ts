@@ -127,8 +127,12 @@ export class AuthService {
       if (refusal === null) serve();
       else requester.refused(requestId, refusal);
     };
-    if (now === null || !now.group.leads || need === "anybody") serve();
-    else if (need === "login" || now.store?.applied.term === now.group.term) judge();
+    if (now === null || need === "anybody") serve();
+    else if (!now.group.leads) {
+      // At a deposed leader a change could wait in line, unjudged, until that node leads again.
+      if (authority.users()?.enabled === false) serve();
+      else requester.refused(requestId, notLeader(now.group.leader));
+    } else if (need === "login" || now.store?.applied.term === now.group.term) judge();
     // A witness does not know the users.
     else if (!now.group.hasData) requester.refused(requestId, rejected("witness", null));
     else {

@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { MEMBER_USER } from "@raftkv/fsm";
 import type { Command, User, UsersView } from "@raftkv/fsm";
 import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "@raftkv/protocol";
 import type { AuthChange, LoginResult } from "@raftkv/protocol";
@@ -46,6 +47,9 @@ export class Authority implements LentAuth {
   readonly #passwords: Passwords;
   /** When the latest attempt to catch up that is over had begun, and whether a leader confirmed it. */
   #caughtUp = { fromMs: -Infinity, isConfirmed: false };
+  /** A node that has just started replays its log, and knows only the users of its checkpoint until it has caught up once. */
+  #wasCurrent = false;
+  #tryAtMs = 0;
 
   constructor(parts: AuthorityOptions) {
     const { logRepeatMs, maxWaitingLogins, passwordCost } = parts.options;
@@ -74,8 +78,7 @@ export class Authority implements LentAuth {
       return user === null ? null : new Login(base.address, user.number);
     };
     const isNew = claimedNumber(ticket) > (this.users()?.lastNumber ?? Infinity);
-    // A node that has just started replays its log, and knows only the users of its checkpoint.
-    return isNew || this.#caughtUp.fromMs === -Infinity ? this.catchUp().then(check) : check();
+    return isNew || !this.#wasCurrent ? this.catchUp().then(check) : check();
   }
 
   async login(
@@ -146,6 +149,7 @@ export class Authority implements LentAuth {
     return new Promise((resolve) => {
       const over = (isConfirmed: boolean): void => {
         if (fromMs > this.#caughtUp.fromMs) this.#caughtUp = { fromMs, isConfirmed };
+        this.#wasCurrent ||= isConfirmed;
         resolve();
       };
       if (group === undefined || !group.hasData || group.leader === null) over(false);
@@ -185,6 +189,10 @@ export class Authority implements LentAuth {
 
   tick(nowMs: number): void {
     this.#passwords.tick(nowMs);
+    if (this.#wasCurrent || nowMs < this.#tryAtMs || (this.users()?.lastNumber ?? 0) <= MEMBER_USER) return;
+    // This is done ahead, so that the tickets that come after a failover do not wait for the lost leader.
+    this.#tryAtMs = nowMs + CATCH_UP_MS;
+    void this.catchUp();
   }
 
   close(): void {

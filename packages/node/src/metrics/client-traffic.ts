@@ -1,10 +1,19 @@
-import { ERRORS, Op, REPLY_ERROR } from "@raftkv/protocol";
+import { ERRORS, MARKED_CODES, Op, REPLY_ERROR } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
 import { Counter } from "prom-client";
 import type { Registry } from "prom-client";
 
 const OPERATIONS = Object.entries(Op) as [keyof typeof Op, number][];
-const CODES = Object.entries(ERRORS).flatMap(([code, { wire }]) => (wire === null ? [] : [{ code, wire }]));
+const NUMBERED = Object.entries(ERRORS).flatMap(([code, { wire }]) =>
+  wire === null ? [] : [{ code, wire }],
+);
+/** Denials travel as INVALID_ARGUMENT with a mark. They are counted apart, in places behind the last number. */
+const DENIALS = (["UNAUTHENTICATED", "PERMISSION_DENIED"] as const).map((code, at) => ({
+  code,
+  wire: Math.max(...NUMBERED.map(({ wire }) => wire)) + 1 + at,
+  mark: MARKED_CODES.indexOf(code) + 1,
+}));
+const CODES = [...NUMBERED, ...DENIALS];
 
 /**
  * What this node's clients were told: a reply is counted as it leaves, whoever made it, so the counts are what the clients
@@ -14,9 +23,15 @@ export class ClientTraffic {
   readonly #answers = new Float64Array(Math.max(...OPERATIONS.map(([, op]) => op)) + 1);
   readonly #refusals = new Float64Array(Math.max(...CODES.map(({ wire }) => wire)) + 1);
 
-  replied([, op, code]: WireReply): void {
+  replied(reply: WireReply): void {
+    const [, op, code] = reply;
     if (op !== REPLY_ERROR) this.#answers[op] = (this.#answers[op] ?? 0) + 1;
-    else if (typeof code === "number") this.#refusals[code] = (this.#refusals[code] ?? 0) + 1;
+    else if (typeof code === "number") {
+      const denial =
+        code === ERRORS.INVALID_ARGUMENT.wire ? DENIALS.find(({ mark }) => mark === reply.at(-1)) : undefined;
+      const place = denial?.wire ?? code;
+      this.#refusals[place] = (this.#refusals[place] ?? 0) + 1;
+    }
   }
 
   register(registry: Registry): void {

@@ -193,6 +193,15 @@ describe("every operation while authentication is on (A1, A3)", () => {
     });
   });
 
+  it("is counted under its own code when it is denied", async () => {
+    const response = await fetch(`http://${nodes.endpoint("n1")}/metrics`, {
+      headers: { authorization: basic("none") },
+    });
+    expect(await response.text())
+      .to.match(/code="UNAUTHENTICATED".*} [1-9]/)
+      .and.match(/code="PERMISSION_DENIED".*} [1-9]/);
+  });
+
   it("keeps the writes of strangers out of the log", async () => {
     const lastIndex = async (): Promise<number> => (await nodes.statuses({ hash: false }))[0]?.lastIndex ?? 0;
     const before = await lastIndex();

@@ -12,6 +12,8 @@ import { newSecret, newSetting } from "./scrypt.js";
 const REST_FACTOR = 3;
 /** A busy machine stretches the work, and the rest is not stretched with it. */
 const REST_MS_MAX = 300;
+/** For so long after two wrong passwords in close succession, hashing gives way to the node's other work. */
+const GUESSING_MS = 5_000;
 const SWEEP_MS = 250;
 
 const TOO_MANY: RequestRefusal = {
@@ -39,6 +41,8 @@ interface Job extends Asking {
 export class Passwords {
   readonly #cost: number;
   readonly #hasher: Pick<Hasher, "hash" | "close">;
+  /** A thread cannot get its priority back, so this is a second one. */
+  readonly #yielding: Pick<Hasher, "hash" | "close">;
   readonly #queue: FairQueue<Job>;
   /**
    * A keyed digest of each password that was right, so that hundreds of clients of one user cost one scrypt. It is looked at only in a login's
@@ -51,10 +55,13 @@ export class Passwords {
   #hasHashed = false;
   #restMs = 0;
   #sweepAtMs = 0;
+  #lastWrongMs = -Infinity;
+  #guessingUntilMs = 0;
 
-  constructor({ cost, waitingMax, hasher = new Hasher() }: PasswordsOptions) {
+  constructor({ cost, waitingMax, hasher }: PasswordsOptions) {
     this.#cost = cost;
-    this.#hasher = hasher;
+    this.#hasher = hasher ?? new Hasher("normal");
+    this.#yielding = hasher ?? new Hasher("yielding");
     this.#queue = new FairQueue(waitingMax);
   }
 
@@ -81,6 +88,7 @@ export class Passwords {
     this.#closed = true;
     for (const job of this.#queue.remove(() => true)) job.refuse(STOPPING);
     this.#hasher.close();
+    this.#yielding.close();
   }
 
   async #check(name: string, password: Uint8Array, users: UsersView): Promise<User | null> {
@@ -93,11 +101,18 @@ export class Passwords {
     const beganMs = performance.now();
     const hash = Buffer.from(await this.#hash(own?.toString() ?? this.#standIn(users), password));
     if (user === null || own?.length !== hash.length || !timingSafeEqual(own, hash)) {
-      this.#restMs = Math.min(REST_MS_MAX, REST_FACTOR * (performance.now() - beganMs));
+      this.#wasWrong(beganMs);
       return null;
     }
     this.#proven.set(user.secret, digest);
     return user;
+  }
+
+  #wasWrong(beganMs: number): void {
+    const nowMs = performance.now();
+    this.#restMs = Math.min(REST_MS_MAX, REST_FACTOR * (nowMs - beganMs));
+    if (beganMs - this.#lastWrongMs < GUESSING_MS) this.#guessingUntilMs = nowMs + GUESSING_MS;
+    this.#lastWrongMs = nowMs;
   }
 
   /** An unknown user costs what a real one does, also when the setting has changed since the passwords were set. */
@@ -110,7 +125,10 @@ export class Passwords {
   #hash(setting: string, password: Uint8Array): Promise<string> {
     if (this.#closed) throw new Error(STOPPING.message);
     this.#hasHashed = true;
-    return this.#hasher.hash(setting, password);
+    return (performance.now() < this.#guessingUntilMs ? this.#yielding : this.#hasher).hash(
+      setting,
+      password,
+    );
   }
 
   #inTurn<Result>(asking: Asking, work: () => Promise<Result>): Promise<Result | RequestRefusal> {

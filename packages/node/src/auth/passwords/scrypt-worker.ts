@@ -1,12 +1,12 @@
 // The thread in which passwords are hashed.
 import { constants, getPriority, setPriority } from "node:os";
-import { parentPort } from "node:worker_threads";
+import { parentPort, workerData } from "node:worker_threads";
 import { hashWith } from "./scrypt.js";
 
 // On Linux a nice value belongs to the calling thread (setpriority(2), BUGS). Elsewhere it would slow the whole node.
 const { PRIORITY_BELOW_NORMAL } = constants.priority;
 try {
-  if (process.platform === "linux" && getPriority() < PRIORITY_BELOW_NORMAL)
+  if (workerData === "yielding" && process.platform === "linux" && getPriority() < PRIORITY_BELOW_NORMAL)
     setPriority(PRIORITY_BELOW_NORMAL);
 } catch {
   // A service's filter of system calls may forbid it. The pauses between wrong passwords still protect the node.
