@@ -117,7 +117,7 @@ export class Node implements RunningNode {
       options,
       logger,
       clusterId: () => this.#formation.record.clusterId ?? "",
-      users: () => this.#serving?.data?.replica.machine.users ?? null,
+      users: () => this.#serving?.data?.replica.users ?? null,
       serving: () => this.#servingNow(),
       whyNot: () => this.#whyNot(),
     });

@@ -1,4 +1,4 @@
-import type { StateMachine } from "@raftkv/fsm";
+import type { StateMachine, UsersView } from "@raftkv/fsm";
 import type { Store } from "@raftkv/store";
 import type { Group } from "../group/group.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
@@ -10,7 +10,9 @@ export interface ServingGroup {
   /** Null at a witness, and for the moment in which a snapshot takes its place (S10). */
   readonly store: Store | null;
   /** Null at a witness (R24). */
-  readonly data: { readonly replica: { readonly machine: StateMachine } } | null;
+  readonly data: {
+    readonly replica: { readonly machine: StateMachine; readonly users: UsersView | null };
+  } | null;
 }
 
 /** What can be read at this moment. Not to be kept over a turn: a snapshot may take its place (S10). */

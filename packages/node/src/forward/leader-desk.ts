@@ -102,9 +102,7 @@ function refusalOf(
   { data, group }: ServingGroup,
 ): RequestRefusal | null {
   if (LEADERS_OWN.has(command.kind)) return NOT_FORWARDED;
-  return isForwardedStrangers(command, user, data?.replica.machine.users ?? null) && group.leads
-    ? NO_LOGIN
-    : null;
+  return isForwardedStrangers(command, user, data?.replica.users ?? null) && group.leads ? NO_LOGIN : null;
 }
 
 class ForwardedProposal implements LogProposal {

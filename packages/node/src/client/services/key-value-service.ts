@@ -174,7 +174,7 @@ export class KeyValueService {
     const { admission, requestTimeoutMs, serving, timings, whyNot } = this.#options;
     const { requestId } = request;
     const now = serving();
-    const users = now?.data?.replica.machine.users ?? null;
+    const users = now?.data?.replica.users ?? null;
     const user = login?.numberIn(users) ?? 0;
     if (now === null || (isStrangers(user, users) && now.group.leads)) {
       origin.refused(requestId, now === null ? unavailable(whyNot()) : NO_LOGIN);

@@ -86,6 +86,11 @@ export class Replica {
     return this.#live.machine;
   }
 
+  /** The users as last applied, also while the store is damaged or exchanged; null if it was never opened. */
+  get users(): StateMachine["users"] | null {
+    return this.#live?.machine.users ?? null;
+  }
+
   /** What is wrong with the store; null while nothing is known to be. */
   get damage(): StoreCorruptError | null {
     return this.#damage;
