@@ -12,6 +12,8 @@ export class StreamUpkeep {
   readonly #wallMs: () => number;
   readonly #look = new BackgroundLook();
   #roundAtMs = -Infinity;
+  /** Null until every stream of this round was seen to. */
+  #roundEndMs: number | null = null;
   /** The streams of this round that are still to be seen to. */
   #names: Uint8Array[] = [];
   readonly #ready: Command[] = [];
@@ -31,13 +33,20 @@ export class StreamUpkeep {
       this.#sweeping.push(command.name);
       return command;
     }
-    if (this.#names.length === 0 && nowMs - this.#roundAtMs >= ROUND_MS) {
+    if (this.#names.length === 0) {
+      this.#roundEndMs ??= nowMs;
+      const sinceMs = nowMs - this.#roundAtMs;
+      // Long trims get as much time as the round took, or many streams would leave each of them one entry a round.
+      const sweepsMs = Math.max(ROUND_MS, 2 * (this.#roundEndMs - this.#roundAtMs));
+      const sweep = sinceMs < sweepsMs ? this.#sweepOn() : null;
+      if (sweep !== null || sinceMs < ROUND_MS) return sweep;
       this.#roundAtMs = nowMs;
+      this.#roundEndMs = null;
       this.#sweeping = [];
       this.#names = this.#streams.needingUpkeep(this.#wallMs());
     }
-    if (this.#names.length === 0) return this.#sweepOn();
-    this.#look.start(() => this.#workOut(this.#names.splice(0, LOOK_STREAMS_MAX)));
+    if (this.#names.length > 0)
+      this.#look.start(() => this.#workOut(this.#names.splice(0, LOOK_STREAMS_MAX)));
     return null;
   }
 

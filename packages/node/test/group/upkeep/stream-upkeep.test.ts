@@ -1,0 +1,26 @@
+import { expect } from "chai";
+import type { StreamReads } from "@raftkv/fsm";
+import { StreamUpkeep } from "../../../dist/group/upkeep/stream-upkeep.js";
+
+describe("the leader's upkeep of streams", () => {
+  it("shares its time between a long trim and many streams that always need a little", async () => {
+    const names = Array.from({ length: 100 }, (_, at) => Uint8Array.of(at));
+    const [long] = names;
+    const commandOf = (name: Uint8Array) =>
+      ({ kind: "streamUpkeep", name, version: 1, seq: 0, nowMs: 0 }) as const;
+    const streams: Pick<StreamReads, "needingUpkeep" | "sweep" | "upkeep"> = {
+      needingUpkeep: () => [...names],
+      sweep: (name) => (name === long ? commandOf(name) : null),
+      upkeep: async (name) => commandOf(name),
+    };
+    const upkeep = new StreamUpkeep(streams as StreamReads, () => 0);
+    const entries = { long: 0, others: 0 };
+    // An entry takes 10 ms, so a round takes longer than the time between two.
+    for (let nowMs = 0; nowMs < 10_000; nowMs += 10) {
+      const command = upkeep.next(nowMs);
+      if (command?.kind === "streamUpkeep") entries[command.name === long ? "long" : "others"] += 1;
+      else await new Promise((resolve) => setImmediate(resolve));
+    }
+    expect(Math.min(entries.long, entries.others)).to.be.above(400);
+  });
+});
