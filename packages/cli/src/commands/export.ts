@@ -9,7 +9,7 @@ import type { ExitCode } from "../exit-codes.js";
 import { contentsOf } from "../export-format.js";
 import { keyRangeOf, keyRangeOptions } from "../input/key-arguments.js";
 import type { KeyArguments } from "../input/key-arguments.js";
-import { wholeNumber } from "../input/numbers.js";
+import { counted, wholeNumber } from "../input/numbers.js";
 import { sayChunk } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
 import { spanOf } from "./kv/chunks.js";
@@ -46,6 +46,9 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
     }
     return lines;
   });
+  const { leftOut } = done.counts;
+  if (leftOut > 0)
+    context.err.write(`warning: left out ${counted(leftOut, "chunk")} whose stream does not exist now\n`);
   context.err.write(`exported ${contentsOf(done.counts)} at revision ${done.revision}\n`);
   return EXIT.done;
 }

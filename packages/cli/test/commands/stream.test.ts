@@ -252,6 +252,13 @@ describe("on one node", function () {
       expect(await must("export e/a")).to.include('"version":1');
     });
 
+    it("says that it leaves out a stream which was deleted after its revision", async () => {
+      const { revision } = await client.stream("deleted").append([{ body: "a" }]);
+      await client.stream("deleted").delete();
+      const { err } = await run(["export", "deleted", "--prefix", "--revision", String(revision)]);
+      expect(err).to.include("warning: left out 1 chunk whose stream does not exist now\n");
+    });
+
     it("is completed after it was cut off, and never mixed into another stream", async () => {
       const lines = movedTo("j").split("\n");
       const at = lines.findIndex((line) => line.startsWith('{"seq":2'));
