@@ -115,7 +115,8 @@ describe("Streams", () => {
     await upgrade(log);
     expect(await code(append("old", ["a"]))).to.equal("RESERVED_KEY");
     expect(await code(create("old"))).to.equal("RESERVED_KEY");
-    expect(await code(put(shaped("old", 0), "after"))).to.equal("put");
+    for (const key of [shaped("old", 0), shaped("older", 1_767_225_600_000_000)])
+      expect(await code(put(key, "after"))).to.equal("put");
     await log.restart();
     expect([...(log.store.checkpointed?.state.keys() ?? [])]).to.deep.equal([
       "catalog",
@@ -198,6 +199,28 @@ describe("Streams", () => {
     expect(log.store.keys).to.equal(0);
     expect(await log.apply(append("s", ["a"]))).to.include({ first: 0 });
     expect((await infoOf(log, "s"))?.id).to.not.equal(before?.id);
+  });
+
+  it("F8: take the name of a long deleted one without a scan, unless a key was written there since", async () => {
+    const writes: Record<string, Command> = {
+      a: put("a\0x", "v"),
+      b: txn([], [put("b\0x", "v")]),
+      c: { kind: "increment", key: bytes("c\0x"), by: 1, ttlMs: 0 },
+    };
+    for (const [name, write] of Object.entries(writes)) {
+      await fill(name, 1_000);
+      await log.apply(change(name, { kind: "delete" }));
+      const { store } = log;
+      const range = store.range.bind(store);
+      store.range = () => expect.fail("the deleted chunks are scanned");
+      for (const again of [append(name, ["a"]), create(name)]) {
+        expect(await code(again)).to.equal(again.kind);
+        await log.apply(change(name, { kind: "delete" }));
+      }
+      store.range = range;
+      await log.apply(write);
+      expect(await code(append(name, ["a"])), name).to.equal("RESERVED_KEY");
+    }
   });
 
   it("are listed by prefix in pages, and bounded by streamsMax", async () => {

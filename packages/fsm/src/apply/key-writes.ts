@@ -22,6 +22,7 @@ export function resolvePut(put: TxnPut, { keys, state, logTimeMs }: WriteContext
   const { key, extra, wantPrevious } = put;
   const reserved = streamsKey(key, state) ?? (extra?.anyKey === true ? null : chunkShaped(key, keys, state));
   if (reserved !== null) return reserved;
+  state.streams.vacated.writing(key);
   let { value, lease } = put;
   if (extra !== undefined && (extra.keepValue || extra.keepLease)) {
     const before = extra.keepValue ? keys.get(key) : keys.peek(key);
@@ -43,6 +44,7 @@ export function resolveIncrement(
 ): { readonly put: TxnPut; readonly sum: number } | Refused {
   const reserved = streamsKey(key, state) ?? chunkShaped(key, keys, state);
   if (reserved !== null) return reserved;
+  state.streams.vacated.writing(key);
   const before = keys.get(key);
   const found = before === null ? 0 : parseCounter(before.value);
   if (found === null) return refused("NOT_A_NUMBER");

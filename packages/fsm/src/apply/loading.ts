@@ -185,7 +185,7 @@ class Loader implements Loaded {
     // The first append to a stream is refused if any is.
     if (this.#appendedTo.has(nameOf(name))) return;
     this.#appendedTo.add(nameOf(name));
-    if (this.#state.streams.find(name) === null && (await isOccupied(name, this.#store)))
+    if (this.#state.streams.find(name) === null && (await isOccupied(name, this.#store, this.#state)))
       this.occupied.add(append);
     this.#written.push(streamRange(name));
   }

@@ -1,7 +1,6 @@
 // The keys of a stream are written by its own commands alone, so that it has no gaps and nothing foreign in it (F8).
 import type { MutationBatch, PlacedPut, Store } from "@raftkv/store";
 import { KEY_TAIL_BYTES, hasChunkShape, streamRange } from "./chunk.js";
-import { STREAMS_FORMAT } from "../command/log-format.js";
 import type { MachineState } from "../state/machine-state.js";
 import { refused, refusedFor } from "../command/result.js";
 import type { Refused } from "../command/result.js";
@@ -10,7 +9,7 @@ import { DEFAULT_STREAMS_MAX } from "../state/settings.js";
 /** False for nearly every put, which then needs no view of its key. */
 export function mayBeReserved({ keySource, keyFrom, keyTo }: PlacedPut, state: MachineState): boolean {
   if (keyTo - keyFrom > KEY_TAIL_BYTES && keySource[keyTo - KEY_TAIL_BYTES] === 0) return true;
-  if (state.streams.size === 0) return false;
+  if (state.streams.size === 0 && state.streams.vacated.isEmpty) return false;
   for (let at = keyFrom; at < keyTo; at++) if (keySource[at] === 0) return true;
   return false;
 }
@@ -21,13 +20,16 @@ export function streamsKey(key: Uint8Array, state: MachineState): Refused | null
   return owner === null ? null : refusedFor("RESERVED_KEY", owner.name);
 }
 
-/** Refuses to create a key that looks like a chunk. One that an older version stored stays an ordinary key. */
+/**
+ * Refuses to create a key that looks like a chunk, from the cluster's first stream on: until then, programs that are older than
+ * streams write such keys as they always did. One that is there stays an ordinary key.
+ */
 export function chunkShaped(
   key: Uint8Array,
   keys: Pick<MutationBatch, "peek">,
   state: MachineState,
 ): Refused | null {
-  if (!hasChunkShape(key) || state.settings.logFormat < STREAMS_FORMAT) return null;
+  if (!state.streams.wereUsed || !hasChunkShape(key)) return null;
   return keys.peek(key) === null ? refused("RESERVED_KEY") : null;
 }
 
@@ -46,7 +48,8 @@ export function* streamsKeyAmong(
 }
 
 /** Whether ordinary keys stand where a new stream's would. Nothing may be applied meanwhile. */
-export async function isOccupied(name: Uint8Array, store: Store): Promise<boolean> {
+export async function isOccupied(name: Uint8Array, store: Store, state: MachineState): Promise<boolean> {
+  if (state.streams.vacated.has(name)) return false;
   const found = await store.range({ range: streamRange(name), limit: 1, keysOnly: true, isForEntry: true });
   return found.entries.length > 0;
 }

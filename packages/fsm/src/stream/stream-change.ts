@@ -86,7 +86,7 @@ async function settingRefusal(
   store: Store,
   state: MachineState,
 ): Promise<Refused | null> {
-  if (stream === null) return creationRefusal(name, await isOccupied(name, store), 0, state);
+  if (stream === null) return creationRefusal(name, await isOccupied(name, store, state), 0, state);
   if (stream.isDeleting) return refusedFor("STREAM_DELETING", name);
   return change.kind === "create" && change.ifExists === "refuse" ? refusedFor("STREAM_EXISTS", name) : null;
 }

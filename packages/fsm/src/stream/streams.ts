@@ -4,6 +4,7 @@ import { written } from "../bytes/byte-writer.js";
 import { nameOf } from "../bytes/bytes.js";
 import { ItemsSamples } from "../state/items-sample.js";
 import { Stream, readStream, writeStream } from "./stream.js";
+import { VacatedNames } from "./vacated-names.js";
 
 export interface StreamsQuery {
   readonly prefix: Uint8Array;
@@ -25,6 +26,7 @@ export class Streams {
   #counter = 0;
   /** Records that this replica has appended since it was opened. It is no part of the replicated state. */
   appended = 0;
+  readonly vacated = new VacatedNames();
 
   /** Those that are being deleted count. */
   get size(): number {
@@ -72,6 +74,7 @@ export class Streams {
   remove(stream: Stream): void {
     const text = nameOf(stream.name);
     this.#byName.delete(text);
+    this.vacated.add(stream.name, stream.swept);
     this.#sorted?.splice(firstFrom(this.#sorted, text), 1);
   }
 

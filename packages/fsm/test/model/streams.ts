@@ -57,6 +57,10 @@ export class ModelStreams {
       .map(([name, stream]) => infoOf(Buffer.from(name, "latin1"), stream));
   }
 
+  get wereUsed(): boolean {
+    return this.#counter > 0;
+  }
+
   /** Refuses if one of the keys is a stream's; the stream that was created first is named. */
   demandFree(keys: readonly Uint8Array[]): void {
     for (const text of this.#streams.keys()) {

@@ -57,7 +57,7 @@ function markOf(ttlMs: number, { logTimeMs }: World): number {
 function demandWritable(key: Uint8Array, anyKey: boolean, world: World): KeyValue | null {
   world.streamsBefore.demandFree([key]);
   const before = world.keys.get(key);
-  if (world.settings.logFormat >= 6 && !anyKey && before === null && parseChunkKey(key) !== null)
+  if (world.streamsBefore.wereUsed && !anyKey && before === null && parseChunkKey(key) !== null)
     refuse("RESERVED_KEY");
   return before;
 }

@@ -59,12 +59,14 @@ export const FORMAT_6_MUTANTS: readonly Mutant[] = [
     "isDueMark(entry.lease)",
     "isDueMark(-entry.lease)",
   ]),
-  mutant(
-    "F10",
-    "keys of a chunk's shape are refused before the format is in force",
-    "stream/reserved-keys.ts",
-    ["logFormat < STREAMS_FORMAT", "logFormat < STREAMS_FORMAT - 5"],
-  ),
+  mutant("F10", "keys of a chunk's shape are refused before there is a stream", "stream/reserved-keys.ts", [
+    "!state.streams.wereUsed ||",
+    "state.streams.size < 0 ||",
+  ]),
+  mutant("F8", "a plain put below the name of a deleted stream goes unnoticed", "stream/reserved-keys.ts", [
+    " && state.streams.vacated.isEmpty",
+    "",
+  ]),
   mutant("F10", "the small state has a piece that older members lack", "stream/streams.ts", [
     "this.#counter > 0",
     "this.#counter >= 0",
