@@ -29,6 +29,8 @@ describe("users on three members", () => {
     const result = await write(connection, put(key)).catch((error: Error) => ({
       code: error.message.split(":")[0] ?? "",
     }));
+    // A change of leader hides whether a copy without a login was refused.
+    if ("code" in result && result.code === "OUTCOME_UNKNOWN") return codeOf(connection, key);
     return "code" in result ? result.code : result.kind;
   };
   const logInAt = async (member: string, name: string, password: Buffer): Promise<Reply> => {
@@ -44,9 +46,9 @@ describe("users on three members", () => {
       () => (cluster.node("n1").data()?.machine.settings.logFormat ?? 0) >= 6 || null,
     );
     await change(...adding("root", null), ...adding("app", DATA), { kind: "enable", force: false });
+    await atRest(cluster.nodes);
     const reply = await logInAt("n2", "app", passwordOf("app"));
     ticket = (reply.op === Op.login && reply.ticket) || "";
-    await atRest(cluster.nodes);
   });
   after(() => cluster.close());
 
@@ -58,10 +60,13 @@ describe("users on three members", () => {
         await codeOf(app, "e"),
         await codeOf(cluster.connect(member), "d/a"),
       ]).to.deep.equal(["put", "PERMISSION_DENIED", "UNAUTHENTICATED"]);
-      const reply = await new Promise<Reply>((resolve) =>
-        app.askLeader(leaderTransferRequest(1, 0, "none"), resolve),
-      );
-      expect(outcome(reply)).to.equal("PERMISSION_DENIED");
+      const code = await until("a leader answers", async () => {
+        const reply = await new Promise<Reply>((resolve) =>
+          app.askLeader(leaderTransferRequest(1, 0, "none"), resolve),
+        );
+        return ["UNAVAILABLE", "OUTCOME_UNKNOWN"].includes(outcome(reply)) ? null : outcome(reply);
+      });
+      expect(code).to.equal("PERMISSION_DENIED");
       // This read does not say what it needs.
       expect(await versionOf(app, "d/a", true).catch((error: Error) => error.message)).to.include(
         "needs the role root",
@@ -119,6 +124,7 @@ describe("users on three members", () => {
     expect(readFileSync(file, "utf8")).not.to.include("found again");
     await nodes.start(member);
     await until("the file is gone", () => !existsSync(file) || null, 40_000);
+    await atRest(nodes);
     expect(outcome(await logInAt(leader, "root", passwordOf("root")))).to.equal("LOGIN_FAILED");
     for (const name of nodes.names)
       expect(await logInAt(name, "root", Buffer.from("found again"))).to.include({ user: "root" });
