@@ -5,6 +5,7 @@ import type { StoreCorruptError, StoreFailedError } from "./bytes/errors.js";
 import type { FileSystem } from "./disk/file-system.js";
 import { nodeFileSystem } from "./disk/file-system.js";
 import type { FsmSyncMode } from "./sync-mode.js";
+import { SCAN_STEPS_PER_ENTRY } from "./tables/scan-waste.js";
 
 const MIB = 1024 * 1024;
 
@@ -25,6 +26,10 @@ export interface ResolvedOptions extends DatabaseOptions {
   readonly memtableBytesMax: number;
   /** A larger value is stored once, with its change, and not with the latest version. */
   readonly inlineValueBytesMax: number;
+  /** A merge for scans copies values up to this size into the sorted tables. Larger ones cost more to copy than to look up. */
+  readonly scanValueBytesMax: number;
+  /** See `DatabaseOptions`. */
+  readonly scanStepsPerEntry: number;
   /**
    * The collection removes this many records in one durable batch. Its window has 256 times as many
    * revisions.
@@ -46,10 +51,12 @@ export interface ResolvedOptions extends DatabaseOptions {
   readonly onOpening: (records: number) => void;
 }
 
-/** The knobs as callers give them. `memtableBytesMax` is optional, so that a value with only its alias has this type. */
-export interface StoreOptions extends Omit<ResolvedOptions, "memtableBytesMax"> {
-  /** The memtable of latest versions is flushed at this size. Writes wait at twice this size. */
-  readonly memtableBytesMax?: number;
+/** These are optional, so that options that were written out for an earlier version have the type below. */
+type LaterOption = "memtableBytesMax" | "scanValueBytesMax" | "scanStepsPerEntry";
+
+/** The knobs as callers give them. */
+export interface StoreOptions
+  extends Omit<ResolvedOptions, LaterOption>, Partial<Pick<ResolvedOptions, LaterOption>> {
   /** @deprecated Use `memtableBytesMax`, which wins if both are given. */
   readonly unsettledBytesMax: number;
 }
@@ -61,6 +68,8 @@ const DEFAULTS: ResolvedOptions = {
   unwrittenBytesMax: 2 * MIB,
   memtableBytesMax: 64 * MIB,
   inlineValueBytesMax: 64,
+  scanValueBytesMax: 1_024,
+  scanStepsPerEntry: SCAN_STEPS_PER_ENTRY,
   collectedPerStep: 32_768,
   writeBufferBytes: 2 * MIB,
   blockCacheBytes: 16 * MIB,
@@ -94,6 +103,8 @@ export function storeOptions(options: Partial<StoreOptions>): ResolvedOptions {
     "unwrittenBytesMax",
     "memtableBytesMax",
     "inlineValueBytesMax",
+    "scanValueBytesMax",
+    "scanStepsPerEntry",
     "collectedPerStep",
     "writeBufferBytes",
     "blockCacheBytes",

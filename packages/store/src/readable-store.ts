@@ -78,6 +78,7 @@ export interface StoreParts {
   readonly history: History;
   readonly pins: RevisionPins;
   readonly emptyRevisions: EmptyRevisions;
+  readonly scanValueBytesMax: number;
   /** Moved on by each batch. */
   readonly position: { -readonly [Field in keyof Position]: Position[Field] };
 }
@@ -101,6 +102,7 @@ export function storeParts(
     history: new History(database, memtables, queue, latest),
     pins: new RevisionPins(),
     emptyRevisions: new EmptyRevisions(checkpoint?.emptyRevisions),
+    scanValueBytesMax: options.scanValueBytesMax,
     position: { index, term, revision, floor, keys },
   };
 }

@@ -126,6 +126,8 @@ export interface DatabaseOptions {
   readonly tableBytes: number;
   /** Compress tables with Snappy. */
   readonly compression: boolean;
+  /** The sorted tables are merged into one once scans have wasted this many steps for each of their entries. */
+  readonly scanStepsPerEntry?: number;
 }
 
 export type OpenDatabase = (

@@ -6,9 +6,6 @@ import { LATEST_PREFIX_BYTES } from "../record/record-keys.js";
 import { EntryPlace, LENGTHS_BYTES_MAX, copyBytes, withRoom, writeVarint } from "../tables/entries.js";
 import type { EntryFiller } from "../tables/merge-tables.js";
 
-/** Copying a larger value takes a range longer than looking it up, so a second copy of it on the disk would gain little. */
-export const INLINED_BYTES_MAX = 1_024;
-
 /** Puts values into the records of latest versions that lack them, for a merge of tables that ranges read often. */
 export class InlinedValues implements EntryFiller {
   bytes: Buffer = Buffer.alloc(0);
@@ -26,7 +23,7 @@ export class InlinedValues implements EntryFiller {
     const value = this.#valueOf(source, keyFrom + LATEST_PREFIX_BYTES, keyTo, header.modRevision);
     if (value === null) return false;
     const valueBytes = value.valueEnd - value.valueStart;
-    if (valueBytes > INLINED_BYTES_MAX) return false;
+    if (valueBytes > this.#source.scanValueBytesMax) return false;
     const bytes = withRoom(this.bytes, 0, LENGTHS_BYTES_MAX + to - keyFrom + valueBytes);
     this.bytes = bytes;
     const { place } = this;

@@ -1,4 +1,4 @@
-import { INLINED_BYTES_MAX, InlinedValues } from "./inlined-values.js";
+import { InlinedValues } from "./inlined-values.js";
 import type { KeyValueList, ValuePlace } from "../memory/key-value-list.js";
 import type { LatestScan, ScanSource } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
@@ -9,6 +9,8 @@ export const VALUES_AT_ONCE = 32;
 /** The parts of the store that a range reads. */
 export interface RangeSource extends ScanSource {
   readonly latest: LatestVersions;
+  /** See `StoreOptions`. */
+  readonly scanValueBytesMax: number;
 }
 
 /** The hashes of the keys whose values are being looked up. */
@@ -60,7 +62,7 @@ export class RangeValues {
       hash,
     );
     const value = cached ?? this.#read(entries.key(at), revision);
-    if (value.valueEnd - value.valueStart <= INLINED_BYTES_MAX) this.#small += 1;
+    if (value.valueEnd - value.valueStart <= this.#source.scanValueBytesMax) this.#small += 1;
     entries.setValue(at, value);
   }
 

@@ -2,8 +2,9 @@ import type { Span } from "./cursor.js";
 import type { EntryFiller, Filling } from "./merge-tables.js";
 import type { TableSize } from "./table-writer.js";
 
-/** Scans waste so many steps for each entry in the tables, and at least so many in all, before they are worth a merge. */
-const STEPS_PER_ENTRY = 3;
+/** The default of `scanStepsPerEntry`. */
+export const SCAN_STEPS_PER_ENTRY = 3;
+/** Fewer wasted steps are never worth a merge, however small the tables are. */
 const STEPS_MIN = 100_000;
 
 /**
@@ -12,9 +13,14 @@ const STEPS_MIN = 100_000;
  * nobody scans never pays for it, as with LevelDB's compaction after seeks.
  */
 export class ScanWaste {
+  readonly #stepsPerEntry: number;
   #steps = 0;
   /** Covers the keys whose values were looked up. */
   #filling: Omit<Filling, "bytesMax"> | null = null;
+
+  constructor(stepsPerEntry = SCAN_STEPS_PER_ENTRY) {
+    this.#stepsPerEntry = stepsPerEntry;
+  }
 
   passed(entries: number): void {
     this.#steps += entries;
@@ -32,7 +38,7 @@ export class ScanWaste {
 
   isWorthMerging(tables: readonly TableSize[]): boolean {
     if (this.#steps < STEPS_MIN || tables.length < (this.#filling === null ? 2 : 1)) return false;
-    return this.#steps >= STEPS_PER_ENTRY * tables.reduce((sum, size) => sum + size.entries, 0);
+    return this.#steps >= this.#stepsPerEntry * tables.reduce((sum, size) => sum + size.entries, 0);
   }
 
   /** Begins the count anew, for a merge of all tables. Returns the keys that are to get their values in it, if any. */

@@ -33,6 +33,8 @@ const FILLING_SHARE = 1 / 8;
 export interface TablesOptions {
   /** What is in memory only is written as a table when it takes more. */
   readonly writeBufferBytes: number;
+  /** See `DatabaseOptions`. */
+  readonly scanStepsPerEntry?: number;
   /** There must be none, or there must be some. */
   readonly create: boolean;
 }
@@ -61,7 +63,7 @@ export class SortedTables implements Records {
   /** Tables and the manifest change one step after the other. */
   #lastStep: Promise<unknown> = Promise.resolve();
   #merging: Promise<void> | null = null;
-  readonly #waste = new ScanWaste();
+  readonly #waste: ScanWaste;
   #isClosed = false;
   /** A step failed: nobody knows what is on the disk, so nothing more is written (S9). */
   #failure: Error | null = null;
@@ -70,6 +72,7 @@ export class SortedTables implements Records {
     this.location = location;
     this.#fileSystem = fileSystem;
     this.#writeBufferBytes = options.writeBufferBytes;
+    this.#waste = new ScanWaste(options.scanStepsPerEntry);
     this.#tables = opened.tables;
     this.#next = opened.next;
     this.#revision = opened.revision;

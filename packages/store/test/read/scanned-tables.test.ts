@@ -1,7 +1,9 @@
 import { readFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import type { RangeQuery, Store } from "@raftkv/store";
+import type { RangeQuery, Store, StoreOptions } from "@raftkv/store";
+import { ScanWaste } from "../../dist/tables/scan-waste.js";
+import type { TableSize } from "../../dist/tables/table-writer.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { expectEqual } from "../support/equal.js";
 import { durableNow, openWithGroup } from "../support/log.js";
@@ -52,9 +54,9 @@ class Filled {
     await this.store.applyMutationsRaft(batch);
   }
 
-  async reopen(): Promise<void> {
+  async reopen(options: Partial<StoreOptions> = {}): Promise<void> {
     await this.store.close({ checkpoint: durableNow });
-    this.store = await openWithGroup(this.directory);
+    this.store = await openWithGroup(this.directory, options);
   }
 
   expected(): [Buffer, Buffer][] {
@@ -126,6 +128,21 @@ describe("Tables that ranges read", function () {
     expectEqual(await filled.found({ order: "descending" }), filled.expected().reverse());
     expectEqual(await filled.found({ revision: before.revision }), before.entries);
     expectEqual(filled.store.get(keyOf(2))?.value, valueOf(2, 2));
+  });
+
+  it("take in values up to `scanValueBytesMax`", async () => {
+    await filled.reopen({ scanValueBytesMax: 120 });
+    const table = await filled.scanUntilInlined({}, valueOf(20, 1));
+    expect(table.includes(valueOf(21, 1))).to.equal(false);
+  });
+
+  it("are worth a merge after `scanStepsPerEntry` wasted steps for each entry", () => {
+    const waste = new ScanWaste(5);
+    const half = { entries: 50_000 } as TableSize;
+    waste.passed(499_999);
+    expect(waste.isWorthMerging([half, half])).to.equal(false);
+    waste.passed(1);
+    expect(waste.isWorthMerging([half, half])).to.equal(true);
   });
 
   it("C7: a range that gives little of what it reads does not keep all of that", async () => {
