@@ -16,30 +16,30 @@ const HEADERS = {
 export class Strangers {
   sent = 0;
   answered = 0;
-  readonly #sessions: readonly ClientHttp2Session[];
+  readonly #sessions: ClientHttp2Session[] = [];
   readonly #latest: ClientHttp2Stream[] = [];
   readonly #timer: NodeJS.Timeout;
 
   constructor(address: string, user: string, perSecond: number) {
-    this.#sessions = Array.from({ length: CONNECTIONS }, () =>
-      connect(`http://${address}`).on("error", () => undefined),
-    );
     const startMs = performance.now();
     this.#timer = setInterval(() => {
       const due = ((performance.now() - startMs) * perSecond) / 1000;
-      const open = this.#sessions.filter(({ closed, destroyed }) => !closed && !destroyed);
-      for (
-        let session = open[0];
-        session !== undefined && this.sent < due;
-        session = open[this.sent % open.length]
-      )
-        this.#send(session, user);
+      while (this.sent < due) this.#send(this.#nextSession(address), user);
     }, TICK_MS);
   }
 
   stop(): void {
     clearInterval(this.#timer);
     for (const session of this.#sessions) session.destroy();
+  }
+
+  /** A stranger whom the node has cut off comes again. */
+  #nextSession(address: string): ClientHttp2Session {
+    const place = this.sent % CONNECTIONS;
+    const known = this.#sessions[place];
+    if (known !== undefined && !known.closed && !known.destroyed) return known;
+    known?.destroy();
+    return (this.#sessions[place] = connect(`http://${address}`).on("error", () => undefined));
   }
 
   #send(session: ClientHttp2Session, user: string): void {
@@ -57,7 +57,8 @@ export class Strangers {
     const stream = session.request(HEADERS).on("error", () => undefined);
     stream.once("response", () => (this.answered += 1)).resume();
     stream.end(Buffer.concat([Buffer.of(0, 0, 0, 0, message.length), message]));
-    this.#latest[place] = stream;
+    // The first of each lap waits for its answer, which shows that the passwords are checked.
+    if (place !== 0) this.#latest[place] = stream;
     this.sent += 1;
   }
 }
