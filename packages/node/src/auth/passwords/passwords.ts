@@ -12,8 +12,9 @@ import { newSecret, newSetting } from "./scrypt.js";
 const REST_FACTOR = 3;
 /** A busy machine stretches the work, and the rest is not stretched with it. */
 const REST_MS_MAX = 300;
-/** For so long after two wrong passwords in close succession, hashing gives way to the node's other work. */
-const GUESSING_MS = 5_000;
+/** So many wrong passwords, each within this time of the last, are guesses. Hashing gives way to the node's other work while they go on. */
+const GUESSES_MIN = 5;
+const GUESSING_MS = 1_000;
 const SWEEP_MS = 250;
 
 const TOO_MANY: RequestRefusal = {
@@ -56,7 +57,7 @@ export class Passwords {
   #restMs = 0;
   #sweepAtMs = 0;
   #lastWrongMs = -Infinity;
-  #guessingUntilMs = 0;
+  #wrongInARow = 0;
 
   constructor({ cost, waitingMax, hasher }: PasswordsOptions) {
     this.#cost = cost;
@@ -111,7 +112,7 @@ export class Passwords {
   #wasWrong(beganMs: number): void {
     const nowMs = performance.now();
     this.#restMs = Math.min(REST_MS_MAX, REST_FACTOR * (nowMs - beganMs));
-    if (beganMs - this.#lastWrongMs < GUESSING_MS) this.#guessingUntilMs = nowMs + GUESSING_MS;
+    this.#wrongInARow = beganMs - this.#lastWrongMs < GUESSING_MS ? this.#wrongInARow + 1 : 1;
     this.#lastWrongMs = nowMs;
   }
 
@@ -125,10 +126,9 @@ export class Passwords {
   #hash(setting: string, password: Uint8Array): Promise<string> {
     if (this.#closed) throw new Error(STOPPING.message);
     this.#hasHashed = true;
-    return (performance.now() < this.#guessingUntilMs ? this.#yielding : this.#hasher).hash(
-      setting,
-      password,
-    );
+    const isGuessing =
+      this.#wrongInARow >= GUESSES_MIN && performance.now() - this.#lastWrongMs < GUESSING_MS;
+    return (isGuessing ? this.#yielding : this.#hasher).hash(setting, password);
   }
 
   #inTurn<Result>(asking: Asking, work: () => Promise<Result>): Promise<Result | RequestRefusal> {
