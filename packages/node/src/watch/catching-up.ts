@@ -100,8 +100,10 @@ export class CatchingUp {
       return await store.changes(from, { ...CHUNK, fromFloor });
     } catch (error) {
       if (!(error instanceof CompactedError)) throw error;
+      // The floor itself is refused where an earlier version has collected its deletions.
+      const isFloorGone = fromFloor && from === error.floor;
       for (const watcher of this.#watchers) {
-        if (watcher.revision > error.floor - (watcher.takesFloor ? 1 : 0)) continue;
+        if (watcher.revision > error.floor - (watcher.takesFloor && !isFloorGone ? 1 : 0)) continue;
         this.remove(watcher);
         this.#options.onCompacted(watcher, error);
       }
