@@ -5,7 +5,7 @@ import { remedyFor } from "./group/healing/remedy.js";
 import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
 import { startNode } from "./start-node.js";
 import type { NodeParts, RunningNode } from "./running-node.js";
-import type { NodeOptions } from "./settings/options.js";
+import type { GivenNodeOptions } from "./settings/given-options.js";
 import { visibleLines } from "./visible-text.js";
 
 /** A clean stop that takes longer than this has hung: the log is safe without it. */
@@ -26,7 +26,7 @@ const COMPILER_FLAGS = "--max-inlined-bytecode-size-cumulative=4000 --max-inline
  * A whole node process: runs until a signal stops it or it fails, and exits with the status that says why.
  * @throws what `startNode` throws, before anything ran.
  */
-export async function runNode(options: NodeOptions, parts: NodeParts = {}): Promise<never> {
+export async function runNode(options: GivenNodeOptions, parts: NodeParts = {}): Promise<never> {
   setFlagsFromString(COLLECTOR_FLAGS);
   setFlagsFromString(COMPILER_FLAGS);
   neverWaitForStandardError();
@@ -53,7 +53,7 @@ export async function runNode(options: NodeOptions, parts: NodeParts = {}): Prom
 }
 
 /** Starting again does not help with damaged data, so the last message says what does. */
-function withRemedy(error: unknown, options: NodeOptions): unknown {
+function withRemedy(error: unknown, options: GivenNodeOptions): unknown {
   if (!(error instanceof Error) || exitCodeOf(error) !== EXIT.damaged) return error;
   // The message about an older copy has its own remedy.
   if (!("code" in error && error.code === "OLDER_COPY")) error.message += `; ${remedyFor(options)}`;

@@ -10,6 +10,8 @@ import type { LogPlace } from "./log-lines/logger.js";
 import { Timings } from "./metrics/timings.js";
 import { Node } from "./node.js";
 import { OpeningLines } from "./log-lines/opening-lines.js";
+import { withDefaults } from "./settings/given-options.js";
+import type { GivenNodeOptions } from "./settings/given-options.js";
 import type { NodeOptions } from "./settings/options.js";
 import type { NodeParts, RunningNode } from "./running-node.js";
 import { tryAddresses } from "./door/try-addresses.js";
@@ -20,7 +22,8 @@ import { demandWritable } from "./data-dir/writable-directory.js";
  * Starts a node: locks its directory, recovers its log, listens, and takes part once its cluster has formed.
  * @throws errors with a `code` that `exitCodeOf` knows; nothing is left open then.
  */
-export async function startNode(options: NodeOptions, parts: NodeParts = {}): Promise<RunningNode> {
+export async function startNode(given: GivenNodeOptions, parts: NodeParts = {}): Promise<RunningNode> {
+  const options = withDefaults(given);
   // First, since a mount point without its disk is often not the node's to write to.
   demandMounted(options.dataDir);
   demandWritable(options.dataDir);

@@ -1,4 +1,4 @@
-import type { NodeOptions } from "@raftkv/node";
+import type { ResolvedNodeOptions } from "@raftkv/node";
 import type { Http2Limits } from "../http2/connection.js";
 import type { DecodeLimits } from "../wire/schema.js";
 
@@ -20,7 +20,7 @@ export interface ServerLimits {
   readonly silenceMs: number;
 }
 
-export function serverLimits(options: NodeOptions): ServerLimits {
+export function serverLimits(options: ResolvedNodeOptions): ServerLimits {
   return {
     http2: {
       streams: options.grpcConnectionCalls,

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { Guest, GuestHost, Logger, NodeOptions } from "@raftkv/node";
+import type { Guest, GuestHost, Logger, ResolvedNodeOptions } from "@raftkv/node";
 import { setImmediate } from "@raftkv/protocol/timers";
 import { GatewayConnection } from "../gateway/gateway-connection.js";
 import { answerJson } from "../gateway/json-errors.js";
@@ -19,7 +19,7 @@ export interface EtcdServerOptions {
   readonly versions: () => object;
   /** Why etcd would call this member unhealthy; null if it would not. It is asked without a limit, so it must cost next to nothing. */
   readonly health: (query: URLSearchParams) => string | null;
-  readonly options: NodeOptions;
+  readonly options: ResolvedNodeOptions;
   readonly logger: Pick<Logger, "error">;
 }
 

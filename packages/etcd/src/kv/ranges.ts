@@ -1,4 +1,4 @@
-import type { NodeOptions } from "@raftkv/node";
+import type { ResolvedNodeOptions } from "@raftkv/node";
 import type { KeyRange } from "@raftkv/protocol";
 import { nextTurn } from "@raftkv/protocol/timers";
 import type { Caller } from "../api/caller.js";
@@ -45,9 +45,9 @@ interface Totals {
 export class Ranges {
   readonly #counts = new RangeCounts();
   readonly #room: AnswerRoom;
-  readonly #options: NodeOptions;
+  readonly #options: ResolvedNodeOptions;
 
-  constructor(options: NodeOptions) {
+  constructor(options: ResolvedNodeOptions) {
     this.#room = new AnswerRoom(options.etcdResponseBytes);
     this.#options = options;
   }

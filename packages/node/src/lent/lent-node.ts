@@ -22,7 +22,7 @@ import type { NodeStatus } from "../http/status.js";
 import type { Logger } from "../log-lines/logger.js";
 import type { NodeOptions } from "../settings/options.js";
 
-export type { Logger, NodeOptions, NodeStatus, ReadLeave, RequestRefusal };
+export type { Logger, NodeStatus, ReadLeave, RequestRefusal };
 
 /** The store and the state machine of this moment. They are not kept over a turn, since a snapshot may take their place (S10). */
 export type LentData = Pick<ServingData, "store" | "machine">;

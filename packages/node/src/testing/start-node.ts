@@ -1,6 +1,6 @@
 import { keepSocketsGoing } from "@raftkv/protocol/timers";
 import { startNode as start } from "../start-node.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { GivenNodeOptions } from "../settings/given-options.js";
 import type { NodeParts, RunningNode } from "../running-node.js";
 import { startTestCluster } from "./test-cluster.js";
 
@@ -10,7 +10,7 @@ import { startTestCluster } from "./test-cluster.js";
  * leader when this resolves.
  * @throws errors with a `code` that `exitCodeOf` knows; nothing is left open then.
  */
-export async function startNode(options?: NodeOptions, parts: NodeParts = {}): Promise<RunningNode> {
+export async function startNode(options?: GivenNodeOptions, parts: NodeParts = {}): Promise<RunningNode> {
   keepSocketsGoing();
   if (options !== undefined) return start(options, parts);
   const cluster = await startTestCluster({ nodes: 1 }, parts);

@@ -1,10 +1,10 @@
 import { openRecordOf } from "../../data-dir/identity.js";
 import type { MemberRecord } from "../../data-dir/identity.js";
 import { formatHostPort } from "../../settings/host-port.js";
-import type { NodeOptions } from "../../settings/options.js";
+import type { GivenNodeOptions } from "../../settings/given-options.js";
 
 /** What an operator does about a data directory that is damaged and cannot heal, with the exact commands. */
-export function remedyFor(options: NodeOptions): string {
+export function remedyFor(options: GivenNodeOptions): string {
   const { advertisePeer, dataDir, name } = options;
   const members = membersOf(options);
   if (members.length === 1) {
@@ -19,7 +19,7 @@ export function remedyFor(options: NodeOptions): string {
   );
 }
 
-function membersOf(options: NodeOptions): readonly Pick<MemberRecord, "name" | "peer" | "witness">[] {
+function membersOf(options: GivenNodeOptions): readonly Pick<MemberRecord, "name" | "peer" | "witness">[] {
   try {
     return openRecordOf(options.dataDir).members;
   } catch {

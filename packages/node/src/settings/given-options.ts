@@ -1,0 +1,26 @@
+import type { AUTH_KNOBS } from "./auth-knobs.js";
+import type { ETCD_KNOBS } from "./etcd-knobs.js";
+import type { HTTP2_KNOBS } from "./http2-knobs.js";
+import { KNOBS } from "./knobs.js";
+import type { KnobName, KnobValues } from "./knobs.js";
+import type { NodeOptions } from "./options.js";
+import type { STREAM_KNOBS } from "./stream-knobs.js";
+
+/** The knobs that came after the first release. */
+type LaterKnob =
+  | keyof (typeof AUTH_KNOBS & typeof ETCD_KNOBS & typeof HTTP2_KNOBS & typeof STREAM_KNOBS)
+  | "logExitWaitMs"
+  | "logUnreadBytes"
+  | "maxHealings"
+  | "walSpareSegments";
+
+/** A node's options as a program writes them out. One that was written for an earlier version lacks the later knobs. */
+export interface GivenNodeOptions
+  extends Omit<NodeOptions, LaterKnob>, Partial<Pick<KnobValues, LaterKnob>> {}
+
+/** Gives each knob that is missing its default. */
+export function withDefaults(given: GivenNodeOptions): NodeOptions {
+  const names = Object.keys(KNOBS) as KnobName[];
+  const knobs = Object.fromEntries(names.map((name) => [name, given[name] ?? KNOBS[name].default]));
+  return { ...given, ...(knobs as KnobValues) };
+}

@@ -1,0 +1,31 @@
+import { KNOBS, startNode } from "@raftkv/node";
+import type { Borrower, LentNode, NodeOptions, ResolvedNodeOptions } from "@raftkv/node";
+import { expect } from "chai";
+import { TestNodes } from "../support/nodes.js";
+
+describe("options that a program wrote out for an earlier version", () => {
+  it("start a node, in which the later knobs have their defaults", async () => {
+    const nodes = await TestNodes.create(1, { maxAppendRecords: "7" });
+    const {
+      etcdRequestBytes: _request,
+      maxHealings: _healings,
+      maxStreams: _streams,
+      ticketTtlMs: _ticket,
+      walSpareSegments: _spares,
+      ...older
+    } = nodes.option("n1");
+    const given: NodeOptions = older;
+    const seen: ResolvedNodeOptions[] = [];
+    const lendTo = ({ options }: LentNode): Borrower => {
+      seen.push(options);
+      return { leaderChanged: () => undefined, tick: () => undefined, flush: () => undefined };
+    };
+    try {
+      await (await startNode(given, { lendTo })).close();
+    } finally {
+      await nodes.close();
+    }
+    expect(seen).to.deep.equal([nodes.option("n1")]);
+    expect(seen[0]).to.include({ maxHealings: KNOBS.maxHealings.default, maxAppendRecords: 7 });
+  });
+});
