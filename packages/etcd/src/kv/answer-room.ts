@@ -1,3 +1,5 @@
+import { PAGE_BYTES } from "./range-scan.js";
+
 /** Beyond this, large answers are made one at a time. */
 const SHARED_BYTES = 64 * 1024 * 1024;
 
@@ -9,10 +11,12 @@ export interface Room {
 
 /**
  * Bounds the memory of all answers to ranges (C7). An answer is one message that begins with its length, so all of it is made before any
- * leaves. The oldest may grow while others wait, so that all come to their end. Any may read its first page, so that small ones never wait.
+ * leaves. The oldest may grow while others wait, so that all come to their end. Any may read its first page, so that small ones never
+ * wait; but one that must wait then keeps nothing of it, or thousands of calls would keep a page each.
  */
 export class AnswerRoom {
   readonly #answerBytesMax: number;
+  readonly #sharedBytes: number;
   /** Those that are being made; the oldest comes first. */
   readonly #growing = new Set<Room>();
   #bytes = 0;
@@ -20,6 +24,7 @@ export class AnswerRoom {
 
   constructor(answerBytesMax: number) {
     this.#answerBytesMax = answerBytesMax;
+    this.#sharedBytes = Math.min(SHARED_BYTES, answerBytesMax);
   }
 
   enter(): Room {
@@ -36,7 +41,7 @@ export class AnswerRoom {
   /** If not, `room.goOn` is called once it may. */
   mayGrow(room: Room): boolean {
     const [oldest] = this.#growing;
-    if (room !== oldest) return this.#bytes <= SHARED_BYTES;
+    if (room !== oldest) return this.#bytes <= this.#sharedBytes;
     // It waits only for answers that are whole, since those go without its help.
     return this.#wholeBytes <= this.#answerBytesMax;
   }
@@ -57,7 +62,10 @@ export class AnswerRoom {
   #wake(): void {
     for (const other of this.#growing) {
       if (!this.mayGrow(other)) return;
-      other.goOn?.();
+      if (other.goOn === null) continue;
+      // Its next page counts from now on, so that not all who wait go on at once.
+      this.resize(other, other.bytes + PAGE_BYTES);
+      other.goOn();
       other.goOn = null;
     }
   }

@@ -4,7 +4,7 @@ import type { Caller } from "../api/caller.js";
 import type { HeldRevision, RangeList, RangeQuery } from "../api/node-types.js";
 
 const PAGE_KEYS = 4_096;
-const PAGE_BYTES = 1024 * 1024;
+export const PAGE_BYTES = 1024 * 1024;
 
 export type ScanQuery = Omit<RangeQuery, "range" | "revision" | "maxBytes" | "isWanted">;
 

@@ -24,6 +24,9 @@ import { SortedRuns } from "./sorted-runs.js";
 const ENTRY_BYTES = 256;
 const PIECE_BYTES = 1024 * 1024;
 
+/** Thrown at an answer that may not keep its first page. */
+const NO_ROOM = new Error("there is no room for another large answer");
+
 interface Job {
   readonly caller: Caller;
   readonly request: RangeRequest;
@@ -33,6 +36,8 @@ interface Job {
   readonly isGateway: boolean;
   /** The encoded entries of the response. */
   readonly pieces: Uint8Array[];
+  /** It may keep what it has read while it waits for room. */
+  isAdmitted: boolean;
 }
 
 interface Totals {
@@ -64,8 +69,8 @@ export class Ranges {
       const pieces = [encode(RangeResponse, { header: caller.member.header(scan.latestRevision) })];
       try {
         const range = rangeOf(request);
-        const job = { caller, request, scan, room, pieces, isGateway: call.isGateway };
-        if (range !== null) pieces.push(encode(RangeResponse, await this.#read({ ...job, range })));
+        const job = { caller, request, scan, room, pieces, isGateway: call.isGateway, isAdmitted: false };
+        if (range !== null) pieces.push(encode(RangeResponse, await this.#readInTurn({ ...job, range })));
       } finally {
         scan.release();
       }
@@ -76,6 +81,18 @@ export class Ranges {
     }
   }
 
+  async #readInTurn(job: Job): Promise<Totals> {
+    const { length } = job.pieces;
+    try {
+      return await this.#read(job);
+    } catch (error) {
+      if (error !== NO_ROOM) throw error;
+    }
+    job.pieces.length = length;
+    await this.#grow(job, 0, false);
+    return this.#read(job);
+  }
+
   async #read(job: Job): Promise<Totals> {
     const { range, request, scan } = job;
     if (request.count_only) return { more: false, count: await this.#count(scan, range) };
@@ -83,7 +100,7 @@ export class Ranges {
   }
 
   async #inKeyOrder(job: Job): Promise<Totals> {
-    const { caller, pieces, range, request, room, scan } = job;
+    const { caller, pieces, range, request, scan } = job;
     const ids = new LeaseIds(caller.member);
     const query: ScanQuery = {
       ...filterOf(request),
@@ -92,11 +109,13 @@ export class Ranges {
       limit: clamped(request.limit) || Infinity,
     };
     let given = 0;
+    let bytes = 0;
     const rest = await scan.each(range, query, async (entries, isLast) => {
       const piece = encodeList(entries, ids);
       pieces.push(piece);
       given += entries.length;
-      await this.#grow(job, room.bytes + piece.length, isLast);
+      bytes += piece.length;
+      await this.#grow(job, bytes, isLast);
     });
     const more = rest !== null;
     if (hasBounds(request)) return { more, count: await this.#count(scan, range) };
@@ -135,13 +154,16 @@ export class Ranges {
   }
 
   /** Notes that the answer takes `bytes` now, and waits until there is room for its next page. */
-  async #grow({ caller, isGateway, room }: Job, bytes: number, isLast: boolean): Promise<void> {
+  async #grow(job: Job, bytes: number, isLast: boolean): Promise<void> {
+    const { caller, isAdmitted, isGateway, room } = job;
+    job.isAdmitted = true;
     const { etcdResponseBytes, maxAllUnreadBytes } = this.#options;
     if (bytes > etcdResponseBytes) tooLarge(etcdResponseBytes, "--etcd-response-bytes");
     // JSON is larger, and all of it counts as unsent at once.
     if (isGateway && bytes > maxAllUnreadBytes / 2) tooLarge(maxAllUnreadBytes / 2, "--max-all-unread-bytes");
     this.#room.resize(room, bytes);
     if (isLast || this.#room.mayGrow(room)) return;
+    if (!isAdmitted) throw NO_ROOM;
     await caller.wait<void>((resolve) => {
       room.goOn = resolve;
     });

@@ -6,21 +6,25 @@ import { WatchStream } from "./watch-stream.js";
 
 /** The streams beyond so many watches wait for the next tick (C5). */
 const MARKS_PER_TICK = 1_000;
+/** A response of history has about so many bytes at most. */
+const HELD_BYTES_MAX = 16 * 1024 * 1024;
 
 /** All watch streams of this member. */
 export class WatchService {
   readonly routes: readonly Route[];
   /** When each stream that has a watch with `progress_notify` is due for its marks; the first is due first. */
   readonly #due = new Map<WatchStream, number>();
-  /** Streams whose clients asked for progress and have no answer yet. */
+  /** Streams whose clients asked for progress and have no answer yet, or which hold history. */
   readonly #asking = new Set<WatchStream>();
   readonly #intervalMs: number;
   #nowMs = 0;
 
   constructor(member: LocalMember) {
-    this.#intervalMs = member.node.options.etcdProgressMs;
+    const { etcdProgressMs, maxAllUnreadBytes, maxUnreadBytes } = member.node.options;
+    this.#intervalMs = etcdProgressMs;
     const host = {
       member,
+      held: { bytes: 0, bytesMax: Math.min(HELD_BYTES_MAX, maxUnreadBytes / 4, maxAllUnreadBytes / 4) },
       notifies: (stream: WatchStream) => {
         if (!this.#due.has(stream)) this.#due.set(stream, this.#nowMs + this.#intervalMs);
       },

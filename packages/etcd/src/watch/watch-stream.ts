@@ -16,11 +16,15 @@ const NO_WATCH = -1;
 const FIRST_KEY = Uint8Array.of(0);
 /** etcd gives a watch that keeps up one response a revision. More events at once show that it does not keep up. */
 const SPLIT_EVENTS_MAX = 64;
+/** History leaves in responses of about so many events; etcd's hold as many revisions. */
+const HISTORY_EVENTS = 1_000;
 /** Requests for progress that wait beyond these are dropped, as etcd drops all that it cannot answer at once. */
 const PROGRESS_REQUESTS_MAX = 64;
 
 export interface StreamHost {
   readonly member: LocalMember;
+  /** The events that the watches of all streams hold. Beyond `bytesMax` none waits for more of its history (C7). */
+  readonly held: { bytes: number; readonly bytesMax: number };
   /** The stream wants `notifyProgress` every so often. */
   notifies(stream: WatchStream): void;
   /** The stream wants `answerProgress` until that returns true. */
@@ -43,6 +47,7 @@ interface OpenWatch {
   /** Encoded events that are not sent yet, and the revision of the last one. */
   held: Uint8Array[];
   heldRevision: number;
+  heldBytes: number;
   /** That revision has more events to come, and a response holds whole revisions. */
   isMidRevision: boolean;
 }
@@ -57,13 +62,14 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
   readonly #byNumber = new Map<number, OpenWatch>();
   /** Watches whose start revision was not reached when it was last looked at. */
   readonly #early = new Set<OpenWatch>();
-  /** Watches whose held events leave at the end of this turn. */
+  /** Watches whose held events are history, which leaves in large responses. */
   readonly #catchingUp = new Set<OpenWatch>();
   /** For each request for progress, the revision that its answer must have reached. */
   readonly #progressWanted: number[] = [];
   #nextId = 0;
   #nextNumber = 1;
   #isPaused = false;
+  #isLookWanted = false;
   /** A refused watch waits for this member to catch up, and the requests behind it wait too. */
   #isWaiting = false;
   /** It needed no login when it was opened, or had one. */
@@ -110,13 +116,16 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
       const { revision } = event.change;
       if (splits && revision !== watch.heldRevision && revision > watch.createdRevision)
         this.#sendHeld(watch, watch.heldRevision);
-      watch.held.push(encodedEvent(event, this.#ids));
+      const encoded = encodedEvent(event, this.#ids);
+      watch.held.push(encoded);
+      watch.heldBytes += encoded.length;
+      this.#host.held.bytes += encoded.length;
       watch.heldRevision = revision;
     }
     watch.isMidRevision = moreOfRevision;
-    if (moreOfRevision) {
-      if (watch.wantsFragments) this.#sendHeld(watch, watch.heldRevision, true);
-    } else if (watch.heldRevision > watch.createdRevision) this.#sendHeld(watch, watch.heldRevision);
+    // Fragments wait too: clientv3 drops whatever comes for another watch between two of them.
+    if (moreOfRevision) return;
+    if (watch.heldRevision > watch.createdRevision) this.#sendHeld(watch, watch.heldRevision);
     else this.#sendAtEndOfTurn(watch);
   }
 
@@ -142,10 +151,11 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
 
   /**
    * Answers requests for progress, once every watch of the stream has been sent all events up to the revision of the answer: caches
-   * serve reads by it. Returns whether none is left.
+   * serve reads by it. Returns whether none is left, and no history waits to be sent.
    */
   answerProgress(): boolean {
     this.#sendCaughtUp();
+    if (this.#catchingUp.size > 0) return false;
     const wanted = this.#progressWanted;
     if (this.#byId.size === 0) wanted.length = 0;
     const revision = wanted.length === 0 ? null : this.#watches.syncedRevision();
@@ -163,11 +173,12 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
   notifyProgress(): number {
     this.#sendCaughtUp();
     for (const watch of this.#byId.values()) {
-      const isDue = watch.wantsProgress && !watch.hasSpoken && !watch.isMidRevision && !this.#isPaused;
+      const isDue = watch.wantsProgress && !watch.hasSpoken && watch.held.length === 0 && !this.#isPaused;
       watch.hasSpoken = false;
       const revision = isDue ? (this.#watches.seenThrough(watch.number) ?? 0) : 0;
       const { member } = this.#host;
-      const hasBegun = revision >= watch.startRevision && watch.startRevision <= member.node.revision;
+      const start = watch.startRevision || watch.createdRevision;
+      const hasBegun = revision >= start && start <= member.node.revision;
       if (revision > 0 && hasBegun) this.#answer({ header: member.header(revision), watch_id: watch.id });
     }
     return this.#byId.size;
@@ -226,6 +237,7 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
       hasSpoken: false,
       held: [],
       heldRevision: 0,
+      heldBytes: 0,
       isMidRevision: false,
     };
     this.#byId.set(watch.id, watch);
@@ -292,24 +304,34 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
 
   /** History leaves when the node has noted how far the watch has come, since its header tells that. */
   #sendAtEndOfTurn(watch: OpenWatch): void {
-    if (this.#catchingUp.size === 0) queueMicrotask(() => this.#sendCaughtUp());
     this.#catchingUp.add(watch);
+    if (this.#isLookWanted) return;
+    this.#isLookWanted = true;
+    queueMicrotask(() => {
+      this.#isLookWanted = false;
+      this.#sendCaughtUp();
+      if (this.#catchingUp.size > 0) this.#host.asks(this);
+    });
   }
 
   #sendCaughtUp(): void {
     if (this.#catchingUp.size === 0) return;
+    const { held } = this.#host;
     for (const watch of this.#catchingUp) {
+      const seen = this.#watches.seenThrough(watch.number) ?? 0;
+      const hasRoom = watch.held.length < HISTORY_EVENTS && held.bytes <= held.bytesMax;
+      if (hasRoom && seen < watch.createdRevision) continue;
+      this.#catchingUp.delete(watch);
       if (watch.isMidRevision) continue;
       // etcd names its latest revision here. Some clients resume behind it, so it is never one whose events are still to come.
-      this.#sendHeld(watch, Math.max(watch.heldRevision, this.#watches.seenThrough(watch.number) ?? 0));
+      this.#sendHeld(watch, Math.max(watch.heldRevision, seen));
     }
-    this.#catchingUp.clear();
   }
 
-  #sendHeld(watch: OpenWatch, revision: number, goesOn = false): void {
+  #sendHeld(watch: OpenWatch, revision: number): void {
     const { held, id } = watch;
     if (held.length === 0) return;
-    watch.held = [];
+    this.#release(watch);
     const { member } = this.#host;
     const header = member.header(revision);
     if (!watch.wantsFragments) {
@@ -318,7 +340,7 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
     }
     const fragments = fragmentsOf(held, member.node.options.etcdRequestBytes);
     for (const [at, events] of fragments.entries())
-      this.#call.send({ header, watch_id: id, events, fragment: goesOn || at < fragments.length - 1 });
+      this.#call.send({ header, watch_id: id, events, fragment: at < fragments.length - 1 });
   }
 
   /** A client that asks without reading is not listened to (C7). */
@@ -328,7 +350,14 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
     this.#call.pause();
   }
 
+  #release(watch: OpenWatch): void {
+    this.#host.held.bytes -= watch.heldBytes;
+    watch.heldBytes = 0;
+    watch.held = [];
+  }
+
   #forget(watch: OpenWatch): void {
+    this.#release(watch);
     this.#byId.delete(watch.id);
     this.#byNumber.delete(watch.number);
     this.#early.delete(watch);
@@ -337,7 +366,7 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
 
   #close(): void {
     this.#watches.close();
-    this.#catchingUp.clear();
+    for (const watch of this.#byId.values()) this.#forget(watch);
     this.#host.closed(this);
   }
 }

@@ -62,10 +62,7 @@ export const MUTANTS: readonly Mutant[] = [
     "if (!this.#hasWatchFromBeyond(revision))",
     "",
   ]),
-  watches("E2", "a revision is cut into several responses", [
-    "if (watch.wantsFragments) this.#sendHeld(watch, watch.heldRevision, true);",
-    "this.#sendHeld(watch, watch.heldRevision, true);",
-  ]),
+  watches("E2", "a revision is cut into several responses", ["if (moreOfRevision) return;", ""]),
   queue("E3", "a waiter whose lease has ended gets the lock", [
     "if (entries.at(-1)?.createRevision !== place.createRevision) return null;",
     "",

@@ -98,6 +98,13 @@ describe("etcd's KV service", () => {
     expect(kvs.map(({ value }) => value.length)).to.deep.equal(Array(5).fill(1_536 * 1_024 - 100));
   });
 
+  it("gives whole answers to more large ranges at once than it has room for", async () => {
+    const request = { ...prefix("large/"), limit: 2 };
+    const keysFound = async () => keysOf((await range(request)).kvs);
+    const roomy = await Promise.all(Array.from({ length: 10 }, keysFound));
+    expect(roomy).to.deep.equal(Array.from({ length: 10 }, () => ["large/1", "large/2"]));
+  });
+
   it("finds nothing in a range that ends before it starts, also in a transaction", async () => {
     const backwards = { key: bytes("a"), range_end: bytes("A") };
     expect((await range(backwards)).count).to.equal(0);

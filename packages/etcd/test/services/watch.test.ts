@@ -83,6 +83,29 @@ describe("etcd's Watch service", () => {
     expect(fragments.map(({ fragment }) => fragment)).to.deep.equal([true, true, true, true, false]);
   });
 
+  it("sends nothing else between the fragments of a response (E2)", async () => {
+    // The revision is more than a stream may have unread, so its watches are held up in the middle of it.
+    for (let at = 0; at < 12; at += 1) await served.put(`wide/${at}`, "x".repeat(200_000));
+    const { create, next, stream } = open();
+    await create({ ...prefix("wide/"), prev_kv: true, fragment: true });
+    await served.client.call(KV.DeleteRange, prefix("wide/"));
+    stream.send({ create_request: { key: bytes("beside") } });
+    const responses = [];
+    for (let at = 0; at < 13; at += 1) responses.push(await next());
+    const created = responses.findIndex((one) => one.created);
+    expect(created).to.be.oneOf([0, 12]);
+  });
+
+  it("sends history in one response, also what the store gives in several reads", async () => {
+    const start_revision = await served.put("old/first");
+    for (let at = 0; at < 4; at += 1) await served.put(`old/${at}`, "x".repeat(200_000));
+    // The last read finds nothing for the watch.
+    for (let at = 0; at < 3; at += 1) await served.put("not old", "x".repeat(200_000));
+    const { create, next } = open();
+    await create({ ...prefix("old/"), start_revision });
+    expect((await next()).events).to.have.length(5);
+  });
+
   it("answers a request for progress behind all events of all watches of the stream (E2)", async () => {
     const start_revision = await served.put("p/first");
     await served.putAll(Array.from({ length: 1_500 }, (_, at) => [`p/${at}`, "v"]));
