@@ -4,7 +4,7 @@ import { accepted, answering, carryOut } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
 import { COMPACTED, DUPLICATE_KEY, REQUEST_TOO_LARGE, refuse } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
-import type { ResultOf } from "../api/node-types.js";
+import type { CommandResult, ResultOf } from "../api/node-types.js";
 import { route } from "../grpc/call.js";
 import type { Call, Route } from "../grpc/call.js";
 import { withLeaseIds } from "../lease/lease-ids.js";
@@ -20,6 +20,7 @@ import type {
 import type { TxnRequest, TxnResponse } from "../wire/index.js";
 import { putOf, txnOf } from "./commands.js";
 import { rangeOf, toKeyValue } from "./keys.js";
+import { branchesOnly, txnPieces } from "./large-txn.js";
 import { KeyRead, PutAnswer } from "./one-key.js";
 import { Ranges } from "./ranges.js";
 import { clamped } from "./selection.js";
@@ -46,7 +47,7 @@ export function kvRoutes(member: LocalMember): Route[] {
       checkWrite(member, call, false);
       return deleteRange(caller, request);
     }),
-    answering(member, KV.Txn, txn),
+    route(KV.Txn, (request, call) => carryOut(member, call, (caller) => txn(request, caller, call, ranges))),
     answering(member, KV.Compact, async ({ revision }, caller) => {
       refuseUnderAlarm(member, false);
       if (revision > 0) await caller.write({ kind: "compact", revision: clamped(revision) });
@@ -102,7 +103,12 @@ async function deleteRange(caller: Caller, request: DeleteRangeRequest): Promise
   }));
 }
 
-async function txn(request: TxnRequest, caller: Caller, call: Call<TxnResponse>): Promise<Init<TxnResponse>> {
+async function txn(
+  request: TxnRequest,
+  caller: Caller,
+  call: Call<TxnResponse>,
+  ranges: Ranges,
+): Promise<void> {
   const { member } = caller;
   checkTxn(request, member.node.options.etcdTxnOperations, member.node.limits);
   const command = txnOf(request);
@@ -110,26 +116,34 @@ async function txn(request: TxnRequest, caller: Caller, call: Call<TxnResponse>)
   let result: ResultOf<"txn">;
   if (isReadOnly(command)) {
     refuseUnderAlarm(member, false);
-    result = await readTxn(caller, command, !isSerializable(request));
+    const linearizable = !isSerializable(request);
+    const found = await readTxn(caller, command, linearizable);
+    if (found.kind === "refused" && found.code === "TOO_LARGE") {
+      const outcome = accepted<"txn">(await readTxn(caller, branchesOnly(command), linearizable));
+      const header = member.header(outcome.revision);
+      await ranges.answerOfMany(caller, call, (read) => txnPieces(request, outcome, header, read));
+      return;
+    }
+    result = accepted<"txn">(found);
   } else {
     checkWrite(member, call, puts(command));
     result = await caller.write(command);
   }
-  return withLeaseIds(caller, (ids) => ({
+  const response = await withLeaseIds(caller, (ids) => ({
     header: member.header(result.revision),
     ...txnResponseOf(request, result, ids),
   }));
+  call.reply(response);
 }
 
 /** Carries out a transaction that writes nothing, without the log. */
-async function readTxn(caller: Caller, command: Txn, linearizable: boolean): Promise<ResultOf<"txn">> {
-  const result = await caller.read({
+function readTxn(caller: Caller, command: Txn, linearizable: boolean): Promise<CommandResult> {
+  return caller.read({
     linearizable,
     isLarge: true,
     needs: command,
     run: ({ machine }) => machine.read(command),
   });
-  return accepted<"txn">(result);
 }
 
 /** etcd takes a transaction of compares alone for serializable too. Nobody has asked for a stale answer then, so it is not here. */

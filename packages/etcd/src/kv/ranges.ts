@@ -13,6 +13,7 @@ import { AnswerRoom } from "./answer-room.js";
 import type { Room } from "./answer-room.js";
 import { encodeList } from "./encode-list.js";
 import { rangeOf, toKeyValue } from "./keys.js";
+import type { ReadRange } from "./large-txn.js";
 import { RangeCounts } from "./range-counts.js";
 import { RangeScan, bytesOf } from "./range-scan.js";
 import type { ScanQuery } from "./range-scan.js";
@@ -36,6 +37,8 @@ interface Job {
   readonly isGateway: boolean;
   /** The encoded entries of the response. */
   readonly pieces: Uint8Array[];
+  /** What the earlier ranges of the same answer take. */
+  readonly bytesBefore: number;
   /** It may keep what it has read while it waits for room. */
   isAdmitted: boolean;
 }
@@ -69,13 +72,50 @@ export class Ranges {
       const pieces = [encode(RangeResponse, { header: caller.member.header(scan.latestRevision) })];
       try {
         const range = rangeOf(request);
-        const job = { caller, request, scan, room, pieces, isGateway: call.isGateway, isAdmitted: false };
+        const job = {
+          caller,
+          request,
+          scan,
+          room,
+          pieces,
+          isGateway: call.isGateway,
+          bytesBefore: 0,
+          isAdmitted: false,
+        };
         if (range !== null) pieces.push(encode(RangeResponse, await this.#readInTurn({ ...job, range })));
       } finally {
         scan.release();
       }
       this.#room.made(room);
       await sendPieces(caller, call, pieces);
+    } finally {
+      this.#room.leave(room);
+    }
+  }
+
+  /** Sends an answer that `make` puts together of several ranges. Each must name a revision that this member has applied. */
+  async answerOfMany(
+    caller: Caller,
+    call: Call<unknown>,
+    make: (read: ReadRange) => Promise<Uint8Array[]>,
+  ): Promise<void> {
+    const room = this.#room.enter();
+    try {
+      const all = await make(async (request) => {
+        const range = rangeOf(request);
+        if (range === null) return [];
+        const scan = await RangeScan.begin(caller, range, false, request.revision);
+        const pieces: Uint8Array[] = [];
+        const job = { caller, request, range, scan, room, pieces, isGateway: call.isGateway };
+        try {
+          const totals = await this.#readInTurn({ ...job, bytesBefore: room.bytes, isAdmitted: false });
+          return [...pieces, encode(RangeResponse, totals)];
+        } finally {
+          scan.release();
+        }
+      });
+      this.#room.made(room);
+      await sendPieces(caller, call, all);
     } finally {
       this.#room.leave(room);
     }
@@ -153,16 +193,17 @@ export class Ranges {
     return count;
   }
 
-  /** Notes that the answer takes `bytes` now, and waits until there is room for its next page. */
-  async #grow(job: Job, bytes: number, isLast: boolean): Promise<void> {
-    const { caller, isAdmitted, isGateway, room } = job;
+  /** Notes that this range takes `ownBytes` now, and waits until there is room for its next page. */
+  async #grow(job: Job, ownBytes: number, isLast: boolean): Promise<void> {
+    const { bytesBefore, caller, isAdmitted, isGateway, room } = job;
+    const bytes = bytesBefore + ownBytes;
     job.isAdmitted = true;
     const { etcdResponseBytes, maxAllUnreadBytes } = this.#options;
     if (bytes > etcdResponseBytes) tooLarge(etcdResponseBytes, "--etcd-response-bytes");
     // JSON is larger, and all of it counts as unsent at once.
     if (isGateway && bytes > maxAllUnreadBytes / 2) tooLarge(maxAllUnreadBytes / 2, "--max-all-unread-bytes");
     this.#room.resize(room, bytes);
-    if (isLast || this.#room.mayGrow(room)) return;
+    if ((isLast && bytesBefore === 0) || this.#room.mayGrow(room)) return;
     if (!isAdmitted) throw NO_ROOM;
     await caller.wait<void>((resolve) => {
       room.goOn = resolve;

@@ -105,6 +105,32 @@ describe("etcd's KV service", () => {
     expect(roomy).to.deep.equal(Array.from({ length: 10 }, () => ["large/1", "large/2"]));
   });
 
+  it("answers a transaction that only reads with as much as a range", async () => {
+    const two = { ...prefix("large/"), limit: 2 };
+    const { header, responses, succeeded } = await served.client.call(KV.Txn, {
+      compare: [
+        { key: bytes("a"), target: COMPARE_TARGET.VERSION, result: COMPARE_RESULT.EQUAL, version: 0 },
+      ],
+      failure: [
+        { request_range: two },
+        { request_txn: { success: [{ request_range: { key: bytes("a"), revision: 2 } }] } },
+      ],
+    });
+    const found = responses[0]?.response_range;
+    expect([
+      succeeded,
+      keysOf(found?.kvs ?? []),
+      found?.count,
+      found?.more,
+      found?.header?.revision,
+    ]).to.deep.equal([false, ["large/1", "large/2"], 6, true, header?.revision]);
+    expect(String(responses[1]?.response_txn?.responses[0]?.response_range?.kvs[0]?.value)).to.equal("1");
+    const twice = Array.from({ length: 2 }, () => ({ request_range: { ...two, limit: 3 } }));
+    expect(await failureOf(served.client.call(KV.Txn, { success: twice }))).to.include(
+      "--etcd-response-bytes",
+    );
+  });
+
   it("finds nothing in a range that ends before it starts, also in a transaction", async () => {
     const backwards = { key: bytes("a"), range_end: bytes("A") };
     expect((await range(backwards)).count).to.equal(0);
