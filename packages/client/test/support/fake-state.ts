@@ -269,6 +269,9 @@ export class FakeState {
           results.push({ kind: "txn", ...nested });
           break;
         }
+        case "append":
+        case "increment":
+          throw new Error(`the fake node has no ${op.kind}: test it against a real one`);
       }
     }
     return { succeeded, results };

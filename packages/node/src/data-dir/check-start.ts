@@ -27,7 +27,8 @@ const OPTIONS = [...Object.keys(SETTINGS), ...Object.keys(KNOBS)] as (
 )[];
 
 /** Variables of ours that are no setting of a node. */
-const OTHER_VARIABLES = /^RAFTKV_(?:CONFIG|ENDPOINTS|CLUSTER_ID$|LOCK_|SEED$|TEST_|CACERT$|CERT$|KEY$|USER$|PASSWORD_FILE$)/;
+const OTHER_VARIABLES =
+  /^RAFTKV_(?:CONFIG|ENDPOINTS|CLUSTER_ID$|LOCK_|SEED$|TEST_|CACERT$|CERT$|KEY$|USER$|PASSWORD_FILE$)/;
 
 type Statfs = (path: string) => Promise<FileSystemSpace>;
 

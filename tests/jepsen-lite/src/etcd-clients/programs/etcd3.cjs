@@ -1,5 +1,5 @@
 // What Node.js programs do with the npm package etcd3. See ../main.ts for how it is run.
-const { once } = require("node:events");
+const events = require("node:events");
 const { Etcd3 } = require("etcd3");
 
 const hosts = process.argv[2].split(",");
@@ -29,7 +29,7 @@ async function leases(client) {
   await lease.revoke();
   say("after the revoke", await client.get("lease/a").string());
   const watcher = await client.watch().key("lease/b").create();
-  const expired = once(watcher, "delete");
+  const expired = events.once(watcher, "delete");
   await client.lease(5, { autoKeepAlive: false }).put("lease/b").value("1");
   say("expired", String((await expired)[0].key));
   await watcher.cancel();
@@ -57,7 +57,7 @@ async function election(client) {
   const elected = second.wait();
   await first.resign();
   await elected;
-  while (observer.leader() !== "two") await once(observer, "change");
+  while (observer.leader() !== "two") await events.once(observer, "change");
   say("leads", await client.election("vote").leader());
   await observer.cancel();
   await second.resign();
@@ -67,12 +67,12 @@ async function failover(client) {
   const survivor = new Etcd3({ hosts: hosts[2] });
   const watcher = await client.watch().prefix("over/").create();
   watcher.on("put", ({ key, value }) => say("put", `${key}=${value}`));
-  const first = once(watcher, "put");
+  const first = events.once(watcher, "put");
   await survivor.put("over/a").value("1");
   await first;
   process.stdout.write("kill the leader\n");
-  await once(process.stdin, "data");
-  const deleted = once(watcher, "delete");
+  await events.once(process.stdin, "data");
+  const deleted = events.once(watcher, "delete");
   await survivor.put("over/a").value("2");
   await survivor.delete().key("over/a");
   say("delete", String((await deleted)[0].key));
