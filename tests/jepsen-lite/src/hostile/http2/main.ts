@@ -66,7 +66,10 @@ async function survives(frames: number, seed: number, target: Target): Promise<b
   const counts: FuzzCounts = { frames: 0, connections: 0, ends: new Map() };
   await fuzz(target, frames * WARM_UP, random, counts);
   const before = await bytesKept(target);
-  await fuzz(target, frames, random, counts);
+  for (let tenth = 2; tenth <= 10; tenth += 1) {
+    log(`  ${counts.frames} of ${frames} frames`);
+    await fuzz(target, (frames * tenth) / 10, random, counts);
+  }
   const grown = (await bytesKept(target)) - before;
   log(`  the node read ${counts.frames} frames on ${counts.connections} connections`);
   log(`  ${[...counts.ends].map(([end, count]) => `${end}: ${count}`).join(", ")}`);
