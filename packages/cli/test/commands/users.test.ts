@@ -58,6 +58,8 @@ describe("raftkv auth, user and role", function () {
       "deny r a",
     ])
       expect(await run("root", `role ${line}`)).to.contain("role r");
+    expect(await run("root", "role allow team read team/*")).to.equal("role team has read on key team/*\n");
+    expect(await run("root", "role allow r read p --prefix")).to.equal("role r has read on prefix p\n");
     expect((await run("root", "role show r")).replaceAll(/ +/g, " ")).to.equal(
       "ROLE ACCESS KEYS\nr write from b before d\nr read prefix p\nr read from x\n",
     );

@@ -8,7 +8,7 @@ import type { ExitCode } from "../../exit-codes.js";
 import { unescapeText } from "../../input/arguments.js";
 import { shownBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
-import { keyRangeOptions, keysOf } from "../../input/key-arguments.js";
+import { keyRangeOf, keyRangeOptions, keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import { bytesFields, sayJson, sayTable } from "../../output/output.js";
 import { clusterOptions, encodingOption } from "../options.js";
@@ -76,7 +76,13 @@ async function allow(
   if (access === undefined)
     throw usageError(`ACCESS is "${unescapeText(argv.access)}", but must be one of ${ACCESSES.join(", ")}`);
   await withAuth(context, argv, (auth, options) => auth.allow(role, access, keys, options));
-  return sayDone(context, argv.json, `role ${role} has the permission`, { role, access });
+  // This shows a forgotten --prefix, and a * that was meant as a wildcard.
+  const range = keyRangeOf(argv);
+  const given =
+    "prefix" in range
+      ? `prefix ${shownBytes(range.prefix, argv.keyEncoding)}`
+      : keysText({ start: range.start, end: range.end ? Buffer.from(range.end) : null }, argv.keyEncoding);
+  return sayDone(context, argv.json, `role ${role} has ${access} on ${given}`, { role, access });
 }
 
 async function deny(context: Context, argv: RoleArguments & KeyArguments): Promise<ExitCode> {
