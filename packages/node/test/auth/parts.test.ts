@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { pino } from "pino";
 import type { User, UsersView } from "@raftkv/fsm";
+import { Op, expiryListReply } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
 import { Audit } from "../../dist/auth/audit.js";
 import { objectionTo } from "../../dist/auth/changes.js";
@@ -10,6 +11,9 @@ import { FairQueue } from "../../dist/auth/passwords/fair-queue.js";
 import { Passwords } from "../../dist/auth/passwords/passwords.js";
 import { hashWith, newSecret, newSetting } from "../../dist/auth/passwords/scrypt.js";
 import { issueTicket, userOfTicket } from "../../dist/auth/tickets.js";
+import { StateReads } from "../../dist/client/services/state-reads.js";
+import { LASTING_LEAVE } from "../../dist/group/pending-reads.js";
+import type { ReadRequest } from "../../dist/group/pending-reads.js";
 import type { EventForm } from "../../dist/watch/event-form.js";
 import { Watches } from "../../dist/watch/watches.js";
 import type { WatchedStore } from "../../dist/watch/watches.js";
@@ -147,6 +151,41 @@ describe("turning authentication on", () => {
       codeWith("0.0.0.0", "far:2", {}, true),
     ];
     expect(allowed.filter(Boolean)).to.deep.equal([]);
+  });
+});
+
+describe("a listing of expiring keys (A2)", () => {
+  it("names no key from behind the change that took the permission", async () => {
+    const hidden = Array.from({ length: 1_002 }, () => ({ key: Buffer.from("e"), dueMs: 1 }));
+    let rounds = 0;
+    const between = () =>
+      Promise.resolve({ keys: ++rounds === 1 ? hidden : [{ key: Buffer.from("d"), dueMs: 2 }] });
+    const rightsOf = () => {
+      const own = rounds === 0 ? "d" : "";
+      return { readable: { has: (key: Buffer) => key.toString() === own } };
+    };
+    const data = {
+      group: {
+        hasData: true,
+        leads: true,
+        logTimeMs: 0,
+        read: (read: ReadRequest) => read.granted(LASTING_LEAVE),
+      },
+      machine: { users: { enabled: true, rightsOf }, expiring: { between } },
+    };
+    const reads = new StateReads(
+      { serving: () => data, requestTimeoutMs: 1 } as never,
+      {
+        add: (
+          _request: unknown,
+          _requester: unknown,
+          read: (from: object, isWanted: () => boolean) => unknown,
+        ) => read(data, () => true),
+      } as never,
+    );
+    const request = { op: Op.expiryList, requestId: 1, deadlineMs: 0, after: null } as const;
+    const reply = await new Promise((answer) => reads.serve(request, { answer } as never));
+    expect([rounds, reply]).to.deep.equal([2, expiryListReply(1, [], null)]);
   });
 });
 

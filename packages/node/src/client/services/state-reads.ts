@@ -83,7 +83,7 @@ export class StateReads {
       const reply =
         rights === null || denial !== null
           ? (denial ?? NO_LOGIN)
-          : await replyTo(request, data, rights, isWanted);
+          : await replyTo(request, data, { login: requester.login, rights }, isWanted);
       if (!leave.holds()) group.readByMajority(this.#whenGranted(request, requester));
       else if ("code" in reply) requester.refused(request.requestId, reply);
       else requester.answer(reply, replyBytes(reply));
@@ -101,7 +101,7 @@ export class StateReads {
 async function replyTo(
   request: StateRead,
   data: ServingData,
-  rights: Rights,
+  { login, rights }: { readonly login: Requester["login"]; readonly rights: Rights },
   isWanted: () => boolean,
 ): Promise<WireReply | RequestRefusal> {
   const { machine, store } = data;
@@ -125,7 +125,7 @@ async function replyTo(
       );
     }
     case Op.expiryList:
-      return expiryPage(request, data, rights, isWanted);
+      return expiryPage(request, data, login, isWanted);
   }
 }
 
@@ -133,7 +133,7 @@ async function replyTo(
 async function expiryPage(
   { requestId, after }: ExpiryListRequest,
   { group, machine }: ServingData,
-  rights: Rights,
+  login: Requester["login"],
   isWanted: () => boolean,
 ): Promise<WireReply | RequestRefusal> {
   const name = Buffer.from(after ?? new Uint8Array(DUE_BYTES));
@@ -142,6 +142,9 @@ async function expiryPage(
   // The name of the next page holds a key, so the search goes on to one that the user may read (A3).
   while (from !== undefined && keys.length <= PAGE_MAX) {
     if (!isWanted()) return TOO_LATE;
+    // Each round reads a later state, and is judged by the users of that one (A2).
+    const rights = rightsOf(login, machine.users);
+    if (rights === null) return NO_LOGIN;
     const found: DueKey[] = (await machine.expiring.between(from, Infinity, PAGE_MAX + 2)).keys;
     from = found.length > PAGE_MAX + 1 ? found.pop() : undefined;
     keys.push(...found.filter(({ key }) => rights.readable.has(key)));
