@@ -29,7 +29,7 @@ export async function sendSnapshot(caller: Caller, call: Call<SnapshotResponse>)
       });
     }
   };
-  const refusal = await member.node.saveSnapshot(write);
+  const refusal = await member.node.saveSnapshot(write, member.identityOf(call).login);
   if (refusal !== null) refuse(member.statusOf(refusal));
   await write(Buffer.alloc((BLOCK_BYTES - (sentBytes % BLOCK_BYTES)) % BLOCK_BYTES));
   call.reply({ blob: hash.digest(), version });

@@ -24,7 +24,7 @@ import type { Authority } from "./authority.js";
 import { ANONYMOUS, Login } from "./login.js";
 import { standingFor } from "./needs.js";
 import { answerQuery } from "./queries.js";
-import { NO_LOGIN, WRONG_TICKET } from "./refusals.js";
+import { NOT_CURRENT, NO_LOGIN, WRONG_TICKET } from "./refusals.js";
 
 export interface AuthServiceOptions {
   readonly authority: Authority;
@@ -167,6 +167,7 @@ export class AuthService {
     if (proof.kind === "connection") return authority.enabled && authority.isVoid(base) ? NO_LOGIN : base;
     const login = await authority.ofTicket(base, proof.ticket);
     if (login !== null || !authority.enabled) return login ?? new Login(base.address, 0);
+    if (authority.isAhead(proof.ticket) && !authority.isConfirmed) return NOT_CURRENT;
     authority.audit.refused(base, WRONG_TICKET);
     return WRONG_TICKET;
   }

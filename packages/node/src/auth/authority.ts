@@ -7,7 +7,6 @@ import { performance } from "@raftkv/protocol/timers";
 import { readRefusal } from "../client/serving.js";
 import type { ServingGroup } from "../client/serving.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
-import { unavailable } from "../group/writes/refusals.js";
 import type { LentAuth } from "../lent/lent-auth.js";
 import type { Logger } from "../log-lines/logger.js";
 import type { NodeOptions } from "../settings/options.js";
@@ -18,15 +17,11 @@ import { Login, OwnLogin, loginOfSocket } from "./login.js";
 import { shownName, storedName } from "./names.js";
 import type { Standing } from "./needs.js";
 import { Passwords } from "./passwords/passwords.js";
-import { WRONG_PASSWORD } from "./refusals.js";
+import { NOT_CURRENT, WRONG_PASSWORD } from "./refusals.js";
 import { claimedNumber, issueTicket, userOfTicket } from "./tickets.js";
 
 /** A member that is cut off goes by the users that it knows after so long. */
 const CATCH_UP_MS = 1_000;
-
-const NOT_CURRENT = unavailable(
-  "the login failed at a node that no leader confirms, which may not know the latest users",
-);
 
 export interface AuthorityOptions {
   readonly options: NodeOptions;
@@ -63,6 +58,11 @@ export class Authority implements LentAuth {
     return this.users()?.enabled === true;
   }
 
+  /** Whether a leader confirmed the latest attempt to catch up. */
+  get isConfirmed(): boolean {
+    return this.#caughtUp.isConfirmed;
+  }
+
   ofSocket(socket: Socket): Login {
     return loginOfSocket(socket);
   }
@@ -77,8 +77,12 @@ export class Authority implements LentAuth {
       const user = users === null ? null : userOfTicket(ticket, users, this.#options.clusterId(), Date.now());
       return user === null ? null : new Login(base.address, user.number);
     };
-    const isNew = claimedNumber(ticket) > (this.users()?.lastNumber ?? Infinity);
-    return isNew || !this.#wasCurrent ? this.catchUp().then(check) : check();
+    return this.isAhead(ticket) || !this.#wasCurrent ? this.catchUp().then(check) : check();
+  }
+
+  /** Whether a ticket is of a user or a password that this node has not applied. */
+  isAhead(ticket: string): boolean {
+    return claimedNumber(ticket) > (this.users()?.lastNumber ?? Infinity);
   }
 
   async login(

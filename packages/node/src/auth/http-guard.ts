@@ -7,6 +7,7 @@ import { Login } from "./login.js";
 import { NEEDS } from "./needs.js";
 import type { Standing } from "./needs.js";
 import { WRONG_TICKET } from "./refusals.js";
+import { snapshotRefusal } from "./snapshot-guard.js";
 
 const COLON = 0x3a;
 
@@ -29,6 +30,15 @@ export async function httpRefusal(
   if (!(login instanceof Login)) return login;
   if (authority.judge(login, need) !== null) await authority.catchUp();
   return authority.refusalOf(login, need);
+}
+
+/** Judges a request for a snapshot once more, when that is open. */
+export function httpSnapshotRefusal(
+  request: IncomingMessage,
+  authority: Authority,
+  { requestTimeoutMs }: NodeOptions,
+): Promise<RequestRefusal | null> {
+  return snapshotRefusal(authority, () => loginOf(request, authority, performance.now() + requestTimeoutMs));
 }
 
 export function httpStatusOf({ code }: RequestRefusal): number {

@@ -1,5 +1,6 @@
 import type { Refused } from "@raftkv/fsm";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
+import { unavailable } from "../group/writes/refusals.js";
 import { quoted } from "./names.js";
 
 export const NO_LOGIN: RequestRefusal = {
@@ -15,12 +16,15 @@ export const WRONG_TICKET: RequestRefusal = {
   code: "LOGIN_FAILED",
   message: "the ticket is not valid, or not any more",
 };
+export const NOT_CURRENT = unavailable(
+  "the login failed at a node that no leader confirms, which may not know the latest users",
+);
 
 const LACKS: Readonly<Record<string, string>> = {
   read: "read the key",
   write: "write the key",
-  readRange: "read all that is asked for from the key",
-  writeRange: "write all that is to be deleted from the key",
+  readRange: "read the whole range that begins at",
+  writeRange: "write the whole range that begins at",
   readStream: "read the keys of the stream",
   writeStream: "write the keys of the stream",
 };

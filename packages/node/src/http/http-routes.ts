@@ -2,10 +2,11 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Registry } from "prom-client";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Authority } from "../auth/authority.js";
-import { httpRefusal, httpStatusOf } from "../auth/http-guard.js";
+import { httpRefusal, httpSnapshotRefusal, httpStatusOf } from "../auth/http-guard.js";
 import { whyNotFormed } from "../peer/formation.js";
 import type { Guest } from "../door/guest.js";
 import type { Group } from "../group/group.js";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { GroupSnapshots } from "../snapshot/group-snapshots.js";
 import { codeOf, nodeStatus } from "./status.js";
 import type { StatusSource } from "./status.js";
@@ -57,7 +58,7 @@ async function answer(
     json(response, 405, { error: `${request.method} is not answered here: ${allowed[0]} is` });
     return;
   }
-  if (await isRefused(options, request, response, url)) return;
+  if (isRefused(response, await httpRefusal(request, url, options.authority, options.options))) return;
   const healing = options.serving()?.group.healing?.reason ?? null;
   switch (url.pathname) {
     case "/health": {
@@ -99,13 +100,7 @@ async function answer(
 }
 
 /** Answers a request that may not be served. */
-async function isRefused(
-  { authority, options }: HttpRoutesOptions,
-  request: IncomingMessage,
-  response: ServerResponse,
-  url: URL,
-): Promise<boolean> {
-  const refusal = await httpRefusal(request, url, authority, options);
+function isRefused(response: ServerResponse, refusal: RequestRefusal | null): boolean {
   if (refusal === null) return false;
   const code = httpStatusOf(refusal);
   if (code === 401) response.setHeader("www-authenticate", 'Basic realm="raftkv", charset="UTF-8"');
@@ -174,8 +169,6 @@ async function snapshot(
   if (refusesPage(request, response)) return;
   const failed = options.failure()?.message ?? null;
   const reason = failed ?? (linearizable ? await unreadyReason(options) : null);
-  // The node may have caught up with a change of users meanwhile (A2).
-  if (linearizable && (await isRefused(options, request, response, url))) return;
   const snapshots = options.snapshots();
   if (reason !== null || snapshots === null) {
     json(response, 503, {
@@ -190,7 +183,9 @@ async function snapshot(
     version: VERSION,
     savedAt: new Date().toISOString(),
   };
-  if (await snapshots.save(about, response)) return;
+  const isAllowed = async (): Promise<boolean> =>
+    !isRefused(response, await httpSnapshotRefusal(request, options.authority, options.options));
+  if (await snapshots.save(about, response, isAllowed)) return;
   json(response, 503, { error: "this node saves as many snapshots as it may at one time: ask later" });
 }
 

@@ -10,6 +10,8 @@ import { unreadBytesMax } from "../settings/limits.js";
 import type { NodeOptions } from "../settings/options.js";
 import { VERSION } from "../version.js";
 import { ANONYMOUS } from "../auth/login.js";
+import type { Login } from "../auth/login.js";
+import { snapshotRefusal } from "../auth/snapshot-guard.js";
 import type { LentAuth } from "./lent-auth.js";
 import { LoggedIn } from "./logged-in.js";
 import { Connection } from "./connection.js";
@@ -90,13 +92,21 @@ export class Lender implements LentNode {
     return this.#parts.status(hash);
   }
 
-  async saveSnapshot(write: (bytes: Uint8Array) => Promise<void>): Promise<RequestRefusal | null> {
+  async saveSnapshot(
+    write: (bytes: Uint8Array) => Promise<void>,
+    login: Login = ANONYMOUS,
+  ): Promise<RequestRefusal | null> {
     const serving = this.#parts.serving();
     if (serving === null || serving.data === null || serving.store === null)
       return readRefusal(serving, this.#parts.whyNot);
     const savedAt = new Date().toISOString();
     const about = { clusterId: this.clusterId ?? "", node: this.options.name, version: VERSION, savedAt };
-    if (await serving.data.snapshots.save(about, write)) return null;
+    let refusal: RequestRefusal | null = null;
+    const isAllowed = async (): Promise<boolean> => {
+      refusal = await snapshotRefusal(this.#parts.authority, () => login);
+      return refusal === null;
+    };
+    if (await serving.data.snapshots.save(about, write, isAllowed)) return refusal;
     return overloaded("this node saves as many snapshots as it may at one time: ask later");
   }
 

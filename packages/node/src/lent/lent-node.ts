@@ -50,10 +50,10 @@ export interface LentNode {
   status(hash: boolean | number): Promise<NodeStatus>;
   /**
    * Hands the pieces of a snapshot file to `write`, each when the last one's promise has resolved. Resolves with null behind the
-   * last one, or with the reason why none is saved now.
+   * last one, or with the reason why none is saved now. `login` is who asks, by default nobody.
    * @throws what `write` throws, and an error when it takes nothing for too long or the store fails.
    */
-  saveSnapshot(write: (bytes: Uint8Array) => Promise<void>): Promise<RequestRefusal | null>;
+  saveSnapshot(write: (bytes: Uint8Array) => Promise<void>, login?: Login): Promise<RequestRefusal | null>;
   /** One client: it gets the same share of the node as a connection of the node's own protocol (C5, C7). */
   connect(client: LentClient): LentConnection;
   /** Ends the node because of a bug. */

@@ -203,13 +203,25 @@ export class GroupSnapshots {
   /**
    * Answers with a snapshot of all that is applied, to be kept. False, and nothing is answered, when as many as may be are on their way: each
    * keeps the small state in memory and old versions on the disk (C7). @throws {StoreError} before anything was answered.
+   * @param isAllowed is asked once the snapshot is open. After false nothing is sent, and the refusal is the caller's to tell.
    */
-  async save(about: SnapshotAbout, to: ServerResponse | TakePiece): Promise<boolean> {
+  async save(
+    about: SnapshotAbout,
+    to: ServerResponse | TakePiece,
+    isAllowed: () => Promise<boolean>,
+  ): Promise<boolean> {
     const { idleMs, logger, replica, savesMax } = this.#options;
     if (this.#saving >= savesMax) return false;
     this.#saving += 1;
     try {
       const reader = await replica.openSnapshot();
+      let goesOn = false;
+      try {
+        goesOn = await isAllowed();
+      } finally {
+        if (!goesOn) await reader.close();
+      }
+      if (!goesOn) return true;
       const { index } = reader.position;
       logger.info({ index }, `saving a snapshot of index ${index}`);
       const options = { about, reader, bandwidth: this.#bandwidth, idleMs };

@@ -130,4 +130,41 @@ describe("users on three members", () => {
       expect(await logInAt(name, "root", Buffer.from("found again"))).to.include({ user: "root" });
     await untilEqual(nodes, revision);
   });
+
+  it("A6: a member that has missed `auth enable` gives its snapshot, which signs tickets, to root alone", async () => {
+    const { nodes } = cluster;
+    await change({ kind: "userPassword", name: "root", password: Buffer.from("pw") }, { kind: "disable" });
+    await until("n3 has authentication off", () => !cluster.node("n3").auth.enabled || null);
+    await nodes.stop("n3");
+    await change({ kind: "enable", force: false });
+    await until("n1 has authentication on", () => cluster.node("n1").auth.enabled || null);
+    await Promise.all([nodes.stop("n1"), nodes.stop("n2")]);
+    await nodes.start("n3");
+    await until("n3 has its store", () => cluster.node("n3").data());
+    const statusWith = async (headers: Record<string, string>): Promise<number> => {
+      const url = `http://${nodes.endpoint("n3")}/v1/snapshot?consistency=serializable`;
+      const response = await fetch(url, { headers });
+      await response.arrayBuffer();
+      return response.status;
+    };
+    expect(cluster.node("n3").auth.enabled).to.equal(false);
+    expect(await statusWith({})).to.equal(503);
+    expect(await statusWith({ authorization: `Basic ${btoa("root:wrong")}` })).to.equal(503);
+    expect(await statusWith({ authorization: `Basic ${btoa("root:pw")}` })).to.equal(200);
+    const refusal = await cluster.node("n3").saveSnapshot(() => expect.fail("a piece was handed out"));
+    expect(refusal).to.include({ code: "UNAVAILABLE" });
+  });
+
+  it("A5: a member without a leader does not call a ticket wrong whose user it may only have missed", async () => {
+    const { nodes } = cluster;
+    await nodes.stop("n3");
+    await nodes.start("n1");
+    await until("n1 has its users", () => cluster.node("n1").auth.enabled || null);
+    const ofLaterUser = Buffer.from(ticket, "base64url").fill(1, 0, 1).toString("base64url");
+    const client = await RawClient.greeted(nodes.endpoint("n1"));
+    const proof = { kind: "ticket", ticket: ofLaterUser } as const;
+    expect(outcome(await client.one(loginRequest(1, 0, proof)))).to.equal("UNAVAILABLE");
+    await nodes.start("n2");
+    expect(outcome(await logIn(client, proof))).to.equal("LOGIN_FAILED");
+  });
 });

@@ -52,6 +52,10 @@ export const AUTH: readonly Mutant[] = [
     "{ name: shownName(name), roles:",
     "{ name: shownName(name) + Buffer.from(secret.hash).toString(), roles:",
   ]),
+  mutantsIn("auth/snapshot-guard.ts", "auth/members")("A6", "a member that lags gives anybody a snapshot", [
+    "authority.isConfirmed && ",
+    "",
+  ]),
   mutantsIn("auth/passwords/passwords.ts", "auth/parts")("A7", "an unknown user is refused at no cost", [
     "own === null && !users.enabled",
     "own === null",

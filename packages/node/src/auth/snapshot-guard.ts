@@ -1,0 +1,31 @@
+import { ROOT } from "@raftkv/fsm";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
+import { unavailable } from "../group/writes/refusals.js";
+import type { Authority } from "./authority.js";
+import { Login } from "./login.js";
+
+const MAY_BE_ON = unavailable(
+  "there are users, and no leader confirms that authentication is off: only root's login gets a snapshot here",
+);
+
+/**
+ * Judges who asks for a snapshot, once it is open: the node may have applied more while it was opened (A2). A snapshot holds the keys
+ * that sign tickets, and an old one opens the cluster as well as a new one. So a member that may have missed `auth enable` gives it
+ * to root alone (A6).
+ */
+export async function snapshotRefusal(
+  authority: Authority,
+  whoAsks: () => Login | Promise<Login | RequestRefusal>,
+): Promise<RequestRefusal | null> {
+  if (!authority.enabled) {
+    const [someone] = authority.users()?.all() ?? [];
+    if (someone === undefined) return null;
+    await authority.catchUp();
+    if (authority.isConfirmed && !authority.enabled) return null;
+  }
+  const login = await whoAsks();
+  if (!(login instanceof Login)) return login;
+  if (authority.enabled) return authority.refusalOf(login, "root");
+  const users = authority.users();
+  return users?.numbered(login.numberIn(users))?.roles.includes(ROOT) === true ? null : MAY_BE_ON;
+}
