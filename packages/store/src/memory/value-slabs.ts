@@ -46,9 +46,9 @@ export class ValueSlabs {
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
-    this.#pool = new SlabPool({ slabBytes: SLAB_BYTES, spareBytesMax: SPARE_SHARE * bytesMax });
-    this.#written = new Filling(this.#pool.ofOwn(0));
-    this.#read = new Filling(this.#pool.ofOwn(0));
+    this.#pool = new SlabPool({ spareBytesMax: SPARE_SHARE * bytesMax });
+    this.#written = new Filling(this.#pool.take(0));
+    this.#read = new Filling(this.#pool.take(0));
   }
 
   get bytes(): number {
@@ -57,7 +57,7 @@ export class ValueSlabs {
 
   /** Reserves up to `bytes` at `slab.bytes[used]`. The caller writes there, and then calls `take`. */
   reserve(bytes: number): { readonly slab: Slab; readonly used: number } {
-    if (bytes > SHARED_BYTES_MAX) return { slab: this.#pool.ofOwn(bytes), used: 0 };
+    if (bytes > SHARED_BYTES_MAX) return { slab: this.#pool.take(bytes), used: 0 };
     return this.#withRoom(this.#written, bytes);
   }
 
@@ -72,7 +72,7 @@ export class ValueSlabs {
   copy(source: Buffer, start: number, end: number): Place {
     const bytes = end - start;
     if (bytes > SHARED_BYTES_MAX) {
-      const slab = this.#pool.ofOwn(bytes);
+      const slab = this.#pool.take(bytes);
       source.copy(slab.bytes, 0, start, end);
       return { slab: this.#addOwn(slab), start: 0 };
     }
@@ -111,7 +111,7 @@ export class ValueSlabs {
   #withRoom(filling: Filling, bytes: number): Filling {
     if (filling.used + bytes > filling.slab.bytes.length) {
       this.release(filling.slab);
-      filling.slab = this.#pool.take();
+      filling.slab = this.#pool.take(SLAB_BYTES);
       filling.used = 0;
       filling.number = this.#add(filling.slab);
     } else if (filling.number < this.#first) {

@@ -34,7 +34,7 @@ describe("Values in memory", () => {
       }
       for (const { value, view } of seen)
         if (!view.equals(value)) expect.fail("what was seen of a value is another one later");
-      expect(slabs.bytes).to.be.at.most(bytesMax + 100_010);
+      expect(slabs.bytes).to.be.at.most(bytesMax + (100_010 * 9) / 8);
     });
   });
 
@@ -50,6 +50,20 @@ describe("Values in memory", () => {
       slabs.take(slab, used + 1_000);
     }
     expect(memory.size).to.be.below(20);
+  });
+
+  it("take memory once for large values too, also when their size changes", () => {
+    const slabs = new ValueSlabs(1_000_000);
+    for (const bytes of [26_000, 100_000, 9_000]) {
+      const memory = new Set<Buffer>();
+      for (let i = 0; i < 2_000; i++) {
+        const { slab } = slabs.reserve(bytes + (i % 100));
+        expect(slab.bytes.length).to.be.within(bytes + (i % 100), ((bytes + 100) * 9) / 8);
+        memory.add(slab.bytes);
+        slabs.take(slab, bytes);
+      }
+      expect(memory.size * bytes).to.be.below(1_500_000);
+    }
   });
 
   it("are old in the older half, and a single slab is not: what is read in it again would be copied each time", () => {
