@@ -206,11 +206,12 @@ export class Client {
     keys: Range<K>,
     options: RangeOptions = NO_OPTIONS,
   ): Promise<RangeResult<KindOf<K>>> {
-    const all: KeyValue[] = [];
+    let all: KeyValue[] = [];
     let revision = 0;
     let more = false;
     for await (const page of this.#ranges.pages("getRange", keys, options)) {
-      for (const kv of page.entries) all.push(kv);
+      if (all.length === 0) all = page.entries.slice();
+      else for (const kv of page.entries) all.push(kv);
       ({ revision, more } = page);
     }
     return { revision, entries: all as KeyValue<KindOf<K>>[], more };

@@ -12,10 +12,12 @@ const SHARED_BYTES = 16 * 1024;
 
 /** The keys of what is copied together, end to end. Filled again and again. */
 const KEYS = Buffer.allocUnsafeSlow(SHARED_BYTES);
+const KEYS_VIEW = new DataView(KEYS.buffer);
 
 /** What a range found, as the caller gets it. */
 export function entriesFromReply({ frame, length, numbers }: FrameKeyValues, asText: boolean): KeyValue[] {
   const entries: KeyValue[] = [];
+  const view = new DataView(frame.buffer, frame.byteOffset, frame.length);
   let copy = new ArrayBuffer(0);
   /** Of what was copied, in the frame. */
   let [from, to] = [0, 0];
@@ -29,7 +31,7 @@ export function entriesFromReply({ frame, length, numbers }: FrameKeyValues, asT
       from = keyFrom;
       to = endOfShared(numbers, at, from);
       copy = new Uint8Array(frame.subarray(from, to)).buffer;
-      keys = asText ? keysAsText(frame, numbers, at, to) : null;
+      keys = asText ? keysAsText(view, numbers, at, to) : null;
       nextKey = 0;
     }
     const keyEnd = nextKey + keyTo - keyFrom;
@@ -51,12 +53,14 @@ export function entriesFromReply({ frame, length, numbers }: FrameKeyValues, asT
  * The keys of the entries from `first` on that end by `end`, as one string: a call for each takes several times as long. Null where a character takes several bytes, or keys are too long for
  * that: a text of as many characters as there are bytes has one of each.
  */
-function keysAsText(frame: Buffer, numbers: Float64Array, first: number, end: number): string | null {
+function keysAsText(frame: DataView, numbers: Float64Array, first: number, end: number): string | null {
   let length = 0;
   for (let at = first; at < numbers.length && (numbers[at + 3] as number) <= end; at += COLUMNS) {
     const [keyFrom, keyTo] = [wholeAt(numbers, at), wholeAt(numbers, at + 1)];
-    if (length + keyTo - keyFrom > KEYS.length) return null;
-    for (let i = keyFrom; i < keyTo; i += 1) KEYS[length++] = frame[i] as number;
+    if (length + keyTo - keyFrom > SHARED_BYTES) return null;
+    let i = keyFrom;
+    for (; i + 4 <= keyTo; i += 4, length += 4) KEYS_VIEW.setInt32(length, frame.getInt32(i, true), true);
+    while (i < keyTo) KEYS_VIEW.setUint8(length++, frame.getUint8(i++));
   }
   const text = KEYS.toString(undefined, 0, length);
   return text.length === length ? text : null;

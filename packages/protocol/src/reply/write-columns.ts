@@ -47,7 +47,7 @@ function commonSource({ numbers, sources }: KeyValueColumns, first: number, end:
   return spanBytes <= (end - first) * RUN_ENTRY_BYTES_MAX ? source : null;
 }
 
-/** Writes entries that lie in `source`, eight bytes at a time. A call of the engine's copy would take as long as 500 bytes do here. */
+/** Writes entries that lie in `source`, word by word. A call of the engine's copy would take as long as 500 bytes do here. */
 function writeRun(
   numbers: Float64Array,
   first: number,
@@ -60,21 +60,36 @@ function writeRun(
   for (let column = first * COLUMNS; column < end * COLUMNS; column += COLUMNS) {
     view.setUint8(at++, 0x90 | ENTRY_FIELDS);
     for (let part = column; part < column + 4; part += 2) {
-      let next = placeIn(numbers, part);
+      const start = placeIn(numbers, part);
       const to = placeIn(numbers, part + 1);
-      at = writeBytesHead(view, at, to - next);
-      for (; next + 8 <= to; next += 8, at += 8) {
-        const word = source.getFloat64(next, true);
-        // Every other float keeps its bits.
-        if (Number.isNaN(word)) {
-          view.setInt32(at, source.getInt32(next, true), true);
-          view.setInt32(at + 4, source.getInt32(next + 4, true), true);
-        } else view.setFloat64(at, word, true);
-      }
-      while (next < to) view.setUint8(at++, source.getUint8(next++));
+      at = copyWords(source, start, to, view, writeBytesHead(view, at, to - start));
     }
     at = writeFacts(numbers, column, view, at);
   }
+  return at;
+}
+
+/** Copies source[from, to) to `start`, and returns the end of the copy. Floats are the widest words that V8 moves without an object. */
+function copyWords(source: DataView, from: number, to: number, view: DataView, start: number): number {
+  let next = from;
+  let at = start;
+  for (; next + 32 <= to; next += 32, at += 32) {
+    const a = source.getFloat64(next, true);
+    const b = source.getFloat64(next + 8, true);
+    const c = source.getFloat64(next + 16, true);
+    const d = source.getFloat64(next + 24, true);
+    // Only a NaN may lose its bits, and it makes the sum one.
+    if (Number.isNaN(a + b + (c + d))) {
+      for (let i = 0; i < 32; i += 4) view.setInt32(at + i, source.getInt32(next + i, true), true);
+      continue;
+    }
+    view.setFloat64(at, a, true);
+    view.setFloat64(at + 8, b, true);
+    view.setFloat64(at + 16, c, true);
+    view.setFloat64(at + 24, d, true);
+  }
+  for (; next + 4 <= to; next += 4, at += 4) view.setInt32(at, source.getInt32(next, true), true);
+  while (next < to) view.setUint8(at++, source.getUint8(next++));
   return at;
 }
 

@@ -127,7 +127,7 @@ export class TableCursor extends EntryCursor {
       const at = (table.blockStart(block) - start) | 0;
       const blockEnd = (table.blockStart(block + 1) - start) | 0;
       checkBlock(bytes.subarray(at, blockEnd), start + at, table.path);
-      readStarts(bytes.subarray(at, blockEnd - CRC_BYTES), at, starts, table.path);
+      readStarts(bytes, at, blockEnd - CRC_BYTES, starts, table.path);
     }
     const view = { bytes, starts, count: starts.length };
     const firstEntry = lowerBound(view, from);

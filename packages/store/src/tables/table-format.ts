@@ -80,14 +80,16 @@ export function decodeFooter(bytes: Buffer, fileBytes: number, path: string): Fo
 }
 
 /**
- * Reads where the entries of a block begin, `block` being without its checksum, and adds that to `starts`, `from` further.
+ * Adds to `starts` where the entries of the block in bytes[from, to) begin. Its checksum lies behind `to`.
  * @throws {StoreCorruptError} the last entry ends beyond the block.
  */
-export function readStarts(block: Buffer, from: number, starts: number[], path: string): void {
-  for (let at = 0; at < block.length; at = SCRATCH.to) {
-    if (!SCRATCH.read(block, at, block.length))
-      throw new StoreCorruptError(path, "entries that end with their block", `one of up to ${SCRATCH.to}`);
-    starts.push(from + at);
+export function readStarts(bytes: Buffer, from: number, to: number, starts: number[], path: string): void {
+  for (let at = from; at < to; at = SCRATCH.to) {
+    if (!SCRATCH.read(bytes, at, to)) {
+      const found = `one of up to ${SCRATCH.to - from}`;
+      throw new StoreCorruptError(path, "entries that end with their block", found);
+    }
+    starts.push(at);
   }
 }
 
