@@ -29,7 +29,7 @@ export class GatewayConnection extends ServedConnection {
 
   get partialBytes(): number {
     let bytes = 0;
-    for (const call of this.calls) bytes += (call as GatewayCall).keptBytes;
+    for (const call of this.calls.all()) bytes += (call as GatewayCall).keptBytes;
     return this.socket.destroyed ? 0 : bytes;
   }
 

@@ -19,6 +19,8 @@ export abstract class ServedCall implements Call<unknown> {
   readonly method: Method;
   readonly deadlineMs: number;
   isOver = false;
+  /** See `Roster`. */
+  place = -1;
   requestBytes = 0;
   context: unknown = null;
   onCancel: (() => void) | null = null;

@@ -2,6 +2,7 @@ import type { Socket } from "node:net";
 import type { GuestConnection, GuestHost } from "@raftkv/node";
 import { LinkProgress } from "@raftkv/protocol";
 import { performance, setImmediate } from "@raftkv/protocol/timers";
+import { Roster } from "../http2/roster.js";
 import type { StreamCount } from "../http2/streams.js";
 import type { Connection } from "./call.js";
 import type { ServerLimits } from "./limits.js";
@@ -39,7 +40,7 @@ export abstract class ServedConnection implements Connection, GuestConnection {
   turnBytes = 0;
   /** The clock as it was when bytes last came or waiting calls had their turn. */
   nowMs = performance.now();
-  protected readonly calls = new Set<ServedCall>();
+  protected readonly calls = new Roster<ServedCall>();
   protected isHeld = false;
   /** Calls that have something to hand over, in the order in which they came. */
   readonly #waiting = new Set<ServedCall>();
@@ -95,7 +96,7 @@ export abstract class ServedConnection implements Connection, GuestConnection {
     this.wake();
     if (nowMs < this.#earliestDeadlineMs) return;
     this.#earliestDeadlineMs = Infinity;
-    for (const call of this.calls) {
+    for (const call of this.calls.all()) {
       if (call.deadlineMs <= nowMs) call.cancel(DEADLINE_EXCEEDED);
       else this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, call.deadlineMs);
     }
@@ -109,7 +110,7 @@ export abstract class ServedConnection implements Connection, GuestConnection {
 
   /** Ends the streams, which would not end by themselves. Calls with one response may still get it. */
   goAway(): void {
-    for (const call of this.calls) if (call.method.kind !== "unary") call.cancel(SERVER_STOPPED);
+    for (const call of this.calls.all()) if (call.method.kind !== "unary") call.cancel(SERVER_STOPPED);
   }
 
   began(call: ServedCall): void {
@@ -165,7 +166,7 @@ export abstract class ServedConnection implements Connection, GuestConnection {
   }
 
   #closed(): void {
-    for (const call of this.calls) call.cancel(CANCELED);
+    for (const call of this.calls.all()) call.cancel(CANCELED);
     const listeners = this.#closeListeners ?? [];
     this.#closeListeners = null;
     for (const listener of listeners) listener();

@@ -15,6 +15,7 @@ import {
 } from "./frames.js";
 import type { Frame } from "./frames.js";
 import { HeaderBlocks } from "./header-blocks.js";
+import { PingAnswers } from "./ping-answers.js";
 import type { RequestHead } from "./request-head.js";
 import { SOCKET_BYTES_MAX } from "./sender.js";
 import type { Stream, StreamListener } from "./stream.js";
@@ -68,6 +69,7 @@ export class Http2Connection {
   readonly #writer: FrameWriter;
   readonly #budget: ControlBudget;
   readonly #blocks: HeaderBlocks;
+  readonly #pings: PingAnswers;
   /** Data that came since the connection's window was last filled up. */
   #receivedBytes = 0;
   /** Until then the client must have sent its settings, or closed. */
@@ -101,6 +103,7 @@ export class Http2Connection {
       onRequest: (stream, head) => events.onRequest(stream, head),
     });
     this.#blocks = new HeaderBlocks(this.streams, limits.headerBytes);
+    this.#pings = new PingAnswers(this.#writer);
   }
 
   /** All that waits in this process for the client. */
@@ -148,6 +151,7 @@ export class Http2Connection {
   }
 
   flush(): void {
+    this.#pings.release();
     this.#writer.flush();
     if (this.streams.takesNoMore && this.streams.size === 0) this.#end();
   }
@@ -248,7 +252,8 @@ export class Http2Connection {
       else if (increment > 0) this.streams.sender.widen(increment);
       else throw new ConnectionError(ERROR.protocol, "a window is widened by nothing");
     } else if (type === FRAME.ping) {
-      if ((flags & FLAG.ack) === 0) this.#writer.frame(FRAME.ping, FLAG.ack, 0, bytes.subarray(from, to));
+      if ((flags & FLAG.ack) === 0)
+        this.#pings.answer(bytes.subarray(from, to), this.streams.sender.dataFrames);
     } else if (type === FRAME.reset) this.streams.onReset(streamId);
     else if (type === FRAME.settings) this.#settings(frame);
     else if (type === FRAME.pushPromise) throw new ConnectionError(ERROR.protocol, "a client may not push");

@@ -21,6 +21,8 @@ export class Sender {
   queuedBytes = 0;
   /** Of the streams whose response is complete. */
   endedBytes = 0;
+  /** Since the connection began. */
+  dataFrames = 0;
   readonly #writer: FrameWriter;
   readonly #budget: ControlBudget;
   readonly #onSent: (stream: Stream) => void;
@@ -134,6 +136,7 @@ export class Sender {
         length === bytes.length ? bytes : bytes.subarray(at, at + length),
       );
       at += length;
+      this.dataFrames += 1;
       this.#window -= length;
       if (length >= EARNING_BYTES_MIN || at === bytes.length) this.#budget.earn(CONTROL_FRAMES_FOR_DATA);
     }

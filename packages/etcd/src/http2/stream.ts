@@ -21,6 +21,8 @@ export class Stream {
   bodyBytesLeft: number | null;
   hasRequestEnded = false;
   isClosed = false;
+  /** See `Roster`. */
+  place = -1;
   /** What the client has granted less what was sent. Its setting for new streams comes on top, and may change (6.9.2). */
   sendCredit = 0;
   /** Data that waits for a window or for the socket, from `queueAt` on. */

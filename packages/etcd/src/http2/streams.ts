@@ -1,3 +1,4 @@
+import { ByNumber } from "@raftkv/protocol";
 import type { ControlBudget } from "./control-budget.js";
 import { ConnectionError, ERROR } from "./errors.js";
 import type { FrameWriter } from "./frame-writer.js";
@@ -6,6 +7,7 @@ import type { Frame } from "./frames.js";
 import type { HeaderField } from "./header-field.js";
 import { areTrailers, requestHeadOf } from "./request-head.js";
 import type { RequestHead } from "./request-head.js";
+import { Roster } from "./roster.js";
 import { Sender } from "./sender.js";
 import { Stream } from "./stream.js";
 import type { StreamListener } from "./stream.js";
@@ -37,7 +39,9 @@ export class Streams {
   takesNoMore = false;
   readonly #options: StreamsOptions;
   readonly #writer: FrameWriter;
-  readonly #open = new Map<number, Stream>();
+  readonly #open = new ByNumber<Stream>();
+  /** The same streams, for the frames that concern all of them. */
+  readonly #roster = new Roster<Stream>();
   /** Frames that were on their way may still come for the streams that this side has reset, which are none above this one. */
   #lastResetId = 0;
   #hasSkippedIds = false;
@@ -84,7 +88,7 @@ export class Streams {
 
   setSendWindow(bytes: number): void {
     this.#options.budget.spend(this.#open.size >> 4);
-    this.sender.setStreamWindow(bytes, this.#open.values());
+    this.sender.setStreamWindow(bytes, this.#roster.all());
   }
 
   /** `isSound` is false when its frame makes the stream depend on itself. */
@@ -104,6 +108,7 @@ export class Streams {
       const stream = new Stream(id, head, this.#options.windowBytes);
       stream.hasRequestEnded = isEnd;
       this.#open.set(id, stream);
+      this.#roster.add(stream);
       this.#options.count.open += 1;
       const listener = this.#options.onRequest(stream, head);
       if (stream.trailers === null) stream.listener = listener;
@@ -143,7 +148,7 @@ export class Streams {
 
   /** The connection has ended. */
   closeAll(): void {
-    for (const stream of this.#open.values()) this.#close(stream);
+    for (const stream of this.#roster.all()) this.#close(stream);
   }
 
   #onTrailers(id: number, areValid: boolean): void {
@@ -200,6 +205,7 @@ export class Streams {
     stream.isClosed = true;
     stream.listener = null;
     if (this.#open.delete(stream.id)) this.#options.count.open -= 1;
+    this.#roster.delete(stream);
     this.sender.forget(stream);
     listener?.onReset();
   }
