@@ -110,6 +110,7 @@ class ForwardedProposal implements LogProposal {
   readonly command: Command;
   readonly envelope: Envelope;
   readonly expiresAtMs: number;
+  readonly isPassedOn = true;
   term: Term = term(0);
   index: LogIndex = logIndex(0);
   readonly #id: number;

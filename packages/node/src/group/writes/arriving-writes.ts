@@ -5,6 +5,8 @@ import { STOPPING, overloaded } from "./refusals.js";
 
 /** A disk that takes longer than this for a batch holds nobody up: the followers' disks may be enough (thesis §10.2.1). */
 const HOLD_MS_MAX = 3;
+/** Fewer writes in a batch leave the processors idle, so batches that overlap serve them better. */
+const CROWD_WRITES = 8;
 /** The log takes 512 MiB at one time, and one write may have most of that. */
 const TURN_BYTES_MAX = 128 * 1024 * 1024;
 /** Timers are no more exact than this. */
@@ -22,6 +24,7 @@ export class ArrivingWrites {
   readonly #wake: () => void;
   readonly #nowMs: () => number;
   readonly #linger: Linger;
+  readonly #behindMsMax: number;
   #timer: Timer | null = null;
   #timerDueMs = 0;
   #waiting: LogProposal[] = [];
@@ -31,15 +34,23 @@ export class ArrivingWrites {
   #heldSinceMs: number | null = null;
   /** The session of the writes that left last, if they all were batches of a pipeline; 0 otherwise. */
   #pipelineSession = 0;
+  /** So many of the writes that came since the last batch were passed on by members. */
+  #passedOn = 0;
+  /** The batch that left last had a crowd of such writes. */
+  #hasCrowdLeft = false;
+  /** The time since which writes wait for that crowd's answers; null while none do. */
+  #behindSinceMs: number | null = null;
 
   constructor(lingerMsMax: number, wake: () => void, nowMs = (): number => performance.now()) {
     this.#linger = new Linger(lingerMsMax);
+    this.#behindMsMax = lingerMsMax;
     this.#wake = wake;
     this.#nowMs = nowMs;
   }
 
   add(proposal: LogProposal): void {
     this.#waiting.push(proposal);
+    if (proposal.isPassedOn === true) this.#passedOn += 1;
   }
 
   /** Entries begin their way to the disk; `synced` follows. */
@@ -59,9 +70,12 @@ export class ArrivingWrites {
     const nowMs = this.#nowMs();
     // A pipeline that is alone does not linger: its client has gathered all that it had, and nobody else is expected.
     const isAlone = this.#pipelineSession !== 0 && pipelineSessionOf(this.#waiting) === this.#pipelineSession;
-    const waitMs = this.#linger.waitMs(isAlone ? 0 : this.#waiting.length, unanswered, nowMs);
+    // The node's own clients write to the leader, and do not wait for a crowd.
+    const isCrowd = this.#hasCrowdLeft && this.#passedOn === this.#waiting.length;
+    const waitMs = this.#linger.waitMs(isAlone ? 0 : this.#waiting.length, unanswered, nowMs, isCrowd);
     if (this.#waiting.length === 0) return null;
-    const leftMs = Math.max(waitMs, this.#holdMs(nowMs));
+    const behindMs = isCrowd && unanswered > 0 ? this.#behindCrowdMs(nowMs) : 0;
+    const leftMs = Math.max(waitMs, behindMs, this.#holdMs(nowMs));
     if (leftMs > 0) {
       this.#wakeIn(leftMs, nowMs);
       return null;
@@ -69,6 +83,9 @@ export class ArrivingWrites {
     const waiting = this.#waiting;
     this.#waiting = [];
     this.#heldSinceMs = null;
+    this.#behindSinceMs = null;
+    this.#hasCrowdLeft = this.#passedOn >= CROWD_WRITES;
+    this.#passedOn = 0;
     this.#pipelineSession = pipelineSessionOf(waiting);
     this.#stopTimer();
     this.#linger.leave(waiting.length, nowMs);
@@ -111,6 +128,15 @@ export class ArrivingWrites {
   #stopTimer(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
+  }
+
+  /**
+   * Clients that spread their writes over the members come back in many small groups, each of which would be a batch. So the next ones wait
+   * for the answers of a crowd that is under way, as they do for a busy disk. Returns for how long they still may.
+   */
+  #behindCrowdMs(nowMs: number): number {
+    this.#behindSinceMs ??= nowMs;
+    return this.#behindSinceMs + this.#behindMsMax - nowMs;
   }
 
   /** For how long this server's own disk still holds them up. */

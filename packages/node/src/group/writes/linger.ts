@@ -20,6 +20,9 @@ const BATCHES_WITHOUT_MAX = 4_096;
  * It expects as many writes as were answered together, and waits for them half as long after the answers as a batch takes, at
  * most `maxMs`. So a lone client never waits, and nobody waits for writes that are still under way. When the expected writes
  * keep failing to come, lingering stops for a while: a fast client would otherwise be held to the pace of slower ones.
+ *
+ * A crowd whose writes the members pass on has a longer way back, and never comes at once. It is waited for as long as a batch takes,
+ * and a wait that brings only part of it still pays.
  */
 export class Linger {
   readonly #maxMs: number;
@@ -34,6 +37,7 @@ export class Linger {
   #sample: { readonly atMs: number; readonly taken: number } | null = null;
   /** The start of the current wait; null when no write lingers. */
   #waitsSinceMs: number | null = null;
+  #isCrowd = false;
   #came = AT_FIRST;
   #without = 0;
   #withoutNext = BATCHES_WITHOUT_MIN;
@@ -47,9 +51,10 @@ export class Linger {
    * Returns how long the `arrived` writes should still wait if no more come; 0 for not at all. `unanswered` counts the writes
    * that left before. It must be called in every turn.
    */
-  waitMs(arrived: number, unanswered: number, nowMs: number): number {
+  waitMs(arrived: number, unanswered: number, nowMs: number, isCrowd = false): number {
+    this.#isCrowd = isCrowd;
     this.#look(unanswered, nowMs);
-    if (arrived === 0 || this.#without > 0 || arrived >= this.#expected * NEARLY_ALL) return 0;
+    if (arrived === 0 || (this.#without > 0 && !isCrowd) || arrived >= this.#expected * NEARLY_ALL) return 0;
     const limitMs = this.#limitMs();
     // Answers that come as a wait ends do not make it longer.
     const sinceMs = Math.min(this.#answeredSinceMs, this.#waitsSinceMs ?? nowMs);
@@ -61,8 +66,8 @@ export class Linger {
 
   /** A batch of so many writes leaves now. */
   leave(writes: number, nowMs: number): void {
-    if (this.#waitsSinceMs !== null) this.#learn(writes >= this.#expected * NEARLY_ALL);
-    else if (this.#without > 0) this.#without -= 1;
+    if (this.#waitsSinceMs === null) this.#without = Math.max(0, this.#without - 1);
+    else if (!this.#isCrowd) this.#learn(writes >= this.#expected * NEARLY_ALL);
     this.#waitsSinceMs = null;
     this.#expected = Math.max(0, this.#expected - writes);
     this.#taken += writes;
@@ -70,7 +75,7 @@ export class Linger {
   }
 
   #limitMs(): number {
-    return Math.min(this.#tookMs * SHARE_OF_BATCH, this.#maxMs);
+    return Math.min(this.#tookMs * (this.#isCrowd ? 1 : SHARE_OF_BATCH), this.#maxMs);
   }
 
   #look(unanswered: number, nowMs: number): void {

@@ -14,6 +14,8 @@ export interface LogProposal extends Proposal {
   readonly envelope: Envelope;
   /** Monotonic milliseconds after which nobody waits for the answer any more. */
   readonly expiresAtMs: number;
+  /** A member passed it on for a client, which may send its next write to any other member. */
+  readonly isPassedOn?: boolean;
   /** Of the entry, once it is appended; 0 before. */
   term: Term;
   index: LogIndex;

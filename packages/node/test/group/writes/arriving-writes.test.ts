@@ -124,6 +124,50 @@ describe("writes that arrive", () => {
     });
   }
 
+  describe("passed on by members", () => {
+    const passedOn = { ...write, isPassedOn: true };
+    function behind(writes: number): ReturnType<typeof arriving> {
+      const made = arriving();
+      for (let i = 0; i < writes; i++) made.target.add(passedOn);
+      expect(made.taken()).to.equal(writes);
+      made.target.add(passedOn);
+      return made;
+    }
+
+    it("wait for the answers of a crowd that is under way, but only so long", () => {
+      const { taken } = behind(16);
+      expect(taken(16)).to.equal(null);
+      nowMs += WAIT_MS_MAX - 1;
+      expect(taken(16)).to.equal(null);
+      nowMs += 1;
+      expect(taken(16)).to.equal(1);
+    });
+
+    it("do not wait behind a few", () => {
+      expect(behind(7).taken(7)).to.equal(1);
+    });
+
+    it("do not hold up a write of the node's own protocol", () => {
+      const { target, taken } = behind(16);
+      target.add(write);
+      expect(taken(16)).to.equal(2);
+    });
+
+    it("linger for a crowd as long as its batch took, however often part of it stays away", () => {
+      const { target, taken } = behind(64);
+      for (const writes of [50, 40, 32, 25, 20, 16]) {
+        nowMs += 4;
+        expect(taken()).to.equal(null);
+        nowMs += 3;
+        expect(taken()).to.equal(null);
+        nowMs += 1;
+        for (let i = 1; i < writes; i++) target.add(passedOn);
+        expect(taken()).to.equal(writes);
+        target.add(passedOn);
+      }
+    });
+  });
+
   it("a turn is asked for when the disk has held them up for long enough, whatever else happens", async () => {
     const { target, taken } = arriving();
     target.writing();
