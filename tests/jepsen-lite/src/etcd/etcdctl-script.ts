@@ -149,7 +149,7 @@ txn -w json # in |del past --prev-kv|put d 3 --prev-kv|||
 lease list
 lease grant 1000 # as L1
 lease grant 2000 # as L2
-lease list
+lease list # sorted
 lease timetolive $L1
 lease timetolive $L1 --keys
 put leased 1 --lease=$L1
