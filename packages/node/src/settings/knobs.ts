@@ -104,7 +104,7 @@ export const KNOBS = {
     max: 1_000,
     unit: "ms",
     description:
-      "how long a write waits at most for those that are likely to come with it, where several clients ask again as soon as they are answered; 0: never",
+      "how long a write waits at most for those that are likely to come with it, where several clients ask again as soon as they are answered; twice that behind many writes of etcd's clients; 0: never",
   },
   spareWaitMs: {
     default: 10,
