@@ -10,6 +10,8 @@ import type { Cluster, Line } from "./turns.js";
 
 const APPEND = { operation: "stream-append" } as const;
 const MANY_STREAMS = 10_000;
+/** So many appends to streams drawn at random leave hardly one of them out. */
+const CREATING_APPENDS = 12 * MANY_STREAMS;
 
 /** A load of streams, and the load of puts that it is held against, if any. */
 interface Comparison {
@@ -48,6 +50,9 @@ const many: Part = {
           { title: "10 streams", cluster: few, job: { ...job, streams: 10 } },
           { title: "10,000 streams", cluster: crowded, job: { ...job, streams: MANY_STREAMS } },
         ];
+        // A first append creates its stream, which costs far more than an append.
+        for (const line of lines)
+          await turns.measure(line.cluster, { ...line.job, mode: "fill", keys: CREATING_APPENDS });
         show(await turns.compare("Single appends of 256 writers", lines));
       }),
     ),
