@@ -50,8 +50,12 @@ export function flipLog(seed: number): Operation[] {
     kind: "txn",
     operations: KEYS.slice(1, 3).map((key) => ({ kind: "put", key, value: Buffer.alloc(70, "t") })),
   };
-  const before = [pair, pair, ...changes(58), { kind: "compact", behind: 0 } as const];
-  return [...before, ...changes(59), ...puts, pair, ...changes(40), { kind: "compact", behind: 10 }];
+  // No random change touches this key, so the mark of its lease stays.
+  const leased: Operation = { kind: "put", key: Buffer.from("leased"), value: Buffer.from("l"), lease: 1 };
+  const collected = [pair, pair, ...changes(58), { kind: "compact", behind: 0 } as const];
+  // Notes that begin below the floor are collected. A pair is in no pack, so the puts behind it get notes of their own.
+  const kept = [...changes(57), leased, pair, ...puts, pair];
+  return [...collected, ...kept, ...changes(40), { kind: "compact", behind: 10 }];
 }
 
 function kindOf(key: Buffer, record: Buffer): string {
