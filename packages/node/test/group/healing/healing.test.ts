@@ -6,6 +6,7 @@ import type { NodeStatus } from "@raftkv/node";
 import { getRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { ask } from "../../support/http.js";
+import { metric } from "../../support/metric.js";
 import { CALM, TestNodes, atRest, until, untilEqual } from "../../support/nodes.js";
 import { RawClient } from "../../support/raw-client.js";
 import { flipIn, generationOf, groupDirectory, storeFiles } from "./damage.js";
@@ -114,7 +115,8 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
     flipIn(nodes, follower, "revision", /checkpoint$/);
     flipIn(nodes, leader, "the value of sent");
     await nodes.start(follower);
-    await until("the follower is whole", async () => ((await status(follower))?.keys === 0 ? null : true));
+    const isWhole = async (): Promise<true | null> => ((await status(follower))?.keys === 0 ? null : true);
+    await until("the follower is whole", isWhole, LIMIT_MS);
     // It may have asked the third member first.
     await untilNoticed(leader, "sent", before);
     await untilWhole("sent");
@@ -160,15 +162,16 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
     const [, follower] = await settled("behind");
     await nodes.stop(follower);
     flipIn(nodes, follower, "raftkv", /checkpoint$/);
-    await until("the others have compacted what it lacks", async () => {
-      for (const key of ["more", "and more"]) await client.put(key, "x".repeat(2_000));
-      const others = [...nodes.running.keys()].map((name) => nodes.endpoint(name));
+    const others = [...nodes.running.keys()].map((name) => nodes.endpoint(name));
+    const itsLast = Math.max(...(await nodes.statuses({ hash: false })).map(({ lastIndex }) => lastIndex));
+    for (const key of ["more", "and more"]) await client.put(key, "x".repeat(2_000));
+    // A follower applies a little later, and a leader keeps its log for a member until that has been silent for a while.
+    const look = async (): Promise<true | null> => {
       for (const endpoint of others) await ask(endpoint, "/v1/admin/checkpoint", "POST");
-      const texts = await Promise.all(others.map(async (endpoint) => (await ask(endpoint, "/metrics")).text));
-      const read = (text: string, name: string): number =>
-        Number(new RegExp(`^raftkv_raft_${name}_index\\S* (\\d+)$`, "m").exec(text)?.[1]);
-      return texts.every((text) => read(text, "first") >= read(text, "last")) ? true : null;
-    });
+      const firsts = await Promise.all(others.map((endpoint) => metric(endpoint, "raftkv_raft_first_index")));
+      return Math.min(...firsts) > itsLast + 1 ? true : null;
+    };
+    await until("the others have compacted what it lacks", look, LIMIT_MS);
     await nodes.start(follower);
     await untilWhole("behind");
   });
