@@ -9,6 +9,8 @@ import type { EntrySource } from "../tables/entries.js";
 import type { Memtable } from "./memtable.js";
 
 const FIRST_KEY = Buffer.alloc(0);
+/** Changes lie in the order of time, not of their keys. So many are prefetched together. */
+const AHEAD = 32;
 
 /** Makes the `L` records of an immutable memtable in key order, each from the bytes of its change. */
 export class LatestEntries implements EntrySource {
@@ -21,6 +23,10 @@ export class LatestEntries implements EntrySource {
   readonly #ascending: SlotCursor;
   readonly #inlineValueBytesMax: number;
   readonly #change = new ChangePlace();
+  /** The addresses of the next changes are #ahead[#aheadFrom, #aheadTo). */
+  readonly #ahead = new Float64Array(AHEAD);
+  #aheadFrom = 0;
+  #aheadTo = 0;
 
   /** A value larger than `inlineValueBytesMax` is left out of its record. */
   constructor({ changes, slots }: Memtable, inlineValueBytesMax: number) {
@@ -32,11 +38,26 @@ export class LatestEntries implements EntrySource {
   }
 
   next(): boolean {
-    const slot = this.#ascending.next();
-    if (slot < 0) return false;
-    this.#changes.locate(this.#slots.address(slot), this.#change);
+    if (this.#aheadFrom === this.#aheadTo && !this.#readAhead()) return false;
+    this.#changes.locate(this.#ahead[this.#aheadFrom++] as number, this.#change);
     this.#write(this.#change);
     return true;
+  }
+
+  /** Each step has a short loop of its own, so that the processor waits for all its loads at once. */
+  #readAhead(): boolean {
+    const ahead = this.#ahead;
+    let count = 0;
+    while (count < AHEAD) {
+      const slot = this.#ascending.next();
+      if (slot < 0) break;
+      ahead[count++] = slot;
+    }
+    for (let i = 0; i < count; i++) ahead[i] = this.#slots.address((ahead[i] as number) | 0);
+    for (let i = 0; i < count; i++) this.#changes.prefetch(ahead[i] as number);
+    this.#aheadFrom = 0;
+    this.#aheadTo = count;
+    return count > 0;
   }
 
   #write({ bytes: source, keyFrom, headerFrom, valueFrom, to }: ChangePlace): void {
