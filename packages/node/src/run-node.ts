@@ -1,5 +1,5 @@
-import { setFlagsFromString } from "node:v8";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { tuneEngine } from "./engine-flags.js";
 import { EXIT, exitCodeOf } from "./errors.js";
 import { remedyFor } from "./group/healing/remedy.js";
 import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
@@ -10,25 +10,13 @@ import { visibleLines } from "./visible-text.js";
 
 /** A clean stop that takes longer than this has hung: the log is safe without it. */
 const STOP_MS = 20_000;
-/**
- * V8 collects the whole heap once it has grown by so much. A node's heap is small, and most of what comes and goes are buffers, which count as well: by its own measure V8 collects it
- * every second under load, which is a sixth of a follower's CPU, most of it on threads of its own. Not `--compact-on-every-full-gc`, which saves 4 to 18 MiB: each time the event loop stood still for 66 to 166 ms, and
- * does for 8 to 33 without it.
- */
-const COLLECTOR_FLAGS = "--heap-growing-percent=300";
-/**
- * So much may be compiled into one function, in bytes of bytecode: of all that it calls together, and of one. Four times and twice what V8 allows by itself. A put goes through some hundred small functions, and a call
- * costs more than many of them do: 5 % more puts with 256 clients. Ten times as much brought less than V8's own choice.
- */
-const COMPILER_FLAGS = "--max-inlined-bytecode-size-cumulative=4000 --max-inlined-bytecode-size=1000";
 
 /**
  * A whole node process: runs until a signal stops it or it fails, and exits with the status that says why.
  * @throws what `startNode` throws, before anything ran.
  */
 export async function runNode(options: GivenNodeOptions, parts: NodeParts = {}): Promise<never> {
-  setFlagsFromString(COLLECTOR_FLAGS);
-  setFlagsFromString(COMPILER_FLAGS);
+  tuneEngine();
   neverWaitForStandardError();
   // What nobody caught is a bug of ours: the process must not go on in a state that nobody has thought of (C6), neither
   // while it starts nor while it stops.
