@@ -18,7 +18,9 @@ describe("the JSON gateway", () => {
   const responseTo = async (asked: ClientRequest): Promise<IncomingMessage> =>
     (await once(asked, "response"))[0];
   async function ask(path: string, body?: string, headers: OutgoingHttpHeaders = {}): Promise<string> {
-    const response = await responseTo(begin(path, headers, body === undefined ? "GET" : "POST").end(body));
+    const asked = begin(path, headers, body === undefined ? "GET" : "POST").end(body);
+    // A refusal may come before the body has left. If the node stopped during that upload, Node.js would throw EPIPE to nobody.
+    const [response] = await Promise.all([responseTo(asked), once(asked, "finish")]);
     return `${response.statusCode} ${await text(response)}`;
   }
 
