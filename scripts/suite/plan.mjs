@@ -6,8 +6,8 @@ import { packageFolders } from "../install.mjs";
 const TIMES = new URL("times.json", import.meta.url);
 /** A file that is not in times.json is taken to need this long. Those that need less are not recorded. */
 const USUAL_SECONDS = 1;
-/** A process needs half a second to load the packages, so short files share one, up to this much time together. */
-const BATCH_SECONDS = 12;
+/** A process spends about a second on loading the packages, and more on warming up. So files share one, up to this much time together. */
+const BATCH_SECONDS = 36;
 
 /**
  * The short runs of the long commands, each with a mutant or a control. They take as much of the processors as hundreds of

@@ -32,9 +32,9 @@ describe("the plan of a test run", () => {
       "p/b/dist/4",
       "p/b/dist/5",
     ];
-    expect(batchesOf([a, b, c, d, e], { [b]: 10, [e]: 40 })).to.deep.equal([[e], [b], [a, c], [d]]);
-    const many = Array.from({ length: 30 }, (_, at) => `p/a/dist-test/${at}`);
-    expect(batchesOf(many, {}).map((batch) => batch.length)).to.deep.equal([12, 12, 6]);
+    expect(batchesOf([a, b, c, d, e], { [b]: 20, [e]: 40 })).to.deep.equal([[e], [b], [a, c], [d]]);
+    const many = Array.from({ length: 80 }, (_, at) => `p/a/dist-test/${at}`);
+    expect(batchesOf(many, {}).map((batch) => batch.length)).to.deep.equal([36, 36, 8]);
   });
 });
 
