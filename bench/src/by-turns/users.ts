@@ -1,6 +1,6 @@
 // The parts of `npm run check:users` that measure: what logins cost. A part fails when it misses its bar.
 import { runTrial } from "../failover-trial.js";
-import type { Job } from "../loader/protocol.js";
+import type { Job, Outage } from "../loader/protocol.js";
 import { millis, rate, times } from "../report/format.js";
 import { median } from "../report/summary.js";
 import { raftkv } from "../sides/raftkv.js";
@@ -14,6 +14,10 @@ import type { Cluster, Turns } from "./turns.js";
 const CLIENTS = 256;
 const KEYS = 20_000;
 const WRONG_PER_SECOND = 1_000;
+/** Of each cluster. One failover may take twice as long as the next, since timeouts are random and elections get repeated. */
+const KILLS_PER_ROUND = 4;
+/** New writes begin for so long after a kill. Those under way are waited for, so a longer outage is measured in full too. */
+const AFTER_KILL_SECONDS = 1;
 
 function withBoth(turns: Turns, body: (off: Cluster, on: Cluster) => Promise<void>): Promise<void> {
   return turns.withCluster(raftkv, (off) => turns.withCluster(withLogins, (on) => body(off, on)));
@@ -43,6 +47,10 @@ const speed: Part = {
     }),
 };
 
+function lastWrites(outages: readonly Outage[]): number[] {
+  return outages.map(({ clientGapMicros }) => clientGapMicros).sort((a, b) => a - b);
+}
+
 const failover: Part = {
   about: "the leader of 256 clients is killed, with logins and without",
   run: (turns, show) =>
@@ -50,13 +58,13 @@ const failover: Part = {
       const trial = {
         clients: CLIENTS,
         timeoutMs: 5_000,
-        afterSeconds: turns.options.seconds,
+        afterSeconds: AFTER_KILL_SECONDS,
         signal: turns.signal,
       };
       const sides = Object.entries({ off, on }).map(([title, cluster]) => ({
         title,
         cluster,
-        gaps: [] as number[],
+        outages: [] as Outage[],
       }));
       for (const { cluster } of sides)
         await turns.measure(cluster, {
@@ -64,18 +72,21 @@ const failover: Part = {
           connections: CLIENTS,
           seconds: turns.options.warmupSeconds,
         });
-      for (let round = 0; round < turns.options.rounds; round += 1)
-        for (const { cluster, gaps } of sides)
-          gaps.push((await runTrial(cluster, "kill", trial)).clientGapMicros);
-      const [without = 1, loggedIn = 1] = sides.map(({ gaps }) => median(gaps));
+      for (let kill = 0; kill < KILLS_PER_ROUND * turns.options.rounds; kill += 1)
+        for (const { cluster, outages } of kill % 2 === 0 ? sides : sides.toReversed())
+          outages.push(await runTrial(cluster, "kill", trial));
+      const [without = 1, loggedIn = 1] = sides.map(({ outages }) => median(lastWrites(outages)));
       show({
-        title: "Until the last of 256 clients writes again",
-        head: ["authentication", "median ms", "rounds", "of the first"],
-        rows: sides.map(({ gaps, title }) => [
+        title: "Until the first and the last of 256 clients write again, as medians",
+        head: ["authentication", "first write ms", "last write ms", "kills", "of the first"],
+        rows: sides.map(({ outages, title }) => [
           title,
-          millis(median(gaps)),
-          gaps.map((gap) => millis(gap)).join(" "),
-          times(median(gaps) / without),
+          millis(median(outages.map(({ gapMicros }) => gapMicros))),
+          millis(median(lastWrites(outages))),
+          lastWrites(outages)
+            .map((gap) => millis(gap))
+            .join(" "),
+          times(median(lastWrites(outages)) / without),
         ]),
       });
       demand(loggedIn <= 1.2 * without, "at most 1.2 times as long as without logins");
