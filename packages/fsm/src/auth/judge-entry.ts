@@ -44,12 +44,8 @@ export function judgeEntry(
   if (command !== null && !needsUser(command)) return null;
   const rights = state.users.rightsOf(reader.user);
   if (rights === null) return NO_LOGIN;
-  if (reader.session !== 0) {
-    // Ids of sessions can be guessed, and a session holds answers.
-    const owner = state.sessions.find(reader.session)?.owner ?? 0;
-    if (owner !== 0 && owner !== ownerOf(reader, state))
-      return refused("SESSION_EXPIRED", { session: reader.session });
-  }
+  if (reader.session !== 0 && !mayUseSession(reader, state))
+    return refused("SESSION_EXPIRED", { session: reader.session });
   if (command !== null) return judgeCommand(command, rights, state);
   const { at } = reader;
   const flags = reader.byte();
@@ -61,6 +57,19 @@ export function judgeEntry(
   const put = readPut(reader, flags);
   reader.at = at;
   return judgeCommand(put, rights, state);
+}
+
+/**
+ * Ids of sessions can be guessed, and a session holds answers (A5). One from before authentication was on has no owner. A client gets
+ * it only by confirming all its answers, which are forgotten then.
+ */
+function mayUseSession(reader: CommandReader, state: MachineState): boolean {
+  const session = state.sessions.find(reader.session);
+  if (session === null) return true;
+  const asking = ownerOf(reader, state);
+  if (session.owner !== 0) return session.owner === asking;
+  const { results } = session;
+  return asking === MEMBER_USER || results.end <= Math.max(reader.answeredBelow, results.answeredBelow);
 }
 
 /** Who owns the entry's session once this entry has used it; 0 if the entry has no user. */

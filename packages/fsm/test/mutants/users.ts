@@ -38,8 +38,12 @@ export const USERS_MUTANTS: readonly Mutant[] = [
   ]),
   mutant("A4", "one writable key opens a lease", "auth/lease-guard.ts", ["!keys.every(", "!keys.some("]),
   mutant("A5", "another user may use a session", "auth/judge-entry.ts", [
-    "owner !== 0 && owner !== ownerOf(reader, state)",
-    "owner < 0",
+    "session.owner === asking",
+    "asking >= 0",
+  ]),
+  mutant("A5", "a session without an owner gives its answers to any user", "auth/judge-entry.ts", [
+    "asking === MEMBER_USER ||",
+    "asking >= MEMBER_USER ||",
   ]),
   mutant("A5", "a new password keeps the old logins", "auth/users.ts", [
     "number: ++this.lastNumber, secret",
