@@ -56,7 +56,7 @@ export class LocalMember {
     return connection.context as Identities;
   }
 
-  /** As the login gate has found it. While authentication is off no token is looked at. */
+  /** As the login gate has found it. */
   identityOf(call: CallOfClient): Identity {
     return (call.context as Identity | null) ?? this.identitiesOf(call).own;
   }

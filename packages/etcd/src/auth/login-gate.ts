@@ -27,7 +27,10 @@ export function guardLogin(member: LocalMember, route: Route): Route {
 
   /** Returns null if the call may go on at once, and else a promise of whether it may. */
   const admit = (call: Call<unknown>): Promise<boolean> | null => {
-    const found = member.identitiesOf(call).of(tokenOf(call));
+    const token = tokenOf(call);
+    // A token counts also while authentication is off here, since it may be on by the time that the call is judged.
+    if (token === null && !auth.enabled) return null;
+    const found = member.identitiesOf(call).of(token);
     if (found instanceof Promise || refusalOf(found) !== null) return admitLater(call, found);
     call.context = found;
     return null;
@@ -53,7 +56,7 @@ export function guardLogin(member: LocalMember, route: Route): Route {
     return {
       ...route,
       handle(request, call) {
-        const admitted = auth.enabled ? admit(call) : null;
+        const admitted = admit(call);
         if (admitted === null) handle(request, call);
         else whenAdmitted(call, admitted, () => handle(request, call));
       },
@@ -63,7 +66,7 @@ export function guardLogin(member: LocalMember, route: Route): Route {
   return {
     ...route,
     open(call) {
-      const admitted = auth.enabled ? admit(call) : null;
+      const admitted = admit(call);
       if (admitted === null) return open(call);
       let listener: RequestListener<unknown> | null = null;
       let hasEnded = false;

@@ -1,3 +1,4 @@
+import type { Login } from "@raftkv/node";
 import { setImmediate } from "@raftkv/protocol/timers";
 import { statusOfRefused } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
@@ -11,14 +12,15 @@ const UNANSWERED_MAX = 256;
 
 interface Renewal {
   readonly stream: KeepAliveStream;
+  readonly login: Login;
   readonly id: Id;
   /** What waits for its answer. */
   readonly behind: (() => void)[];
 }
 
 /**
- * Renews the leases of all streams of this member together. Each renewal is replicated (F5), so one entry of the log is under way at a
- * time, and what comes meanwhile shares the next. That also keeps the answers of a stream in the order of its requests.
+ * Renews the leases of all streams of this member together. Each renewal is replicated (F5), so one batch is under way at a time, and
+ * what comes meanwhile shares the next. That also keeps the answers of a stream in the order of its requests.
  */
 export class KeepAlives {
   readonly #member: LocalMember;
@@ -33,18 +35,11 @@ export class KeepAlives {
 
   open(call: Call<LeaseKeepAliveResponse>): RequestListener<LeaseKeepAliveRequest> {
     const stream = new KeepAliveStream(call);
-    const member = this.#member;
-    const { login } = member.identityOf(call);
+    const { login } = this.#member.identityOf(call);
     return {
       onRequest: ({ ID }) => {
-        // The renewals of all users share an entry in the node's own name, so each login is judged here.
-        const refusal = member.node.auth.refusalOf(login, "login");
-        if (refusal !== null) {
-          call.fail(member.statusOf(refusal));
-          return;
-        }
         stream.asked();
-        const renewal = { stream, id: ID, behind: [] };
+        const renewal = { stream, login, id: ID, behind: [] };
         this.#waiting.push(renewal);
         this.#unanswered.set(ID, renewal);
         this.#sendSoon();
@@ -65,20 +60,37 @@ export class KeepAlives {
     setImmediate(() => this.#send());
   }
 
+  /** Each user's renewals are an entry of their own, so that the log judges the login (A2). */
   #send(): void {
-    const member = this.#member;
-    const taken = this.#waiting.splice(0, member.node.limits.operationsInTxn);
-    // A client that has left may rely on the end of its lease.
-    const batch = taken.filter(({ stream }) => !stream.call.isOver);
-    const leases = [...new Set(batch.map(({ id }) => leaseNumberOf(id)))].filter((lease) => lease !== 0);
-    const finish = (each: (renewal: Renewal) => void): void => {
-      for (const renewal of batch) each(renewal);
+    const taken = this.#waiting.splice(0, this.#member.node.limits.operationsInTxn);
+    const byUser = new Map<Login["proof"], { readonly login: Login; readonly renewals: Renewal[] }>();
+    for (const renewal of taken) {
+      const { login } = renewal;
+      const own = byUser.get(login.proof) ?? { login, renewals: [] };
+      byUser.set(login.proof, own);
+      // A client that has left may rely on the end of its lease.
+      if (!renewal.stream.call.isOver) own.renewals.push(renewal);
+    }
+    let left = byUser.size;
+    const ended = (): void => {
+      left -= 1;
+      if (left > 0) return;
       for (const renewal of taken) {
         if (this.#unanswered.get(renewal.id) === renewal) this.#unanswered.delete(renewal.id);
         for (const resolve of renewal.behind) resolve();
       }
       this.#isBusy = false;
       this.#sendSoon();
+    };
+    for (const { login, renewals } of byUser.values()) this.#renew(login, renewals, ended);
+  }
+
+  #renew(login: Login, renewals: readonly Renewal[], ended: () => void): void {
+    const member = this.#member;
+    const leases = [...new Set(renewals.map(({ id }) => leaseNumberOf(id)))].filter((lease) => lease !== 0);
+    const finish = (each: (renewal: Renewal) => void): void => {
+      for (const renewal of renewals) each(renewal);
+      ended();
     };
     const fail = (status: Status): void => finish(({ stream }) => stream.call.fail(status));
     const answer = (ttlsMs: ReadonlyMap<number, number>): void => {
@@ -91,7 +103,7 @@ export class KeepAlives {
       answer(new Map());
       return;
     }
-    member.ownLink.as(member.node.auth.own).write({ kind: "leaseKeepAlive", leases }, 0, {
+    member.ownLink.as(login).write({ kind: "leaseKeepAlive", leases }, 0, {
       done(result) {
         if (result.kind === "refused") fail(statusOfRefused(result));
         else if (result.kind === "leaseKeepAlive")

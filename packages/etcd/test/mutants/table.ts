@@ -42,8 +42,8 @@ export const MUTANTS: readonly Mutant[] = [
     'isLarge: true, needs: needs && "login", run',
   ]),
   guarded("lease/keep-alives.ts")("A1", "a deleted user keeps its leases alive", [
-    'refusalOf(login, "login")',
-    'refusalOf(login, "anybody")',
+    "ownLink.as(login)",
+    "ownLink.as(login && member.node.auth.own)",
   ]),
   ranges("E1", "a later page has the count of the first", ["count - given);", "count);"]),
   counts("E1", "a count is taken from another revision", [

@@ -1,0 +1,28 @@
+import { Auth, Lease } from "@raftkv/etcd";
+import { expect } from "chai";
+import { Served, failureOf } from "../support/served.js";
+
+describe("streams that keep leases alive, opened while authentication is off (A2)", function () {
+  this.timeout(60_000);
+  const served = new Served(1, { passwordCost: 4 });
+
+  it("go on by their token when it is turned on, and end without one", async () => {
+    const { client } = served;
+    const login = { name: "root", password: "secret" };
+    await client.call(Auth.UserAdd, login);
+    await client.call(Auth.UserGrantRole, { user: "root", role: "root" });
+    const { ID } = await client.call(Lease.LeaseGrant, { TTL: 600 });
+    await client.call(Auth.AuthEnable, {});
+    const asRoot = { metadata: { token: (await client.call(Auth.Authenticate, login)).token } };
+    await client.call(Auth.AuthDisable, {}, asRoot);
+    const streams = [asRoot, {}, asRoot].map((options) => client.open(Lease.LeaseKeepAlive, options));
+    const renewAll = (): Promise<string[]> => {
+      for (const stream of streams) stream.send({ ID });
+      return Promise.all(streams.map((stream) => failureOf(stream.next())));
+    };
+    const fine = "0: it succeeded";
+    expect(await renewAll()).to.deep.equal([fine, fine, fine]);
+    await client.call(Auth.AuthEnable, {});
+    expect(await renewAll()).to.deep.equal([fine, "3: etcdserver: user name is empty", fine]);
+  });
+});
