@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { MEMBER_USER, ROOT } from "@raftkv/fsm";
 import type { Command, CommandResult } from "@raftkv/fsm";
 import { PASSWORD_BYTES_MAX } from "@raftkv/protocol";
+import { nodeFileSystem } from "raft-ts";
 import { checkedJson, parseCheckedJson } from "../data-dir/checked-json.js";
 import { replaceFileDurably, syncDirectory } from "../data-dir/durable-file.js";
 import { demandOwner } from "../data-dir/force-new-cluster.js";
@@ -19,7 +20,8 @@ const TRY_MS = 5_000;
 const RETRY_MS = 500;
 
 /**
- * Leaves a new password for root in a node's directory.
+ * Leaves a new password for root in a stopped node's directory. A running node would not see it, and would set it at some later start.
+ * @throws {WalLockedError} the node runs.
  * @throws {DataDirectoryError} NO_DATA: no node is there; FOREIGN_DATA: it is another user's. @throws {RangeError} the password is too long.
  */
 export async function prepareRootReset(
@@ -30,7 +32,12 @@ export async function prepareRootReset(
   demandOwner(dataDir);
   if (password.length > PASSWORD_BYTES_MAX)
     throw new RangeError(`the password has more than ${PASSWORD_BYTES_MAX} bytes`);
-  replaceFileDurably(join(dataDir, FILE), checkedJson({ hash: hashWith(newSetting(cost), password) }));
+  const lock = await nodeFileSystem.lock(join(dataDir, "wal"));
+  try {
+    replaceFileDurably(join(dataDir, FILE), checkedJson({ hash: hashWith(newSetting(cost), password) }));
+  } finally {
+    await lock.release();
+  }
 }
 
 /** Carries out the reset that was found at the start, if there was one. */

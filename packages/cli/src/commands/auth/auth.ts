@@ -21,8 +21,7 @@ async function resetRoot(context: Context, argv: ResetArguments): Promise<ExitCo
   // This loads the node, which the other commands need not wait for.
   const { prepareRootReset } = await import("@raftkv/node");
   await withNodeErrors(() => prepareRootReset(dataDir, Buffer.from(password)));
-  const text =
-    "start the node, or restart it if it runs: root has the new password once it has reached a leader";
+  const text = "start the node: root has the new password once it has reached a leader";
   return sayDone(context, argv.json, text, { dataDir });
 }
 
@@ -83,7 +82,7 @@ export function authCommands(parser: Argv, context: Context, chosen: Chosen): Ar
       (command) =>
         command
           .option("data-dir", {
-            ...textOption("the data directory of any member; its node acts at its next start"),
+            ...textOption("the data directory of any stopped member, which acts at its next start"),
             demandOption: true,
           } as const)
           .option("new-password-file", newPasswordOption)
