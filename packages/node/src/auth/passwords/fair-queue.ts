@@ -2,24 +2,27 @@ import { isIPv6 } from "node:net";
 
 export interface Queued {
   readonly address: string;
+  /** Its connection has sent a wrong password, or has another one waiting. */
+  readonly isSuspect?: boolean;
   /** The name that it logs in with. */
   readonly name: string;
 }
 
-interface Source<Item> {
-  size: number;
-  readonly byName: Map<string, Item[]>;
+/** A branch either forks or ends in a line of items. One without items is removed. */
+class Branch<Item> {
+  size = 0;
+  /** The first has the turn. */
+  readonly forks = new Map<string, Branch<Item>>();
+  line: Item[] = [];
 }
 
 /**
- * Addresses take turns, and within an address the names do. So whoever guesses passwords delays another address by one check, and from the same
- * address it delays other users by one check for each name that it tries (A7).
+ * Addresses take turns; within an address, suspect connections and the others; within those, the names. So whoever guesses passwords delays
+ * another address by one check, and its own by about one for each new connection that it opens (A7).
  */
 export class FairQueue<Item extends Queued> {
   readonly #sizeMax: number;
-  /** The first of each map has the turn. */
-  readonly #sources = new Map<string, Source<Item>>();
-  #size = 0;
+  readonly #root = new Branch<Item>();
 
   constructor(sizeMax: number) {
     this.#sizeMax = sizeMax;
@@ -27,46 +30,53 @@ export class FairQueue<Item extends Queued> {
 
   /** When it is full, the newest item of the longest line makes room and is returned; that may be this one. */
   add(item: Item): Item | null {
-    const network = networkOf(item.address);
-    const source = this.#sources.get(network) ?? { size: 0, byName: new Map<string, Item[]>() };
-    const line = source.byName.get(item.name) ?? [];
-    this.#sources.set(network, source);
-    source.byName.set(item.name, line);
-    line.push(item);
-    source.size += 1;
-    this.#size += 1;
-    if (this.#size <= this.#sizeMax) return null;
-    let largest = source;
-    for (const other of this.#sources.values()) if (other.size > largest.size) largest = other;
-    let longest = largest === source ? line : [];
-    for (const other of largest.byName.values()) if (other.length > longest.length) longest = other;
-    return this.#taken(longest.pop());
+    const path = pathOf(item);
+    let branch = this.#root;
+    for (const key of path) {
+      const fork = branch.forks.get(key) ?? new Branch<Item>();
+      branch.forks.set(key, fork);
+      branch.size += 1;
+      branch = fork;
+    }
+    branch.size = branch.line.push(item);
+    if (this.#root.size <= this.#sizeMax) return null;
+    branch = this.#root;
+    for (const key of path) {
+      let largest = branch.forks.get(key) ?? new Branch<Item>();
+      for (const fork of branch.forks.values()) if (fork.size > largest.size) largest = fork;
+      branch = largest;
+    }
+    return this.#taken(branch.line.pop());
   }
 
   /** Takes the item whose turn it is. Its line keeps the turn until `passTurn`. */
   take(): Item | null {
-    const [source] = this.#sources.values();
-    const [line] = source?.byName.values() ?? [];
-    return this.#taken(line?.shift());
+    let branch = this.#root;
+    while (branch.forks.size > 0) branch = branch.forks.values().next().value as Branch<Item>;
+    return this.#taken(branch.line.shift());
   }
 
-  /** Sends an item's address and name to the back. */
-  passTurn({ address, name }: Item): void {
-    const network = networkOf(address);
-    toBack(this.#sources, network);
-    const source = this.#sources.get(network);
-    if (source !== undefined) toBack(source.byName, name);
+  /** Sends an item's branches to the back. */
+  passTurn(item: Item): void {
+    let { forks } = this.#root;
+    for (const key of pathOf(item)) {
+      const fork = forks.get(key);
+      if (fork === undefined) return;
+      forks.delete(key);
+      forks.set(key, fork);
+      forks = fork.forks;
+    }
   }
 
   remove(which: (item: Item) => boolean): Item[] {
     const removed: Item[] = [];
-    for (const { byName } of this.#sources.values()) {
-      for (const [name, line] of byName) {
-        const kept: Item[] = [];
-        for (const item of line) (which(item) ? removed : kept).push(item);
-        byName.set(name, kept);
-      }
-    }
+    const sift = (branch: Branch<Item>): void => {
+      const kept: Item[] = [];
+      for (const item of branch.line) (which(item) ? removed : kept).push(item);
+      branch.line = kept;
+      for (const fork of branch.forks.values()) sift(fork);
+    };
+    sift(this.#root);
     for (const item of removed) this.#taken(item);
     return removed;
   }
@@ -74,19 +84,20 @@ export class FairQueue<Item extends Queued> {
   /** Counts an item out that has left its line. */
   #taken(item: Item | undefined): Item | null {
     if (item === undefined) return null;
-    const network = networkOf(item.address);
-    const source = this.#sources.get(network) as Source<Item>;
-    if (source.byName.get(item.name)?.length === 0) source.byName.delete(item.name);
-    source.size -= 1;
-    this.#size -= 1;
-    if (source.size === 0) this.#sources.delete(network);
+    let branch = this.#root;
+    branch.size -= 1;
+    for (const key of pathOf(item)) {
+      const fork = branch.forks.get(key) as Branch<Item>;
+      fork.size -= 1;
+      if (fork.size === 0) branch.forks.delete(key);
+      branch = fork;
+    }
     return item;
   }
 }
 
-function toBack<Value>(map: Map<string, Value>, key: string): void {
-  const value = map.get(key);
-  if (map.delete(key)) map.set(key, value as Value);
+function pathOf({ address, isSuspect, name }: Queued): readonly string[] {
+  return [networkOf(address), isSuspect === true ? "suspect" : "other", name];
 }
 
 /** One host usually has a whole /64 of IPv6, so that counts as one address. */

@@ -30,6 +30,8 @@ export interface PasswordsOptions {
 }
 
 export interface Asking extends Queued {
+  /** The same object for all logins of one connection. */
+  readonly connection?: object;
   readonly isWanted: () => boolean;
 }
 
@@ -50,6 +52,10 @@ export class Passwords {
    * turn: any sooner, it would tell a guesser at once whether a guess is right.
    */
   readonly #proven = new WeakMap<Secret, Buffer>();
+  /** Connections that have sent a wrong password. */
+  readonly #mistaken = new WeakSet<object>();
+  /** Connections with a password that waits among those of the unsuspected. */
+  readonly #trusted = new WeakSet<object>();
   readonly #digestKey = randomBytes(32);
   #isRunning = false;
   #closed = false;
@@ -67,12 +73,20 @@ export class Passwords {
   }
 
   /** Resolves with null if name or password is wrong. `users` is asked in the login's turn. */
-  check(
+  async check(
     asking: Asking,
     password: Uint8Array,
     users: () => Promise<UsersView>,
   ): Promise<User | null | RequestRefusal> {
-    return this.#inTurn(asking, async () => this.#check(asking.name, password, await users()));
+    const { connection = asking, name } = asking;
+    const isSuspect = this.#mistaken.has(connection) || this.#trusted.has(connection);
+    if (!isSuspect) this.#trusted.add(connection);
+    const found = await this.#inTurn({ ...asking, isSuspect }, async () =>
+      this.#check(name, password, await users()),
+    );
+    if (!isSuspect) this.#trusted.delete(connection);
+    if (found === null) this.#mistaken.add(connection);
+    return found;
   }
 
   secretOf(asking: Asking, password: Uint8Array): Promise<Secret | RequestRefusal> {

@@ -1,0 +1,57 @@
+import type { User, UsersView } from "@raftkv/fsm";
+import { expect } from "chai";
+import { Passwords } from "../../dist/auth/passwords/passwords.js";
+import { newSecret } from "../../dist/auth/passwords/scrypt.js";
+
+const ANN: User = { name: "ann", id: 2, number: 2, roles: [], secret: newSecret("right") };
+const USERS = {
+  enabled: true,
+  named: (name: string) => (name === ANN.name ? ANN : null),
+  all: () => [ANN],
+} as unknown as UsersView;
+
+describe("a guesser at a good client's own address (A7)", () => {
+  let hashed: string[];
+  let passwords: Passwords;
+  const check = (connection: object, name: string, password: string) =>
+    passwords.check(
+      { address: "shared", connection, name, isWanted: () => true },
+      Buffer.from(password),
+      () => Promise.resolve(USERS),
+    );
+
+  /** Gives the number of guesses that are hashed while a good client waits. */
+  async function guessesBeforeLogin(): Promise<number> {
+    hashed = [];
+    expect(await check({}, "ann", "right")).to.equal(ANN);
+    return hashed.indexOf("right");
+  }
+
+  beforeEach(() => {
+    hashed = [];
+    const hash = (_setting: string, password: Uint8Array): Promise<string> => {
+      hashed.push(Buffer.from(password).toString());
+      return Promise.resolve(Buffer.from(password).toString());
+    };
+    passwords = new Passwords({ cost: 1, waitingMax: 20, hasher: { hash, close: () => undefined } });
+  });
+  afterEach(() => passwords.close());
+
+  for (const names of ["the same name", "many names"]) {
+    const nameAt = (at: number): string => (names === "many names" ? `name ${at}` : "ann");
+
+    it(`delays it by two checks with a full queue of ${names} from one connection`, async () => {
+      const connection = {};
+      for (let at = 0; at < 30; at++) void check(connection, nameAt(at), "guess");
+      expect(await guessesBeforeLogin()).to.be.at.most(2);
+    });
+
+    it(`delays it by two checks with ${names} from connections that have failed before`, async () => {
+      const connections = Array.from({ length: 10 }, () => ({}));
+      const guess = () => connections.map((connection, at) => check(connection, nameAt(at), "guess"));
+      await Promise.all(guess());
+      void guess();
+      expect(await guessesBeforeLogin()).to.be.at.most(2);
+    });
+  }
+});
