@@ -209,9 +209,10 @@ export class Node implements RunningNode {
   }
 
   #whyNot(): string {
-    if (this.#failure !== null) return `this node does not serve: ${this.#failure.message}`;
-    const healing = this.#serving?.group.healing?.reason ?? null;
-    return healing === null ? whyNotFormed(this.#formation) : `this node does not serve for now: ${healing}`;
+    const report = this.#failure?.message ?? this.#serving?.group.healing?.reason ?? null;
+    if (report === null) return whyNotFormed(this.#formation);
+    const until = this.#failure === null ? " for now" : "";
+    return `this node does not serve${until}: ${this.#authority.forAnybody(report)}`;
   }
 
   #statusSource() {

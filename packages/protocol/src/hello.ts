@@ -53,6 +53,8 @@ export interface Hello {
   readonly clusterId: string | null;
   /** For logs. */
   readonly clientName: string;
+  /** The ticket of an earlier login. A node that takes it says so in its welcome, and no login has to follow. */
+  readonly ticket?: string;
 }
 
 /** The node's first message, when it takes the client. */
@@ -66,6 +68,8 @@ export interface Welcome {
   readonly limits: Limits;
   /** Where the members are that serve clients, as far as the node knows. */
   readonly members: readonly MemberAddress[];
+  /** The hello's ticket has logged the connection in. */
+  readonly tookTicket?: true;
 }
 
 /** The node's first and last message, when it does not. */
@@ -85,8 +89,11 @@ export interface NodeIdentity {
   readonly members: readonly MemberAddress[];
 }
 
+/** A ticket is left out where it would make the hello too large. */
 export function encodeHello(hello: Hello): PackedFrame {
-  return pack([MAGIC, hello.versionMin, hello.versionMax, hello.clusterId, hello.clientName]);
+  const fields = [MAGIC, hello.versionMin, hello.versionMax, hello.clusterId, hello.clientName];
+  const withTicket = hello.ticket === undefined ? null : pack([...fields, Buffer.from(hello.ticket)]);
+  return withTicket !== null && withTicket.length <= HELLO_BYTES_MAX ? withTicket : pack(fields);
 }
 
 /**
@@ -102,13 +109,16 @@ export function decodeHello(bytes: Buffer): Hello {
   const versionMax = count(fields[2], "the highest version");
   if (versionMin > versionMax) throw new ProtocolError(`versions ${versionMin} to ${versionMax} are none`);
   const clusterId = fields[3] === null ? null : text(fields[3], "the cluster id");
-  return { versionMin, versionMax, clusterId, clientName: text(fields[4], "the client's name") };
+  const hello = { versionMin, versionMax, clusterId, clientName: text(fields[4], "the client's name") };
+  const ticket = fields[5];
+  return ticket instanceof Uint8Array ? { ...hello, ticket: Buffer.from(ticket).toString() } : hello;
 }
 
 /** The answer to a hello, and its bytes. After a refusal the node closes the connection with CLOSE_REFUSED. */
 export function answerHello(
   hello: Hello,
   node: NodeIdentity,
+  tookTicket = false,
 ): { readonly answer: Welcome | Refusal; readonly bytes: PackedFrame } {
   const version = Math.min(hello.versionMax, PROTOCOL_VERSION_MAX);
   if (version < Math.max(hello.versionMin, PROTOCOL_VERSION_MIN)) {
@@ -126,16 +136,14 @@ export function answerHello(
     const message = `node ${node.nodeName} is of cluster ${node.clusterId}, the client wants ${hello.clusterId}`;
     return refuse(new RaftKvError("WRONG_CLUSTER", message));
   }
-  const answer: Welcome = { accepted: true, version, ...node };
+  const answer: Welcome = { accepted: true, version, ...node, ...(tookTicket ? { tookTicket } : {}) };
   const limits = LIMITS_IN_ORDER.map((name) => node.limits[name]);
   const { append } = node.limits;
   if (append !== undefined) limits.push(append.records, append.bytes, append.headers);
   const leader = leaderToWire(node.leader);
   const members = addressesToWire(node.members);
-  return {
-    answer,
-    bytes: pack([MAGIC, true, version, node.clusterId, node.nodeName, leader, limits, members]),
-  };
+  const fields = [MAGIC, true, version, node.clusterId, node.nodeName, leader, limits, members];
+  return { answer, bytes: pack(tookTicket ? [...fields, true] : fields) };
 }
 
 function refuse(error: RaftKvError): { readonly answer: Refusal; readonly bytes: PackedFrame } {
@@ -177,6 +185,7 @@ export function decodeHelloAnswer(bytes: Buffer): Welcome | Refusal {
     leader: leaderFromWire(fields[5]),
     limits: limitsFromWire(fields[6]),
     members: addressesFromWire(fields[7]),
+    ...(fields[8] === true ? { tookTicket: true } : {}),
   };
 }
 

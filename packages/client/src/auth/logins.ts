@@ -46,6 +46,14 @@ export class Logins {
   }
 
   /**
+   * A new connection shows this in its hello, since a further round trip to a new leader waits behind the writes of all clients that were
+   * quicker. Null after a refusal, which only a login clears.
+   */
+  get ticket(): string | null {
+    return this.failure === null ? this.#ticket : null;
+  }
+
+  /**
    * Resolves with the error if the cluster refuses the password, and never rejects. Null does not promise a login: authentication may
    * be off, or the node unable to tell. A request that needs the login is refused then, and has this called again.
    */

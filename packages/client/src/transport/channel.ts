@@ -39,6 +39,7 @@ export class Channel {
       watched: (connection, events) => watches.watched(connection, events),
       watchEnded: (watchId, refusal) => watches.watchEnded(watchId, refusal),
       logIn: logins === null ? null : (connection) => logins.logIn(connection),
+      ticket: () => logins?.ticket ?? null,
       roomAgain: () => dispatcher.schedule(),
     };
     const dial: Dial = (address, clusterId, topology) =>

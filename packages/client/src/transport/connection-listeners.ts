@@ -17,6 +17,8 @@ export interface Requester {
   watchEnded(watchId: number, refusal: Refusal): void;
   /** Null without a user. A connection opens when this has resolved for it, whatever came of the login. */
   readonly logIn: ((connection: Connection) => Promise<unknown>) | null;
+  /** The ticket for a hello; null if there is none. A connection whose node takes it needs no `logIn`. */
+  ticket(): string | null;
   /** A connection that was congested takes requests again. */
   roomAgain(): void;
 }

@@ -111,12 +111,14 @@ export class Connection {
         this.fail(unfitRuntime());
         return;
       }
+      const ticket = requester.ticket();
       this.#socket.send(
         encodeHello({
           versionMin: PROTOCOL_VERSION_MIN,
           versionMax: PROTOCOL_VERSION_MAX,
           clusterId,
           clientName: settings.clientName,
+          ...(ticket === null ? {} : { ticket }),
         }),
       );
     });
@@ -369,7 +371,8 @@ export class Connection {
       },
     });
     const { logIn } = this.#requester;
-    if (logIn === null || !this.knowsLogins) this.#topology.opened(this, welcome);
+    if (logIn === null || !this.knowsLogins || welcome.tookTicket === true)
+      this.#topology.opened(this, welcome);
     else void this.#openAfter(logIn(this), welcome);
   }
 

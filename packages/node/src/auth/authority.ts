@@ -19,6 +19,7 @@ import type { Standing } from "./needs.js";
 import { Passwords } from "./passwords/passwords.js";
 import { NOT_CURRENT, WRONG_PASSWORD } from "./refusals.js";
 import { claimedNumber, issueTicket, userOfTicket } from "./tickets.js";
+import { withoutKeys } from "./without-keys.js";
 
 /** A member that is cut off goes by the users that it knows after so long. */
 const CATCH_UP_MS = 1_000;
@@ -40,6 +41,8 @@ export class Authority implements LentAuth {
   readonly users: () => UsersView | null;
   readonly #options: AuthorityOptions;
   readonly #passwords: Passwords;
+  /** HTTP asks for each request, and the queue of passwords tells connections apart by their login. */
+  readonly #ofSocket = new WeakMap<Socket, Login>();
   /** When the latest attempt to catch up that is over had begun, and whether a leader confirmed it. */
   #caughtUp = { fromMs: -Infinity, isConfirmed: false };
   /** A node that has just started replays its log, and knows only the users of its checkpoint until it has caught up once. */
@@ -64,7 +67,14 @@ export class Authority implements LentAuth {
   }
 
   ofSocket(socket: Socket): Login {
-    return loginOfSocket(socket);
+    const login = this.#ofSocket.get(socket) ?? loginOfSocket(socket);
+    this.#ofSocket.set(socket, login);
+    return login;
+  }
+
+  /** What anybody may hear of a report on this node's state. A node whose store is not open cannot know that authentication is off. */
+  forAnybody(report: string): string {
+    return this.users()?.enabled === false ? report : withoutKeys(report);
   }
 
   isVoid(login: Login): boolean {
@@ -72,12 +82,13 @@ export class Authority implements LentAuth {
   }
 
   ofTicket(base: Login, ticket: string): Login | null | Promise<Login | null> {
-    const check = (): Login | null => {
-      const users = this.users();
-      const user = users === null ? null : userOfTicket(ticket, users, this.#options.clusterId(), Date.now());
-      return user === null ? null : new Login(base.address, user.number);
-    };
+    const check = (): Login | null => this.#checked(base, ticket);
     return this.isAhead(ticket) || !this.#wasCurrent ? this.catchUp().then(check) : check();
+  }
+
+  /** A welcome waits for nothing. Null also where this node would have to catch up first; the client sends a login then. */
+  ofTicketAtOnce(base: Login, ticket: string): Login | null {
+    return this.#wasCurrent ? this.#checked(base, ticket) : null;
   }
 
   /** Whether a ticket is of a user or a password that this node has not applied. */
@@ -110,7 +121,7 @@ export class Authority implements LentAuth {
       if (this.#caughtUp.fromMs < cameMs) await this.catchUp();
       return this.users() ?? known;
     };
-    const asking = { address, name: storedName(name), isWanted };
+    const asking = { address, name: storedName(name), connection: base, isWanted };
     const fits = asking.name.length <= AUTH_NAME_BYTES_MAX && password.length <= PASSWORD_BYTES_MAX;
     // The copy lets go of the frame while the login waits.
     const user: User | null | RequestRefusal = fits
@@ -202,5 +213,11 @@ export class Authority implements LentAuth {
   close(): void {
     this.#passwords.close();
     this.audit.close();
+  }
+
+  #checked(base: Login, ticket: string): Login | null {
+    const users = this.users();
+    const user = users === null ? null : userOfTicket(ticket, users, this.#options.clusterId(), Date.now());
+    return user === null ? null : new Login(base.address, user.number);
   }
 }

@@ -19,6 +19,11 @@ export class Login {
     this.#certified = certified;
   }
 
+  /** Logins with the same proof are the same user, whichever that is. */
+  get proof(): number | string {
+    return this.#certified ?? this.proven;
+  }
+
   /** 0 for nobody. A certificate stands for whichever user has its name now. */
   numberIn(users: UsersView | null): number {
     return this.#certified === null ? this.proven : (users?.named(this.#certified)?.number ?? 0);

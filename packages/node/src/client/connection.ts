@@ -215,13 +215,13 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   }
 
   applied(requestId: number, result: CommandResult): void {
-    if (result.kind === "refused") this.#host.service.audit.applied(this.login, result);
+    if (result.kind === "refused") this.#host.service.authority.audit.applied(this.login, result);
     const reply = resultReply(requestId, result);
     this.answer(reply, result.kind === "put" && result.previous === null ? 0 : replyBytes(reply));
   }
 
   refused(requestId: number, refusal: RequestRefusal): void {
-    if (isDenial(refusal.code)) this.#host.service.audit.refused(this.login, refusal);
+    if (isDenial(refusal.code)) this.#host.service.authority.audit.refused(this.login, refusal);
     this.answer(refusalReply(requestId, refusal), 0);
   }
 
@@ -282,7 +282,9 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     const hello = decodeHello(bytes);
     clearTimeout(this.#helloTimer);
     const { lines, onGreeted, service } = this.#host;
-    const { answer, bytes: reply } = answerHello(hello, service.identity());
+    const login =
+      hello.ticket === undefined ? null : service.authority.ofTicketAtOnce(this.login, hello.ticket);
+    const { answer, bytes: reply } = answerHello(hello, service.identity(), login !== null);
     if (!answer.accepted) {
       const { code, message } = answer.error;
       lines.warn(`refused a client: ${code}`, { remote: this.#remote, code }, `refused a client: ${message}`);
@@ -294,6 +296,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
       this.#cut("there are too many clients", null, CLOSE_TRY_LATER);
       return;
     }
+    if (login !== null) this.login = login;
     this.#send(reply);
     if (answer.version >= VERSION_OF_SHARED_EVENTS) this.#outbox.shareEvents();
     this.#greeted = true;

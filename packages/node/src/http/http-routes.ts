@@ -9,7 +9,7 @@ import type { Group } from "../group/group.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { GroupSnapshots } from "../snapshot/group-snapshots.js";
 import { codeOf, nodeStatus } from "./status.js";
-import type { StatusSource } from "./status.js";
+import type { NodeStatus, StatusSource } from "./status.js";
 import { VERSION } from "../version.js";
 
 /** How long `/ready` waits for a leader to confirm a read. */
@@ -35,7 +35,7 @@ export function httpRoutes(
   const inTurn = takingTurns();
   return (request, response, guest) => {
     answer(options, inTurn, request, response, guest).catch((error: unknown) => {
-      json(response, 500, { error: (error as Error).message });
+      json(response, 500, { error: options.authority.forAnybody((error as Error).message) });
     });
   };
 }
@@ -59,21 +59,21 @@ async function answer(
     return;
   }
   if (isRefused(response, await httpRefusal(request, url, options.authority, options.options))) return;
-  const healing = options.serving()?.group.healing?.reason ?? null;
+  const healing = healingOf(options);
   switch (url.pathname) {
     case "/health": {
-      const failure = options.failure();
+      const failure = failureOf(options);
       const added = guest?.health(url.searchParams);
-      if (failure !== null) json(response, 503, { status: "failed", ...added, ...reasonOf(failure) });
+      if (failure !== null) json(response, 503, { status: "failed", ...added, ...failure });
       // A liveness probe must not restart a node that heals: its snapshot would begin anew each time.
       else if (healing !== null) json(response, 200, { status: "healing", ...added, reason: healing });
       else json(response, 200, { status: "ok", ...added });
       return;
     }
     case "/ready": {
-      const failure = options.failure();
+      const failure = failureOf(options);
       const reason = failure === null ? await unreadyReason(options) : null;
-      if (failure !== null) json(response, 503, { status: "not ready", ...reasonOf(failure) });
+      if (failure !== null) json(response, 503, { status: "not ready", ...failure });
       else if (reason !== null) json(response, 503, { status: "not ready", reason });
       else json(response, 200, { status: "ready" });
       return;
@@ -115,8 +115,24 @@ function targetOf({ url = "/" }: IncomingMessage): URL | null {
 }
 
 /** What is wrong with a node, for people and for programs. */
-function reasonOf(failure: Error): { readonly code: string; readonly reason: string } {
-  return { code: codeOf(failure), reason: failure.message };
+function failureOf(options: HttpRoutesOptions): { readonly code: string; readonly reason: string } | null {
+  const failure = options.failure();
+  return failure && { code: codeOf(failure), reason: options.authority.forAnybody(failure.message) };
+}
+
+function healingOf({ authority, serving }: HttpRoutesOptions): string | null {
+  const reason = serving()?.group.healing?.reason ?? null;
+  return reason && authority.forAnybody(reason);
+}
+
+function forAnybody(found: NodeStatus, authority: Authority): NodeStatus {
+  const { failure, hashAlarm, healing } = found;
+  return {
+    ...found,
+    failure: failure && { code: failure.code, message: authority.forAnybody(failure.message) },
+    hashAlarm: hashAlarm && authority.forAnybody(hashAlarm),
+    healing: healing && authority.forAnybody(healing),
+  };
 }
 
 async function status(
@@ -133,8 +149,10 @@ async function status(
     json(response, 400, { error: `revision is "${text}", but must be a whole number` });
     return;
   }
-  if (!hash) json(response, 200, await nodeStatus(options, false));
-  else json(response, 200, await inTurn(request, () => nodeStatus(options, text === null ? true : revision)));
+  const found = await (hash
+    ? inTurn(request, () => nodeStatus(options, text === null ? true : revision))
+    : nodeStatus(options, false));
+  json(response, 200, found && forAnybody(found, options.authority));
 }
 
 /** One after the other however many ask: each is of all that was applied when it began. */
@@ -147,7 +165,7 @@ async function checkpoint(
   const startMs = performance.now();
   const index = (await options.serving()?.group.checkpoint()) ?? null;
   if (index === null)
-    json(response, 503, { error: options.failure()?.message ?? "this node does not serve" });
+    json(response, 503, { error: failureOf(options)?.reason ?? "this node does not serve" });
   else json(response, 200, { index, tookMs: Math.round(performance.now() - startMs) });
 }
 
@@ -167,7 +185,7 @@ async function snapshot(
 ): Promise<void> {
   const linearizable = url.searchParams.get("consistency") !== "serializable";
   if (refusesPage(request, response)) return;
-  const failed = options.failure()?.message ?? null;
+  const failed = failureOf(options)?.reason ?? null;
   const reason = failed ?? (linearizable ? await unreadyReason(options) : null);
   const snapshots = options.snapshots();
   if (reason !== null || snapshots === null) {
@@ -205,7 +223,7 @@ async function unreadyReason(options: HttpRoutesOptions): Promise<string | null>
   if (serving === null) {
     return whyNotFormed(options.formation);
   }
-  const healing = serving.group.healing?.reason ?? null;
+  const healing = healingOf(options);
   if (healing !== null) return healing;
   return (await confirmsRead(serving.group)) ? null : "no leader confirmed a read";
 }

@@ -64,6 +64,14 @@ export const AUTH: readonly Mutant[] = [
     "if (this.#hasHashed) this",
     "if (!this.#hasHashed) this",
   ]),
+  mutantsIn("auth/passwords/passwords.ts", "auth/guessers")("A7", "a wrong password is forgotten", [
+    "this.#mistaken.has(connection) || ",
+    "",
+  ]),
+  mutantsIn("auth/authority.ts", "auth/before-a-login")("A3", "reports of damage name keys to anybody", [
+    "this.users()?.enabled === false ? report",
+    "this.users() !== null ? report",
+  ]),
   mutantsIn("auth/root-reset.ts", "auth/members")("A8", "a reset is repeated at every start", [
     "rmSync(join(this.#dataDir, FILE),",
     'rmSync(join(this.#dataDir, "none"),',

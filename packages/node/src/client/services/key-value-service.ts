@@ -3,7 +3,6 @@ import type { Command, CommandLimits } from "@raftkv/fsm";
 import { Op, isReadOnly } from "@raftkv/protocol";
 import type { AuthChangeRequest, ClientRequest, Limits, NodeIdentity, SessionPlace } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
-import type { Audit } from "../../auth/audit.js";
 import { AuthService } from "../../auth/auth-service.js";
 import type { Authority } from "../../auth/authority.js";
 import { isStrangers } from "../../auth/door.js";
@@ -70,8 +69,8 @@ export class KeyValueService {
     return this.#options.limits;
   }
 
-  get audit(): Audit {
-    return this.#options.authority.audit;
+  get authority(): Authority {
+    return this.#options.authority;
   }
 
   /** Ranges that wait until others are read. */

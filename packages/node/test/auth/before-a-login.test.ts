@@ -1,0 +1,112 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { prepareRootReset } from "@raftkv/node";
+import { Op, decodeHelloAnswer, encodeHello, getRequest } from "@raftkv/protocol";
+import type { AuthChange } from "@raftkv/protocol";
+import { StoreCorruptError } from "@raftkv/store";
+import { expect } from "chai";
+import { withoutKeys } from "../../dist/auth/without-keys.js";
+import { saveQuarantine } from "../../dist/data-dir/quarantine.js";
+import { ReplicaDiffersError } from "../../dist/errors.js";
+import { whereOf } from "../../dist/group/replica/checked-part.js";
+import { ask } from "../support/http.js";
+import { LentNodes } from "../support/lent-nodes.js";
+import { atRest, until } from "../support/nodes.js";
+import { RawClient } from "../support/raw-client.js";
+import { DATA, SETTINGS, adding, logIn, outcome, passwordOf } from "./support.js";
+
+const STALE_GET = getRequest(1, 0, Buffer.from("d/a"), false);
+
+describe("a member with authentication on, before a login", function () {
+  this.timeout(60_000);
+  let cluster: LentNodes;
+  const endpoint = (): string => cluster.nodes.endpoint("n1");
+
+  async function change(...changes: AuthChange[]): Promise<void> {
+    const asMember = cluster.connect("n1").as(cluster.node("n1").auth.own);
+    for (const wanted of changes)
+      expect(await asMember.changeAuth(wanted), wanted.kind).to.have.property("authRevision");
+    await atRest(cluster.nodes);
+  }
+
+  /** Gives whether the welcome took the ticket, and what a read gets then. */
+  async function greetWith(ticket: string): Promise<[boolean, string]> {
+    const client = await RawClient.open(endpoint());
+    try {
+      client.socket.send(
+        encodeHello({ versionMin: 1, versionMax: 3, clusterId: null, clientName: "", ticket }),
+      );
+      const answer = decodeHelloAnswer(await client.next());
+      return [answer.accepted && answer.tookTicket === true, outcome(await client.one(STALE_GET))];
+    } finally {
+      client.close();
+    }
+  }
+
+  async function reportsToStrangers(): Promise<string[]> {
+    const pages = ["/health", "/ready", "/v1/status"];
+    const answers = await Promise.all(pages.map((path) => ask(endpoint(), path)));
+    const client = await RawClient.greeted(endpoint());
+    const refusal = await client.one(STALE_GET).finally(() => client.close());
+    return [...answers.map(({ text }) => text), JSON.stringify(refusal)];
+  }
+
+  before(async () => {
+    cluster = await LentNodes.start(2, SETTINGS);
+    await atRest(cluster.nodes);
+    await until(
+      "the log has format 6",
+      () => (cluster.node("n1").data()?.machine.settings.logFormat ?? 0) >= 6 || null,
+    );
+    await change(...adding("root", null), ...adding("app", DATA), { kind: "enable", force: false });
+  });
+  after(() => cluster.close());
+
+  it("A5: takes a ticket in the hello, but no forged one and none of an earlier password", async () => {
+    const client = await RawClient.greeted(endpoint());
+    const reply = await logIn(client, { kind: "password", name: "app", password: passwordOf("app") });
+    client.close();
+    const ticket = (reply.op === Op.login && reply.ticket) || "";
+    await until("a leader has confirmed n1's users", async () => (await greetWith(ticket))[0] || null);
+    expect(await greetWith(ticket)).to.deep.equal([true, "ok"]);
+    const forged = Buffer.from(ticket, "base64url").fill(0, 12).toString("base64url");
+    expect(await greetWith(forged)).to.deep.equal([false, "UNAUTHENTICATED"]);
+    await change({ kind: "userPassword", name: "app", password: Buffer.from("another") });
+    expect(await greetWith(ticket)).to.deep.equal([false, "UNAUTHENTICATED"]);
+  });
+
+  it("A8: has no password for root left in its directory while it runs", async () => {
+    const { dataDir } = cluster.nodes.option("n1");
+    const failure = await prepareRootReset(dataDir, Buffer.from("pw"), 4).catch((error: unknown) => error);
+    expect(failure).to.include({ name: "WalLockedError" });
+    expect(existsSync(join(dataDir, "root-reset.json"))).to.equal(false);
+  });
+
+  it("A3: names no key of its damaged store", async () => {
+    // Without the other member the damage lasts.
+    await cluster.nodes.stop("n2");
+    cluster.node("n1").fail(new StoreCorruptError("store", 'a record of the key "hidden"', "none"));
+    for (const report of await reportsToStrangers())
+      expect(report).to.include("a record of the key").and.not.include("hidden");
+  });
+
+  it("A3: names no key in which it differs from the others, also after a restart", async () => {
+    await cluster.nodes.stop("n1");
+    const where = whereOf(Buffer.from("hidden 1"), Buffer.from("hidden 2"));
+    const differs = new ReplicaDiffersError({ index: 9, expected: "a", found: "b", agreed: ["n2"], where });
+    saveQuarantine(cluster.nodes.option("n1").dataDir, differs);
+    await cluster.nodes.start("n1");
+    for (const report of await reportsToStrangers())
+      expect(report).to.include("it must be replaced").and.not.include("hidden");
+  });
+});
+
+describe("a report without keys (A3)", () => {
+  it("hides keys with quotes and keys in hex", () => {
+    const keys = [Buffer.from('a" to "b'), Buffer.of(0xff, 1)] as const;
+    for (const [start, next] of [keys, [keys[1], keys[0]] as const])
+      expect(withoutKeys(`${whereOf(start, next)}: so`)).to.equal(
+        ", in the keys from (see the node's log): so",
+      );
+  });
+});
