@@ -1,10 +1,10 @@
 import { Op, appendLimitsOf, appendRequest } from "@raftkv/protocol";
 import type { ErrorReply, Limits, RaftKvError, Reply, TxnAppend, WireRequest } from "@raftkv/protocol";
 import type { Part } from "../stream/records.js";
-import type { Route } from "../transport/leader-finder.js";
 import { SMALL_BYTES, appendBytesFault, appendTooLarge } from "./call.js";
 import type { Call } from "./call.js";
 import { TxnCall } from "./txn-call.js";
+import { WriteCall } from "./write-call.js";
 
 /** The records of an append got the numbers in [first, next). */
 export interface AppendResult {
@@ -34,29 +34,18 @@ export function appendOp({ name, fence, matchSeq }: AppendTarget, { bytes, times
   return { kind: "append", name, records: bytes, matchSeq, fence, timestampMs };
 }
 
-class AppendCall implements RecordsCall {
+class AppendCall extends WriteCall implements RecordsCall {
   readonly #append: TxnAppend;
   readonly #part: Part;
 
   constructor(target: AppendTarget, part: Part) {
+    super();
     this.#append = appendOp(target, part);
     this.#part = part;
   }
 
   get op(): typeof Op.append {
     return Op.append;
-  }
-
-  get route(): Route {
-    return "write";
-  }
-
-  get isIdempotent(): boolean {
-    return false;
-  }
-
-  get isWrite(): boolean {
-    return true;
   }
 
   get isOfVersion3(): boolean {

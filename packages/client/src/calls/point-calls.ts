@@ -14,10 +14,11 @@ import { KeyValue, keyValueFromReply } from "../key-value.js";
 import type { Route } from "../transport/leader-finder.js";
 import { SMALL_BYTES, bytesFault, rangeFault } from "./call.js";
 import type { Call } from "./call.js";
+import { WriteCall } from "./write-call.js";
 
 // Puts and gets are nearly everything there is: one object each, and no closures.
 
-export class PutCall implements Call {
+export class PutCall extends WriteCall implements Call {
   readonly #key: Uint8Array;
   readonly #value: Uint8Array;
   readonly #lease: number;
@@ -32,6 +33,7 @@ export class PutCall implements Call {
     previousAsText: boolean | null,
     extra?: PutExtra,
   ) {
+    super();
     this.#extra = extra;
     this.#key = key;
     this.#value = value;
@@ -41,18 +43,6 @@ export class PutCall implements Call {
 
   get op(): typeof Op.put {
     return Op.put;
-  }
-
-  get route(): Route {
-    return "write";
-  }
-
-  get isIdempotent(): boolean {
-    return false;
-  }
-
-  get isWrite(): boolean {
-    return true;
   }
 
   get isOfVersion3(): boolean {
@@ -136,27 +126,16 @@ export class GetCall implements Call {
   }
 }
 
-export class IncrementCall implements Call {
+export class IncrementCall extends WriteCall implements Call {
   readonly #increment: TxnIncrement;
 
   constructor(increment: TxnIncrement) {
+    super();
     this.#increment = increment;
   }
 
   get op(): typeof Op.increment {
     return Op.increment;
-  }
-
-  get route(): Route {
-    return "write";
-  }
-
-  get isIdempotent(): boolean {
-    return false;
-  }
-
-  get isWrite(): boolean {
-    return true;
   }
 
   get isOfVersion3(): boolean {
@@ -177,29 +156,18 @@ export class IncrementCall implements Call {
   }
 }
 
-export class DeleteCall implements Call {
+export class DeleteCall extends WriteCall implements Call {
   readonly #range: KeyRange;
   readonly #previousAsText: boolean | null;
 
   constructor(range: KeyRange, previousAsText: boolean | null) {
+    super();
     this.#range = range;
     this.#previousAsText = previousAsText;
   }
 
   get op(): typeof Op.delete {
     return Op.delete;
-  }
-
-  get route(): Route {
-    return "write";
-  }
-
-  get isIdempotent(): boolean {
-    return false;
-  }
-
-  get isWrite(): boolean {
-    return true;
   }
 
   fault(limits: Limits): RaftKvError | null {

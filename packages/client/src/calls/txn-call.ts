@@ -14,6 +14,7 @@ import type { Route } from "../transport/leader-finder.js";
 import type { OperationResult, Transaction } from "../operations.js";
 import { SMALL_BYTES, appendBytesFault, bytesFault, rangeFault } from "./call.js";
 import type { Call } from "./call.js";
+import { WriteCall } from "./write-call.js";
 
 /** The call for a transaction that stands alone. */
 export function txnCall(transaction: Transaction): Call {
@@ -21,30 +22,19 @@ export function txnCall(transaction: Transaction): Call {
 }
 
 /** A transaction, also a batch of an appender. Its result is a `TxnResult`. */
-export class TxnCall implements Call {
+export class TxnCall extends WriteCall implements Call {
   readonly #txn: Transaction;
   /** These two are known from `fault` on, which comes before it is sent. */
   isBulk = false;
   isOfVersion3 = false;
 
   constructor(txn: Transaction) {
+    super();
     this.#txn = txn;
   }
 
   get op(): typeof Op.txn {
     return Op.txn;
-  }
-
-  get route(): Route {
-    return "write";
-  }
-
-  get isIdempotent(): boolean {
-    return false;
-  }
-
-  get isWrite(): boolean {
-    return true;
   }
 
   fault(limits: Limits): RaftKvError | null {
