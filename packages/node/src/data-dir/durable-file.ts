@@ -28,3 +28,9 @@ export function syncDirectory(path: string): void {
     closeSync(directory);
   }
 }
+
+/** Whether a write failed for want of room, on the disk or in the user's quota. */
+export function isDiskFull(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException;
+  return code === "ENOSPC" || code === "EDQUOT";
+}

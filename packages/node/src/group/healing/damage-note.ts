@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { StoreCorruptError } from "@raftkv/store";
-import { replaceFileDurably } from "../../data-dir/durable-file.js";
+import { isDiskFull, replaceFileDurably } from "../../data-dir/durable-file.js";
 
 function pathIn(directory: string): string {
   return join(directory, "damaged.json");
@@ -9,14 +9,18 @@ function pathIn(directory: string): string {
 
 /**
  * Keeps the store in `directory` from serving after a restart (S12). The note names the store's generation, 0 if that is not
- * known, so the rename that installs a snapshot also ends the note's effect.
+ * known, so the rename that installs a snapshot also ends the note's effect. Returns false if the disk has no room for it.
  */
-export function saveDamageNote(directory: string, generation: number, damage: StoreCorruptError): void {
+export function saveDamageNote(directory: string, generation: number, damage: StoreCorruptError): boolean {
   const { expected, file, found } = damage;
-  replaceFileDurably(
-    pathIn(directory),
-    `${JSON.stringify({ generation, file, expected, found }, null, 2)}\n`,
-  );
+  const text = `${JSON.stringify({ generation, file, expected, found }, null, 2)}\n`;
+  try {
+    replaceFileDurably(pathIn(directory), text);
+    return true;
+  } catch (error) {
+    if (isDiskFull(error)) return false;
+    throw error;
+  }
 }
 
 /**

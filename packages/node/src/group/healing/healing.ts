@@ -15,6 +15,8 @@ import { Sources } from "./sources.js";
 
 /** The log says again after this time that the store is not whole yet. */
 const REMIND_MS = 30_000;
+/** A note of the damage that found no room on the disk is tried again after this time. */
+const NOTE_AGAIN_MS = 250;
 
 export interface HealingOptions {
   readonly self: ServerId;
@@ -51,6 +53,8 @@ export class Healing {
   #isInstalling = false;
   #beganMs = 0;
   #remindedMs = 0;
+  /** When to write the note of the damage; Infinity once it is on the disk. */
+  #noteAtMs = Infinity;
   #healed = 0;
 
   constructor(options: HealingOptions) {
@@ -106,6 +110,12 @@ export class Healing {
       onFailed(damage);
       return;
     }
+    try {
+      if (nowMs >= this.#noteAtMs) this.#note(damage);
+    } catch (failure) {
+      onFailed(failure);
+      return;
+    }
     this.#remind(nowMs);
     if (snapshots.awaitsLeader) return;
     const { given } = snapshots;
@@ -148,7 +158,19 @@ export class Healing {
     replica.damaged(damage);
     snapshots.storeDamaged();
     logger.error({ code: damage.code }, `this node does not serve for now: ${this.reason}`);
-    saveDamageNote(replica.directory, replica.generation, damage);
+    if (!this.#note(damage))
+      logger.warn("the disk has no room for damaged.json, nor for a snapshot: free some");
+  }
+
+  /**
+   * A full disk must not cost the cluster this vote (R26). A restart without the note is as one just before the damage was found:
+   * every read is verified (S11), so it is found again.
+   */
+  #note(damage: StoreCorruptError): boolean {
+    const { directory, generation } = this.#options.replica;
+    const isSaved = saveDamageNote(directory, generation, damage);
+    this.#noteAtMs = isSaved ? Infinity : performance.now() + NOTE_AGAIN_MS;
+    return isSaved;
   }
 
   /** A snapshot below this index would take back what readers have seen, or leave a gap before the log. */

@@ -2,6 +2,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { StoreCorruptError, verifyStoreFiles } from "@raftkv/store";
 import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { isDiskFull } from "../../data-dir/durable-file.js";
 import type { Logger } from "../../log-lines/logger.js";
 import { OpeningLines } from "../../log-lines/opening-lines.js";
 
@@ -75,7 +76,7 @@ export class RunMark {
       writeFileSync(this.#path, text);
     } catch (error) {
       // A node with a full disk still serves reads (W12).
-      if (!["ENOSPC", "EDQUOT"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+      if (!isDiskFull(error)) throw error;
     }
   }
 }
