@@ -73,9 +73,7 @@ export class Node implements RunningNode {
         if (frame.group === FIRST_GROUP) this.#serving?.group.receive(frame);
       },
       onDataMessage: (peer, message) => {
-        if (message.group !== FIRST_GROUP) return;
-        if (message.kind === "stateHash") this.#serving?.data?.hashChecks.received(peer, message);
-        else this.#serving?.group.snapshotMessage(peer, message);
+        if (message.group === FIRST_GROUP) this.#serving?.group.dataMessage(peer, message);
       },
       onConnectionLost: (peer) => this.#serving?.group.happened({ kind: "connectionLost", peer }),
       onUnreachable: (peer) => this.#serving?.group.happened({ kind: "unreachable", peer }),

@@ -1,12 +1,15 @@
+import { STREAMS_FORMAT } from "@raftkv/fsm";
+import { encodeSurveyMessage } from "@raftkv/protocol";
 import type { PeerMessage } from "@raftkv/protocol";
 import { serverId, term } from "raft-ts";
-import type { LogIndex, Raft, RaftEvent, StorageWrite } from "raft-ts";
+import type { LogIndex, Raft, RaftEvent, ReadGrant, StorageWrite } from "raft-ts";
 import { performance } from "@raftkv/protocol/timers";
 import { CpuThrottle } from "../pace/cpu-throttle.js";
 import { replicatedSettings } from "../settings/limits.js";
 import { GroupSnapshots } from "../snapshot/group-snapshots.js";
 import { VERSION } from "../version.js";
 import { Readers } from "./readers.js";
+import { AppliedSurvey } from "./applied-survey.js";
 import { CatchUp } from "./catch-up.js";
 import type { GroupHost } from "./group-host.js";
 import { Healing } from "./healing/healing.js";
@@ -93,14 +96,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
   const { isStopped, onApplied, onFailed, onPersisted, onResult, step } = loop;
 
   const writes = new PendingWrites();
-  const reads = new PendingReads({
-    leaseHolds: (grant) => raft.leaseHolds(grant, monotonicMicros()),
-    unapplied: new UnappliedEntries({
-      store: () => replica?.store ?? null,
-      commitIndex: () => raft.status().commitIndex,
-      cached: (from, to, maxBytes) => log.cached(group, from, to, maxBytes),
-    }),
-  });
+  const reads = assembleReads(host, recovered, loop);
   const readers = new Readers();
   const arriving = new ArrivingWrites(options.batchWaitMs, loop.schedule);
   const bodies = new EntryBodies(group);
@@ -188,6 +184,33 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
     checkpointer,
     snapshotTasks,
   };
+}
+
+/** Builds the queue of linearizable reads, and the two ways in which they pass an entry that takes long (R28, R29). */
+function assembleReads(
+  host: GroupHost,
+  { raft, replica }: RecoveredGroup,
+  { step }: GroupLoop,
+): PendingReads {
+  const { id: group, log } = host;
+  const leaseHolds = (grant: ReadGrant): boolean => raft.leaseHolds(grant, monotonicMicros());
+  if (replica === null) return new PendingReads({ leaseHolds });
+  const unapplied = new UnappliedEntries({
+    store: () => replica.store,
+    commitIndex: () => raft.commitIndex,
+    cached: (from, to, maxBytes) => log.cached(group, from, to, maxBytes),
+  });
+  const survey = new AppliedSurvey({
+    group,
+    self: serverId(host.record.serverId),
+    standing: () => raft.status(),
+    applied: () => replica.store?.applied ?? null,
+    // The question came with this format, and an older version would cut the connection for it.
+    mayAsk: (member) => (host.logFormatOf(member) ?? 0) >= STREAMS_FORMAT,
+    send: (member, message) => host.send(member, "snapshot", encodeSurveyMessage(message)),
+    read: (readId) => step({ kind: "readByMajority", readId }),
+  });
+  return new PendingReads({ leaseHolds, unapplied, survey });
 }
 
 /** Builds the parts that only a member with a store has. */

@@ -1,5 +1,5 @@
 import type { CommandResult } from "@raftkv/fsm";
-import type { LeaderHint, LeaderLeases, PeerFrame, PeerMessage, SnapshotMessage } from "@raftkv/protocol";
+import type { DataMessage, LeaderHint, LeaderLeases, PeerFrame, PeerMessage } from "@raftkv/protocol";
 import type { LogIndex, RaftEvent, RaftStatus, Ready, ServerId, StorageWrite, Term } from "raft-ts";
 import { setImmediate } from "@raftkv/protocol/timers";
 import type { GroupHost } from "./group-host.js";
@@ -178,11 +178,15 @@ export class Group {
     this.#step(() => raft.step({ kind: "receive", message }, nowMicros));
   }
 
-  /** Takes a message about the data of a snapshot (R23). */
-  snapshotMessage(from: ServerId, message: SnapshotMessage): void {
-    if (this.#stopped) return;
-    this.data?.snapshots.message(from, message);
-    this.healing?.message(from, message);
+  /** Takes a message about the data of a snapshot (R23), a replica's hash, or how far a member has applied (R29). */
+  dataMessage(from: ServerId, message: DataMessage): void {
+    if (message.kind === "stateHash") this.data?.hashChecks.received(from, message);
+    else if (this.#stopped) return;
+    else if ("round" in message) this.#parts.reads.surveyed(from, message);
+    else {
+      this.data?.snapshots.message(from, message);
+      this.healing?.message(from, message);
+    }
   }
 
   /** Steps any other event: from a connection, an operator, or another part of the node. */

@@ -1,5 +1,7 @@
 import { ByNumber } from "@raftkv/protocol";
-import type { LogIndex, ReadGrant } from "raft-ts";
+import type { SurveyMessage } from "@raftkv/protocol";
+import type { LogIndex, ReadGrant, ServerId } from "raft-ts";
+import type { AppliedSurvey } from "./applied-survey.js";
 import type { ReadSubject, UnappliedEntries } from "./unapplied-entries.js";
 
 /** The leave to read. */
@@ -48,11 +50,15 @@ export interface PendingReadsOptions {
   readonly leaseHolds: (grant: ReadGrant) => boolean;
   /** Without it every read waits until its index is applied. */
   readonly unapplied?: UnappliedEntries;
+  /** It is asked only while `unapplied` finds that the store stands still. */
+  readonly survey?: AppliedSurvey;
 }
 
 /** Reads that were granted together. */
 interface GrantedReads {
   readonly grant: ReadGrant;
+  /** The first round of the survey that began after they came. */
+  readonly round: number;
   reads: ReadRequest[];
 }
 
@@ -60,6 +66,8 @@ interface GrantedReads {
 export class PendingReads {
   readonly #leaseHolds: (grant: ReadGrant) => boolean;
   readonly #unapplied: UnappliedEntries | null;
+  readonly #survey: AppliedSurvey | null;
+  #isStoreStill = false;
   #arriving: ReadRequest[] = [];
   /** Reads that no lease may grant. */
   #arrivingByMajority: ReadRequest[] = [];
@@ -71,7 +79,8 @@ export class PendingReads {
   #leaseEnded = 0;
   #lastExpiryMs = 0;
 
-  constructor({ leaseHolds, unapplied }: PendingReadsOptions) {
+  constructor({ leaseHolds, survey, unapplied }: PendingReadsOptions) {
+    this.#survey = survey ?? null;
     this.#unapplied = unapplied ?? null;
     this.#leaseHolds = leaseHolds;
   }
@@ -106,6 +115,7 @@ export class PendingReads {
   }
 
   granted(grant: ReadGrant, appliedIndex: LogIndex): void {
+    this.#survey?.granted(grant);
     const reads = this.#asked.take(grant.readId)?.reads;
     if (reads === undefined) return;
     if (grant.leaseEndMicros !== null) this.#byLease += reads.length;
@@ -113,16 +123,20 @@ export class PendingReads {
       this.#grant(grant, reads);
       return;
     }
-    const granted = { grant, reads };
+    const granted = { grant, round: this.#survey?.nextRound ?? Infinity, reads };
     this.#letPass(granted);
-    if (granted.reads.length > 0) this.#waiting.push(granted);
+    if (granted.reads.length === 0) return;
+    this.#waiting.push(granted);
+    if (this.#isStoreStill) this.#askOthers();
   }
 
   rejected(readId: number): void {
+    this.#survey?.rejected(readId);
     for (const read of this.#asked.take(readId)?.reads ?? []) read.refused();
   }
 
   applied(index: LogIndex): void {
+    this.#isStoreStill = false;
     if (this.#waiting.length === 0) return;
     const ready = this.#waiting.filter(({ grant }) => grant.index <= index);
     if (ready.length === 0) return;
@@ -130,14 +144,23 @@ export class PendingReads {
     for (const { grant, reads } of ready) this.#grant(grant, reads);
   }
 
+  /** Takes another member's question or answer about how far the log is applied (R29). */
+  surveyed(from: ServerId, message: SurveyMessage): void {
+    this.#survey?.received(from, message);
+    if (message.kind === "surveyResponse") this.#grantSurveyed();
+  }
+
   /**
-   * Lets reads pass an entry that takes long to apply (R28), and refuses those that nobody waits for any more. What they are to show may be long in coming, or never come: no majority answers, or this server's disk has no
-   * room for the entries that it lacks (W12).
+   * Lets reads pass an entry that takes long to apply (R28, R29), and refuses those that nobody waits for any more. What they are to show
+   * may never come: no majority answers, or this server's disk has no room for the entries that it lacks (W12).
    */
   tick(nowMs: number): void {
-    if (this.#waiting.length > 0 && this.#unapplied?.tick() === true) {
+    this.#survey?.tick();
+    if (this.#waiting.length > 0) this.#isStoreStill = this.#unapplied?.tick() === true;
+    if (this.#waiting.length > 0 && this.#isStoreStill) {
       for (const granted of this.#waiting) this.#letPass(granted);
       this.#waiting = this.#waiting.filter(({ reads }) => reads.length > 0);
+      if (this.#waiting.length > 0) this.#askOthers();
     }
     if (nowMs - this.#lastExpiryMs < EXPIRY_INTERVAL_MS) return;
     this.#lastExpiryMs = nowMs;
@@ -184,6 +207,23 @@ export class PendingReads {
     for (const read of granted.reads) (mayPass(read.subject ?? null) ? passing : staying).push(read);
     granted.reads = staying;
     this.#grant(granted.grant, passing);
+  }
+
+  #askOthers(): void {
+    this.#survey?.ask();
+    // A cluster of one has nobody to wait for.
+    this.#grantSurveyed();
+  }
+
+  /** Grants those for which no member was ahead of this store when they came (R29). */
+  #grantSurveyed(): void {
+    const outcome = this.#waiting.length === 0 ? null : (this.#survey?.outcome() ?? null);
+    if (outcome === null) return;
+    const isCovered = ({ grant, round }: GrantedReads): boolean =>
+      round <= outcome.round && grant.term === outcome.term;
+    const ready = this.#waiting.filter(isCovered);
+    this.#waiting = this.#waiting.filter((granted) => !isCovered(granted));
+    for (const granted of ready) this.#grant(granted.grant, granted.reads);
   }
 
   #grant(grant: ReadGrant, reads: readonly ReadRequest[]): void {

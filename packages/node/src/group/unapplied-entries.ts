@@ -46,7 +46,8 @@ export interface UnappliedEntriesOptions {
  *
  * Another node may have applied those entries, and told any client of them. So a read may pass them only if its answer is the same
  * before and after them: a get of a key that none of them can change, or a read of a revision that is there. A range or a transaction at
- * the latest revision never is, since it tells that revision, and the caller may go on to read other keys at it.
+ * the latest revision never is, since it tells that revision, and the caller may go on to read other keys at it. Those pass only by the word of
+ * all members: see `AppliedSurvey`.
  */
 export class UnappliedEntries {
   readonly #options: UnappliedEntriesOptions;

@@ -8,14 +8,13 @@ import {
   encodeFloorPing,
 } from "@raftkv/protocol";
 import type {
+  DataMessage,
   Lane,
   LogFloor,
   PackedFrame,
   PeerFrame,
   PeerHello,
   PeerIdentity,
-  SnapshotMessage,
-  StateHashMessage,
 } from "@raftkv/protocol";
 import { Floors } from "./floors.js";
 import type { FloorsOptions } from "./floors.js";
@@ -49,7 +48,7 @@ export interface TransportOptions extends Pick<FloorsOptions, "status" | "recove
   /** What uses the lane `forward`. */
   readonly forwarding: () => ForwardEnds;
   readonly onFrame: (frame: PeerFrame) => void;
-  readonly onDataMessage: (peer: ServerId, message: SnapshotMessage | StateHashMessage) => void;
+  readonly onDataMessage: (peer: ServerId, message: DataMessage) => void;
   /** A peer that sent to this node does not any more. */
   readonly onConnectionLost: (peer: ServerId) => void;
   /** What was in flight to this peer may be lost. */

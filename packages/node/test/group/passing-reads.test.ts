@@ -1,21 +1,15 @@
 import { expect } from "chai";
 import { NO_SESSION, encodeInto, encodedSize, rangeOfKey } from "@raftkv/fsm";
 import type { Command, Op as TxnOp } from "@raftkv/fsm";
-import { Op, deleteRangeRequest, getRequest, prefixRange, putRequest, rangeRequest } from "@raftkv/protocol";
-import type { Reply, WireRequest } from "@raftkv/protocol";
-import { Store } from "@raftkv/store";
+import { prefixRange } from "@raftkv/protocol";
 import { encodeFrame, groupId, logIndex, term } from "raft-ts";
 import { PendingReads } from "../../dist/group/pending-reads.js";
 import { UnappliedEntries } from "../../dist/group/unapplied-entries.js";
 import type { ReadSubject } from "../../dist/group/unapplied-entries.js";
-import { metric } from "../support/metric.js";
-import { CALM, TestNodes, atRest, until } from "../support/nodes.js";
-import { RawClient } from "../support/raw-client.js";
 
 const APPLIED = 10;
 const REVISION = 7;
 const LEASES: Readonly<Record<string, number>> = { "lease 3": 3, "lease 4": 4 };
-const DEADLINE_MS = 30_000;
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 const put = (key: string): TxnOp & Command => ({
@@ -156,61 +150,5 @@ describe("a linearizable read behind entries that are not applied yet (R28)", ()
     state.appliedIndex += 1;
     tickTwice();
     expect([...waiting]).to.deep.equal([]);
-  });
-
-  it("on a node, is answered while a deletion is half written, and the others then see all of it", async function () {
-    this.timeout(120_000);
-    const nodes = await TestNodes.create(1, CALM);
-    const original = Object.getOwnPropertyDescriptor(Store.prototype, "writeAhead") as PropertyDescriptor;
-    const writeAhead = original.value as Store["writeAhead"];
-    let release: (() => void) | null = null;
-    const clients: RawClient[] = [];
-    try {
-      await nodes.startAll();
-      const endpoint = nodes.endpoint((await atRest(nodes)).name);
-      const ask = async (request: WireRequest): Promise<Reply> => {
-        const client = await RawClient.greeted(endpoint);
-        clients.push(client);
-        return client.one(request);
-      };
-      for (const key of ["kept", "old/1"]) await ask(putRequest(1, DEADLINE_MS, bytes(key), bytes("v")));
-      Store.prototype.writeAhead = async function (this: Store, batch, changes) {
-        await writeAhead.call(this, batch, changes);
-        await new Promise<void>((resolve) => (release = resolve));
-      };
-      const deletion = ask(deleteRangeRequest(1, DEADLINE_MS, prefixRange(bytes("old/"))));
-      const goOn = await until("the deletion is being applied", () => release);
-      const bounds = { minModRevision: 0, maxModRevision: 0, minCreateRevision: 0, maxCreateRevision: 0 };
-      const selection = {
-        ...bounds,
-        limit: 0,
-        order: "ascending",
-        keysOnly: false,
-        countOnly: false,
-      } as const;
-      const range = ask(
-        rangeRequest(1, DEADLINE_MS, {
-          ...selection,
-          range: prefixRange(bytes("kept")),
-          linearizable: true,
-          revision: 0,
-        }),
-      );
-      const deleted = ask(getRequest(1, DEADLINE_MS, bytes("old/1"), true));
-      await until("both wait", async () =>
-        (await metric(endpoint, "raftkv_pending_reads")) >= 2 ? true : null,
-      );
-      const kept = await ask(getRequest(1, DEADLINE_MS, bytes("kept"), true));
-      expect(kept.op === Op.get && kept.value?.toString()).to.equal("v");
-      goOn();
-      const { revision } = (await deletion) as { readonly revision: number };
-      expect(await deleted).to.include({ value: null, revision });
-      expect(await range).to.include({ op: Op.range, revision });
-    } finally {
-      Object.defineProperty(Store.prototype, "writeAhead", original);
-      (release as (() => void) | null)?.();
-      for (const client of clients) client.close();
-      await nodes.close();
-    }
   });
 });

@@ -7,6 +7,8 @@ import { UPKEEP } from "./upkeep.js";
 const opening = mutantsIn("group/open-group.ts", "group/log-format");
 const reads = mutantsIn("group/pending-reads.ts", "group/pending");
 const unapplied = mutantsIn("group/unapplied-entries.ts", "group/passing-reads");
+const survey = mutantsIn("group/applied-survey.ts", "group/applied-survey");
+const surveyed = mutantsIn("group/pending-reads.ts", "group/applied-survey");
 const writes = mutantsIn("group/writes/pending-writes.ts", "group/pending");
 const compaction = mutantsIn("group/replica/log-compaction.ts", "group/replica/log-cut");
 const bodies = mutantsIn("group/writes/entry-bodies.ts", "group/writes/entry-bodies");
@@ -16,6 +18,7 @@ const checkpointer = mutantsIn("group/replica/checkpointer.ts", "group/replica/c
 const sender = mutantsIn("snapshot/sender.ts", "snapshot/snapshot-sender");
 const holds = mutantsIn("client/reads/held-revisions.ts", "client/held-revisions");
 const healing = mutantsIn("group/healing/healing.ts", "group/healing/healing");
+const noting = mutantsIn("group/healing/damage-note.ts", "group/healing/full-disk");
 const reopening = mutantsIn("group/healing/open-replica.ts", "group/healing/healing", "group/healing/alone");
 const watches = mutantsIn("watch/watches.ts", "watch/watch-states");
 
@@ -44,6 +47,23 @@ export const MUTANTS: readonly Mutant[] = [
   unapplied("R28", "a follower judges by entries that are not committed", [
     "    if (index > this.#options.commitIndex()) return false;\n",
     "    if (this.#options.commitIndex() < 0) return false;\n",
+  ]),
+  survey("R29", "a read passes an entry that another member has applied", [
+    "answer.term !== term || answer.index > applied.index",
+    "answer.term !== term",
+  ]),
+  survey("R29", "a member that has restarted forgets what it had applied", [
+    "Math.max(applied.index, this.#firstReadIndex, configurationIndex)",
+    "Math.max(applied.index, configurationIndex)",
+  ]),
+  survey("R29", "a read passes although a new member may be ahead", [
+    "Math.max(applied.index, this.#firstReadIndex, configurationIndex)",
+    "Math.max(applied.index, this.#firstReadIndex, Math.min(configurationIndex, 0))",
+  ]),
+  survey("R29", "a read passes an entry of an earlier leader", ["applied.term !== term || ", ""]),
+  surveyed("R29", "a read goes by answers that are older than itself", [
+    "round <= outcome.round",
+    "round > 0",
   ]),
   reads("R19", "reads that go on together are all answered under the last one's lease", [
     "of ready) this.#grant(grant, reads);",
@@ -90,8 +110,12 @@ export const MUTANTS: readonly Mutant[] = [
     "this.#followers.clear();",
   ]),
   healing("S12", "the damaged store serves again after a restart", [
-    "saveDamageNote(replica.directory, replica.generation, damage);",
-    "if (replica.generation < 0) saveDamageNote(replica.directory, 0, damage);",
+    "const isSaved = saveDamageNote(directory, generation, damage);",
+    "const isSaved = generation >= 0 || saveDamageNote(directory, generation, damage);",
+  ]),
+  noting("R26", "a node ends when the note of its damage finds no room", [
+    "if (isDiskFull(error)) return false;",
+    "if (!isDiskFull(error)) return false;",
   ]),
   healing("S12", "a store that has healed applies nothing", [
     "    applier.resume(index);\n",

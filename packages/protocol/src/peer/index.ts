@@ -39,10 +39,12 @@ export {
   type WirePeerMessage,
 } from "./messages.js";
 export { encodeStateHash, type StateHashMessage } from "./state-hash.js";
+export { encodeSurveyMessage, type SurveyMessage, type SurveyResponse } from "./survey.js";
 export {
   decodeDataMessage,
   decodeSnapshotMessage,
   encodeSnapshotMessage,
+  type DataMessage,
   type SnapshotBody,
   type SnapshotMessage,
 } from "./snapshot.js";

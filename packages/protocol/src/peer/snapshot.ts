@@ -7,6 +7,8 @@ import { count, describe, tuple } from "../wire/values.js";
 import { baseFromWire, baseToWire } from "./base.js";
 import { STATE_HASH_CODE, stateHashFrom } from "./state-hash.js";
 import type { StateHashMessage } from "./state-hash.js";
+import { surveyFrom } from "./survey.js";
+import type { SurveyMessage } from "./survey.js";
 
 /**
  * What two shells say to each other about the data of a snapshot, on a lane of its own (C5). All name the leader's term
@@ -33,6 +35,9 @@ export type SnapshotBody =
   | { readonly kind: "ack"; readonly next: number }
   | { readonly kind: "done" };
 
+/** What comes over the lane for snapshots. */
+export type DataMessage = SnapshotMessage | StateHashMessage | SurveyMessage;
+
 const CODES = { fetch: 1, begin: 2, chunk: 3, ack: 4, done: 5 } as const;
 
 /** On the wire `[group, code, term, transfer, field…]`. */
@@ -55,12 +60,13 @@ function fieldsOf(message: SnapshotMessage): readonly unknown[] {
 }
 
 /**
- * What comes over the lane for snapshots. The bytes of a chunk are a view of `bytes` (J).
+ * The bytes of a chunk are a view of `bytes` (J).
  * @throws {ProtocolError} the connection must be cut (C6).
  */
-export function decodeDataMessage(bytes: Buffer): SnapshotMessage | StateHashMessage {
+export function decodeDataMessage(bytes: Buffer): DataMessage {
   const fields = unpackArray(bytes);
-  return fields[1] === STATE_HASH_CODE ? stateHashFrom(fields) : snapshotFrom(fields);
+  if (fields[1] === STATE_HASH_CODE) return stateHashFrom(fields);
+  return surveyFrom(fields) ?? snapshotFrom(fields);
 }
 
 /** @throws {ProtocolError} it is none. */

@@ -1,0 +1,54 @@
+import type { GroupId, LogIndex, Term } from "raft-ts";
+import { pack } from "../wire/frame-writer.js";
+import type { PackedFrame } from "../wire/frame-writer.js";
+import { count, tuple } from "../wire/values.js";
+
+/** A member asks the others how far they have applied the log, and each answers with the question's `round` (R29). */
+export type SurveyMessage = SurveyRequest | SurveyResponse;
+
+export interface SurveyRequest {
+  readonly kind: "surveyRequest";
+  readonly group: GroupId;
+  readonly round: number;
+}
+
+export interface SurveyResponse {
+  readonly kind: "surveyResponse";
+  readonly group: GroupId;
+  readonly round: number;
+  readonly term: Term;
+  /** The member has never applied an entry above this index, and has no configuration above it. */
+  readonly index: LogIndex;
+}
+
+/** They share a lane, and so the numbering, with the messages about snapshots. */
+const REQUEST_CODE = 7;
+const RESPONSE_CODE = 8;
+
+/** On the wire `[group, 7, round]` and `[group, 8, round, term, index]`. */
+export function encodeSurveyMessage(message: SurveyMessage): PackedFrame {
+  const { group, round } = message;
+  return message.kind === "surveyRequest"
+    ? pack([group, REQUEST_CODE, round])
+    : pack([group, RESPONSE_CODE, round, message.term, message.index]);
+}
+
+/**
+ * Returns null for the code of another message.
+ * @throws {ProtocolError} the connection must be cut (C6).
+ */
+export function surveyFrom(fields: readonly unknown[]): SurveyMessage | null {
+  if (fields[1] !== REQUEST_CODE && fields[1] !== RESPONSE_CODE) return null;
+  const isRequest = fields[1] === REQUEST_CODE;
+  const [groupField, , roundField, term, index] = tuple(fields, isRequest ? 3 : 5, "a message of a survey");
+  const group = count(groupField, "the group") as GroupId;
+  const round = count(roundField, "the round");
+  if (isRequest) return { kind: "surveyRequest", group, round };
+  return {
+    kind: "surveyResponse",
+    group,
+    round,
+    term: count(term, "the term") as Term,
+    index: count(index, "the index") as LogIndex,
+  };
+}
