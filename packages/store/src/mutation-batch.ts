@@ -119,6 +119,12 @@ export class MutationBatch {
     return this.#change(put, true, lease);
   }
 
+  /** As `putPlaced`, without a lease, for a key that the caller knows not to be there. It costs a stream's chunk less time and memory. */
+  putNew(put: PlacedPut): number {
+    this.#target.latest.lookUpBefore(put, true);
+    return this.#change(put, true, 0);
+  }
+
   /** Deletes a key. False, and no revision is taken, when it is not there. */
   delete(key: Uint8Array): boolean {
     const deleted = placed(key, NOTHING);

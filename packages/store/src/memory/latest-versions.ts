@@ -1,5 +1,5 @@
-import { asBuffer } from "../bytes/bytes.js";
 import { undoneVersion } from "../bytes/errors.js";
+import { Scratch } from "../bytes/scratch.js";
 import type { PlacedPut } from "./change-memory.js";
 import type { Database } from "../disk/database.js";
 import { Entry, KEY_BYTES_MAX } from "./header-cache.js";
@@ -9,13 +9,19 @@ import type { ValuePlace } from "./key-value-list.js";
 import type { ScannedKey } from "./latest-scan.js";
 import type { NextVersion } from "../record/predecessor.js";
 import { ROOT_NUMBERS_MAX, decodeRecord, encodeHeader, headerBytesMax } from "../record/record.js";
-import { latestKey } from "../record/record-keys.js";
+import { LATEST, LATEST_PREFIX_BYTES } from "../record/record-keys.js";
+import { copyBytes } from "../tables/entries.js";
 import type { Memtables } from "./memtable.js";
 import type { ValueSlabs } from "./value-slabs.js";
 import type { CheckpointMarks, Version } from "../record/version.js";
 
 /** A key and its header are assembled here for the index. */
 const SCRATCH = Buffer.alloc(KEY_BYTES_MAX + headerBytesMax(ROOT_NUMBERS_MAX));
+/** A key that the index lacks is assembled here for the memtables, and the key of its record for the tables. */
+const KEY = new Scratch();
+const RECORD_KEY = new Scratch();
+/** A numbered key, as that of a stream's chunk, ends with a zero byte and 16 digits. */
+const NUMBER_BYTES = 17;
 const NO_SLOT = 0;
 const NO_PLACE = { slab: 0, start: 0 };
 
@@ -26,6 +32,10 @@ const NO_PLACE = { slab: 0, start: 0 };
  * last. An entry of the index is always its key's latest version. If the index has lost a version that is not
  * flushed yet, every miss searches the memtables before the tables. So an older version is never taken for
  * the latest.
+ *
+ * The index leaves out the first version of a numbered key that is put as a new one. Such keys come by the
+ * million and are seldom looked up, and an entry would cost each as much as the rest of its put. While one of
+ * them is not flushed, a miss of a numbered key searches the memtables too.
  */
 export class LatestVersions {
   readonly #database: Database;
@@ -38,6 +48,10 @@ export class LatestVersions {
   /** The result of `lookUpBefore`. */
   readonly before = new Predecessor();
   #slotBefore: number | null = null;
+  /** Whether the index is to leave out the version that `add` gets next. */
+  #leavesOut = false;
+  /** The revision of the last version that was left out. */
+  #leftOutRevision = 0;
 
   constructor(
     database: Database,
@@ -70,32 +84,54 @@ export class LatestVersions {
     const held = this.#heldOf(key);
     if (held !== null) return held;
     if (found !== null) return found;
-    const read = this.#lookUp(key);
+    const read = this.#lookUp(key, 0, key.length);
     if (read !== null) this.keep(read);
     return read;
   }
 
-  /** Reads the version that a change replaces into `before`. If the change is made, `add` must come next. */
-  lookUpBefore({ keySource, keyFrom, keyTo }: PlacedPut): void {
+  /**
+   * Reads the version that a change replaces into `before`. If the change is made, `add` must come next.
+   * With `isNew` the caller knows that the key is not there, though it may have been deleted.
+   */
+  lookUpBefore(put: PlacedPut, isNew = false): void {
     const index = this.#index;
     const memtables = this.#memtables;
     const { before } = this;
     this.#slotBefore = null;
-    if (index.find(keySource, keyFrom, keyTo)) {
+    this.#leavesOut = false;
+    if (index.find(put.keySource, put.keyFrom, put.keyTo)) {
       index.readInto(before);
       if (memtables.keepsSlot(before.modRevision)) this.#slotBefore = index.slot;
       return;
     }
-    const key = asBuffer(keySource.subarray(keyFrom, keyTo));
-    const isLost = index.lostRevision > memtables.flushedRevision;
-    const found = (isLost ? memtables.find(key) : null) ?? this.#heldOf(key) ?? this.#lookUp(key);
+    const found = this.#findUnindexed(put, isNew);
     if (found === null) {
       before.clear();
+      this.#leavesOut = isNew && isNumbered(put.keySource, put.keyFrom, put.keyTo);
       return;
     }
     encodeHeader(found, SCRATCH, 0);
     before.read(SCRATCH, 0);
-    if (isLost && memtables.keepsSlot(found.modRevision)) this.#slotBefore = memtables.slotOf(key);
+    if (memtables.keepsSlot(found.modRevision)) this.#slotBefore = memtables.slotOf(keyOf(put));
+  }
+
+  /** The latest version of the key that the index has just missed. */
+  #findUnindexed(put: PlacedPut, isNew: boolean): Version | null {
+    const { keySource, keyFrom, keyTo } = put;
+    const index = this.#index;
+    const memtables = this.#memtables;
+    const isLost = index.lostRevision > memtables.flushedRevision;
+    return (
+      (isLost ? memtables.find(keyOf(put)) : null) ??
+      (this.#held.size === 0 ? null : this.#heldOf(keyOf(put))) ??
+      // A version that was left out is no deletion, so a new key cannot have one.
+      (!isNew && this.#mayBeLeftOut(keySource, keyFrom, keyTo) ? memtables.find(keyOf(put)) : null) ??
+      this.#lookUp(keySource, keyFrom, keyTo)
+    );
+  }
+
+  #mayBeLeftOut(source: Uint8Array, from: number, to: number): boolean {
+    return this.#leftOutRevision > this.#memtables.flushedRevision && isNumbered(source, from, to);
   }
 
   /**
@@ -105,6 +141,10 @@ export class LatestVersions {
   add(put: PlacedPut, next: NextVersion, marks: CheckpointMarks): void {
     const memtables = this.#memtables;
     const slot = memtables.add(put, this.before, next, marks, this.#slotBefore);
+    if (this.#leavesOut) {
+      this.#leftOutRevision = next.modRevision;
+      return;
+    }
     const { last, lastSlab } = memtables.appended;
     const entry = this.#entry;
     entry.source = last.bytes;
@@ -153,6 +193,7 @@ export class LatestVersions {
       return (
         memtables.at(index.modRevision, index.slot) ?? index.version(key.toString("latin1"), this.#slabs)
       );
+    if (this.#mayBeLeftOut(key, 0, key.length)) return memtables.find(key);
     return index.lostRevision > memtables.flushedRevision ? memtables.find(key) : null;
   }
 
@@ -219,10 +260,14 @@ export class LatestVersions {
     return this.#held.size === 0 ? null : (this.#held.get(key.toString("latin1")) ?? null);
   }
 
-  #lookUp(key: Buffer): Version | null {
-    const bytes = this.#database.getSync(latestKey(key));
+  #lookUp(source: Uint8Array, from: number, to: number): Version | null {
+    const recordKey = RECORD_KEY.take(LATEST_PREFIX_BYTES + to - from);
+    recordKey[0] = LATEST;
+    copyBytes(source, from, to, recordKey, LATEST_PREFIX_BYTES);
+    const bytes = this.#database.getSync(recordKey);
     if (bytes === undefined) return null;
-    const version = decodeRecord(key.toString("latin1"), bytes, this.#database.location);
+    const name = recordKey.toString("latin1", LATEST_PREFIX_BYTES);
+    const version = decodeRecord(name, bytes, this.#database.location);
     this.#expectUpTo(version, this.#memtables.flushedRevision);
     return version;
   }
@@ -232,4 +277,16 @@ export class LatestVersions {
     if (modRevision > revision)
       throw undoneVersion(this.#database.location, Buffer.from(key, "latin1"), modRevision);
   }
+}
+
+/** The result is valid until the next call. */
+function keyOf({ keySource, keyFrom, keyTo }: PlacedPut): Buffer {
+  const key = KEY.take(keyTo - keyFrom);
+  copyBytes(keySource, keyFrom, keyTo, key, 0);
+  return key;
+}
+
+/** It looks at one byte only. A key that passes by chance costs a search, and gets the right answer. */
+function isNumbered(source: Uint8Array, from: number, to: number): boolean {
+  return to - from > NUMBER_BYTES && source[to - NUMBER_BYTES] === 0;
 }

@@ -67,6 +67,22 @@ export const MUTANTS: readonly Mutant[] = [
     "const isLost = index.lostRevision > memtables.flushedRevision;",
     "const isLost = index.lostRevision > Infinity;",
   ]),
+  mutant("S3", "a new key that the index left out is not read", "memory/latest-versions.ts", [
+    "    if (this.#mayBeLeftOut(key, 0, key.length)) return memtables.find(key);\n",
+    "",
+  ]),
+  mutant("S3", "a change does not know of a new key that the index left out", "memory/latest-versions.ts", [
+    "!isNew && this.#mayBeLeftOut(",
+    "isNew && this.#mayBeLeftOut(",
+  ]),
+  mutant("S3", "a new key is taken never to have been deleted", "memory/latest-versions.ts", [
+    "const found = this.#findUnindexed(put, isNew);",
+    "const found = isNew ? null : this.#findUnindexed(put, isNew);",
+  ]),
+  mutant("C7", "the index takes every new key", "memory/latest-versions.ts", [
+    "isNew && isNumbered(put.keySource, put.keyFrom, put.keyTo);",
+    "false;",
+  ]),
   mutant("S3", "a version in a memtable gets a second slot", "memory/latest-versions.ts", [
     "      if (memtables.keepsSlot(before.modRevision)) this.#slotBefore = index.slot;\n",
     "",

@@ -1,0 +1,94 @@
+import { expect } from "chai";
+import type { MutationBatch, Store } from "@raftkv/store";
+import { makeDirectory, removeDirectories } from "../support/directory.js";
+import { expectContents } from "../support/expect-contents.js";
+import { applyChange, durableNow, modelOf, openWithGroup } from "../support/log.js";
+import type { KeyOperation } from "../support/model.js";
+import { withSeeds } from "../support/random.js";
+
+const numbered = (number: number): Buffer => Buffer.from(`s\0${String(number).padStart(16, "0")}`);
+const putOf = (key: Buffer, text: string): KeyOperation => ({
+  kind: "put",
+  key,
+  value: Buffer.alloc(100, text),
+  lease: 0,
+});
+
+function putNew(batch: MutationBatch, key: Uint8Array, value: Uint8Array): void {
+  const keyPlace = { keySource: key, keyFrom: 0, keyTo: key.length };
+  batch.putNew({ ...keyPlace, valueSource: value, valueFrom: 0, valueTo: value.length });
+}
+
+/** Applies what the store lacks of the log. Each put of a key that is not there says so. */
+async function catchUp(store: Store, log: readonly KeyOperation[]): Promise<void> {
+  const batch = store.beginBatch();
+  const isThere = new Map<string, boolean>();
+  for (const [at, change] of log.entries()) {
+    const name = change.key.toString("latin1");
+    if (at >= store.applied.index) {
+      batch.beginEntry(at + 1, 1);
+      if (change.kind === "put" && isThere.get(name) !== true) putNew(batch, change.key, change.value);
+      else applyChange(batch, change);
+    }
+    isThere.set(name, change.kind === "put");
+  }
+  await store.applyMutationsRaft(batch);
+}
+
+describe("Keys that are put as new ones", () => {
+  afterEach(removeDirectories);
+
+  it("S3: are read, replaced, deleted and put again like others, before and after a flush and a restart", async () => {
+    const [a, b, c, d, plain] = [numbered(0), numbered(1), numbered(2), numbered(3), Buffer.from("plain")];
+    const gone = (key: Buffer): KeyOperation => ({ kind: "delete", key });
+    const steps: (KeyOperation[] | "flush" | "restart")[] = [
+      [putOf(a, "a1"), putOf(b, "b1"), putOf(c, "c1"), putOf(plain, "p1")],
+      [putOf(a, "a2"), gone(b), putOf(plain, "p2")],
+      "flush",
+      [putOf(d, "d1"), gone(c), gone(a), putOf(a, "a3")],
+      "flush",
+      "restart",
+      // Only the tables know of these two deletions now.
+      [putOf(b, "b2"), putOf(c, "c2"), putOf(numbered(4), "e1"), gone(numbered(4)), gone(d)],
+      "restart",
+      "flush",
+    ];
+    await withSeeds(1, async (random) => {
+      const directory = await makeDirectory();
+      const log: KeyOperation[] = [];
+      let store = await openWithGroup(directory);
+      try {
+        for (const step of steps) {
+          if (step === "flush") await store.checkpoint(durableNow);
+          else if (step === "restart") {
+            await store.close();
+            store = await openWithGroup(directory);
+          } else log.push(...step);
+          // A read would fill the index, which the step behind a restart is to find empty.
+          if (step === "restart" && store.applied.index === log.length) continue;
+          await catchUp(store, log);
+          const model = modelOf(log);
+          await expectContents(store, model, random);
+          for (let revision = 1; revision <= store.revision; revision++)
+            expect(store.get(b, { revision })).to.deep.equal(model.get(b, revision));
+        }
+      } finally {
+        await store.close();
+      }
+    });
+  });
+
+  it("take no room in the index if they are numbered", async () => {
+    const keys = Array.from({ length: 500 }, (_, at) => numbered(at));
+    // Such an index has one part, which would grow after 200 keys.
+    const store = await openWithGroup(await makeDirectory(), { headerBytesMax: 30_000 });
+    try {
+      const { headerBytes } = await store.sizes();
+      const log = keys.map((key) => putOf(key, "v"));
+      await catchUp(store, log);
+      expect(await store.sizes()).to.include({ keys: keys.length, headerBytes });
+    } finally {
+      await store.close();
+    }
+  });
+});
