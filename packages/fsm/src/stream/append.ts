@@ -22,7 +22,7 @@ export function evaluateAppend(
   batch: MutationBatch,
   streams: Streams,
 ): CommandResult {
-  const refusal = appendRefusal(append, stream, stream.tail.seq);
+  const refusal = appendRefusal(append, stream, stream.next);
   if (refusal !== null) return refusal;
   const { name, records } = append;
   const head = headAt(stream.tail, append);
@@ -38,9 +38,9 @@ export function evaluateAppend(
     valueFrom: keyTo,
     valueTo: bytes,
   };
-  const revision = batch.putPlaced(put, 0);
+  const revision = batch.putNew(put);
   advance(stream, head.timestampMs, placeBehind(head, records), streams);
-  return { kind: "append", revision, first: head.seq, next: stream.tail.seq, timestampMs: head.timestampMs };
+  return { kind: "append", revision, first: head.seq, next: stream.next, timestampMs: head.timestampMs };
 }
 
 interface Staged {
@@ -137,6 +137,6 @@ function placeBehind(
 function advance(stream: Stream, timestampMs: number, tail: ChunkPlace, streams: Streams): void {
   streams.changing(stream);
   if (stream.isEmpty) stream.head = { ...stream.tail, timestampMs };
-  streams.appended += tail.seq - stream.tail.seq;
+  streams.appended += tail.seq - stream.next;
   stream.tail = tail;
 }

@@ -8,6 +8,8 @@ import { CommandFormatError } from "../errors.js";
 const CHUNK_FORMAT = 1;
 export const HEAD_BYTES = 23;
 const SEQ_DIGITS = 16;
+const HALF_DIGITS = SEQ_DIGITS / 2;
+const HALF_UNIT = 10 ** HALF_DIGITS;
 /** What a chunk's key has behind the stream's name: a zero byte and the digits. */
 export const KEY_TAIL_BYTES = 1 + SEQ_DIGITS;
 const ZERO = 0x30;
@@ -41,13 +43,20 @@ export function writeChunkKey(target: Uint8Array, name: Uint8Array, seq: number)
   const { length } = name;
   target.set(name);
   target[length] = 0;
-  let rest = seq;
-  for (let at = length + SEQ_DIGITS; at > length; at--) {
-    const digit = rest % 10;
-    target[at] = ZERO + digit;
-    rest = (rest - digit) / 10;
-  }
+  const high = Math.floor(seq / HALF_UNIT);
+  writeHalf(target, length + 1, high);
+  writeHalf(target, length + 1 + HALF_DIGITS, seq - high * HALF_UNIT);
   return length + KEY_TAIL_BYTES;
+}
+
+/** Half of the digits fit into 32 bits, where a division by ten is a multiplication. */
+function writeHalf(target: Uint8Array, from: number, half: number): void {
+  let rest = half | 0;
+  for (let at = from + HALF_DIGITS - 1; at >= from; at--) {
+    const tens = (rest / 10) | 0;
+    target[at] = ZERO + rest - 10 * tens;
+    rest = tens;
+  }
 }
 
 export function seqOf(key: Uint8Array): number {

@@ -1,6 +1,7 @@
 import type { StreamInfo, StreamSeek } from "@raftkv/protocol/model";
 import type { Store } from "@raftkv/store";
 import type { StreamUpkeep } from "../command/command.js";
+import { NO_STREAM_SETTINGS } from "../command/stream-codec.js";
 import { chunkHolding, firstChunkWhere } from "./seek.js";
 import type { ChunkSource, ChunkSpan } from "./seek.js";
 import type { Stream } from "./stream.js";
@@ -118,7 +119,9 @@ export class StreamReads {
 function needsUpkeep(stream: Stream, nowMs: number): boolean {
   if (stream.chunksWaiting > 0) return true;
   if (stream.isEmpty) return stream.isAbandoned(nowMs);
-  const { first, head, tail, settings } = stream;
+  const { settings } = stream;
+  if (settings === NO_STREAM_SETTINGS) return false;
+  const { first, head, tail } = stream;
   const { keepMs, keepBytes, keepRecords } = settings;
   return (
     (keepMs !== 0 && head.timestampMs < nowMs - keepMs) ||

@@ -22,8 +22,12 @@ export class Stream {
   first: number;
   /** The chunk that holds `first`; the same as `tail` while the stream is empty. */
   head: ChunkPlace;
-  /** Where the next chunk goes. */
-  tail: ChunkPlace;
+  /** The number of the next record. */
+  next = 0;
+  /** The rest of `tail` is kept in fields. Among many streams an object for each append would live until V8 has moved it twice. */
+  #offset = 0;
+  #ordinal = 0;
+  #timestampMs = 0;
   /** No chunk is left below this number. */
   sweptSeq: number;
   /** So many chunks were deleted. */
@@ -43,8 +47,20 @@ export class Stream {
     this.sweptSeq = startSeq;
   }
 
+  /** Where the next chunk goes. */
+  get tail(): ChunkPlace {
+    return { seq: this.next, offset: this.#offset, ordinal: this.#ordinal, timestampMs: this.#timestampMs };
+  }
+
+  set tail({ seq, offset, ordinal, timestampMs }: ChunkPlace) {
+    this.next = seq;
+    this.#offset = offset;
+    this.#ordinal = ordinal;
+    this.#timestampMs = timestampMs;
+  }
+
   get isEmpty(): boolean {
-    return this.first === this.tail.seq;
+    return this.first === this.next;
   }
 
   /** Chunks that are trimmed and not deleted yet. */

@@ -19,6 +19,9 @@ export interface StreamsQuery {
 export class Streams {
   /** In the order of their ids. */
   readonly #byName = new Map<string, Stream>();
+  /** The stream that was found last, and its name. An append asks twice, and appends to one stream come in runs. */
+  #last: Stream | null = null;
+  #lastName = "";
   /** Ascending. It is made by the first listing, and kept in order from then on. */
   #sorted: string[] | null = null;
   readonly #samples = new ItemsSamples(writeStream);
@@ -43,7 +46,10 @@ export class Streams {
 
   /** It finds one that is being deleted too. */
   find(name: Uint8Array): Stream | null {
-    return this.#byName.get(nameOf(name)) ?? null;
+    if (this.#last !== null && isNameOf(this.#lastName, name)) return this.#last;
+    this.#lastName = nameOf(name);
+    this.#last = this.#byName.get(this.#lastName) ?? null;
+    return this.#last;
   }
 
   /** The stream whose name and a zero byte the key begins with. */
@@ -74,6 +80,7 @@ export class Streams {
   remove(stream: Stream): void {
     const text = nameOf(stream.name);
     this.#byName.delete(text);
+    this.#last = null;
     this.vacated.add(stream.name, stream.swept);
     this.#sorted?.splice(firstFrom(this.#sorted, text), 1);
   }
@@ -107,6 +114,13 @@ export class Streams {
       this.#byName.set(nameOf(stream.name), stream);
     }
   }
+}
+
+/** Whether `nameOf(bytes)` would give `text`. Names that differ mostly do so at their end. */
+function isNameOf(text: string, bytes: Uint8Array): boolean {
+  if (text.length !== bytes.length) return false;
+  for (let at = text.length - 1; at >= 0; at--) if (text.charCodeAt(at) !== bytes[at]) return false;
+  return true;
 }
 
 function* behindFirst(first: Uint8Array, rest: Iterable<Uint8Array>): Generator<Uint8Array, void, void> {
