@@ -36,7 +36,7 @@ ${lines.join("\n")}
   --parts LIST   of the above (all)
   --rounds N     of each comparison; each load once a round (5)
   --seconds S    how long a load is measured in a round (3)
-  --warmup S     and goes on before that, in the first round (8)
+  --warmup S     how long each load runs before the first round (8)
   --count N      ${count.about} (${count.usual})
   --dir DIR      where the data goes (the system's temporary folder)
   --help

@@ -66,20 +66,29 @@ export class Turns {
     return measureJob(running, loaders, job, this.progress);
   }
 
-  /** Medians of the rounds. Records count, not batches; the last column is each line's rate over the first line's. */
+  /**
+   * Medians of the rounds. Records count, not batches. The last column is each line's rate over the first line's in the same round,
+   * since the machine's speed changes from round to round.
+   */
   async compare(title: string, lines: readonly Line[]): Promise<Table> {
     const found = new Map(lines.map((line) => [line, [] as Measured[]]));
+    // All loads are warmed up before any is measured: V8 compiles shared code anew when it meets the next one.
+    for (const { cluster, job } of this.options.warmupSeconds > 0 ? lines : [])
+      await this.measure(cluster, { ...job, seconds: this.options.warmupSeconds });
     for (let round = 0; round < this.options.rounds; round += 1) {
       // What one load leaves behind for the disk and the processors meets another one each time.
       const first = round % lines.length;
-      for (const line of [...lines.slice(first), ...lines.slice(0, first)]) {
-        const warmupSeconds = round === 0 ? this.options.warmupSeconds : AGAIN_SECONDS;
-        found.get(line)?.push(await this.measure(line.cluster, { warmupSeconds, ...line.job }));
-      }
+      for (const line of [...lines.slice(first), ...lines.slice(0, first)])
+        found
+          .get(line)
+          ?.push(await this.measure(line.cluster, { warmupSeconds: AGAIN_SECONDS, ...line.job }));
     }
     const figures = [...found].map(([line, rounds]) => figuresOf(line, rounds));
-    const base = figures[0]?.perSecond ?? 1;
-    const rows = figures.map(({ cells, perSecond }) => [...cells, times(perSecond / base)]);
+    const base = figures[0]?.rates ?? [];
+    const rows = figures.map(({ cells, rates }) => [
+      ...cells,
+      times(median(rates.map((perSecond, round) => perSecond / (base[round] ?? 1)))),
+    ]);
     const head = [
       "load",
       "a second",
@@ -98,10 +107,7 @@ export function latencyOf({ result }: Measured, percent: number): number {
   return percentile({ percentiles: percentilesOf(result) }, percent);
 }
 
-function figuresOf(
-  { job, title }: Line,
-  rounds: readonly Measured[],
-): { cells: string[]; perSecond: number } {
+function figuresOf({ job, title }: Line, rounds: readonly Measured[]): { cells: string[]; rates: number[] } {
   const counted = ({ result }: Measured): number => result.operations * (job.opsPerBatch ?? 1);
   const rates = rounds.map((round) => counted(round) / round.result.seconds);
   const failed = rounds.flatMap(({ result }) => Object.values(result.errors));
@@ -113,5 +119,5 @@ function figuresOf(
     median(rounds.map((round) => (round.servers.cpuSeconds * 1e6) / counted(round))).toFixed(1),
     String(failed.reduce((sum, count) => sum + count, 0)),
   ];
-  return { cells, perSecond: median(rates) };
+  return { cells, rates };
 }

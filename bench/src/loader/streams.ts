@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Stream } from "@raftkv/client";
 import { Caller } from "./caller.js";
+import type { Job } from "./protocol.js";
 import type { Run } from "./run.js";
 import { clientOf } from "./target.js";
 import type { Target } from "./target.js";
@@ -11,28 +12,29 @@ const FOLLOW_WINDOW = 1_000;
 /** Reading the clock for each record would cost as much as the record. */
 const COUNTED_TOGETHER = 1_000;
 
-const handles = new WeakMap<Target, Map<string, Stream>>();
+/** For each connection the handles by their prefix and number. */
+const handles = new WeakMap<Target, Map<string, Stream[]>>();
 
-/** A program keeps its streams' handles, so the load does too. */
-function streamOf(target: Target, name: string): Stream {
-  const known = handles.get(target) ?? new Map<string, Stream>();
-  handles.set(target, known);
-  const stream = known.get(name) ?? clientOf(target).stream(name);
-  known.set(name, stream);
-  return stream;
+/** A program keeps its streams' handles, so the load does too, as the load of puts keeps its keys. */
+function streamOf(target: Target, { stream: prefix, streams }: Job, number = 0): Stream {
+  const kept = handles.get(target)?.get(prefix)?.[number];
+  if (kept !== undefined) return kept;
+  const all = Array.from({ length: streams }, (_, each) => clientOf(target).stream(prefix + each));
+  handles.set(target, (handles.get(target) ?? new Map<string, Stream[]>()).set(prefix, all));
+  return all[number] as Stream;
 }
 
 /** One append, waited for. Each record has other bytes, so that no compression makes one of them. */
 export function appendToStream(caller: Caller): Promise<unknown> {
   const { job, target } = caller;
-  const stream = streamOf(target, job.stream + Math.floor(Math.random() * job.streams));
+  const stream = streamOf(target, job, Math.floor(Math.random() * job.streams));
   return stream.append(caller.nextValues().map((body) => ({ body })));
 }
 
 /** One ordered writer that keeps `clients` records under way. */
 export async function writeStream(run: Run): Promise<void> {
   const target = run.targets[0] as Target;
-  const writer = streamOf(target, `${run.job.stream}0`).writer();
+  const writer = streamOf(target, run.job).writer();
   const write = async (_: unknown, index: number): Promise<void> => {
     const caller = new Caller(run.job, target, index);
     while (!run.isStopping) {
@@ -50,14 +52,13 @@ export async function writeStream(run: Run): Promise<void> {
  * @throws {Error} a follower missed a record, or got one twice.
  */
 export async function followStream(run: Run): Promise<void> {
-  const { clients, connections, stream: prefix } = run.job;
-  const name = `${prefix}0`;
-  const stream = streamOf(run.targets[0] as Target, name);
+  const { clients, connections } = run.job;
+  const stream = streamOf(run.targets[0] as Target, run.job);
   const caller = new Caller(run.job, run.targets[0] as Target, 0);
   const { next: start } = await stream.append([{ body: caller.nextValue() }]);
   const reached = Array.from({ length: clients }, () => start);
   const followers = reached.map(async (_, index) => {
-    const followed = streamOf(run.targets[index % connections] as Target, name);
+    const followed = streamOf(run.targets[index % connections] as Target, run.job);
     for await (const { seq, body } of followed.read({ from: { seq: start }, follow: true })) {
       if (seq !== reached[index])
         throw new Error(`a follower got record ${seq} in place of ${reached[index]}`);
@@ -87,7 +88,7 @@ export async function followStream(run: Run): Promise<void> {
 export async function readStream(run: Run): Promise<void> {
   let next = 0;
   let begin = performance.now();
-  for await (const { seq } of streamOf(run.targets[0] as Target, `${run.job.stream}0`).read()) {
+  for await (const { seq } of streamOf(run.targets[0] as Target, run.job).read()) {
     if (seq !== next) throw new Error(`record ${seq} came in place of ${next}`);
     next += 1;
     if (next % COUNTED_TOGETHER !== 0) continue;
