@@ -112,7 +112,7 @@ describe("etcd's API on a cluster", () => {
   it("answers for health, and as etcd does without authentication", async () => {
     const { client } = served;
     expect((await client.call(Health.Check, {})).status).to.equal(1);
-    expect((await client.call(Auth.AuthStatus, {})).enabled).to.equal(false);
+    expect((await settled(() => client.call(Auth.AuthStatus, {}))).enabled).to.equal(false);
     const login = client.call(Auth.Authenticate, { name: "root", password: "secret" });
     expect(await failureOf(login)).to.equal("9: etcdserver: authentication is not enabled");
   });
