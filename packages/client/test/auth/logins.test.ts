@@ -2,7 +2,7 @@ import { inspect } from "node:util";
 import { connect, put } from "@raftkv/client";
 import type { Client, ConnectOptions, RaftKvError } from "@raftkv/client";
 import { expect } from "chai";
-import { realCluster } from "../support/real-cluster.js";
+import { eventually, realCluster } from "../support/real-cluster.js";
 
 const PATIENCE_MS = 30_000;
 
@@ -112,15 +112,22 @@ describe("a client with a login", function () {
     const broken = (): string => {
       throw new Error("the vault is down");
     };
-    const failures = await Promise.all(
-      [
-        as("root", "hunter2"),
-        as("nobody", "hunter2"),
-        as("root", broken),
-        as("root", "hunter2".repeat(200)),
-        as("", "hunter2"),
-      ].map((connecting) => connecting.catch((error: unknown) => error)),
-    );
+    // During an election no node can tell that a password is wrong, so `connect` succeeds and leaves that to the first request.
+    const failureOf = async (...login: Parameters<typeof as>): Promise<unknown> => {
+      let failure: unknown = null;
+      await eventually("the login is refused", async () => {
+        await as(...login).catch((error: unknown) => (failure = error));
+        return failure !== null;
+      });
+      return failure;
+    };
+    const failures = await Promise.all([
+      failureOf("root", "hunter2"),
+      failureOf("nobody", "hunter2"),
+      failureOf("root", broken),
+      failureOf("root", "hunter2".repeat(200)),
+      failureOf("", "hunter2"),
+    ]);
     const codes = ["LOGIN_FAILED", "LOGIN_FAILED", "LOGIN_FAILED", "INVALID_ARGUMENT", "INVALID_ARGUMENT"];
     expect(failures.map((error) => (error as RaftKvError).code)).to.deep.equal(codes);
     const shown =
