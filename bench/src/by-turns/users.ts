@@ -73,8 +73,13 @@ const failover: Part = {
           seconds: turns.options.warmupSeconds,
         });
       for (let kill = 0; kill < KILLS_PER_ROUND * turns.options.rounds; kill += 1)
-        for (const { cluster, outages } of kill % 2 === 0 ? sides : sides.toReversed())
-          outages.push(await runTrial(cluster, "kill", trial));
+        for (const { cluster, outages, title } of kill % 2 === 0 ? sides : sides.toReversed()) {
+          const outage = await runTrial(cluster, "kill", trial);
+          outages.push(outage);
+          turns.progress.say(
+            `    kill ${kill + 1}, authentication ${title}: ${millis(outage.clientGapMicros)} ms`,
+          );
+        }
       const [without = 1, loggedIn = 1] = sides.map(({ outages }) => median(lastWrites(outages)));
       show({
         title: "Until the first and the last of 256 clients write again, as medians",
