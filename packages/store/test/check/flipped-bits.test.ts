@@ -1,5 +1,6 @@
 import { fork } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
+import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { cp } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -8,7 +9,7 @@ import { expect } from "chai";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { whenCollected } from "../support/expect-records.js";
 import { applyTo, durableNow, openWithGroup, whenWritten } from "../support/log.js";
-import { withSeeds } from "../support/random.js";
+import { withFixedSeed } from "../support/random.js";
 import { editRecords } from "../support/raw-records.js";
 import { CHECKPOINTED, SMALL_BLOCKS, flipLog, placesIn } from "./flips.js";
 import type { Flip, FlipTask, Outcome, Place } from "./flips.js";
@@ -16,6 +17,8 @@ import type { Flip, FlipTask, Outcome, Place } from "./flips.js";
 /** Flips in each kind of structure. With this variable the test also prints what became of them. */
 const ASKED = process.env["RAFTKV_TEST_FLIPS"];
 const FLIPS = Number(ASKED ?? 1);
+/** The suite repeats its few flips, so that a failure points at a change of the code. Whoever asks for more gets new ones. */
+const SEED = ASKED === undefined ? 1_726_278_062 : randomInt(2 ** 31);
 
 /** Makes a store with collected history, and with changes behind its checkpoint in the tables and in LevelDB's log. */
 async function makeOriginal({
@@ -84,7 +87,7 @@ describe("One flipped bit in a store", function () {
   for (const whileOpen of [false, true]) {
     const when = whileOpen ? "while it is open" : "before it opens";
     it(`S11, S13: ${when} never gives a wrong value, a missing key or a skipped change`, async () => {
-      await withSeeds(1, async (random, seed) => {
+      await withFixedSeed(SEED, async (random, seed) => {
         const root = await makeDirectory();
         const task = { original: join(root, "original"), directory: join(root, "copy"), seed, whileOpen };
         const places = await makeOriginal(task);

@@ -68,6 +68,11 @@ export async function withSeedsUntil(
   }
 }
 
+/** Runs `body` with the same seed each time, or with the one in RAFTKV_TEST_SEED when that is set. */
+export function withFixedSeed(seed: number, body: SeededBody): Promise<void> {
+  return withSeed(Number(process.env["RAFTKV_TEST_SEED"] ?? seed), body);
+}
+
 async function withSeed(seed: number, body: SeededBody): Promise<void> {
   try {
     await body(new Random(seed), seed);
