@@ -97,8 +97,11 @@ describe("a node that is lent to another protocol", () => {
     cluster.losesAnswers = false;
     expect(new Set((await Promise.all(writes)).map(revisionOf)).size).to.equal(keys.length);
     await expectOnce(keys, follower);
+    // If the leader has changed, the old one learns of its copies' fate later than the follower.
     for (const endpoint of cluster.nodes.endpoints)
-      expect(await metric(endpoint, "raftkv_append_inflight_bytes")).to.equal(0);
+      await until(`${endpoint} has all of its permits back`, async () =>
+        (await metric(endpoint, "raftkv_append_inflight_bytes")) === 0 ? true : null,
+      );
   });
 
   it("carries out once what a killed leader left unanswered, and what came without a leader (F3)", async () => {
