@@ -12,7 +12,8 @@ import { unavailable } from "./requests/outcome.js";
  * still serves serializable gets.
  * @throws {RaftKvError} INVALID_ARGUMENT; UNAVAILABLE: no endpoint answered within `timeoutMs`, with what each said;
  *   WRONG_CLUSTER, UNSUPPORTED_VERSION, TLS_FAILED: every endpoint refused for good; MIXED_CLUSTERS: they are of
- *   several clusters, and there is no `clusterId`; LOGIN_FAILED. Or the signal's reason.
+ *   several clusters, and there is no `clusterId`; LOGIN_FAILED, unless no leader confirms that the password is wrong:
+ *   then the first request fails so. Or the signal's reason.
  */
 export async function connect(options: GivenConnectOptions): Promise<Client> {
   const settings = toSettings(options);
