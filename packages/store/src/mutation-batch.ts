@@ -119,7 +119,10 @@ export class MutationBatch {
     return this.#change(put, true, lease);
   }
 
-  /** As `putPlaced`, without a lease, for a key that the caller knows not to be there. It costs a stream's chunk less time and memory. */
+  /**
+   * As `putPlaced`, without a lease, for a key that `Store.isBlank` has found blank and that nobody has written since.
+   * It looks into no table, and a stream's chunk takes no room in the index.
+   */
   putNew(put: PlacedPut): number {
     this.#target.latest.lookUpBefore(put, true);
     return this.#change(put, true, 0);

@@ -1,3 +1,4 @@
+import { isBlank } from "./read/blank-range.js";
 import { listChanges } from "./read/change-list.js";
 import type { ChangeList, ChangesLimit } from "./read/change-list.js";
 import { EmptyRevisions } from "./check/empty-revisions.js";
@@ -194,6 +195,14 @@ export abstract class ReadableStore {
     return this.#reading(revision, () =>
       readRange(this.parts, query, revision, (found) => latest.holdFound(found, needsValues)),
     );
+  }
+
+  /**
+   * Tells the next entry whether the store knows of no key in a range, not even a deleted one. Replicas may
+   * differ, since they collect at their own pace.
+   */
+  async isBlank(range: KeyRange): Promise<boolean> {
+    return this.#reading(this.#readable(undefined), () => isBlank(this.parts, range));
   }
 
   /**

@@ -41,7 +41,7 @@ export function decide(command: LoadedCommand, context: DecisionContext, loaded:
     case "txn":
       return decideTxn(command, context, loaded);
     case "append":
-      return decideFirstAppend(command, context, loaded);
+      return decideAppend(command, context, loaded);
     case "streamChange":
     case "streamUpkeep": {
       const plan = loaded.streamPlan;
@@ -84,8 +84,8 @@ function decideDelete(command: DeleteCommand, { batch, state }: DecisionContext,
   };
 }
 
-/** The append that creates its stream. */
-function decideFirstAppend(append: TxnAppend, { batch, state }: DecisionContext, loaded: Loaded): Decision {
+/** An append that creates its stream, or before which the store was asked what lies ahead. */
+function decideAppend(append: TxnAppend, { batch, state }: DecisionContext, loaded: Loaded): Decision {
   const conclude = (): CommandResult => {
     const appends = new StagedAppends(state);
     const staged =

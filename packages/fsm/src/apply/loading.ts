@@ -11,7 +11,7 @@ import { refused } from "../command/result.js";
 import type { Refused } from "../command/result.js";
 import { readSelection } from "./selection.js";
 import { streamRange } from "../stream/chunk.js";
-import { isOccupied } from "../stream/reserved-keys.js";
+import { isOccupied, lookAhead } from "../stream/reserved-keys.js";
 import { planStreamCommand } from "../stream/stream-change.js";
 import type { StreamPlan } from "../stream/stream-change.js";
 import { ENTRY_BYTES, entryBytes } from "../command/result-codec.js";
@@ -62,7 +62,7 @@ export function mustLoad(command: Command, state: MachineState, logTimeMs: numbe
     case "txn":
       return readsAhead(command, state);
     case "append":
-      return opReadsAhead(command, state);
+      return (state.streams.find(command.name)?.appendsUntilLook ?? 0) === 0;
     case "streamChange":
     case "streamUpkeep":
       return true;
@@ -91,7 +91,7 @@ export async function load(
   else if (command.kind === "txn") await loader.txn(command);
   else if (command.kind === "leaseRevoke") await loader.lease(command.lease);
   else if (command.kind === "clock") await loader.dueLeases(logTimeMs);
-  else if (command.kind === "append") await loader.append(command);
+  else if (command.kind === "append") await loader.loneAppend(command);
   else loader.streamPlan = await planStreamCommand(command, store, state);
   return loader;
 }
@@ -180,7 +180,12 @@ class Loader implements Loaded {
     this.keys.set(command, found);
   }
 
-  async append(append: TxnAppend): Promise<void> {
+  async loneAppend(append: TxnAppend): Promise<void> {
+    const stream = this.#state.streams.find(append.name);
+    await (stream === null ? this.#append(append) : lookAhead(stream, this.#store));
+  }
+
+  async #append(append: TxnAppend): Promise<void> {
     const { name } = append;
     // The first append to a stream is refused if any is.
     if (this.#appendedTo.has(nameOf(name))) return;
@@ -254,7 +259,7 @@ class Loader implements Loaded {
       if (this.#isTooMuch || this.refusal !== null) return;
       if (op.kind === "put" || op.kind === "increment") this.#written.push(rangeOfKey(op.key));
       else if (op.kind === "txn") await this.#operations(op);
-      else if (op.kind === "append") await this.append(op);
+      else if (op.kind === "append") await this.#append(op);
       else if (op.kind === "get" && pastOf(op) !== 0) await this.#past(op, pastOf(op));
       else if (!isOneKey(op.range)) await this.#range(op);
       if (op.kind === "delete") this.#written.push(op.range);

@@ -38,7 +38,8 @@ export function evaluateAppend(
     valueFrom: keyTo,
     valueTo: bytes,
   };
-  const revision = batch.putNew(put);
+  const revision = stream.isBlankAhead ? batch.putNew(put) : batch.putPlaced(put, 0);
+  if (!stream.isBlankAhead) stream.appendsUntilLook -= 1;
   advance(stream, head.timestampMs, placeBehind(head, records), streams);
   return { kind: "append", revision, first: head.seq, next: stream.next, timestampMs: head.timestampMs };
 }

@@ -1,10 +1,12 @@
 // The keys of a stream are written by its own commands alone, so that it has no gaps and nothing foreign in it (F8).
 import type { MutationBatch, PlacedPut, Store } from "@raftkv/store";
-import { KEY_TAIL_BYTES, hasChunkShape, streamRange } from "./chunk.js";
+import { KEY_TAIL_BYTES, chunkKey, hasChunkShape, streamRange } from "./chunk.js";
 import type { MachineState } from "../state/machine-state.js";
 import { refused, refusedFor } from "../command/result.js";
 import type { Refused } from "../command/result.js";
 import { DEFAULT_STREAMS_MAX } from "../state/settings.js";
+import { APPENDS_PER_LOOK } from "./stream.js";
+import type { Stream } from "./stream.js";
 
 /** False for nearly every put, which then needs no view of its key. */
 export function mayBeReserved({ keySource, keyFrom, keyTo }: PlacedPut, state: MachineState): boolean {
@@ -50,8 +52,19 @@ export function* streamsKeyAmong(
 /** Whether ordinary keys stand where a new stream's would. Nothing may be applied meanwhile. */
 export async function isOccupied(name: Uint8Array, store: Store, state: MachineState): Promise<boolean> {
   if (state.streams.vacated.has(name)) return false;
+  if (await store.isBlank(streamRange(name))) {
+    state.streams.foundBlank.add(name);
+    return false;
+  }
   const found = await store.range({ range: streamRange(name), limit: 1, keysOnly: true, isForEntry: true });
   return found.entries.length > 0;
+}
+
+/** Renews `Stream.isBlankAhead`. Once it is true it stays so, since only the stream's appends write there. */
+export async function lookAhead(stream: Stream, store: Store): Promise<void> {
+  const { name, next } = stream;
+  stream.isBlankAhead = await store.isBlank({ ...streamRange(name), start: chunkKey(name, next) });
+  stream.appendsUntilLook = APPENDS_PER_LOOK;
 }
 
 /** Why a stream cannot be created, if the same entry creates `others` before it. */

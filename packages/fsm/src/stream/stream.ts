@@ -9,6 +9,9 @@ import {
   writeStreamSettings,
 } from "../command/stream-codec.js";
 
+/** A look at the store pays for itself after some hundred appends. */
+export const APPENDS_PER_LOOK = 1_024;
+
 /** What a stream knows of itself. It changes in the same turn as its chunks (F7), and only after `Streams.changing`. */
 export class Stream {
   /** Its id, from the counter of all streams. */
@@ -36,6 +39,13 @@ export class Stream {
   emptySinceMs = 0;
   /** It is gone for clients, and keeps its name until its chunks are gone too. */
   isDeleting = false;
+  /**
+   * The store knows of no key from the tail on, not even of a deletion that an earlier stream of this name has left. So a chunk is put
+   * without a search for the version before it. This is the replica's own knowledge, and changes nothing but the cost (F1).
+   */
+  isBlankAhead = false;
+  /** So many single appends do without that knowledge before the store is asked. */
+  appendsUntilLook = APPENDS_PER_LOOK;
 
   constructor(id: number, name: Uint8Array, startSeq: number) {
     this.place = id;
@@ -113,7 +123,8 @@ export function readStream(reader: ByteReader): Stream {
   const stream = new Stream(reader.varint(), reader.blob(), reader.varint());
   stream.version = reader.varint();
   stream.settings = { ...NO_STREAM_SETTINGS, ...readStreamSettings(reader) };
-  stream.fence = Uint8Array.from(reader.blob());
+  const fence = reader.blob();
+  if (fence.length > 0) stream.fence = Uint8Array.from(fence);
   stream.head = readPlace(reader);
   stream.tail = readPlace(reader);
   stream.sweptSeq = reader.varint();

@@ -30,6 +30,8 @@ export class Streams {
   /** Records that this replica has appended since it was opened. It is no part of the replicated state. */
   appended = 0;
   readonly vacated = new VacatedNames();
+  /** Names under which the store was found blank. Each is the object in the command that asked, so it counts for no other. */
+  readonly foundBlank = new WeakSet<Uint8Array>();
 
   /** Those that are being deleted count. */
   get size(): number {
@@ -61,6 +63,7 @@ export class Streams {
 
   create(name: Uint8Array, startSeq: number): Stream {
     const stream = new Stream(this.nextVersion(), name, startSeq);
+    stream.isBlankAhead = this.foundBlank.delete(name);
     const text = nameOf(name);
     this.#byName.set(text, stream);
     this.#sorted?.splice(firstFrom(this.#sorted, text), 0, text);

@@ -11,6 +11,14 @@ export const FORMAT_6_MUTANTS: readonly Mutant[] = [
     "before?.tail ?? stream?.tail",
     "stream?.tail",
   ]),
+  mutant("S8", "a new stream is blank ahead whatever lies there", "stream/streams.ts", [
+    "this.foundBlank.delete(name)",
+    "true",
+  ]),
+  mutant("S8", "an old stream is blank ahead whatever lies there", "stream/reserved-keys.ts", [
+    "stream.isBlankAhead = await",
+    "stream.isBlankAhead = next > 0 || await",
+  ]),
   mutant("F7", "a timestamp falls", "stream/append.ts", [
     "Math.max(timestampMs, append.timestampMs ?? 0)",
     "Math.max(0 * timestampMs, append.timestampMs ?? 0)",

@@ -91,7 +91,7 @@ export class LatestVersions {
 
   /**
    * Reads the version that a change replaces into `before`. If the change is made, `add` must come next.
-   * With `isNew` the caller knows that the key is not there, though it may have been deleted.
+   * With `isNew` the caller knows that no memtable or table has the key. The index may still have a deletion that was collected.
    */
   lookUpBefore(put: PlacedPut, isNew = false): void {
     const index = this.#index;
@@ -104,7 +104,7 @@ export class LatestVersions {
       if (memtables.keepsSlot(before.modRevision)) this.#slotBefore = index.slot;
       return;
     }
-    const found = this.#findUnindexed(put, isNew);
+    const found = isNew ? null : this.#findUnindexed(put);
     if (found === null) {
       before.clear();
       this.#leavesOut = isNew && isNumbered(put.keySource, put.keyFrom, put.keyTo);
@@ -116,16 +116,16 @@ export class LatestVersions {
   }
 
   /** The latest version of the key that the index has just missed. */
-  #findUnindexed(put: PlacedPut, isNew: boolean): Version | null {
+  #findUnindexed(put: PlacedPut): Version | null {
     const { keySource, keyFrom, keyTo } = put;
     const index = this.#index;
     const memtables = this.#memtables;
     const isLost = index.lostRevision > memtables.flushedRevision;
     return (
       (isLost ? memtables.find(keyOf(put)) : null) ??
+      // A key that is held has a version, so it cannot have been put as a new one since.
       (this.#held.size === 0 ? null : this.#heldOf(keyOf(put))) ??
-      // A version that was left out is no deletion, so a new key cannot have one.
-      (!isNew && this.#mayBeLeftOut(keySource, keyFrom, keyTo) ? memtables.find(keyOf(put)) : null) ??
+      (this.#mayBeLeftOut(keySource, keyFrom, keyTo) ? memtables.find(keyOf(put)) : null) ??
       this.#lookUp(keySource, keyFrom, keyTo)
     );
   }

@@ -2,6 +2,7 @@ import { expect } from "chai";
 import type { MutationBatch, Store } from "@raftkv/store";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { expectContents } from "../support/expect-contents.js";
+import { whenCollected } from "../support/expect-records.js";
 import { applyChange, durableNow, modelOf, openWithGroup } from "../support/log.js";
 import type { KeyOperation } from "../support/model.js";
 import { withSeeds } from "../support/random.js";
@@ -19,20 +20,19 @@ function putNew(batch: MutationBatch, key: Uint8Array, value: Uint8Array): void 
   batch.putNew({ ...keyPlace, valueSource: value, valueFrom: 0, valueTo: value.length });
 }
 
-/** Applies what the store lacks of the log. Each put of a key that is not there says so. */
+const isBlank = (store: Store, key: Uint8Array): Promise<boolean> =>
+  store.isBlank({ start: key, end: Buffer.concat([key, Buffer.of(0)]) });
+
+/** Applies what the store lacks of the log. Each put of a blank key is that of a new one. */
 async function catchUp(store: Store, log: readonly KeyOperation[]): Promise<void> {
-  const batch = store.beginBatch();
-  const isThere = new Map<string, boolean>();
-  for (const [at, change] of log.entries()) {
-    const name = change.key.toString("latin1");
-    if (at >= store.applied.index) {
-      batch.beginEntry(at + 1, 1);
-      if (change.kind === "put" && isThere.get(name) !== true) putNew(batch, change.key, change.value);
-      else applyChange(batch, change);
-    }
-    isThere.set(name, change.kind === "put");
+  for (const change of log.slice(store.applied.index)) {
+    const isNew = await isBlank(store, change.key);
+    const batch = store.beginBatch();
+    batch.beginEntry(store.applied.index + 1, 1);
+    if (change.kind === "put" && isNew) putNew(batch, change.key, change.value);
+    else applyChange(batch, change);
+    await store.applyMutationsRaft(batch);
   }
-  await store.applyMutationsRaft(batch);
 }
 
 describe("Keys that are put as new ones", () => {
@@ -76,6 +76,27 @@ describe("Keys that are put as new ones", () => {
         await store.close();
       }
     });
+  });
+
+  it("S3: are read where the index still has a deletion that was collected", async () => {
+    const key = numbered(0);
+    const store = await openWithGroup(await makeDirectory());
+    try {
+      await catchUp(store, [putOf(key, "old"), { kind: "delete", key }]);
+      const compaction = store.beginBatch();
+      compaction.beginEntry(3, 1);
+      compaction.compact(2);
+      await store.applyMutationsRaft(compaction);
+      await store.checkpoint(durableNow);
+      await whenCollected(store);
+      const batch = store.beginBatch();
+      batch.beginEntry(4, 1);
+      putNew(batch, key, Buffer.from("new"));
+      await store.applyMutationsRaft(batch);
+      expect(store.get(key)).to.include({ modRevision: 3, version: 1 });
+    } finally {
+      await store.close();
+    }
   });
 
   it("take no room in the index if they are numbered", async () => {

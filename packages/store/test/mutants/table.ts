@@ -72,12 +72,20 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("S3", "a change does not know of a new key that the index left out", "memory/latest-versions.ts", [
-    "!isNew && this.#mayBeLeftOut(",
-    "isNew && this.#mayBeLeftOut(",
+    "(this.#mayBeLeftOut(keySource, keyFrom, keyTo) ?",
+    "(this.#mayBeLeftOut(keySource, keyTo, keyTo) ?",
   ]),
-  mutant("S3", "a new key is taken never to have been deleted", "memory/latest-versions.ts", [
-    "const found = this.#findUnindexed(put, isNew);",
-    "const found = isNew ? null : this.#findUnindexed(put, isNew);",
+  mutant("S3", "a new key stays behind a collected deletion in the index", "memory/latest-versions.ts", [
+    "if (index.find(put.keySource,",
+    "if (!isNew && index.find(put.keySource,",
+  ]),
+  mutant("S3", "a key in a memtable passes for a new key", "read/blank-range.ts", [
+    ".head() !== null) return false;",
+    ".head() === undefined) return false;",
+  ]),
+  mutant("S3", "a key in a table passes for a new key", "read/blank-range.ts", [
+    "records.current === null",
+    "records.current !== undefined",
   ]),
   mutant("C7", "the index takes every new key", "memory/latest-versions.ts", [
     "isNew && isNumbered(put.keySource, put.keyFrom, put.keyTo);",
