@@ -32,7 +32,10 @@ export function callsFrame(
     encodeInto(call.command, forwardedEnvelope(call.user), 0, writes, writer.at);
     writer.at += call.bytes;
   }
-  return encodeForwardCalls({ ...head, writes: writes.subarray(0, writer.at), requests, users });
+  // Node.js 20 makes new hidden classes for each literal that adds to a spread, which took a twentieth of a follower's time.
+  const { answeredBelow, hasLightClients, session } = head;
+  const written = writes.subarray(0, writer.at);
+  return encodeForwardCalls({ hasLightClients, session, answeredBelow, writes: written, requests, users });
 }
 
 /** The request as a frame of the client protocol, under the id of this copy and with the time that it has left. */
