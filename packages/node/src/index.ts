@@ -1,6 +1,6 @@
 export { inspectLog } from "raft-ts";
 export type { InspectedRecord, Inspection } from "raft-ts";
-export { SnapshotFileParser, inspectSnapshot } from "@raftkv/store";
+export { EtcdTrailer, SnapshotFileParser, inspectSnapshot } from "@raftkv/store";
 export type { SnapshotFileError, SnapshotInspection } from "@raftkv/store";
 export { restoreSnapshot } from "./data-dir/restore.js";
 export type { RestoreOptions, Restored } from "./data-dir/restore.js";

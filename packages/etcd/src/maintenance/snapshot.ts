@@ -1,24 +1,22 @@
-import { createHash } from "node:crypto";
+import { EtcdTrailer } from "@raftkv/node";
 import type { Caller } from "../api/caller.js";
 import { refuse } from "../api/errors.js";
 import type { Call } from "../grpc/call.js";
 import type { SnapshotResponse } from "../wire/index.js";
 import { VERSIONS } from "./versions.js";
 
-const BLOCK_BYTES = 512;
+/** The end of the trailer. As in etcd, it is a message by itself. */
 const DIGEST_BYTES = 32;
 /** Far below the 4 MiB that gRPC clients take by default. */
 const BLOB_BYTES = 256 * 1024;
 
-/** Sends our snapshot file in the frame that etcdctl checks: zeros up to a multiple of 512 bytes, then the SHA-256 of all before. */
+/** Sends our snapshot file, with the trailer that etcdctl checks. */
 export async function sendSnapshot(caller: Caller, call: Call<SnapshotResponse>): Promise<void> {
   const { member } = caller;
   const version = VERSIONS.storage;
-  const hash = createHash("sha256");
-  let sentBytes = 0;
+  const trailer = new EtcdTrailer();
   const write = async (bytes: Uint8Array): Promise<void> => {
-    hash.update(bytes);
-    sentBytes += bytes.length;
+    trailer.add(bytes);
     for (let at = 0; at < bytes.length; at += BLOB_BYTES) {
       const blob = bytes.subarray(at, at + BLOB_BYTES);
       // The size is not known in advance. Clients take 0 for the end, so this is what remains at least.
@@ -31,6 +29,7 @@ export async function sendSnapshot(caller: Caller, call: Call<SnapshotResponse>)
   };
   const refusal = await member.node.saveSnapshot(write, member.identityOf(call).login);
   if (refusal !== null) refuse(member.statusOf(refusal));
-  await write(Buffer.alloc((BLOCK_BYTES - (sentBytes % BLOCK_BYTES)) % BLOCK_BYTES));
-  call.reply({ blob: hash.digest(), version });
+  const last = trailer.bytes();
+  await write(last.subarray(0, -DIGEST_BYTES));
+  call.reply({ blob: last.subarray(-DIGEST_BYTES), version });
 }

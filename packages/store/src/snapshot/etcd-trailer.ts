@@ -11,7 +11,7 @@ export class EtcdTrailer {
   #bytes = 0;
 
   /** Takes the next bytes of the file before the trailer. */
-  add(bytes: Buffer): void {
+  add(bytes: Uint8Array): void {
     this.#hash.update(bytes);
     this.#bytes += bytes.length;
   }
