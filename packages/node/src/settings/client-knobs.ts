@@ -171,9 +171,9 @@ export const CLIENT_KNOBS = {
     description: "leases that are granted at one time",
   },
   maxLeaseKeys: {
-    default: 10_000,
+    default: 1_000_000,
     min: 1,
-    max: 1_000_000,
+    max: 10_000_000,
     unit: "count",
     description: "keys that are attached to one lease: they go in one entry of the log",
   },
