@@ -3,6 +3,7 @@ import { authRoutes } from "../auth/auth-service.js";
 import { guardLogin } from "../auth/login-gate.js";
 import { clusterRoutes } from "../cluster/cluster-service.js";
 import { concurrencyRoutes } from "../concurrency/concurrency-service.js";
+import { EarlyConnections } from "../grpc/early-connections.js";
 import { EtcdServer } from "../grpc/server.js";
 import { kvRoutes } from "../kv/kv-service.js";
 import { leaseRoutes } from "../lease/lease-service.js";
@@ -31,7 +32,9 @@ export function etcdApi(node: LentNode): Borrower {
     ...concurrencyRoutes(member),
     ...authRoutes(member),
   ];
+  const early = new EarlyConnections(node.options.requestTimeoutMs);
   const server = new EtcdServer({
+    early,
     routes: [...routes.map((route) => gate.guard(guardLogin(member, route))), ...healthRoutes()],
     versions: () => VERSIONS,
     health: (query) => probe.whyUnhealthy(query),
@@ -45,6 +48,7 @@ export function etcdApi(node: LentNode): Borrower {
       gate.tick(nowMs);
       probe.tick(nowMs);
       watches.tick(nowMs);
+      early.release();
     },
     flush() {
       watches.applied();

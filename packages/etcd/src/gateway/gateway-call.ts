@@ -8,6 +8,7 @@ import { WireError } from "../wire/schema.js";
 import { fromJson } from "./from-json.js";
 import type { GatewayConnection } from "./gateway-connection.js";
 import { JSON_TYPE, answerError, answerJson, httpStatusOf, streamError } from "./json-errors.js";
+import { JsonPieces } from "./json-pieces.js";
 import { JsonReader } from "./json-reader.js";
 import { toJson } from "./to-json.js";
 
@@ -88,6 +89,18 @@ export class GatewayCall extends ServedCall {
     this.connection.read(this.#request, !isWaiting);
   }
 
+  beginInPieces(bytes: number): (piece: Uint8Array) => boolean {
+    const json = new JsonPieces(this.method.response, bytes);
+    if (!this.isOver) this.#response.writeHead(200, JSON_TYPE);
+    return (piece) => {
+      if (this.isOver) return true;
+      const text = json.next(piece);
+      const hasRoom = this.#response.write(text);
+      this.connection.host.sent(text.length);
+      return hasRoom;
+    };
+  }
+
   protected write(response: unknown): boolean {
     const json = toJson(this.method.response, response);
     let hasRoom = true;
@@ -110,8 +123,11 @@ export class GatewayCall extends ServedCall {
     this.connection.read(this.#request, true);
     const response = this.#response;
     if (response.writableEnded || this.connection.socket.destroyed) return;
-    if (this.method.kind === "unary" && status !== null) answerError(response, status);
-    else {
+    if (this.method.kind === "unary" && status !== null) {
+      // A body that has begun can only be broken off.
+      if (response.headersSent) response.destroy();
+      else answerError(response, status);
+    } else {
       if (!response.headersSent) response.writeHead(status === null ? 200 : httpStatusOf(status), JSON_TYPE);
       response.end(status === null ? "" : streamError(status));
     }

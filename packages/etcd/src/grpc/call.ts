@@ -43,11 +43,8 @@ export interface Call<Response> {
   reply(response: Init<Response> | Encoded): void;
   /** The same for a response whose encoding is these pieces in a row. They are not copied, and must stay as they are. */
   replyInPieces(pieces: readonly Uint8Array[]): void;
-  /**
-   * Begins a response of so many bytes, and returns what sends its pieces, with the result of `send`. `end` follows the last one. Null at
-   * the gateway, which needs a message whole.
-   */
-  beginInPieces(bytes: number): ((piece: Uint8Array) => boolean) | null;
+  /** Begins the only response, of so many bytes, and returns what sends its pieces, with the result of `send`. `end` follows the last. */
+  beginInPieces(bytes: number): (piece: Uint8Array) => boolean;
   /** Sends one response of a stream. False: it was taken, but the next should wait for `onDrain`. */
   send(response: Init<Response> | Encoded): boolean;
   /** Ends a stream with success, behind what was sent. */

@@ -108,7 +108,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     return this.#writeBytes(bytes, true);
   }
 
-  override beginInPieces(bytes: number): (piece: Uint8Array) => boolean {
+  beginInPieces(bytes: number): (piece: Uint8Array) => boolean {
     const send = (piece: Uint8Array): boolean => this.isOver || this.#writeBytes(piece, false);
     const prefix = Buffer.alloc(PREFIX_BYTES);
     prefix.writeUInt32BE(bytes, 1);

@@ -38,6 +38,7 @@ export abstract class ServedCall implements Call<unknown> {
   abstract metadata(name: string): string | null;
   /** Hands over what has come, as far as `mayHandOver` allows. */
   abstract pump(): void;
+  abstract beginInPieces(bytes: number): (piece: Uint8Array) => boolean;
   protected abstract write(response: unknown): boolean;
   protected abstract writePieces(pieces: readonly Uint8Array[]): void;
   /** Tells the client how the call ended, if it still listens, and lets go of what was kept. Null is success. */
@@ -55,10 +56,6 @@ export abstract class ServedCall implements Call<unknown> {
   replyInPieces(pieces: readonly Uint8Array[]): void {
     if (!this.isOver) this.writePieces(pieces);
     this.end();
-  }
-
-  beginInPieces(_bytes: number): ((piece: Uint8Array) => boolean) | null {
-    return null;
   }
 
   end(): void {

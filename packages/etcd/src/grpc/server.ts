@@ -5,6 +5,7 @@ import { setImmediate } from "@raftkv/protocol/timers";
 import { GatewayConnection } from "../gateway/gateway-connection.js";
 import { answerJson } from "../gateway/json-errors.js";
 import type { Route } from "./call.js";
+import type { EarlyConnections } from "./early-connections.js";
 import { GrpcConnection } from "./grpc-connection.js";
 import { serverLimits } from "./limits.js";
 import type { ServedConnection, Shared } from "./served-connection.js";
@@ -19,6 +20,8 @@ export interface EtcdServerOptions {
   readonly versions: () => object;
   /** Why etcd would call this member unhealthy; null if it would not. It is asked without a limit, so it must cost next to nothing. */
   readonly health: (query: URLSearchParams) => string | null;
+  /** Without it connections are served from the first moment. */
+  readonly early?: EarlyConnections;
   readonly options: ResolvedNodeOptions;
   readonly logger: Pick<Logger, "error">;
 }
@@ -52,6 +55,12 @@ export class EtcdServer implements Guest {
   }
 
   connect(socket: Socket, head: Buffer, host: GuestHost, refusal: string | null): void {
+    const { early } = this.#options;
+    if (early === undefined || refusal !== null) this.#serve(socket, head, host, refusal);
+    else early.whenStarted(socket, () => this.#serve(socket, head, host, null));
+  }
+
+  #serve(socket: Socket, head: Buffer, host: GuestHost, refusal: string | null): void {
     const connection = new GrpcConnection(socket, {
       shared: this.#shared,
       host,
@@ -96,6 +105,7 @@ export class EtcdServer implements Guest {
   }
 
   goAway(): void {
+    this.#options.early?.release();
     for (const connection of this.#connections.values()) connection.goAway();
     this.flush();
   }

@@ -66,7 +66,7 @@ function getOf(request: RangeRequest): TxnGet {
 }
 
 /** Stands for an operation on a range that holds nothing. Its result is not looked at, but a wrong revision is still refused. */
-export function placeholder(key: Uint8Array, revision: number): TxnGet {
+function placeholder(key: Uint8Array, revision: number): TxnGet {
   const get: TxnGet = { ...EVERYTHING, kind: "get", range: singleKey(key), countOnly: true };
   return revision === 0 ? get : { ...get, extra: { revision, sortBy: "key", countAll: false } };
 }

@@ -1,12 +1,13 @@
 import { isReadOnly, writesTwice } from "@raftkv/protocol";
-import type { Txn } from "@raftkv/protocol";
-import { accepted, answering, carryOut } from "../api/caller.js";
+import type { KeyRange, Txn } from "@raftkv/protocol";
+import { accepted, answering, carryOut, statusOfFailure } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
-import { COMPACTED, DUPLICATE_KEY, REQUEST_TOO_LARGE, refuse } from "../api/errors.js";
+import { COMPACTED, DUPLICATE_KEY, REQUEST_TOO_LARGE, ownError, refuse } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
-import type { CommandResult, ResultOf } from "../api/node-types.js";
+import type { CommandResult } from "../api/node-types.js";
 import { route } from "../grpc/call.js";
 import type { Call, Route } from "../grpc/call.js";
+import { STATUS } from "../grpc/status.js";
 import { withLeaseIds } from "../lease/lease-ids.js";
 import { refuseUnderAlarm } from "../maintenance/alarms.js";
 import { KV } from "../wire/index.js";
@@ -20,11 +21,11 @@ import type {
 import type { TxnRequest, TxnResponse } from "../wire/index.js";
 import { putOf, txnOf } from "./commands.js";
 import { rangeOf, toKeyValue } from "./keys.js";
-import { branchesOnly, txnPieces } from "./large-txn.js";
+import { SplitTxn, deletePieces } from "./large-answers.js";
 import { KeyRead, PutAnswer } from "./one-key.js";
 import { Ranges } from "./ranges.js";
 import { clamped } from "./selection.js";
-import { txnResponseOf } from "./txn-response.js";
+import { revisionBefore, txnResponseOf } from "./txn-response.js";
 import { checkKeys, checkPut, checkRange, checkTxn } from "./validate.js";
 
 export function kvRoutes(member: LocalMember): Route[] {
@@ -42,10 +43,10 @@ export function kvRoutes(member: LocalMember): Route[] {
       if (request.prev_kv) carryOut(member, call, async (caller) => call.reply(await swap(caller, request)));
       else member.linkOf(call).write(putOf(request), 0, new PutAnswer(member, call));
     }),
-    answering(member, KV.DeleteRange, async (request, caller, call) => {
+    route(KV.DeleteRange, (request, call) => {
       checkKeys(request, member.node.limits);
       checkWrite(member, call, false);
-      return deleteRange(caller, request);
+      carryOut(member, call, (caller) => deleteRange(request, caller, call, ranges));
     }),
     route(KV.Txn, (request, call) => carryOut(member, call, (caller) => txn(request, caller, call, ranges))),
     answering(member, KV.Compact, async ({ revision }, caller) => {
@@ -78,7 +79,12 @@ async function swap(caller: Caller, request: PutRequest): Promise<Init<PutRespon
   }));
 }
 
-async function deleteRange(caller: Caller, request: DeleteRangeRequest): Promise<Init<DeleteRangeResponse>> {
+async function deleteRange(
+  request: DeleteRangeRequest,
+  caller: Caller,
+  call: Call<DeleteRangeResponse>,
+  ranges: Ranges,
+): Promise<void> {
   const { member } = caller;
   const range = rangeOf(request);
   if (range === null) {
@@ -88,19 +94,34 @@ async function deleteRange(caller: Caller, request: DeleteRangeRequest): Promise
       needs: "login",
       run: ({ store }) => store.revision,
     });
-    return { header: member.header(revision) };
+    call.reply({ header: member.header(revision) });
+    return;
   }
-  const command = { kind: "delete", range, wantPrevious: request.prev_kv } as const;
-  let result = await caller.propose(command);
-  // The large form takes many more keys, but only the newest format of the log has it.
-  if (result.kind === "refused" && "rangeDeleteKeysMax" in result.facts)
-    result = await caller.propose({ ...command, isLarge: true });
+  const result = await deleteKeys(caller, range, request.prev_kv);
+  if (result.kind === "refused" && "answerBytesMax" in result.facts) {
+    const { deleted, revision } = accepted<"delete">(await deleteKeys(caller, range, false));
+    const response = { header: member.header(revision), deleted };
+    const before = deleted > 0 ? revision - 1 : revision;
+    await ranges
+      .answerOfMany(caller, call, (read) => deletePieces(request, response, before, read))
+      .catch((error: unknown) => refuseAfterWrite(member, revision, error));
+    return;
+  }
   const { deleted, previous, revision } = accepted<"delete">(result);
-  return withLeaseIds(caller, (ids) => ({
+  const response = await withLeaseIds(caller, (ids) => ({
     header: member.header(revision),
     deleted,
     prev_kvs: previous.map((entry) => toKeyValue(entry, ids)),
   }));
+  call.reply(response);
+}
+
+async function deleteKeys(caller: Caller, range: KeyRange, wantPrevious: boolean): Promise<CommandResult> {
+  const command = { kind: "delete", range, wantPrevious } as const;
+  const result = await caller.propose(command);
+  // The large form takes many more keys, but only the newest format of the log has it.
+  const isTooMany = result.kind === "refused" && "rangeDeleteKeysMax" in result.facts;
+  return isTooMany ? caller.propose({ ...command, isLarge: true }) : result;
 }
 
 async function txn(
@@ -113,27 +134,35 @@ async function txn(
   checkTxn(request, member.node.options.etcdTxnOperations, member.node.limits);
   const command = txnOf(request);
   if (writesTwice(command)) refuse(DUPLICATE_KEY);
-  let result: ResultOf<"txn">;
-  if (isReadOnly(command)) {
-    refuseUnderAlarm(member, false);
-    const linearizable = !isSerializable(request);
-    const found = await readTxn(caller, command, linearizable);
-    if (found.kind === "refused" && found.code === "TOO_LARGE") {
-      const outcome = accepted<"txn">(await readTxn(caller, branchesOnly(command), linearizable));
-      const header = member.header(outcome.revision);
-      await ranges.answerOfMany(caller, call, (read) => txnPieces(request, outcome, header, read));
-      return;
-    }
-    result = accepted<"txn">(found);
-  } else {
-    checkWrite(member, call, puts(command));
-    result = await caller.write(command);
-  }
+  const writes = !isReadOnly(command);
+  if (writes) checkWrite(member, call, puts(command));
+  else refuseUnderAlarm(member, false);
+  const run = (asked: typeof command): Promise<CommandResult> =>
+    writes ? caller.propose(asked) : readTxn(caller, asked, !isSerializable(request));
+  const whole = await run(command);
+  const split = whole.kind === "refused" && whole.code === "TOO_LARGE" ? new SplitTxn(request) : null;
+  const asked = split?.withoutReads ?? request;
+  const result = accepted<"txn">(split === null ? whole : await run(txnOf(asked)));
   const response = await withLeaseIds(caller, (ids) => ({
     header: member.header(result.revision),
-    ...txnResponseOf(request, result, ids),
+    ...txnResponseOf(asked, result, ids),
   }));
-  call.reply(response);
+  if (split === null) {
+    call.reply(response);
+    return;
+  }
+  const revisions = { before: revisionBefore(result), after: result.revision };
+  const answered = ranges.answerOfMany(caller, call, (read) => split.pieces(response, revisions, read));
+  await (writes
+    ? answered.catch((error: unknown) => refuseAfterWrite(member, result.revision, error))
+    : answered);
+}
+
+/** The usual errors tell a client that nothing was done, and some make it send the request again. */
+function refuseAfterWrite(member: LocalMember, revision: number, error: unknown): never {
+  const { message } = statusOfFailure(member, error);
+  const text = `the request was carried out at revision ${revision}, but its answer is lost: ${message}`;
+  return refuse(ownError(STATUS.unknown, text));
 }
 
 /** Carries out a transaction that writes nothing, without the log. */

@@ -13,7 +13,7 @@ import { AnswerRoom } from "./answer-room.js";
 import type { Room } from "./answer-room.js";
 import { encodeList } from "./encode-list.js";
 import { rangeOf, toKeyValue } from "./keys.js";
-import type { ReadRange } from "./large-txn.js";
+import type { ReadRange } from "./large-answers.js";
 import { RangeCounts } from "./range-counts.js";
 import { RangeScan, bytesOf } from "./range-scan.js";
 import type { ScanQuery } from "./range-scan.js";
@@ -34,7 +34,6 @@ interface Job {
   readonly range: KeyRange;
   readonly scan: RangeScan;
   readonly room: Room;
-  readonly isGateway: boolean;
   /** The encoded entries of the response. */
   readonly pieces: Uint8Array[];
   /** What the earlier ranges of the same answer take. */
@@ -53,11 +52,11 @@ interface Totals {
 export class Ranges {
   readonly #counts = new RangeCounts();
   readonly #room: AnswerRoom;
-  readonly #options: ResolvedNodeOptions;
+  readonly #bytesMax: number;
 
   constructor(options: ResolvedNodeOptions) {
     this.#room = new AnswerRoom(options.etcdResponseBytes);
-    this.#options = options;
+    this.#bytesMax = options.etcdResponseBytes;
   }
 
   async answer(caller: Caller, request: RangeRequest, call: Call<RangeResponse>): Promise<void> {
@@ -72,16 +71,7 @@ export class Ranges {
       const pieces = [encode(RangeResponse, { header: caller.member.header(scan.latestRevision) })];
       try {
         const range = rangeOf(request);
-        const job = {
-          caller,
-          request,
-          scan,
-          room,
-          pieces,
-          isGateway: call.isGateway,
-          bytesBefore: 0,
-          isAdmitted: false,
-        };
+        const job = { caller, request, scan, room, pieces, bytesBefore: 0, isAdmitted: false };
         if (range !== null) pieces.push(encode(RangeResponse, await this.#readInTurn({ ...job, range })));
       } finally {
         scan.release();
@@ -106,7 +96,7 @@ export class Ranges {
         if (range === null) return [];
         const scan = await RangeScan.begin(caller, range, false, request.revision);
         const pieces: Uint8Array[] = [];
-        const job = { caller, request, range, scan, room, pieces, isGateway: call.isGateway };
+        const job = { caller, request, range, scan, room, pieces };
         try {
           const totals = await this.#readInTurn({ ...job, bytesBefore: room.bytes, isAdmitted: false });
           return [...pieces, encode(RangeResponse, totals)];
@@ -195,13 +185,10 @@ export class Ranges {
 
   /** Notes that this range takes `ownBytes` now, and waits until there is room for its next page. */
   async #grow(job: Job, ownBytes: number, isLast: boolean): Promise<void> {
-    const { bytesBefore, caller, isAdmitted, isGateway, room } = job;
+    const { bytesBefore, caller, isAdmitted, room } = job;
     const bytes = bytesBefore + ownBytes;
     job.isAdmitted = true;
-    const { etcdResponseBytes, maxAllUnreadBytes } = this.#options;
-    if (bytes > etcdResponseBytes) tooLarge(etcdResponseBytes, "--etcd-response-bytes");
-    // JSON is larger, and all of it counts as unsent at once.
-    if (isGateway && bytes > maxAllUnreadBytes / 2) tooLarge(maxAllUnreadBytes / 2, "--max-all-unread-bytes");
+    if (bytes > this.#bytesMax) tooLarge(this.#bytesMax);
     this.#room.resize(room, bytes);
     if ((isLast && bytesBefore === 0) || this.#room.mayGrow(room)) return;
     if (!isAdmitted) throw NO_ROOM;
@@ -211,8 +198,8 @@ export class Ranges {
   }
 }
 
-function tooLarge(bytesMax: number, flag: string): never {
-  const text = `the answer takes more than ${bytesMax} bytes: read the range in pages, or raise ${flag}`;
+function tooLarge(bytesMax: number): never {
+  const text = `the answer takes more than ${bytesMax} bytes: read the range in pages, or raise --etcd-response-bytes`;
   return refuse(ownError(STATUS.resourceExhausted, text));
 }
 

@@ -1,4 +1,4 @@
-import { clearInterval, setInterval } from "@raftkv/protocol/timers";
+import { clearInterval, nextTurn, setInterval } from "@raftkv/protocol/timers";
 import type { Caller } from "../api/caller.js";
 import { ownError } from "../api/errors.js";
 import type { Call } from "../grpc/call.js";
@@ -6,6 +6,8 @@ import { STATUS } from "../grpc/status.js";
 
 /** A smaller answer is handed to the transport at once. */
 const AT_ONCE_BYTES = 4 * 1024 * 1024;
+/** JSON takes long to make, so a turn makes that of about so many bytes. */
+const JSON_TURN_BYTES = 128 * 1024;
 /** How often a reader is looked at before it has taken nothing for too long. */
 const LOOKS = 4;
 
@@ -15,13 +17,20 @@ const LOOKS = 4;
  */
 export async function sendPieces(caller: Caller, call: Call<unknown>, pieces: Uint8Array[]): Promise<void> {
   const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
-  const send = bytes > AT_ONCE_BYTES ? call.beginInPieces(bytes) : null;
-  if (send === null) {
+  if (bytes <= (call.isGateway ? JSON_TURN_BYTES : AT_ONCE_BYTES)) {
     call.replyInPieces(pieces);
     return;
   }
-  for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift())
+  const send = call.beginInPieces(bytes);
+  let turnBytes = 0;
+  for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) {
     if (!send(piece)) await drained(caller, call);
+    turnBytes += piece.length;
+    if (!call.isGateway || turnBytes < JSON_TURN_BYTES) continue;
+    // A socket that takes everything drains within the same turn.
+    await nextTurn();
+    turnBytes = 0;
+  }
   call.end();
 }
 

@@ -11,7 +11,7 @@ export function txnResponseOf(
   result: ResultOf<"txn">,
   ids: LeaseIds,
 ): Init<TxnResponse> {
-  let revision = changes(result) ? result.revision - 1 : result.revision;
+  let revision = revisionBefore(result);
 
   function ofTxn({ failure, success }: TxnRequest, { results, succeeded }: TxnOutcome): Init<TxnResponse> {
     const branch = succeeded ? success : failure;
@@ -51,6 +51,11 @@ function ofRange(
   }
   const kvs = entries.map((entry) => toKeyValue(entry, ids, request.keys_only));
   return { kvs, more, count: found.count ?? kvs.length };
+}
+
+/** The revision at which the compares were judged. */
+export function revisionBefore(result: ResultOf<"txn">): number {
+  return changes(result) ? result.revision - 1 : result.revision;
 }
 
 function changes({ results }: TxnOutcome): boolean {

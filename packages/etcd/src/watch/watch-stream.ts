@@ -1,6 +1,6 @@
 import type { LentEvent, LentOutlet, LentWatches, RequestRefusal } from "@raftkv/node";
 import { queueMicrotask } from "@raftkv/protocol/timers";
-import { COMPACTED } from "../api/errors.js";
+import { COMPACTED, statusOf } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
 import { LOG_IN_AGAIN, reasonOfDenial } from "./denials.js";
 import type { Call, RequestListener } from "../grpc/call.js";
@@ -221,8 +221,8 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
         else if (!this.#endsForLogin(opened.code))
           refuse(reasonOfDenial(opened.code, member.identityOf(this.#call)));
       } else {
-        // Clients give a canceled watch up, but open a broken stream again at another member.
-        this.#call.fail(member.statusOf(opened));
+        // Clients give a canceled watch up, but open a broken stream again at another member, unless they are told "no leader".
+        this.#call.fail(statusOf(opened, true));
         this.#close();
       }
       return;

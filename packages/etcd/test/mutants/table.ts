@@ -22,10 +22,12 @@ function mutantsIn(file: string, ...tests: string[]) {
 }
 
 const ranges = mutantsIn("kv/ranges.ts", "services/kv");
+const large = mutantsIn("kv/large-answers.ts", "services/large-answers");
 const counts = mutantsIn("kv/range-counts.ts", "services/kv");
 const watches = mutantsIn("watch/watch-stream.ts", "services/watch");
 const queue = mutantsIn("concurrency/queue.ts", "services/leases");
 const gate = mutantsIn("api/gate.ts", "services/cluster");
+const starting = (file: string) => mutantsIn(file, "services/starting");
 const guarded = (file: string) => mutantsIn(file, "services/auth");
 
 export const MUTANTS: readonly Mutant[] = [
@@ -54,6 +56,11 @@ export const MUTANTS: readonly Mutant[] = [
     "if (hasBounds(request)) return { more, count: await this.#count(scan, range) };",
     "",
   ]),
+  large("E7", "a get behind a write is answered from before it", ['set(op, "after")', 'set(op, "before")']),
+  large("E7", "a get between two writes is answered from behind both", [
+    "else if (!written.slice(at).some(isTouched))",
+    "else",
+  ]),
   watches("E2", "progress is told while a watch of the stream catches up", [
     "this.#watches.syncedRevision();",
     "this.#host.member.node.revision;",
@@ -74,6 +81,14 @@ export const MUTANTS: readonly Mutant[] = [
   gate("E4", "every stream ends when no leader is known", [
     "if (wantsLeader(call)) this.#wantLeader.add(call);\n    return open(call);",
     "this.#wantLeader.add(call);\n    return open(call);",
+  ]),
+  starting("grpc/early-connections.ts")("E4", "a node that starts refuses the calls that come", [
+    "if (this.#hasStarted) {",
+    "if (this.#waitMsMax > 0) {",
+  ]),
+  starting("watch/watch-stream.ts")("E4", "a watch that wants no leader is told that there is none", [
+    "statusOf(opened, true)",
+    "statusOf(opened, false)",
   ]),
   ...TRANSPORT_MUTANTS,
 ];

@@ -1,0 +1,140 @@
+/**
+ * Transactions and deletes that find more than the state machine answers at once. They are carried out without the reads that history
+ * can answer, and those are made afterwards, page by page, at the revision before the request or at its own.
+ */
+import type { KeyRange } from "@raftkv/protocol";
+import { DeleteRangeResponse, NO_BYTES, PutResponse, RangeRequest, RangeResponse } from "../wire/index.js";
+import { ResponseOp, TxnResponse, encode } from "../wire/index.js";
+import type { Encoded, Init, RequestOp, TxnRequest } from "../wire/index.js";
+import { fieldAt } from "../wire/fields.js";
+import { rangeOf } from "./keys.js";
+import type { Keys } from "./keys.js";
+import { clamped } from "./selection.js";
+
+const TAG = { responses: 0x1a, range: 0x0a, put: 0x12, delete: 0x1a, txn: 0x22, prevKvs: 0x1a } as const;
+
+/** Gives an encoded `RangeResponse` without its header: pieces with entries, and a last one with the totals. */
+export type ReadRange = (request: RangeRequest) => Promise<Uint8Array[]>;
+
+/** Of the keys as the request found them, and as it left them. */
+export interface Revisions {
+  readonly before: number;
+  readonly after: number;
+}
+
+/** A transaction, split into what the state machine does and what is read from history. */
+export class SplitTxn {
+  readonly #request: TxnRequest;
+  readonly #later = new Map<RequestOp, keyof Revisions>();
+
+  constructor(request: TxnRequest) {
+    this.#request = request;
+    this.#plan(operationsOf(request.success));
+    this.#plan(operationsOf(request.failure));
+  }
+
+  /** The same compares and writes. What is read later finds next to nothing in it. */
+  get withoutReads(): TxnRequest {
+    return this.#stripped(this.#request);
+  }
+
+  /** Encodes the whole `TxnResponse`, given the one to `withoutReads`. */
+  pieces(response: Init<TxnResponse>, revisions: Revisions, read: ReadRange): Promise<Uint8Array[]> {
+    const ofTxn = async (txn: TxnRequest, { responses = [], ...head }: Init<TxnResponse>) => {
+      const pieces: Uint8Array[][] = [[encode(TxnResponse, head)]];
+      for (const [at, op] of (head.succeeded === true ? txn.success : txn.failure).entries())
+        pieces.push(field(TAG.responses, await ofOperation(op, responses[at] as Init<ResponseOp>)));
+      return pieces.flat();
+    };
+    const ofOperation = async (op: RequestOp, short: Init<ResponseOp>): Promise<Uint8Array[]> => {
+      if (op.request_txn !== null)
+        return field(TAG.txn, await ofTxn(op.request_txn, short.response_txn as Init<TxnResponse>));
+      const when = this.#later.get(op);
+      if (when === undefined) return [encode(ResponseOp, short)];
+      const revision = revisions[when];
+      if (op.request_range !== null) {
+        const { header } = short.response_range as Init<RangeResponse>;
+        const request = { ...op.request_range, revision: clamped(op.request_range.revision) || revision };
+        return field(TAG.range, [encode(RangeResponse, { header }), ...(await read(request))]);
+      }
+      const keys = keysOf(op);
+      if (op.request_put === null)
+        return field(TAG.delete, await deletePieces(keys, short.response_delete_range ?? {}, revision, read));
+      // The entry of a `PutResponse` has the same tag as those of a range.
+      const previous = await entriesAt(keys, revision, read);
+      return field(TAG.put, [encode(PutResponse, short.response_put ?? {}), ...previous]);
+    };
+    return ofTxn(this.#request, response);
+  }
+
+  /** History does not have what a get finds between two writes to its range, so such a get stays with the state machine. */
+  #plan(operations: readonly RequestOp[]): void {
+    const ranges = operations.map((op) => rangeOf(keysOf(op)));
+    const written = ranges.map((range, at) => (operations[at]?.request_range === null ? range : null));
+    for (const [at, op] of operations.entries()) {
+      const range = ranges[at] ?? null;
+      if (range === null || (op.request_put ?? op.request_delete_range)?.prev_kv === false) continue;
+      const isTouched = (other: KeyRange | null): boolean => other !== null && overlap(range, other);
+      const isOfPast = (op.request_range?.revision ?? 0) > 0;
+      if (isOfPast || !written.slice(0, at).some(isTouched)) this.#later.set(op, "before");
+      else if (!written.slice(at).some(isTouched)) this.#later.set(op, "after");
+    }
+  }
+
+  #stripped({ compare, failure, success }: TxnRequest): TxnRequest {
+    const stripped = (op: RequestOp): RequestOp => {
+      const { request_delete_range: deletion, request_put: put, request_range: get, request_txn: txn } = op;
+      if (txn !== null) return { ...op, request_txn: this.#stripped(txn) };
+      if (!this.#later.has(op)) return op;
+      return {
+        request_range: get && { ...get, range_end: NO_BYTES, count_only: true },
+        request_put: put && { ...put, prev_kv: false },
+        request_delete_range: deletion && { ...deletion, prev_kv: false },
+        request_txn: null,
+      };
+    };
+    return { compare, success: success.map(stripped), failure: failure.map(stripped) };
+  }
+}
+
+/** Encodes the `DeleteRangeResponse` with the entries that the keys had at `revision`. */
+export async function deletePieces(
+  keys: Keys,
+  response: Init<DeleteRangeResponse> | Encoded,
+  revision: number,
+  read: ReadRange,
+): Promise<Uint8Array[]> {
+  const entries = await entriesAt(keys, revision, read);
+  for (const piece of entries)
+    for (let at = 0; at < piece.length; at = fieldAt(piece, at).end) piece[at] = TAG.prevKvs;
+  return [encode(DeleteRangeResponse, response), ...entries];
+}
+
+async function entriesAt({ key, range_end }: Keys, revision: number, read: ReadRange): Promise<Uint8Array[]> {
+  const request = { ...RangeRequest.empty, key, range_end, revision } as RangeRequest;
+  return (await read(request)).slice(0, -1);
+}
+
+/** In their order, with both branches of nested transactions. */
+function operationsOf(branch: readonly RequestOp[]): RequestOp[] {
+  return branch.flatMap((op) =>
+    op.request_txn === null ? [op] : operationsOf([...op.request_txn.success, ...op.request_txn.failure]),
+  );
+}
+
+function keysOf({ request_delete_range, request_put, request_range }: RequestOp): Keys {
+  return request_range ?? request_delete_range ?? { key: request_put?.key ?? NO_BYTES, range_end: NO_BYTES };
+}
+
+function overlap(a: KeyRange, b: KeyRange): boolean {
+  const isBelow = (key: Uint8Array, end: Uint8Array | null): boolean =>
+    end === null || Buffer.compare(key, end) < 0;
+  return isBelow(a.start, b.end) && isBelow(b.start, a.end);
+}
+
+function field(tag: number, pieces: readonly Uint8Array[]): Uint8Array[] {
+  const head = [tag];
+  let rest = pieces.reduce((sum, piece) => sum + piece.length, 0);
+  for (; rest >= 128; rest = Math.floor(rest / 128)) head.push((rest & 127) | 128);
+  return [Uint8Array.of(...head, rest), ...pieces];
+}

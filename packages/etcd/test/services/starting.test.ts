@@ -1,0 +1,41 @@
+import { expect } from "chai";
+import { GrpcClient, KV, Watch } from "@raftkv/etcd";
+import { etcdApi } from "../../dist/api/etcd-api.js";
+import { TestNodes } from "../../dist/node.js";
+import { PATIENT, bytes, failureOf } from "../support/served.js";
+
+describe("a node of etcd's API whose cluster has not formed", () => {
+  let nodes: TestNodes;
+  let client: GrpcClient;
+
+  async function startFirstOfTwo(requestTimeoutMs: number): Promise<void> {
+    nodes = await TestNodes.create(2, { ...PATIENT, requestTimeoutMs });
+    for (const name of nodes.names) nodes.parts.set(name, { lendTo: etcdApi });
+    await nodes.start("n1");
+    client = new GrpcClient(`http://${nodes.endpoint("n1")}`);
+  }
+
+  afterEach(async () => {
+    client.close();
+    await nodes.close();
+  });
+
+  it("lets a call wait until it serves", async () => {
+    await startFirstOfTwo(PATIENT.requestTimeoutMs);
+    const put = failureOf(client.call(KV.Put, { key: bytes("early") }));
+    // The page comes over a later connection, so the node has seen the call's by then.
+    await (await fetch(`http://${nodes.endpoint("n1")}/version`)).text();
+    await nodes.start("n2");
+    expect(await put).to.equal("0: it succeeded");
+  });
+
+  it("says why it does not serve once the wait is over, and not in the words that end a watch of clientv3", async () => {
+    await startFirstOfTwo(10);
+    expect(await failureOf(client.call(KV.Put, { key: bytes("early") }))).to.equal(
+      "14: etcdserver: no leader",
+    );
+    const watch = client.open(Watch.Watch);
+    watch.send({ create_request: { key: bytes("early") } });
+    expect(await failureOf(watch.next())).to.match(/^14: raftkv: .*formed/);
+  });
+});
