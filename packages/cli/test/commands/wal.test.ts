@@ -73,7 +73,8 @@ describe("raftkv wal", function () {
       .split("\n")
       .map((text) => JSON.parse(text) as Record<string, unknown>);
     const commands = rows.filter((row) => row["type"] === "command");
-    expect(commands).to.have.length.within(20, 21);
+    // The leader's own commands, such as its settings, are short.
+    expect(commands.filter((row) => Number(row["length"]) > 900)).to.have.length(20);
     for (const row of commands) {
       const bytes = readFileSync(String(row["file"]));
       const offset = Number(row["offset"]);
