@@ -223,7 +223,8 @@ const SPARE_BYTES = REQUEST_OVERHEAD_BYTES - 32;
 /** An upper bound of what a request takes in a frame, in bytes. */
 export function requestBytes(request: WireRequest): number {
   const key = request[3];
-  if (request[1] === Op.put)
+  // An append without a fence has its name and its records where a put has key and value.
+  if (request[1] === Op.put || (request[1] === Op.append && request[6] === null))
     return (key as Uint8Array).length + (request[4] as Uint8Array).length + REQUEST_OVERHEAD_BYTES;
   if (request[1] === Op.get) return (key as Uint8Array).length + REQUEST_OVERHEAD_BYTES;
   return packedBytesMax(request) + REQUEST_OVERHEAD_BYTES;
