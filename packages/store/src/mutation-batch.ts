@@ -121,10 +121,10 @@ export class MutationBatch {
 
   /**
    * As `putPlaced`, without a lease, for a key that `Store.isBlank` has found blank and that nobody has written since.
-   * It looks into no table, and a stream's chunk takes no room in the index.
+   * A stream's chunk is then looked up nowhere, and takes no room in the index.
    */
   putNew(put: PlacedPut): number {
-    this.#target.latest.lookUpBefore(put, true);
+    this.#target.latest.lookUpNew(put);
     return this.#change(put, true, 0);
   }
 

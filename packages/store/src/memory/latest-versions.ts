@@ -13,6 +13,7 @@ import { LATEST, LATEST_PREFIX_BYTES } from "../record/record-keys.js";
 import { copyBytes } from "../tables/entries.js";
 import type { Memtables } from "./memtable.js";
 import type { ValueSlabs } from "./value-slabs.js";
+import { isDeletion } from "../record/version.js";
 import type { CheckpointMarks, Version } from "../record/version.js";
 
 /** A key and its header are assembled here for the index. */
@@ -33,9 +34,10 @@ const NO_PLACE = { slab: 0, start: 0 };
  * flushed yet, every miss searches the memtables before the tables. So an older version is never taken for
  * the latest.
  *
- * The index leaves out the first version of a numbered key that is put as a new one. Such keys come by the
+ * The exception is a numbered key that is put as a new one: the index is not even asked. Such keys come by the
  * million and are seldom looked up, and an entry would cost each as much as the rest of its put. While one of
- * them is not flushed, a miss of a numbered key searches the memtables too.
+ * them is not flushed, a miss of a numbered key searches the memtables too. The index may still have a
+ * collected deletion of such a key, so a flushed deletion of a numbered key counts as a miss.
  */
 export class LatestVersions {
   readonly #database: Database;
@@ -89,25 +91,22 @@ export class LatestVersions {
     return read;
   }
 
-  /**
-   * Reads the version that a change replaces into `before`. If the change is made, `add` must come next.
-   * With `isNew` the caller knows that no memtable or table has the key. The index may still have a deletion that was collected.
-   */
-  lookUpBefore(put: PlacedPut, isNew = false): void {
+  /** Reads the version that a change replaces into `before`. If the change is made, `add` must come next. */
+  lookUpBefore(put: PlacedPut): void {
+    const { keySource, keyFrom, keyTo } = put;
     const index = this.#index;
     const memtables = this.#memtables;
     const { before } = this;
     this.#slotBefore = null;
     this.#leavesOut = false;
-    if (index.find(put.keySource, put.keyFrom, put.keyTo)) {
+    if (index.find(keySource, keyFrom, keyTo)) {
       index.readInto(before);
       if (memtables.keepsSlot(before.modRevision)) this.#slotBefore = index.slot;
-      return;
+      if (before.version > 0 || !this.#mayBeOutdated(keySource, keyFrom, keyTo)) return;
     }
-    const found = isNew ? null : this.#findUnindexed(put);
+    const found = this.#findUnindexed(put);
     if (found === null) {
       before.clear();
-      this.#leavesOut = isNew && isNumbered(put.keySource, put.keyFrom, put.keyTo);
       return;
     }
     encodeHeader(found, SCRATCH, 0);
@@ -115,7 +114,23 @@ export class LatestVersions {
     if (memtables.keepsSlot(found.modRevision)) this.#slotBefore = memtables.slotOf(keyOf(put));
   }
 
-  /** The latest version of the key that the index has just missed. */
+  /** As `lookUpBefore`, for a key that no memtable or table has. */
+  lookUpNew(put: PlacedPut): void {
+    if (!isNumbered(put.keySource, put.keyFrom, put.keyTo)) {
+      this.lookUpBefore(put);
+      return;
+    }
+    this.before.clear();
+    this.#slotBefore = null;
+    this.#leavesOut = true;
+  }
+
+  /** Of a deletion that the index has just found: whether it may have been collected, and its key put as a new one since. */
+  #mayBeOutdated(source: Uint8Array, from: number, to: number): boolean {
+    return isNumbered(source, from, to) && this.#index.modRevision <= this.#memtables.flushedRevision;
+  }
+
+  /** The latest version of the key for which the index has just given nothing. */
   #findUnindexed(put: PlacedPut): Version | null {
     const { keySource, keyFrom, keyTo } = put;
     const index = this.#index;
@@ -189,10 +204,11 @@ export class LatestVersions {
   peek(key: Buffer): Version | null {
     const index = this.#index;
     const memtables = this.#memtables;
-    if (index.find(key, 0, key.length))
-      return (
-        memtables.at(index.modRevision, index.slot) ?? index.version(key.toString("latin1"), this.#slabs)
-      );
+    if (index.find(key, 0, key.length)) {
+      const found =
+        memtables.at(index.modRevision, index.slot) ?? index.version(key.toString("latin1"), this.#slabs);
+      if (!isDeletion(found) || !this.#mayBeOutdated(key, 0, key.length)) return found;
+    }
     if (this.#mayBeLeftOut(key, 0, key.length)) return memtables.find(key);
     return index.lostRevision > memtables.flushedRevision ? memtables.find(key) : null;
   }

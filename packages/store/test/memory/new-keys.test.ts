@@ -78,26 +78,32 @@ describe("Keys that are put as new ones", () => {
     });
   });
 
-  it("S3: are read where the index still has a deletion that was collected", async () => {
-    const key = numbered(0);
-    const store = await openWithGroup(await makeDirectory());
-    try {
-      await catchUp(store, [putOf(key, "old"), { kind: "delete", key }]);
-      const compaction = store.beginBatch();
-      compaction.beginEntry(3, 1);
-      compaction.compact(2);
-      await store.applyMutationsRaft(compaction);
-      await store.checkpoint(durableNow);
-      await whenCollected(store);
-      const batch = store.beginBatch();
-      batch.beginEntry(4, 1);
-      putNew(batch, key, Buffer.from("new"));
-      await store.applyMutationsRaft(batch);
-      expect(store.get(key)).to.include({ modRevision: 3, version: 1 });
-    } finally {
-      await store.close();
-    }
-  });
+  for (const isFlushed of [false, true]) {
+    it(`S3: count where the index still has a collected deletion, ${isFlushed ? "after" : "before"} a flush`, async () => {
+      const [read, replaced] = [numbered(0), numbered(1)];
+      const store = await openWithGroup(await makeDirectory());
+      const entry = async (write: (batch: MutationBatch) => void): Promise<void> => {
+        const batch = store.beginBatch();
+        batch.beginEntry(store.applied.index + 1, 1);
+        write(batch);
+        await store.applyMutationsRaft(batch);
+      };
+      try {
+        await entry((batch) => [read, replaced].map((key) => batch.put(key, Buffer.from("old"))));
+        await entry((batch) => [read, replaced].map((key) => batch.delete(key)));
+        await entry((batch) => batch.compact(2));
+        await store.checkpoint(durableNow);
+        await whenCollected(store);
+        await entry((batch) => [read, replaced].map((key) => putNew(batch, key, Buffer.from("new"))));
+        if (isFlushed) await store.checkpoint(durableNow);
+        await entry((batch) => batch.put(replaced, Buffer.from("newer")));
+        expect(store.get(read)).to.include({ modRevision: 3, version: 1 });
+        expect(store.get(replaced)).to.include({ createRevision: 3, version: 2 });
+      } finally {
+        await store.close();
+      }
+    });
+  }
 
   it("take no room in the index if they are numbered", async () => {
     const keys = Array.from({ length: 500 }, (_, at) => numbered(at));

@@ -76,8 +76,12 @@ export const MUTANTS: readonly Mutant[] = [
     "(this.#mayBeLeftOut(keySource, keyTo, keyTo) ?",
   ]),
   mutant("S3", "a new key stays behind a collected deletion in the index", "memory/latest-versions.ts", [
-    "if (index.find(put.keySource,",
-    "if (!isNew && index.find(put.keySource,",
+    "!this.#mayBeOutdated(key, 0, key.length)",
+    "!this.#mayBeOutdated(key, 0, 0)",
+  ]),
+  mutant("S3", "a change takes a collected deletion for a new key's version", "memory/latest-versions.ts", [
+    "!this.#mayBeOutdated(keySource, keyFrom, keyTo)",
+    "!this.#mayBeOutdated(keySource, keyTo, keyTo)",
   ]),
   mutant("S3", "a key in a memtable passes for a new key", "read/blank-range.ts", [
     ".head() !== null) return false;",
@@ -88,8 +92,8 @@ export const MUTANTS: readonly Mutant[] = [
     "records.current !== undefined",
   ]),
   mutant("C7", "the index takes every new key", "memory/latest-versions.ts", [
-    "isNew && isNumbered(put.keySource, put.keyFrom, put.keyTo);",
-    "false;",
+    "if (!isNumbered(put.keySource, put.keyFrom, put.keyTo))",
+    "if (!isNumbered(put.keySource, put.keyTo, put.keyTo))",
   ]),
   mutant("S3", "a version in a memtable gets a second slot", "memory/latest-versions.ts", [
     "      if (memtables.keepsSlot(before.modRevision)) this.#slotBefore = index.slot;\n",
