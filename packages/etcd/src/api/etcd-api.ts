@@ -32,7 +32,7 @@ export function etcdApi(node: LentNode): Borrower {
     ...concurrencyRoutes(member),
     ...authRoutes(member),
   ];
-  const early = new EarlyConnections(node.options.requestTimeoutMs);
+  const early = new EarlyConnections(node.options);
   const server = new EtcdServer({
     early,
     routes: [...routes.map((route) => gate.guard(guardLogin(member, route))), ...healthRoutes()],
@@ -48,7 +48,7 @@ export function etcdApi(node: LentNode): Borrower {
       gate.tick(nowMs);
       probe.tick(nowMs);
       watches.tick(nowMs);
-      early.release();
+      early.tick(nowMs, node);
     },
     flush() {
       watches.applied();

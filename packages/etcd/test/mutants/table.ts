@@ -84,7 +84,11 @@ export const MUTANTS: readonly Mutant[] = [
   ]),
   starting("grpc/early-connections.ts")("E4", "a node that starts refuses the calls that come", [
     "if (this.#hasStarted) {",
-    "if (this.#waitMsMax > 0) {",
+    "if (this.#waiting.size === 0) {",
+  ]),
+  starting("grpc/early-connections.ts")("E4", "a node that starts serves before it knows a leader", [
+    "node.leader !== null || isLate",
+    "node.leader === null || isLate",
   ]),
   starting("watch/watch-stream.ts")("E4", "a watch that wants no leader is told that there is none", [
     "statusOf(opened, true)",

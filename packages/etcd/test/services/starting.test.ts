@@ -1,6 +1,8 @@
+import { Socket } from "node:net";
 import { expect } from "chai";
 import { GrpcClient, KV, Watch } from "@raftkv/etcd";
 import { etcdApi } from "../../dist/api/etcd-api.js";
+import { EarlyConnections } from "../../dist/grpc/early-connections.js";
 import { TestNodes } from "../../dist/node.js";
 import { PATIENT, bytes, failureOf } from "../support/served.js";
 
@@ -37,5 +39,39 @@ describe("a node of etcd's API whose cluster has not formed", () => {
     const watch = client.open(Watch.Watch);
     watch.send({ create_request: { key: bytes("early") } });
     expect(await failureOf(watch.next())).to.match(/^14: raftkv: .*formed/);
+  });
+});
+
+describe("a connection that came while its node started", () => {
+  function servedAfter(ticks: readonly (readonly [nowMs: number, leader: object | null])[]): boolean[] {
+    const early = new EarlyConnections({ electionTimeoutMs: 100, requestTimeoutMs: 50_000 });
+    const socket = new Socket();
+    let isServed = false;
+    early.whenStarted(socket, () => (isServed = true));
+    const seen = ticks.map(([nowMs, leader]) => {
+      early.tick(nowMs, { leader });
+      return isServed;
+    });
+    socket.destroy();
+    return seen;
+  }
+
+  it("is served once a leader is known", () => {
+    expect(
+      servedAfter([
+        [1_000, null],
+        [1_010, {}],
+      ]),
+    ).to.deep.equal([false, true]);
+  });
+
+  it("is served without one after three election timeouts", () => {
+    expect(
+      servedAfter([
+        [1_000, null],
+        [1_299, null],
+        [1_300, null],
+      ]),
+    ).to.deep.equal([false, false, true]);
   });
 });
