@@ -128,12 +128,13 @@ export class MutationBatch {
     return this.#change(put, true, 0);
   }
 
-  /** Deletes a key. False, and no revision is taken, when it is not there. */
-  delete(key: Uint8Array): boolean {
+  /** Deletes a key. False, and no revision is taken, when it is not there, or `ifLease` rejects its lease. */
+  delete(key: Uint8Array, ifLease?: (lease: number) => boolean): boolean {
     const deleted = placed(key, NOTHING);
     const { latest } = this.#target;
     latest.lookUpBefore(deleted);
     if (latest.before.version === 0) return false;
+    if (ifLease !== undefined && !ifLease(latest.before.lease)) return false;
     this.#change(deleted, false, 0);
     return true;
   }

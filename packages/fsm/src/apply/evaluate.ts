@@ -135,10 +135,8 @@ function routeOfKey(key: Uint8Array, state: MachineState): Refused | null {
 /** The leader only names the keys. One that was put anew since it looked stays (F9). */
 function expireKeys(keys: readonly Uint8Array[], { batch, state }: EntryContext): CommandResult {
   let deleted = 0;
-  for (const key of keys) {
-    const lease = batch.peek(key)?.lease ?? 0;
-    if (isDueMark(lease) && lease <= dueMark(state.logTimeMs) && batch.delete(key)) deleted += 1;
-  }
+  const isDue = (lease: number): boolean => isDueMark(lease) && lease <= dueMark(state.logTimeMs);
+  for (const key of keys) if (batch.delete(key, isDue)) deleted += 1;
   return { kind: "upkeep", deleted };
 }
 

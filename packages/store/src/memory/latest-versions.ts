@@ -49,6 +49,7 @@ export class LatestVersions {
   readonly #entry = new Entry();
   /** The result of `lookUpBefore`. */
   readonly before = new Predecessor();
+  readonly #header = new Predecessor();
   #slotBefore: number | null = null;
   /** Whether the index is to leave out the version that `add` gets next. */
   #leavesOut = false;
@@ -211,6 +212,13 @@ export class LatestVersions {
     }
     if (this.#mayBeLeftOut(key, 0, key.length)) return memtables.find(key);
     return index.lostRevision > memtables.flushedRevision ? memtables.find(key) : null;
+  }
+
+  /** The header of a key's latest version, if the index has it. It allocates nothing: the result is valid until the next call. */
+  indexedHeader(key: Buffer): Pick<Predecessor, "lease" | "modRevision"> | null {
+    if (!this.#index.find(key, 0, key.length)) return null;
+    this.#index.readInto(this.#header);
+    return this.#header;
   }
 
   /** The hash of the key in source[from, to), for `prefetch` and `findValue`. */

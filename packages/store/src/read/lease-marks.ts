@@ -58,7 +58,9 @@ export async function listLeaseMarks(
       if (records.length === 0) return { marks, more: false };
       for (const [recordKey] of records) {
         const [lease, key] = [revisionOfChange(recordKey), keyBehindNumber(recordKey)];
-        const found = peekKey(source, key, revision);
+        const header = source.latest.indexedHeader(key);
+        const found =
+          header !== null && header.modRevision <= revision ? header : peekKey(source, key, revision);
         if (found?.lease !== lease) continue;
         if (marks.length === maxKeys) return { marks, more: true };
         marks.push({ lease, key, modRevision: found.modRevision });
