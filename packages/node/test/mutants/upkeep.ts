@@ -11,8 +11,12 @@ export const UPKEEP: readonly Mutant[] = [
     "appliedMs - nowMs >= tellMs",
   ]),
   expiry("F9", "the leader overlooks a key whose put was under way", [
-    "Math.min(keys[0]?.dueMs ?? appliedMs, appliedMs)",
-    "Math.min(keys[0]?.dueMs ?? nowMs, nowMs + appliedMs)",
+    "{ dueMs: appliedMs, key: NO_KEY }",
+    "{ dueMs: nowMs, key: NO_KEY }",
+  ]),
+  expiry("F9", "the leader goes on from a key that a put under way may precede", [
+    "first.dueMs <= appliedMs",
+    "first.dueMs <= nowMs",
   ]),
   gate("F10", "new commands are proposed before their format is in force", [
     "settings.logFormat >= STREAMS_FORMAT",

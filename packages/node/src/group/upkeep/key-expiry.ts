@@ -1,8 +1,7 @@
-import type { Command, ExpiringKeys } from "@raftkv/fsm";
+import type { Command, DueKey, ExpiringKeys } from "@raftkv/fsm";
 import { BackgroundLook } from "./background-look.js";
+import { ExpiryPace } from "./expiry-pace.js";
 
-/** Keys that one entry deletes. The writes behind it wait for a millisecond or so. */
-const ENTRY_KEYS_MAX = 200;
 const ENTRY_BYTES_MAX = 64 * 1024;
 const LOOK_KEYS_MAX = 2_000;
 /** While a key waits for its time, the log is told the time at least this often: a hundredth of the wait, within these bounds. */
@@ -14,12 +13,13 @@ const NO_KEY = new Uint8Array();
 export class KeyExpiry {
   readonly #keys: ExpiringKeys;
   readonly #look = new BackgroundLook();
-  /** No key is due before this. So a look does not pass over the deleted marks again and again. */
-  #fromMs = 0;
+  readonly #pace = new ExpiryPace();
+  /** No key stands before this one. So a look does not pass over the deleted marks again and again. */
+  #from: DueKey = { dueMs: 0, key: NO_KEY };
   /** When to look next. A new leader knows nothing, and looks at once. */
   #nextMs = 0;
   /** Found to be due, and not proposed yet. */
-  #due: Uint8Array[] = [];
+  #due: DueKey[] = [];
 
   constructor(keys: ExpiringKeys) {
     this.#keys = keys;
@@ -28,7 +28,8 @@ export class KeyExpiry {
   /** To be asked while none of its commands is under way. `nowMs` is the leader's log time, `appliedMs` that of the last entry. */
   next(nowMs: number, appliedMs: number): Command | null {
     if (this.#look.isRunning) return null;
-    if (this.#due.length > 0) return { kind: "expire", keys: this.#takeDue() };
+    const [first] = this.#due;
+    if (first !== undefined) return { kind: "expire", keys: this.#takeDue(nowMs, first.dueMs) };
     this.#nextMs = Math.min(this.#nextMs, this.#keys.takeEarliestMs());
     if (this.#nextMs === Infinity) return null;
     if (this.#nextMs <= nowMs) {
@@ -40,19 +41,23 @@ export class KeyExpiry {
     return nowMs - appliedMs >= tellMs ? { kind: "clock" } : null;
   }
 
-  #takeDue(): Uint8Array[] {
+  #takeDue(nowMs: number, firstMs: number): Uint8Array[] {
+    const keysMax = this.#pace.keysMax(nowMs, firstMs);
     let bytes = 0;
     const end = this.#due.findIndex(
-      (key, at) => at === ENTRY_KEYS_MAX || ((bytes += key.length) > ENTRY_BYTES_MAX && at > 0),
+      ({ key }, at) => at === keysMax || ((bytes += key.length) > ENTRY_BYTES_MAX && at > 0),
     );
-    return this.#due.splice(0, end === -1 ? this.#due.length : end);
+    const taken = this.#due.splice(0, end === -1 ? this.#due.length : end);
+    this.#pace.named(taken.length, nowMs, firstMs);
+    return taken.map(({ key }) => key);
   }
 
   /** Keys that get their time from here on are due after `appliedMs`, so the next look may begin there. */
   async #find(nowMs: number, appliedMs: number): Promise<void> {
-    const { keys } = await this.#keys.between({ dueMs: this.#fromMs, key: NO_KEY }, nowMs + 1, LOOK_KEYS_MAX);
-    this.#fromMs = Math.min(keys[0]?.dueMs ?? appliedMs, appliedMs);
-    this.#due = keys.map(({ key }) => key);
+    const { keys } = await this.#keys.between(this.#from, nowMs + 1, LOOK_KEYS_MAX);
+    const [first] = keys;
+    this.#from = first !== undefined && first.dueMs <= appliedMs ? first : { dueMs: appliedMs, key: NO_KEY };
+    this.#due = keys;
     // The next look then comes at once, and finds these again if their entry was refused.
     if (keys.length > 0) return;
     const later = await this.#keys.between({ dueMs: nowMs + 1, key: NO_KEY }, Infinity, 1);
