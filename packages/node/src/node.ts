@@ -24,7 +24,7 @@ import type { NodeOptions } from "./settings/options.js";
 import { PeerTransport } from "./peer/transport.js";
 import type { NodeParts, RunningNode } from "./running-node.js";
 import type { Serving } from "./serving.js";
-import { nodeStatus } from "./http/status.js";
+import { forAnybody, nodeStatus } from "./http/status.js";
 import type { NodeStatus } from "./http/status.js";
 import { TickClock } from "./pace/tick-clock.js";
 import { withResolvers } from "./with-resolvers.js";
@@ -130,7 +130,7 @@ export class Node implements RunningNode {
       group: () => this.#serving?.group ?? null,
       serving: () => this.#servingNow(),
       whyNot: () => this.#whyNot(),
-      status: (hash) => nodeStatus(this.#statusSource(), hash),
+      status: async (hash) => forAnybody(await nodeStatus(this.#statusSource(), hash), this.#authority),
       forwardLane: (member) => this.#transport.forwardLane(member),
       lendTo: parts.lendTo,
       onRequest: httpRoutes({

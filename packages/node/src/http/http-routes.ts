@@ -8,8 +8,8 @@ import type { Guest } from "../door/guest.js";
 import type { Group } from "../group/group.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { GroupSnapshots } from "../snapshot/group-snapshots.js";
-import { codeOf, nodeStatus } from "./status.js";
-import type { NodeStatus, StatusSource } from "./status.js";
+import { codeOf, forAnybody, nodeStatus } from "./status.js";
+import type { StatusSource } from "./status.js";
 import { VERSION } from "../version.js";
 
 /** How long `/ready` waits for a leader to confirm a read. */
@@ -123,16 +123,6 @@ function failureOf(options: HttpRoutesOptions): { readonly code: string; readonl
 function healingOf({ authority, serving }: HttpRoutesOptions): string | null {
   const reason = serving()?.group.healing?.reason ?? null;
   return reason && authority.forAnybody(reason);
-}
-
-function forAnybody(found: NodeStatus, authority: Authority): NodeStatus {
-  const { failure, hashAlarm, healing } = found;
-  return {
-    ...found,
-    failure: failure && { code: failure.code, message: authority.forAnybody(failure.message) },
-    hashAlarm: hashAlarm && authority.forAnybody(hashAlarm),
-    healing: healing && authority.forAnybody(healing),
-  };
 }
 
 async function status(

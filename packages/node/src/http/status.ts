@@ -1,6 +1,7 @@
 import type { LeaderLeaseSettings } from "@raftkv/protocol";
 import { StoreClosedError, StoreCorruptError } from "@raftkv/store";
 import type { StateHash, Store } from "@raftkv/store";
+import type { Authority } from "../auth/authority.js";
 import type { Formation } from "../peer/formation.js";
 import type { Group } from "../group/group.js";
 import type { HashChecks } from "../group/replica/hash-checks.js";
@@ -148,4 +149,15 @@ async function hashOf(store: Store | null, revision: number | null): Promise<Has
     if (error instanceof StoreClosedError || code === "COMPACTED" || code === "FUTURE_REVISION") return null;
     throw error;
   }
+}
+
+/** The status without the keys that its reports name (A3). */
+export function forAnybody(found: NodeStatus, authority: Authority): NodeStatus {
+  const { failure, hashAlarm, healing } = found;
+  return {
+    ...found,
+    failure: failure && { code: failure.code, message: authority.forAnybody(failure.message) },
+    hashAlarm: hashAlarm && authority.forAnybody(hashAlarm),
+    healing: healing && authority.forAnybody(healing),
+  };
 }

@@ -46,7 +46,7 @@ export interface LentNode {
   data(): LentData | null;
   /** The members as this node knows them; none before the cluster has formed. */
   members(): readonly MemberInfo[];
-  /** Indexes, alarms and more. `hash` true reads the whole store for its hashes; a number names the revision to hash. */
+  /** Indexes, alarms and more, as anybody may hear them (A3). `hash` true reads the whole store; a number names the revision to hash. */
   status(hash: boolean | number): Promise<NodeStatus>;
   /**
    * Hands the pieces of a snapshot file to `write`, each when the last one's promise has resolved. Resolves with null behind the

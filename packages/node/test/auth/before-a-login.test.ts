@@ -48,7 +48,9 @@ describe("a member with authentication on, before a login", function () {
     const answers = await Promise.all(pages.map((path) => ask(endpoint(), path)));
     const client = await RawClient.greeted(endpoint());
     const refusal = await client.one(STALE_GET).finally(() => client.close());
-    return [...answers.map(({ text }) => text), JSON.stringify(refusal)];
+    // etcd's API gives this out, and cannot ask for a login while the store is not open.
+    const lent = await cluster.node("n1").status(false);
+    return [...answers.map(({ text }) => text), JSON.stringify(refusal), JSON.stringify(lent)];
   }
 
   before(async () => {
