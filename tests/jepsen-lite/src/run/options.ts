@@ -23,7 +23,8 @@ const TIME_MS_MIN = 10_000;
 const TIME_MS_MAX = 86_400_000;
 const UNITS = { s: 1_000, m: 60_000, h: 3_600_000 } as const;
 
-const ALL_WORKLOADS = WORKLOADS.map(({ name }) => name);
+const KNOWN_WORKLOADS = WORKLOADS.map(({ name }) => name);
+const ALL_WORKLOADS = WORKLOADS.flatMap(({ isHeavy, name }) => (isHeavy === true ? [] : [name]));
 const ALL_NEMESES = [...NEMESES.map(({ name }) => name), CHURN];
 
 function parseTime(text: string): number {
@@ -54,7 +55,7 @@ function parseNumber(option: string, text: string, from: number, to: number): nu
 /** The line that runs it again. */
 export function commandOf(run: RunArguments): string {
   const names = (chosen: readonly string[], all: readonly string[]): string =>
-    chosen.length === all.length ? "all" : chosen.length === 0 ? "none" : chosen.join(",");
+    chosen.join() === all.join() ? "all" : chosen.length === 0 ? "none" : chosen.join(",");
   return (
     `npm run jepsen -- --time ${run.timeMs / 1000}s --workload ${names(run.workloads, ALL_WORKLOADS)} ` +
     `--nemesis ${names(run.nemeses, ALL_NEMESES)} --nodes ${run.nodes} --pause ${run.pauseMs} --floor ${run.floor} --seed ${run.seed}`
@@ -95,7 +96,10 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments) => v
       if (nodes === 4) throw new Error("--nodes is 3 or 5");
       run({
         timeMs: parseTime(values.time),
-        workloads: parseNames("workload", values.workload, ALL_WORKLOADS, false),
+        workloads:
+          values.workload === "all"
+            ? ALL_WORKLOADS
+            : parseNames("workload", values.workload, KNOWN_WORKLOADS, false),
         nemeses: parseNames("nemesis", values.nemesis, ALL_NEMESES, true),
         nodes,
         seed:

@@ -210,6 +210,30 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
     },
   },
   {
+    name: "reads pass too long",
+    about: "a read passes a deletion that another member has applied (R29)",
+    seed: 25,
+    run: {
+      kind: "jepsen",
+      patches: [
+        {
+          url: at("@raftkv/node", "group/applied-survey.js"),
+          original: " || answer.index > applied.index",
+          replacement: "",
+        },
+        {
+          url: at("@raftkv/node", "group/applied-survey.js"),
+          original: "others.some(isInVain)",
+          replacement: "false",
+        },
+      ],
+      workload: "deletion",
+      nemesis: "none",
+      seconds: 45,
+      caughtBy: byCheck("deletion"),
+    },
+  },
+  {
     name: "follower skips",
     about: "a follower that begins inside a chunk goes on at the chunk's border (C11)",
     seed: 24,

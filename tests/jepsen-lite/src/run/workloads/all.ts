@@ -2,6 +2,7 @@ import { append } from "./append.js";
 import { appender } from "./appender.js";
 import { bank } from "./bank.js";
 import { counter } from "./counter.js";
+import { deletion } from "./deletion.js";
 import { etcd } from "./etcd.js";
 import { increment } from "./increment.js";
 import { lease } from "./lease.js";
@@ -25,4 +26,5 @@ export const WORKLOADS: readonly Workload[] = [
   stream,
   increment,
   etcd,
+  deletion,
 ];

@@ -1,8 +1,7 @@
 import { compare, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { judge } from "../../check/judge.js";
-import type { Load } from "../load.js";
-import { lookAtAll } from "./workload.js";
+import { lookAtAll, ofOneNode } from "./workload.js";
 import type { Stage, Workload } from "./workload.js";
 
 const KEYS_AT_ONCE = 5;
@@ -45,20 +44,6 @@ class Keys {
     this.#asked[at] = asked + 1;
     return `register/${at}/${Math.floor(asked / OPERATIONS_OF_KEY)}`;
   }
-}
-
-/** A client that was told of one node alone; of another one when that is no member any more. */
-function ofOneNode(load: Load, at: number): () => Promise<Client> {
-  let its: { readonly endpoint: string; readonly client: Client } | null = null;
-  return async () => {
-    const { endpoints } = load;
-    const endpoint = endpoints[at % endpoints.length] as string;
-    if (its?.endpoint !== endpoint) {
-      await its?.client.close();
-      its = { endpoint, client: await load.client({ endpoints: [endpoint] }) };
-    }
-    return its.client;
-  };
 }
 
 function process(

@@ -1,5 +1,5 @@
 import type { Operation } from "@raftkv/checker";
-import type { Client } from "@raftkv/client";
+import type { Client, ConnectOptions } from "@raftkv/client";
 import type { Judgement } from "../../check/judge.js";
 import type { Random } from "../../harness/random.js";
 import type { Load } from "../load.js";
@@ -16,6 +16,8 @@ export interface Stage {
 export interface Workload {
   readonly name: string;
   readonly about: string;
+  /** It fills disks and holds up the others, so `all` leaves it out. */
+  readonly isHeavy?: true;
   /** Resolves when its processes go. */
   start(stage: Stage): Promise<void>;
   /** Once all is healed, and nothing else goes on: the last look. */
@@ -24,6 +26,24 @@ export interface Workload {
 }
 
 const LOOKS_AT_ONCE = 32;
+
+/** A client that was told of one node alone; of another one when that is no member any more. */
+export function ofOneNode(
+  load: Load,
+  at: number,
+  options: Partial<ConnectOptions> = {},
+): () => Promise<Client> {
+  let its: { readonly endpoint: string; readonly client: Client } | null = null;
+  return async () => {
+    const { endpoints } = load;
+    const endpoint = endpoints[at % endpoints.length] as string;
+    if (its?.endpoint !== endpoint) {
+      await its?.client.close();
+      its = { endpoint, client: await load.client({ ...options, endpoints: [endpoint] }) };
+    }
+    return its.client;
+  };
+}
 
 /** Looks at each key once, many at a time. */
 export async function lookAtAll(
