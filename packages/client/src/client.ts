@@ -148,10 +148,10 @@ export class Client {
   }
 
   /** Adds to the number in a key, 0 if it is missing. @throws {RaftKvError} NOT_A_NUMBER, COUNTER_OVERFLOW; as `put`. */
-  increment(key: Bytes, by: number | IncrementOptions = 1): Promise<IncrementResult> {
+  increment(key: Bytes, by: number | IncrementOptions = 1, ...surplus: []): Promise<IncrementResult> {
     let call: Call;
     try {
-      call = incrementCall(key, by);
+      call = incrementCall(key, by, surplus);
     } catch (error) {
       return Promise.reject(error);
     }

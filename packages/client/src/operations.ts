@@ -136,8 +136,13 @@ export function put<K extends Bytes>(
 }
 
 /** Adds to the number in a key. It counts as a put of that key. @throws {RaftKvError} INVALID_ARGUMENT. */
-export function increment<K extends Bytes>(key: K, by: number | IncrementFields = 1): Operation<KindOf<K>> {
-  return { op: toIncrement(key, by, INCREMENT_FIELDS), asText: typeof key === "string", nested: null };
+export function increment<K extends Bytes>(
+  key: K,
+  by: number | IncrementFields = 1,
+  ...surplus: []
+): Operation<KindOf<K>> {
+  const op = toIncrement(key, by, INCREMENT_FIELDS, surplus);
+  return { op, asText: typeof key === "string", nested: null };
 }
 
 /** Appends records to a stream. A condition that fails refuses the whole transaction. @throws {RaftKvError} INVALID_ARGUMENT. */
@@ -210,7 +215,13 @@ export function toIncrement<Fields extends IncrementFields>(
   key: Bytes,
   given: number | Fields,
   names: OptionNames<Fields>,
+  surplus: readonly unknown[],
 ): TxnIncrement {
+  // JavaScript can pass options third, as `put` takes them. A rate limit that silently missed its time to live would never end.
+  if (surplus[0] !== undefined) {
+    const message = "increment() takes two arguments, as in increment(key, { by: 1, ttlSeconds: 60 })";
+    throw new RaftKvError("INVALID_ARGUMENT", message);
+  }
   const isFields = typeof given === "object";
   if (isFields) names.check("increment", given, key);
   const by = isFields ? (given.by ?? 1) : given;

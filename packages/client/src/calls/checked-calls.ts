@@ -32,8 +32,8 @@ export function getCall(key: Bytes, options: GetOptions): Call {
   return new GetCall(toBytes("key", key), key, isLinearizable(options.consistency), revision);
 }
 
-export function incrementCall(key: Bytes, by: number | IncrementOptions): Call {
-  return new IncrementCall(toIncrement(key, by, INCREMENT_OPTIONS));
+export function incrementCall(key: Bytes, by: number | IncrementOptions, surplus: readonly unknown[]): Call {
+  return new IncrementCall(toIncrement(key, by, INCREMENT_OPTIONS, surplus));
 }
 
 export function deleteCall(keys: Bytes | Range, options: DeleteOptions): Call {

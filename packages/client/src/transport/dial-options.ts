@@ -17,6 +17,9 @@ export function toDialSettings(
       ? [endpoints]
       : [];
   for (const entry of entries) if (typeof entry !== "string") throw noEndpoint(entry);
+  // The other refusals repeat the endpoint, and this one may hold a password.
+  if (entries.join().includes("@"))
+    throw invalid("an endpoint has an @: a login goes into user and password");
   const { addresses, wrong, saysTls, saysPlain } = parseEndpointList(entries.join(","));
   if (wrong !== null) throw noEndpoint(wrong);
   if (addresses.length === 0) {

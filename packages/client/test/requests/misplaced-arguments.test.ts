@@ -1,0 +1,36 @@
+import { connect, increment } from "@raftkv/client";
+import type { RaftKvError } from "@raftkv/client";
+import { startTestCluster } from "../../../node/dist/index.js";
+import { expect } from "chai";
+
+const refusalOf = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => "not refused",
+    ({ code, message }: RaftKvError) => `${code} ${message}`,
+  );
+
+describe("an argument in the wrong place", function () {
+  this.timeout(60_000);
+
+  it("is refused by increment, which would drop a time to live that comes third", async () => {
+    const third = [{ ttlSeconds: 60 }] as unknown as [];
+    expect(() => increment("calls", 1, ...third)).to.throw("increment(key, { by: 1, ttlSeconds: 60 })");
+    const cluster = await startTestCluster({ nodes: 1 });
+    try {
+      const client = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 50_000 });
+      const refusal = await refusalOf(client.increment("calls", 1, ...third));
+      const stored = await client.get("calls");
+      await client.close();
+      expect(refusal).to.match(/^INVALID_ARGUMENT increment\(\) takes two arguments/);
+      expect(stored).to.equal(null);
+    } finally {
+      await cluster.close();
+    }
+  });
+
+  it("is not repeated by connect when it is a password in an endpoint", async () => {
+    expect(await refusalOf(connect({ endpoints: "http://ann:se,cret@127.0.0.1:1" })))
+      .to.match(/^INVALID_ARGUMENT .*user and password/)
+      .and.not.to.match(/ann|cret/);
+  });
+});
