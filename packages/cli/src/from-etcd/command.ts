@@ -38,7 +38,7 @@ export async function importFromEtcd(context: Context, argv: Arguments): Promise
   const target = new Link(await targetOf(context, argv, warn), timeoutMs);
   try {
     await withClient(context, argv, async (client) => {
-      await checkSides(source, target, argv);
+      await checkSides({ client, source, target }, argv);
       source.patienceMs = target.patienceMs = Math.max(timeoutMs, PATIENCE_MS);
       await move(context, argv, { client, source, target, bumpRevision, timeoutMs, warn });
     });
@@ -122,14 +122,23 @@ async function untilSwitch(body: (stop: AbortSignal) => Promise<void>): Promise<
 }
 
 /** @throws {CliError} before anything is changed. */
-async function checkSides(source: Link, target: Link, { replace }: Arguments): Promise<void> {
+async function checkSides(
+  { client, source, target }: Pick<Move, "client" | "source" | "target">,
+  { replace }: Arguments,
+): Promise<void> {
   await source.revision();
   const keys = await countKeys(target).catch((error: unknown) => {
     if (!(error instanceof CliError)) throw error;
     throw new CliError(error.code, error.exitCode, `${error.message}; the import needs --etcd-api on`);
   });
   if (source.clusterId === target.clusterId) throw usageError("--from-etcd names the cluster itself");
-  if (keys === 0 || replace) return;
+  if (keys === 0) return;
+  // No delete takes a stream's records, so the copy would fail halfway, with the history compacted and other keys gone.
+  for await (const { name } of client.streams({ prefix: "" }, { limit: 1 })) {
+    const advice = "--replace deletes no streams: see `raftkv stream list`, and delete them first";
+    throw usageError(`the cluster has the stream ${JSON.stringify(name)}, and ${advice}`, "NOT_EMPTY");
+  }
+  if (replace) return;
   const hint = "--replace makes it equal to etcd, and deletes the keys that etcd lacks";
   throw usageError(`the cluster has ${counted(keys, "key")}; ${hint}`, "NOT_EMPTY");
 }
