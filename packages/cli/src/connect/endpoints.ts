@@ -17,6 +17,9 @@ export interface Endpoint {
 
 /** @throws {CliError} USAGE: empty, or an address that is none. */
 export function parseEndpoints(setting: string, text: string): readonly Endpoint[] {
+  // The other refusal repeats the text, and this one may hold a password.
+  if (text.includes("@"))
+    throw usageError(`${setting} has an @, but takes addresses alone: a login has its own options`);
   // findTls judges the schemes.
   const { addresses, wrong } = parseEndpointList(text);
   if (wrong !== null || addresses.length === 0)

@@ -5,18 +5,27 @@ const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, 
 /** Timers of 2^31 ms or more fire at once (J). */
 const DURATION_MS_MAX = 2 ** 31 - 1;
 
+/** Adds up `1.5h`, or `1h30m` as Go and etcdctl write it, where each unit is smaller than the one before. NaN when the text is neither. */
+function millisecondsOf(text: string, units: Readonly<Record<string, number>>): number {
+  let [sumMs, lastUnitMs, length] = [0, Infinity, 0];
+  for (const [part, count, unit = ""] of text.matchAll(/(\d+(?:\.\d+)?)(ms|[a-z])/gy)) {
+    const unitMs = units[unit] ?? Infinity;
+    if (unitMs >= lastUnitMs) return Number.NaN;
+    sumMs += Number(count) * unitMs;
+    lastUnitMs = unitMs;
+    length += part.length;
+  }
+  return length === text.length ? Math.round(sumMs) : Number.NaN;
+}
+
 /**
- * `500ms`, `5s`, `1.5m`, `1h` -> milliseconds, from 1 ms to 24 days.
+ * `500ms`, `5s`, `1.5m`, `1h30m` -> milliseconds, from 1 ms to 24 days.
  * @throws {CliError} USAGE, naming the option.
  */
 export function parseDuration(option: string, shielded: string): number {
   const text = unescapeText(shielded);
-  const match = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(text.trim());
-  const unit = UNIT_MS[match?.[2] ?? ""];
-  if (match !== null && unit !== undefined) {
-    const value = Math.round(Number(match[1]) * unit);
-    if (value >= 1 && value <= DURATION_MS_MAX) return value;
-  }
+  const value = millisecondsOf(text.trim(), UNIT_MS);
+  if (value >= 1 && value <= DURATION_MS_MAX) return value;
   throw usageError(
     `${option} is "${text}", but must be a time from 1ms to 24 days, in ms, s, m or h, as in 500ms, 5s, 1.5m, 576h`,
   );
@@ -39,8 +48,7 @@ const LONG_DAYS_MAX = 3650;
 
 /** Reads a time that no timer waits for, and so may be `7d` and up to ten years. Null when the text is none. */
 export function longDurationOf(text: string): number | null {
-  const match = /^(\d+(?:\.\d+)?) ?(ms|s|m|h|d)$/.exec(text.trim());
-  const value = Math.round(Number(match?.[1]) * (LONG_UNIT_MS[match?.[2] ?? ""] ?? 0));
+  const value = millisecondsOf(text.trim().replaceAll(/(?<=\d) (?=[a-z])/g, ""), LONG_UNIT_MS);
   return value >= 1 && value <= LONG_DAYS_MAX * DAY_MS ? value : null;
 }
 

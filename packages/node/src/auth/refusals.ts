@@ -5,7 +5,7 @@ import { quoted } from "./names.js";
 
 export const NO_LOGIN: RequestRefusal = {
   code: "UNAUTHENTICATED",
-  message: "authentication is on: log in. A login ends when its user is deleted or gets another password",
+  message: "authentication is on, and there is no login, or its user was deleted or has another password",
 };
 export const NOT_ROOT: RequestRefusal = { code: "PERMISSION_DENIED", message: "this needs the role root" };
 export const WRONG_PASSWORD: RequestRefusal = {
@@ -25,8 +25,8 @@ const LACKS: Readonly<Record<string, string>> = {
   write: "write the key",
   readRange: "read the whole range that begins at",
   writeRange: "write the whole range that begins at",
-  readStream: "read the keys of the stream",
-  writeStream: "write the keys of the stream",
+  readStream: "read the stream",
+  writeStream: "write the stream",
 };
 
 /** Whether the client was refused for who it is. */
@@ -41,7 +41,9 @@ export function denialOf({ code, facts, key }: Refused): RequestRefusal {
   if (fact === "root") return NOT_ROOT;
   const what =
     key === undefined ? `write all keys of the lease ${facts[fact]}` : `${LACKS[fact]} ${quoted(key)}`;
-  return { code: "PERMISSION_DENIED", message: `the user may not ${what}` };
+  // A permission on the name alone looks right to whoever gave it, and covers none of the records.
+  const hint = fact.endsWith("Stream") ? ", which needs a permission on a prefix of its name" : "";
+  return { code: "PERMISSION_DENIED", message: `the user may not ${what}${hint}` };
 }
 
 /** Puts a refused change of users into words. */

@@ -1,4 +1,5 @@
 import type { Argv } from "yargs";
+import { findLogin } from "../../connect/login.js";
 import type { Chosen, Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
@@ -72,7 +73,9 @@ export function authCommands(parser: Argv, context: Context, chosen: Chosen): Ar
         chosen.action = async () => {
           const user = await withAuth(context, argv, (auth, options) => auth.whoami(options));
           if (user !== null) return sayDone(context, argv.json, user, { user });
-          throw new CliError("UNAUTHENTICATED", EXIT.refused, "nobody: there is no login, or it is wrong");
+          const isTried = (await findLogin(argv, context)) !== null;
+          const why = isTried ? "the name or the password is wrong" : "give --user, or a user's certificate";
+          throw new CliError("UNAUTHENTICATED", EXIT.refused, `not logged in: ${why}`);
         };
       },
     )
@@ -87,7 +90,7 @@ export function authCommands(parser: Argv, context: Context, chosen: Chosen): Ar
           } as const)
           .option("new-password-file", newPasswordOption)
           .option("json", jsonOption)
-          .example("$0 auth reset-root --data-dir /var/lib/raftkv", "then start the node as before"),
+          .example("$0 auth reset-root --data-dir /var/lib/raftkv/n1", "then start the node as before"),
       (argv) => {
         chosen.action = () => resetRoot(context, argv);
       },

@@ -76,7 +76,9 @@ async function allow(
   if (access === undefined)
     throw usageError(`ACCESS is "${unescapeText(argv.access)}", but must be one of ${ACCESSES.join(", ")}`);
   await withAuth(context, argv, (auth, options) => auth.allow(role, access, keys, options));
-  // This shows a forgotten --prefix, and a * that was meant as a wildcard.
+  if (argv.key.endsWith("*"))
+    context.err.write("warning: * is no wildcard; for all keys that begin alike, give --prefix and no *\n");
+  // This shows a forgotten --prefix.
   const range = keyRangeOf(argv);
   const given =
     "prefix" in range

@@ -1,3 +1,4 @@
+import type { RaftKvError } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
@@ -27,7 +28,11 @@ async function incr(context: Context, argv: IncrArguments): Promise<ExitCode> {
   if (by === null) throw usageError(`BY is "${typed}", but must be a whole number, as in 5 or -5`);
   const ttl = ttlOf(argv.ttl);
   const { revision, value } = await withClient(context, argv, (client, timeoutMs) =>
-    client.increment(key, { by, ...ttl, timeoutMs }),
+    client.increment(key, { by, ...ttl, timeoutMs }).catch((error: RaftKvError) => {
+      // The newline that `echo 5 | raftkv kv put n -` stores does not show in `kv get`.
+      if (error.code === "NOT_A_NUMBER") error.message += "; it may have no newline, blank or leading zero";
+      throw error;
+    }),
   );
   if (argv.json) sayJson(context, { value, revision });
   else say(context, String(value));

@@ -68,7 +68,7 @@ async function create(context: Context, argv: CreateArguments): Promise<ExitCode
     members: await client.members.list({ timeoutMs }).catch(() => []),
   }));
   if (argv.json) sayJson(context, info);
-  else say(context, info.created ? "created" : "it is there, and has the settings now");
+  else say(context, info.created ? "created" : "updated: the stream was there already");
   const isTrimmed = info.keepMs + info.keepBytes + info.keepRecords > 0;
   const leader = members.find((member) => member.leader)?.client ?? null;
   if (isTrimmed && (await isNeverCompacted(context, argv, leader))) context.err.write(NEVER_COMPACTED);
