@@ -84,6 +84,9 @@ export interface StatusSource {
 
 /** @param hash whether to read the whole store for its hashes; a number: for that of the contents at this revision alone. */
 export async function nodeStatus(source: StatusSource, hash: boolean | number): Promise<NodeStatus> {
+  // The hash comes first: it takes time, and may find the damage that the other fields must tell.
+  const hashed =
+    hash === false ? null : await hashOf(source.serving()?.store ?? null, hash === true ? null : hash);
   const { options, formation } = source;
   const { record } = formation;
   const serving = source.serving();
@@ -93,7 +96,6 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
   const healing = failure === null ? (serving?.group.healing?.reason ?? null) : null;
   const leases = serving?.group.leaderLeases ?? null;
   const checks = serving?.data?.hashChecks.state ?? null;
-  const hashed = hash === false ? null : await hashOf(serving?.store ?? null, hash === true ? null : hash);
   return {
     name: record.name,
     serverId: record.serverId,

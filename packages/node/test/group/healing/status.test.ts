@@ -1,0 +1,28 @@
+import { StoreCorruptError } from "@raftkv/store";
+import { expect } from "chai";
+import { nodeStatus } from "../../../dist/http/status.js";
+import type { StatusSource } from "../../../dist/http/status.js";
+
+describe("the status of a node whose hash finds the damage (S12)", () => {
+  it("says that the node heals", async () => {
+    const group: { healing: { reason: string } | null } = { healing: null };
+    const store = {
+      async hashState(): Promise<never> {
+        await Promise.resolve();
+        group.healing = { reason: "its store is damaged" };
+        throw new StoreCorruptError("store-1", "a checksum", "other bytes");
+      },
+    };
+    const source = {
+      options: {},
+      formation: { record: { members: [] }, members: [] },
+      serving: () => ({ group, store }),
+      failure: () => null,
+      space: () => ({}),
+    };
+    expect(await nodeStatus(source as unknown as StatusSource, true)).to.include({
+      hash: null,
+      healing: "its store is damaged",
+    });
+  });
+});
