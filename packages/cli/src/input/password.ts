@@ -11,7 +11,7 @@ import { decodeText, encodingOf, whyNoText } from "./text.js";
 const FILE_BYTES_MAX = 64 * 1024;
 
 /**
- * Reads a password from a file, or from standard input for `-`. A byte-order mark and line breaks at the end are no part of it; blanks are.
+ * Reads a password from a file, or from standard input for `-`. A byte-order mark and blank lines at the end are no part of it; blanks in its line are.
  * @throws {CliError} USAGE, which shows neither the contents nor the name: that may be the password, given by mistake.
  */
 export async function readPassword(context: Context, setting: string, path: string): Promise<string> {
@@ -34,7 +34,8 @@ export async function readPassword(context: Context, setting: string, path: stri
   const text = decodeText(bytes, encoding);
   if (text === null) throw usageError(`${what} ${whyNoText(encoding)}`);
   const [password = "", ...rest] = text.split(/[\r\n]/);
-  if (rest.some((line) => line !== "")) throw usageError(`${what} has several lines: a password is one`);
+  if (rest.some((line) => line.trim() !== ""))
+    throw usageError(`${what} has several lines: a password is one`);
   if (password === "") throw usageError(`${what} is empty`);
   return password;
 }

@@ -72,6 +72,11 @@ describe("a first attempt that goes wrong", function () {
     expect(await run("auth whoami --user x --password-file -", "y")).to.match(/^5 .*password is wrong/);
   });
 
+  it("may leave a line of spaces behind a password", async () => {
+    await run("user add bob --new-password-file -", "secret");
+    expect(await run("auth whoami --user bob --password-file -", "secret\r\n  \r\n")).to.equal("0 bob\n");
+  });
+
   // It comes last, since it turns authentication on.
   it("is told that * is no wildcard, and that a stream needs a prefix", async () => {
     for (const user of ["root", "ann"]) await run(`user add ${user} --new-password-file -`, "secret");
