@@ -1,7 +1,8 @@
 import type { Command, DueKey, ExpiringKeys } from "@raftkv/fsm";
 import { BackgroundLook } from "./background-look.js";
-import { ExpiryPace } from "./expiry-pace.js";
 
+/** Keys that one entry deletes. The writes behind it wait for a millisecond or so. */
+const ENTRY_KEYS_MAX = 200;
 const ENTRY_BYTES_MAX = 64 * 1024;
 const LOOK_KEYS_MAX = 2_000;
 /** While a key waits for its time, the log is told the time at least this often: a hundredth of the wait, within these bounds. */
@@ -13,7 +14,6 @@ const NO_KEY = new Uint8Array();
 export class KeyExpiry {
   readonly #keys: ExpiringKeys;
   readonly #look = new BackgroundLook();
-  readonly #pace = new ExpiryPace();
   /** No key stands before this one. So a look does not pass over the deleted marks again and again. */
   #from: DueKey = { dueMs: 0, key: NO_KEY };
   /** When to look next. A new leader knows nothing, and looks at once. */
@@ -28,8 +28,7 @@ export class KeyExpiry {
   /** To be asked while none of its commands is under way. `nowMs` is the leader's log time, `appliedMs` that of the last entry. */
   next(nowMs: number, appliedMs: number): Command | null {
     if (this.#look.isRunning) return null;
-    const [first] = this.#due;
-    if (first !== undefined) return { kind: "expire", keys: this.#takeDue(nowMs, first.dueMs) };
+    if (this.#due.length > 0) return { kind: "expire", keys: this.#takeDue() };
     this.#nextMs = Math.min(this.#nextMs, this.#keys.takeEarliestMs());
     if (this.#nextMs === Infinity) return null;
     if (this.#nextMs <= nowMs) {
@@ -41,15 +40,12 @@ export class KeyExpiry {
     return nowMs - appliedMs >= tellMs ? { kind: "clock" } : null;
   }
 
-  #takeDue(nowMs: number, firstMs: number): Uint8Array[] {
-    const keysMax = this.#pace.keysMax(nowMs, firstMs);
+  #takeDue(): Uint8Array[] {
     let bytes = 0;
     const end = this.#due.findIndex(
-      ({ key }, at) => at === keysMax || ((bytes += key.length) > ENTRY_BYTES_MAX && at > 0),
+      ({ key }, at) => at === ENTRY_KEYS_MAX || ((bytes += key.length) > ENTRY_BYTES_MAX && at > 0),
     );
-    const taken = this.#due.splice(0, end === -1 ? this.#due.length : end);
-    this.#pace.named(taken.length, nowMs, firstMs);
-    return taken.map(({ key }) => key);
+    return this.#due.splice(0, end === -1 ? this.#due.length : end).map(({ key }) => key);
   }
 
   /** Keys that get their time from here on are due after `appliedMs`, so the next look may begin there. */
