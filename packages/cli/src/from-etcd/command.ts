@@ -181,10 +181,11 @@ async function sourceTls({ cwd, env }: Context, argv: Arguments): Promise<Tls | 
 
 function sourceUser({ env }: Context, { fromUser }: Arguments): LinkOptions["user"] {
   if (fromUser === undefined) return null;
-  const [name = "", ...rest] = unescapeText(fromUser).split(":");
-  const password = rest.length > 0 ? rest.join(":") : env["RAFTKV_FROM_PASSWORD"];
-  if (name === "" || password === undefined)
-    throw usageError("--from-user must be NAME:PASSWORD, or NAME with RAFTKV_FROM_PASSWORD set");
+  const name = unescapeText(fromUser);
+  const password = env["RAFTKV_FROM_PASSWORD"];
+  // etcdctl takes NAME:PASSWORD, but everybody on the machine can read the arguments of a process.
+  if (name === "" || name.includes(":") || password === undefined)
+    throw usageError("--from-user takes only a name: put the password into RAFTKV_FROM_PASSWORD");
   return { name, password };
 }
 

@@ -25,7 +25,7 @@ export function fromEtcdOptions<T>(parser: Argv<T>) {
     .option("from-cacert", textOption("talk to etcd over TLS, and trust this CA"))
     .option("from-cert", textOption("the certificate to show to etcd"))
     .option("from-key", textOption("its private key"))
-    .option("from-user", textOption("etcd's NAME:PASSWORD, or NAME with $RAFTKV_FROM_PASSWORD"));
+    .option("from-user", textOption("etcd's user; $RAFTKV_FROM_PASSWORD has the password"));
 }
 
 /** @throws {CliError} USAGE: options for a file and for etcd are mixed. */

@@ -184,6 +184,7 @@ describe("import --from-etcd", function () {
       [argumentsFor("nowhere"), '--from-etcd is "nowhere"'],
       [argumentsFor(source.endpoint, "all.jsonl"), "takes no FILE"],
       [argumentsFor(source.endpoint, "--from-user", "root"), "RAFTKV_FROM_PASSWORD"],
+      [argumentsFor(source.endpoint, "--from-user", "root:secret"), "takes only a name"],
       [argumentsFor(source.endpoint, "--from-cacert", "none.pem"), '--from-cacert is "none.pem"'],
       [["import", "--follow"], "--follow goes with --from-etcd"],
     ] as const;
@@ -218,7 +219,9 @@ describe("import --from-etcd", function () {
       await etcd.call(Auth.AuthEnable, {});
       const refused = await raftkv(argumentsFor(etcd.endpoint));
       expect(refused.err).to.match(/--from-user must name .*\(ETCD_REFUSED\)/);
-      const { code, err } = await raftkv(argumentsFor(`${client}`, "--from-user", "root:a:b"));
+      const { code, err } = await raftkv(argumentsFor(`${client}`, "--from-user", "root"), {
+        env: { RAFTKV_FROM_PASSWORD: "a:b" },
+      });
       expect(code, err).to.equal(0);
       expect(await target.contents()).to.deep.equal(contents);
     } finally {
