@@ -173,9 +173,10 @@ export const CLIENT_KNOBS = {
   maxLeaseKeys: {
     default: 1_000_000,
     min: 1,
-    max: 10_000_000,
+    // Ten times as many would pass Node's limit on the heap, at every replica and again after each start.
+    max: 1_000_000,
     unit: "count",
-    description: "keys that are attached to one lease: they go in one entry of the log",
+    description: "keys of one lease: they end in one entry, with about 500 bytes of heap for each",
   },
   maxLeaseExpiryKeys: {
     default: 10_000,
