@@ -171,7 +171,7 @@ export const CLIENT_KNOBS = {
     description: "leases that are granted at one time",
   },
   maxLeaseKeys: {
-    default: 1_000_000,
+    default: 100_000,
     min: 1,
     // Ten times as many would pass Node's limit on the heap, at every replica and again after each start.
     max: 1_000_000,
