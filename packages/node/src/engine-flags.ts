@@ -6,10 +6,10 @@ import { setFlagsFromString } from "node:v8";
  */
 const COLLECTOR_FLAGS = ["--heap-growing-percent=300"];
 /**
- * V8 may inline so many bytes of bytecode into one function, nearly twice its default. A put goes through some hundred
- * small functions, and a call costs more than many of them do. A higher limit costs more in compiling than it saves.
+ * V8 may inline so many bytes of bytecode into one function, in all and of one callee: four times and twice its defaults.
+ * A put goes through some hundred small functions, and a call costs more than many of them do.
  */
-const COMPILER_FLAGS = ["--max-inlined-bytecode-size-cumulative=1600"];
+const COMPILER_FLAGS = ["--max-inlined-bytecode-size-cumulative=4000", "--max-inlined-bytecode-size=1000"];
 /**
  * Node.js 20 has only one optimizing compiler, which is slow and starts late: code that runs once for each batch stays
  * unoptimized for most of a minute under load. These flags make it start four times as early, and keep it from
