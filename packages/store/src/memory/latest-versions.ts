@@ -252,6 +252,12 @@ export class LatestVersions {
     if (isKnown && this.#index.modRevision === version.modRevision) this.keep(version);
   }
 
+  /** As `keep`, but not for a numbered key: whoever reads a long stream would fill the index with chunks that are read once. */
+  keepScanned(version: Version): void {
+    const { key } = version;
+    if (key.length <= NUMBER_BYTES || key.charCodeAt(key.length - NUMBER_BYTES) !== 0) this.keep(version);
+  }
+
   /** Caches a version, with its value if it has that. It must be flushed, and be the latest of its key. */
   keep(version: Version): void {
     const { key, modRevision, source, valueStart: from, valueEnd } = version;

@@ -114,6 +114,10 @@ describe("Keys that are put as new ones", () => {
       const log = keys.map((key) => putOf(key, "v"));
       await catchUp(store, log);
       expect(await store.sizes()).to.include({ keys: keys.length, headerBytes });
+      await store.checkpoint(durableNow);
+      const { entries } = await store.range({ range: { start: Buffer.alloc(0), end: null } });
+      expect(entries).to.have.length(keys.length);
+      expect(await store.sizes(), "after a range has read them").to.include({ headerBytes });
     } finally {
       await store.close();
     }
