@@ -75,7 +75,8 @@ export class RangeValues {
     const { history, latest, memtables } = this.#source;
     const read = history.change(key.toString("latin1"), key, revision);
     // The index begins empty at each start. A version from the tables is still the latest if memory has none and nothing was flushed since.
-    if (memtables.flushedRevision === this.#flushedRevision && latest.peek(key) === null) latest.keepScanned(read);
+    if (memtables.flushedRevision === this.#flushedRevision && latest.peek(key) === null)
+      latest.keepScanned(read);
     else latest.keepValue(read);
     return read;
   }
