@@ -39,6 +39,7 @@ export type { DueKey, ExpiringKeys } from "./state/expiring-keys.js";
 export type { StreamReads } from "./stream/stream-reads.js";
 export { LogClock } from "./log-clock.js";
 export {
+  CALENDAR_FORMAT,
   LOG_FORMAT,
   LOG_FORMAT_BASE,
   STREAMS_FORMAT,

@@ -15,8 +15,11 @@ import { NewerFormatError } from "../errors.js";
  * - 5: the kind 15, `hashPart`.
  * - 6: the kinds 16 to 23; a user in the envelope; puts, deletes, gets and grants with more fields; the setting 12; the pieces `streams`, `lease-ids`, `alarms`, `users` and `session-owners`.
  *   The keys of streams are reserved.
+ * - 7: the calendar: the kind 24 and the piece `calendar`.
  */
-export const LOG_FORMAT = 6;
+export const LOG_FORMAT = 7;
+/** The format of version 0.3.0. From here on the log has the calendar time on which the voters agree. */
+export const CALENDAR_FORMAT = 7;
 /** From here on there are streams, counters, keys with a due time, and what etcd's clients need. */
 export const STREAMS_FORMAT = 6;
 /** From here on a transaction is refused that would look at too many keys which it does not give. */
