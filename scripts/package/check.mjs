@@ -51,7 +51,7 @@ const WAYS = {
     },
   },
   released: {
-    title: "the tarballs of @raftkv/* by npm; the examples of dab73c1 and their test",
+    title: "the tarballs of @raftkv/* by npm; the examples of 0.1.0 and their test",
     async check(shell, { tarballs }) {
       await installStep(["npm", "install", ...tarballs.slice(1)], shell);
       await tryReleasedPrograms(shell);
