@@ -16,6 +16,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { marksOf } from "./suite/marks.mjs";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const MINUTES_MAX = 15;
@@ -199,11 +200,15 @@ async function compile(folder, mutant) {
   if (code !== 0) throw new MutantError(`"${mutant?.says ?? "the copy"}": it does not compile:\n${output}`);
 }
 
-/** The names of a package's test files; of those in folders as `tables/parts`. */
+function testFilesIn(folder) {
+  return readdirSync(join(folder, "dist-test"), { recursive: true }).filter((file) =>
+    file.endsWith(".test.js"),
+  );
+}
+
+/** The names of a package's tests, such as `tables/parts`. They lack marks such as `.nodes`, so files may share one. */
 function testsIn(folder) {
-  return readdirSync(join(folder, "dist-test"), { recursive: true })
-    .filter((name) => name.endsWith(".test.js"))
-    .map((name) => name.slice(0, -".test.js".length));
+  return [...new Set(testFilesIn(folder).map((file) => marksOf(file).name))];
 }
 
 /** The lists of test files that a mutant meets until one fails: its known killer alone, then all others in `there`. */
@@ -221,7 +226,10 @@ function orderedTests({ first, last, leftOut }, there, part) {
 }
 
 async function failingTest(folder, tests) {
-  const files = tests.map((name) => join("dist-test", `${name}.test.js`));
+  const there = testFilesIn(folder);
+  const files = tests
+    .flatMap((name) => there.filter((file) => marksOf(file).name === name))
+    .map((file) => join("dist-test", file));
   const mocha = join(ROOT, "node_modules/mocha/bin/mocha.js");
   const options = ["--no-config", "--bail", "--exit", "--reporter", "json", "--timeout", "60000"];
   const { code, output } = await run([mocha, ...options, ...files], folder);
@@ -229,7 +237,7 @@ async function failingTest(folder, tests) {
   const [, title, file] = FIRST_FAILURE.exec(output) ?? [];
   if (title === undefined) return { test: `the process ended with ${code}`, killer: null };
   if (file === undefined) return { test: JSON.parse(title), killer: null };
-  const killer = basename(JSON.parse(file), ".test.js");
+  const killer = basename(marksOf(JSON.parse(file)).name);
   return { test: `${killer}: ${JSON.parse(title)}`, killer };
 }
 

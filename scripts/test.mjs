@@ -5,10 +5,10 @@ import { run } from "./child.mjs";
 import { MOCHA } from "./suite/batch.mjs";
 import { engineFlags } from "./suite/engine-flags.mjs";
 import {
-  TOOL_RUNS,
   batchesOf,
   compiledPath,
   everydayFiles,
+  longFiles,
   recordTimes,
   recordedTimes,
   testFiles,
@@ -112,5 +112,5 @@ export async function test(args, files = everydayFiles()) {
 
 /** `npm run test:tools`. */
 export function testTools(args) {
-  return test(args, TOOL_RUNS);
+  return test(args, longFiles());
 }

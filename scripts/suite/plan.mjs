@@ -2,33 +2,13 @@
 import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { packageFolders } from "../install.mjs";
+import { marksOf } from "./marks.mjs";
 
 const TIMES = new URL("times.json", import.meta.url);
 /** A file that is not in times.json is taken to need this long. Those that need less are not recorded. */
 const USUAL_SECONDS = 1;
 /** A process spends about a second on loading the packages, and more on warming up. So files share one, up to this much time together. */
 const BATCH_SECONDS = 36;
-
-/**
- * The short runs of the long commands, each with a mutant or a control. They take as much of the processors as hundreds of
- * other files, so `npm test` leaves them to `npm run test:tools`, and CI runs both.
- */
-export const TOOL_RUNS = [
-  "bench/dist/sides/echo.test.js",
-  "packages/raft/dist-test/sim/real-log.test.js",
-  "packages/raft/dist-test/sim/simulation.test.js",
-  "scripts/mutants.test.mjs",
-  "tests/jepsen-lite/dist/exactly-once/exactly-once.test.js",
-  "tests/jepsen-lite/dist/group-commit/group-commit.test.js",
-  "tests/jepsen-lite/dist/hostile/hostile.test.js",
-  "tests/jepsen-lite/dist/members/show.test.js",
-  "tests/jepsen-lite/dist/power-loss/catalog.test.js",
-  "tests/jepsen-lite/dist/power-loss/coverage.test.js",
-  "tests/jepsen-lite/dist/power-loss/run.test.js",
-  "tests/jepsen-lite/dist/run/run.test.js",
-  "tests/jepsen-lite/dist/snapshot/snapshot.test.js",
-  "tests/jepsen-lite/dist/sync-order/sync-order.test.js",
-];
 
 /** `packages/raft/test/core/election.test.ts` -> the file that mocha can run. */
 export function compiledPath(source) {
@@ -54,8 +34,15 @@ export function testFiles() {
 
 /** What `npm test` runs. */
 export function everydayFiles() {
-  return testFiles().filter((file) => !TOOL_RUNS.includes(file));
+  return testFiles().filter((file) => !marksOf(file).isLong);
 }
+
+/** What `npm run test:tools` runs. */
+export function longFiles() {
+  return testFiles().filter((file) => marksOf(file).isLong);
+}
+
+export const TOOL_RUNS = longFiles();
 
 /** Seconds by file, as they were measured last. They only decide the order: wrong ones make a run longer, and nothing else. */
 export function recordedTimes() {

@@ -8,6 +8,6 @@ export interface Mutant {
   /** Must stand in the file exactly once. */
   readonly original: string;
   readonly replacement: string;
-  /** The test files that are to notice it, without `.test.ts`. */
+  /** The test files that are to notice it, without `.test.ts` and marks such as `.nodes`. */
   readonly tests: readonly string[];
 }

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "chai";
-import { TOOL_RUNS, batchesOf, compiledPath, everydayFiles, testFiles } from "./plan.mjs";
+import { batchesOf, compiledPath, everydayFiles, longFiles, testFiles } from "./plan.mjs";
 import { runPool } from "./pool.mjs";
 
 describe("the plan of a test run", () => {
@@ -21,7 +21,7 @@ describe("the plan of a test run", () => {
   });
 
   it("gives each file either to npm test or to npm run test:tools", () => {
-    expect([...everydayFiles(), ...TOOL_RUNS]).to.have.members(testFiles());
+    expect([...everydayFiles(), ...longFiles()]).to.have.members(testFiles());
   });
 
   it("has each file once: the longest first and alone, the short ones of a package together", () => {

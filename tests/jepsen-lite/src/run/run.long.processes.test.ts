@@ -17,7 +17,7 @@ describe("a run against real processes", function () {
 
   it("keeps what was promised under kill -9, partitions, pauses, changes of the members and leases: registers and transactions", async () => {
     const seed = Number(process.env["RAFTKV_SEED"] ?? 1 + Math.floor(Math.random() * 1_000_000));
-    const again = `RAFTKV_SEED=${seed} npm test -- tests/jepsen-lite/src/run/run.test.ts`;
+    const again = `RAFTKV_SEED=${seed} npm test -- tests/jepsen-lite/src/run/run.long.processes.test.ts`;
     // At once: nothing else tells of it when the whole test is ended from outside.
     process.stdout.write(`      ${again}\n`);
     const lines: string[] = [];

@@ -1,0 +1,8 @@
+// The name of a test file tells what it costs: `NAME[.long][.nodes|.processes].test.ts`.
+const MARKED = /^(.*?)(\.long)?(?:\.(nodes|processes))?\.test\.[a-z]+$/;
+
+/** `name` is the path without marks and ending. `starts` is "nodes", "processes" or "nothing". */
+export function marksOf(path) {
+  const [, name = path, long, starts = "nothing"] = MARKED.exec(path) ?? [];
+  return { name, isLong: long !== undefined, starts };
+}
