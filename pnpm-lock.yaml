@@ -122,6 +122,9 @@ importers:
         specifier: ^8.23.0
         version: 8.23.0
     devDependencies:
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../tests/kit
       '@types/cli-progress':
         specifier: ^3.11.6
         version: 3.11.6
@@ -129,7 +132,11 @@ importers:
         specifier: ^8.18.2
         version: 8.18.2
 
-  packages/checker: {}
+  packages/checker:
+    devDependencies:
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../../tests/kit
 
   packages/cli:
     dependencies:
@@ -155,6 +162,9 @@ importers:
         specifier: ^18.2.0
         version: 18.2.0
     devDependencies:
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../../tests/kit
       '@types/cli-progress':
         specifier: ^3.11.6
         version: 3.11.6
@@ -171,6 +181,9 @@ importers:
         specifier: ^8.23.0
         version: 8.23.0
     devDependencies:
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../../tests/kit
       '@sinonjs/fake-timers':
         specifier: ^15.5.0
         version: 15.5.0
@@ -190,6 +203,9 @@ importers:
       '@raftkv/client':
         specifier: workspace:*
         version: link:../client
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../../tests/kit
 
   packages/fsm:
     dependencies:
@@ -197,6 +213,9 @@ importers:
         specifier: workspace:*
         version: link:../store
     devDependencies:
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../../tests/kit
       '@raftkv/protocol':
         specifier: workspace:*
         version: link:../protocol
@@ -237,6 +256,9 @@ importers:
       '@raftkv/client':
         specifier: workspace:*
         version: link:../client
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../../tests/kit
       '@types/ws':
         specifier: ^8.18.2
         version: 8.18.2
@@ -249,6 +271,10 @@ importers:
       raft-ts:
         specifier: workspace:*
         version: link:../raft
+    devDependencies:
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../../tests/kit
 
   packages/raft:
     dependencies:
@@ -259,6 +285,9 @@ importers:
       '@raftkv/checker':
         specifier: workspace:*
         version: link:../checker
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../../tests/kit
       '@types/cli-progress':
         specifier: ^3.11.6
         version: 3.11.6
@@ -272,6 +301,9 @@ importers:
         specifier: ^10.0.0
         version: 10.0.0
     devDependencies:
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../../tests/kit
       fast-check:
         specifier: ^4.10.2
         version: 4.10.2
@@ -293,6 +325,9 @@ importers:
       '@raftkv/fsm':
         specifier: workspace:*
         version: link:../../packages/fsm
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../kit
       '@raftkv/node':
         specifier: workspace:*
         version: link:../../packages/node
@@ -324,6 +359,24 @@ importers:
       '@types/yargs':
         specifier: ^17.0.35
         version: 17.0.35
+
+  tests/kit:
+    dependencies:
+      '@raftkv/cli':
+        specifier: workspace:*
+        version: link:../../packages/cli
+      '@raftkv/client':
+        specifier: workspace:*
+        version: link:../../packages/client
+      '@raftkv/fsm':
+        specifier: workspace:*
+        version: link:../../packages/fsm
+      '@raftkv/node':
+        specifier: workspace:*
+        version: link:../../packages/node
+      raft-ts:
+        specifier: workspace:*
+        version: link:../../packages/raft
 
 packages:
 

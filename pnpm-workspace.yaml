@@ -6,6 +6,9 @@ packages:
   - tests/*
   - bench
 
+# The tests of each package use tests/kit, which uses the packages.
+ignoreWorkspaceCycles: true
+
 # Both carry prebuilt binaries, so their install scripts need not run; pnpm wants to be told.
 allowBuilds:
   classic-level: false

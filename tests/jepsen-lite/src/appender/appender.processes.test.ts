@@ -1,9 +1,11 @@
+import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { RaftKvError, connect, put } from "@raftkv/client";
 import type { Appender, Client, ErrorCode } from "@raftkv/client";
 import { expect } from "chai";
-import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
+import { until } from "@raftkv/kit";
+import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { SlowLink } from "../harness/slow-link.js";
-import { until } from "../harness/until.js";
 
 async function codeOf(promise: Promise<unknown>): Promise<ErrorCode | null> {
   try {
@@ -36,12 +38,12 @@ describe("an appender at a real cluster (C3, C4)", function () {
   let client: Client;
 
   before(async () => {
-    cluster = await NodeProcesses.start({ nodes: 3, env: LIGHT_NODES });
+    cluster = await startCluster({ ...AS_DEPLOYED, nodes: 3, env: LIGHT_NODES });
     client = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
   });
   after(async () => {
     await client?.close();
-    await cluster?.stop();
+    await cluster?.close();
   });
 
   it("closed before the first append: everything fails with CLOSED", async () => {

@@ -1,6 +1,6 @@
 import { connect, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { NodeProcesses } from "../harness/node-processes.js";
+import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
 import { SlowLink } from "../harness/slow-link.js";
 
 const VALUE = "v".repeat(64);
@@ -26,7 +26,7 @@ export interface PipelineFigures {
 export async function comparePipelines(
   options: PipelinesOptions,
 ): Promise<{ readonly figures: readonly PipelineFigures[]; readonly wrong: readonly string[] }> {
-  const cluster = await NodeProcesses.start({ nodes: 3 });
+  const cluster = await startCluster({ ...AS_DEPLOYED, nodes: 3 });
   const wrong: string[] = [];
   const runs: PipelineFigures[] = [];
   try {
@@ -45,7 +45,7 @@ export async function comparePipelines(
       await link.close();
     }
   } finally {
-    await cluster.stop();
+    await cluster.close();
   }
   return { figures: options.sizes.map((size) => medianOf(runs.filter((one) => one.size === size))), wrong };
 }

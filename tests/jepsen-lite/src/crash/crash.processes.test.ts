@@ -1,5 +1,7 @@
 import { expect } from "chai";
-import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
+import { LIGHT_NODES } from "../harness/light-nodes.js";
+import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { WATCHED_ENV, watchOverChanges } from "../watches/watched.js";
 import { killAll, killLeader } from "./kills.js";
 import type { Verdict } from "./verdict.js";
@@ -23,10 +25,10 @@ describe("real processes, killed with SIGKILL", function () {
   let failed = false;
 
   before(async () => {
-    nodes = await NodeProcesses.prepare({ nodes: 3, env: { ...LIGHT_NODES, ...WATCHED_ENV } });
+    nodes = await planCluster({ ...AS_DEPLOYED, nodes: 3, env: { ...LIGHT_NODES, ...WATCHED_ENV } });
   });
   beforeEach(async () => {
-    await nodes.startAll();
+    await nodes.start();
     await nodes.converged();
   });
   afterEach(function () {
@@ -34,7 +36,7 @@ describe("real processes, killed with SIGKILL", function () {
   });
   after(async () => {
     if (failed) process.stderr.write(`kept for a closer look: ${nodes.dir}\n`);
-    await nodes.stop({ keep: failed });
+    await nodes.close({ keep: failed });
   });
 
   // This one comes first: only in an empty cluster does the floor tell what was compacted.

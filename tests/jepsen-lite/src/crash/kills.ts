@@ -1,4 +1,4 @@
-import type { NodeProcesses } from "../harness/node-processes.js";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { conclude } from "./verdict.js";
 import type { Verdict } from "./verdict.js";
 import { Writers } from "./writers.js";
@@ -50,7 +50,7 @@ export function killAll(nodes: NodeProcesses, options: KillAllOptions): Promise<
       await writers.untilAcknowledged(writers.acknowledged.size + putsBetween);
       log(`round ${round}: all are killed, ${writers.acknowledged.size} puts are acknowledged`);
       await nodes.killAll();
-      await nodes.startAll();
+      await nodes.start();
     }
     await writers.untilAcknowledged(writers.acknowledged.size + putsBetween);
   });

@@ -1,7 +1,8 @@
 // `npm run check:crash`: the leader killed three times under a loop of 5,000 puts, then all nodes killed at once five times
 // over. Prints what it found; exits 1 when a promise was broken or the loop stalled longer than --stall-ms.
 import { parseArgs } from "node:util";
-import { NodeProcesses } from "../harness/node-processes.js";
+import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { killAll, killLeader } from "./kills.js";
 import { isKept } from "./verdict.js";
 import type { Verdict } from "./verdict.js";
@@ -59,7 +60,7 @@ function report(verdict: Verdict): boolean {
 
 /** The directories of a cluster that broke a promise are kept. */
 async function onNewCluster(play: (nodes: NodeProcesses) => Promise<Verdict>): Promise<Verdict> {
-  const nodes = await NodeProcesses.start({ nodes: 3 });
+  const nodes = await startCluster({ ...AS_DEPLOYED, nodes: 3 });
   let keep = true;
   try {
     const verdict = await play(nodes);
@@ -67,7 +68,7 @@ async function onNewCluster(play: (nodes: NodeProcesses) => Promise<Verdict>): P
     return verdict;
   } finally {
     if (keep) process.stderr.write(`kept for a closer look: ${nodes.dir}\n`);
-    await nodes.stop({ keep });
+    await nodes.close({ keep });
   }
 }
 

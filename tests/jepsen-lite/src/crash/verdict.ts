@@ -7,7 +7,7 @@ import {
 } from "@raftkv/checker";
 import type { KvOperation } from "@raftkv/checker";
 import { connect } from "@raftkv/client";
-import type { NodeProcesses } from "../harness/node-processes.js";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import type { Writers } from "./writers.js";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -3,7 +3,7 @@ import { HistoryRecorder } from "@raftkv/checker";
 import type { KvOperation } from "@raftkv/checker";
 import { RaftKvError, connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { until } from "../harness/until.js";
+import { until } from "@raftkv/kit";
 
 export interface WritersOptions {
   readonly endpoints: readonly string[];

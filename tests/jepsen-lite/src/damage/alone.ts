@@ -4,8 +4,8 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Random } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
-import { Random } from "../harness/random.js";
 import type { Structure } from "./structures.js";
 import type { Bench, Outcome, Trial } from "./trial.js";
 

@@ -1,6 +1,6 @@
 import { del, put } from "@raftkv/client";
 import type { Client, KeyValue } from "@raftkv/client";
-import { Random } from "../harness/random.js";
+import { Random } from "@raftkv/kit";
 
 const KEYS = Array.from({ length: 30 }, (_, at) => `key/${String(at).padStart(2, "0")}`);
 /** Revision 1 is the new cluster's own. */

@@ -1,8 +1,8 @@
 import { closeSync, openSync, readFileSync, readSync, readdirSync, statSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import type { Random } from "@raftkv/kit";
 import { levelTableBlocks } from "@raftkv/store";
 import { inspectLog } from "raft-ts";
-import type { Random } from "../harness/random.js";
 
 /** The bytes [from, to) of a file. */
 interface Span {

@@ -1,9 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
-import { Random } from "../harness/random.js";
-import { until } from "../harness/until.js";
+import { Random, until } from "@raftkv/kit";
+import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { flipBit } from "./structures.js";
 import type { Structure } from "./structures.js";
 
@@ -29,7 +30,7 @@ const ROUNDS: readonly Round[] = [
 
 /** Damages the stores of three processes by turns while clients write. Returns what went wrong. */
 export async function damageUnderLoad(seed: number, log: (line: string) => void): Promise<string[]> {
-  const nodes = await NodeProcesses.start({ nodes: 3, env: ENV });
+  const nodes = await startCluster({ ...AS_DEPLOYED, nodes: 3, env: ENV });
   const random = new Random(seed);
   const load = new Load();
   try {
@@ -55,7 +56,7 @@ export async function damageUnderLoad(seed: number, log: (line: string) => void)
     load.wrong.push(String(error));
   } finally {
     await load.close();
-    await nodes.stop();
+    await nodes.close();
   }
   return load.wrong;
 }
@@ -78,7 +79,7 @@ async function damage(nodes: NodeProcesses, name: string, round: Round, random: 
   };
   let before = round.isRunning ? await healed() : 0;
   for (let flips = 1; flips <= 50; flips += 1) {
-    if (!round.isRunning) await nodes.terminate(name);
+    if (!round.isRunning) await nodes.stop(name);
     await flipBit(nodes.dataDir(name), round.structure, random).catch(() => null);
     if (!round.isRunning) nodes.spawn(name);
     // A snapshot reads all of the store.

@@ -1,13 +1,15 @@
 import { randomBytes } from "node:crypto";
 import { truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
-import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
+import { until } from "@raftkv/kit";
+import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { mountSmallFileSystem } from "../harness/small-file-system.js";
 import type { SmallFileSystem } from "../harness/small-file-system.js";
-import { until } from "../harness/until.js";
 
 const MIB = 1024 * 1024;
 const VALUE_BYTES = 4096;
@@ -56,7 +58,7 @@ describe("three node processes on a file system of a few MiB (W12)", () => {
   let nodes: NodeProcesses | null = null;
 
   afterEach(async () => {
-    await nodes?.stop();
+    await nodes?.close();
     disk?.remove();
     disk = null;
     nodes = null;
@@ -72,7 +74,8 @@ describe("three node processes on a file system of a few MiB (W12)", () => {
     disk = mounted;
     const ballast = join(disk.path, "ballast");
     writeFileSync(ballast, randomBytes(10 * MIB));
-    const cluster = await NodeProcesses.start({
+    const cluster = await startCluster({
+      ...AS_DEPLOYED,
       nodes: 3,
       dir: join(disk.path, "nodes"),
       env: { ...LIGHT_NODES, RAFTKV_WAL_SEGMENT_BYTES: "64KiB" },
@@ -115,7 +118,7 @@ describe("three node processes on a file system of a few MiB (W12)", () => {
     expect(still, "nobody had to be started again").to.deep.equal(pids);
 
     await cluster.killAll();
-    await cluster.startAll();
+    await cluster.start();
     await expectKept();
     const replicas = await cluster.converged(cluster.names);
     expect(new Set(replicas.map(({ hash, revision }) => `${revision} ${hash}`))).to.have.length(1);

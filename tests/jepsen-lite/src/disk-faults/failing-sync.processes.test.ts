@@ -1,10 +1,12 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { connect } from "@raftkv/client";
 import { expect } from "chai";
+import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { compileShim } from "./fail-sync.js";
-import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
 
 describe("a node process whose disk fails to sync the log (W1)", () => {
   let dir: string;
@@ -13,7 +15,7 @@ describe("a node process whose disk fails to sync the log (W1)", () => {
   before(() => {
     dir = mkdtempSync(join(tmpdir(), "raftkv-fail-sync-"));
   });
-  afterEach(() => nodes?.stop());
+  afterEach(() => nodes?.close());
   after(() => rmSync(dir, { recursive: true, force: true }));
 
   it("exits with 74 and one line on stderr; nothing acknowledged is lost, and it may start again on a sound disk", async function () {
@@ -24,7 +26,7 @@ describe("a node process whose disk fails to sync the log (W1)", () => {
       this.skip();
     }
     this.timeout(120_000);
-    nodes = await NodeProcesses.start({ nodes: 3, env: { ...LIGHT_NODES, LD_PRELOAD: shim } });
+    nodes = await startCluster({ ...AS_DEPLOYED, nodes: 3, env: { ...LIGHT_NODES, LD_PRELOAD: shim } });
     const client = await connect({ endpoints: nodes.endpoints, timeoutMs: 60_000 });
     await Promise.all(Array.from({ length: 50 }, (_, i) => client.put(`k${i}`, `v${i}`)));
     const { name } = await nodes.leader();

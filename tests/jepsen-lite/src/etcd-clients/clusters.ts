@@ -1,6 +1,6 @@
+import { until } from "@raftkv/kit";
+import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
 import { EtcdProcesses } from "../etcd/etcd-processes.js";
-import { NodeProcesses } from "../harness/node-processes.js";
-import { until } from "../harness/until.js";
 
 /** Three members of etcd or of raftkv. */
 export interface Cluster {
@@ -16,11 +16,11 @@ export async function startEtcd(program: string): Promise<Cluster> {
 
 export async function startRaftkv(): Promise<Cluster> {
   // That is etcd's own election timeout.
-  const nodes = await NodeProcesses.start({ nodes: 3, env: { RAFTKV_ELECTION_TIMEOUT_MS: "1000" } });
+  const nodes = await startCluster({ ...AS_DEPLOYED, nodes: 3, env: { RAFTKV_ELECTION_TIMEOUT_MS: "1000" } });
   return {
     endpoints: nodes.endpoints,
     kill: (endpoint) => nodes.kill(nodes.names[nodes.endpoints.indexOf(endpoint)] as string),
-    stop: () => nodes.stop(),
+    stop: () => nodes.close(),
   };
 }
 

@@ -2,8 +2,7 @@ import { setMaxListeners } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
 import { GrpcClient, KV, Lease, Watch } from "@raftkv/etcd";
 import type { Id } from "@raftkv/etcd";
-import { httpGet } from "../harness/http.js";
-import { until } from "../harness/until.js";
+import { httpGet, until } from "@raftkv/kit";
 
 const TTL_SECONDS = 15;
 /** As clientv3 does it. */

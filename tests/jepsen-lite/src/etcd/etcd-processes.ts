@@ -4,9 +4,8 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { atExit, until } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
-import { atExit } from "../harness/at-exit.js";
-import { until } from "../harness/until.js";
 
 /** Why the check cannot run here, or null. */
 export function etcdMissing(program: string): string | null {

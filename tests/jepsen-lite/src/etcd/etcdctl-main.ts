@@ -4,9 +4,9 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { AS_DEPLOYED, RAFTKV, startCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
-import { NodeProcesses } from "../harness/node-processes.js";
-import { RAFTKV } from "../harness/raftkv.js";
 import { EtcdProcesses, etcdMissing, versionOf } from "./etcd-processes.js";
 import { SCRIPT } from "./etcdctl-script.js";
 import type { Step } from "./etcdctl-script.js";
@@ -83,11 +83,15 @@ function isNew(version: string): boolean {
 async function check(etcdctl: string, settings: Settings): Promise<boolean> {
   const etcd = await EtcdProcesses.start(settings.etcd, 3);
   try {
-    const raftkv = await NodeProcesses.start({ nodes: 3, env: { RAFTKV_ELECTION_TIMEOUT_MS: "1000" } });
+    const raftkv = await startCluster({
+      ...AS_DEPLOYED,
+      nodes: 3,
+      env: { RAFTKV_ELECTION_TIMEOUT_MS: "1000" },
+    });
     try {
       return await runScript(etcdctl, etcd, raftkv, settings);
     } finally {
-      await raftkv.stop();
+      await raftkv.close();
     }
   } finally {
     await etcd.stop();

@@ -1,7 +1,8 @@
+import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { GrpcClient, Lease, StatusError, Watch } from "@raftkv/etcd";
 import type { Event, Id, Init, WatchCreateRequest } from "@raftkv/etcd";
-import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
-import { Random } from "../harness/random.js";
+import { Random } from "@raftkv/kit";
+import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
 import { EtcdProcesses, versionOf } from "./etcd-processes.js";
 import { GrpcRequests } from "./grpc-requests.js";
 import type { GrpcRequest } from "./grpc-requests.js";
@@ -23,14 +24,14 @@ export interface GrpcCheck {
 export async function sameOverGrpc(check: GrpcCheck, log: (line: string) => void): Promise<boolean> {
   const etcd = await EtcdProcesses.start(check.program, 1);
   try {
-    const raftkv = await NodeProcesses.start({ nodes: 1, env: LIGHT_NODES });
+    const raftkv = await startCluster({ ...AS_DEPLOYED, nodes: 1, env: LIGHT_NODES });
     const [theirs, ours] = [etcd, raftkv].map(({ endpoints }) => new GrpcClient(`http://${endpoints[0]}`));
     try {
       return await compare(theirs as GrpcClient, ours as GrpcClient, check, log);
     } finally {
       theirs?.close();
       ours?.close();
-      await raftkv.stop();
+      await raftkv.close();
     }
   } finally {
     await etcd.stop();

@@ -1,7 +1,7 @@
 import { Election, KV, Lease, Lock, Maintenance } from "@raftkv/etcd";
 import type { Compare, DeleteRangeRequest, Id, Init, Method, PutRequest } from "@raftkv/etcd";
 import type { RangeRequest, RequestOp, TxnRequest, WatchCreateRequest } from "@raftkv/etcd";
-import type { Random } from "../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import { BEHIND_ALL, KEYS, VALUES, endOfPrefix } from "./requests.js";
 
 export type GrpcRequest =

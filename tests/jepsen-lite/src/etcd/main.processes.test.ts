@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
+import { Random } from "@raftkv/kit";
 import { Requests } from "./requests.js";
-import { Random } from "../harness/random.js";
 
 const LIMIT_MS = 150_000;
 

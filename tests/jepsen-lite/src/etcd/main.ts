@@ -1,12 +1,12 @@
 // `npm run check:etcd`: the same random requests go to etcd and to raftkv, one node of each, and the answers must be the same: first
 // through our own client, then over gRPC. Exits 1 with the first that is not; 2 for a wrong option, 77 when etcd is not there.
 import { parseArgs } from "node:util";
+import { Random } from "@raftkv/kit";
 import { etcdMissing } from "./etcd-processes.js";
 import { Etcd } from "./etcd.js";
 import { sameOverGrpc } from "./grpc-check.js";
 import { Raftkv } from "./raftkv.js";
 import { Requests } from "./requests.js";
-import { Random } from "../harness/random.js";
 
 const USAGE = "usage: npm run check:etcd -- [--seed S] [--grpc-seed S] [--operations 2000] [--etcd PROGRAM]";
 const SHOWN_MAX = 15;

@@ -1,6 +1,7 @@
 import { RaftKvError, compare, connect, del, get, put, txn } from "@raftkv/client";
 import type { Client, KeyValue, Operation, OperationResult, Range, Txn, WatchEvent } from "@raftkv/client";
-import { NodeProcesses } from "../harness/node-processes.js";
+import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import type { Answer } from "./etcd.js";
 import { BEHIND_ALL, endOfPrefix } from "./requests.js";
 import type { Compare, Keys, OneOf, RangeRequest, Request, TxnRequest } from "./requests.js";
@@ -33,7 +34,7 @@ export class Raftkv {
 
   /** @param namespace in which all keys are; null: in none. */
   static async start(namespace: Uint8Array | null): Promise<Raftkv> {
-    const nodes = await NodeProcesses.start({ nodes: 1 });
+    const nodes = await startCluster({ ...AS_DEPLOYED, nodes: 1 });
     return new Raftkv(nodes, namespace, await connectTo(nodes, namespace));
   }
 
@@ -50,7 +51,7 @@ export class Raftkv {
 
   async stop(): Promise<void> {
     await this.#client.close();
-    await this.#nodes.stop();
+    await this.#nodes.close();
   }
 
   async #answer(request: Request): Promise<object> {

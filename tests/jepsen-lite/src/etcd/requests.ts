@@ -1,4 +1,4 @@
-import type { Random } from "../harness/random.js";
+import type { Random } from "@raftkv/kit";
 
 // Requests as etcd's JSON gateway takes them, `POST /v3/PATH` with BODY: keys and values are in base64 there.
 

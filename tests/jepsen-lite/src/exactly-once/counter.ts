@@ -1,7 +1,6 @@
 import { put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { until } from "../harness/until.js";
-import { Random } from "../harness/random.js";
+import { Random, until } from "@raftkv/kit";
 import type { LossyScene } from "./lossy-links.js";
 
 export interface CounterOptions {

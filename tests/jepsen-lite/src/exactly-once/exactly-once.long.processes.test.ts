@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { LIGHT_NODES } from "../harness/node-processes.js";
+import { LIGHT_NODES } from "../harness/light-nodes.js";
 import type { Control } from "./controls.js";
 import { countExactly } from "./counter.js";
 import { SHORT_LOGS, keepSession } from "./kept-session.js";

@@ -1,8 +1,7 @@
 import { connect, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { metricOf } from "../harness/metric.js";
-import type { NodeProcesses } from "../harness/node-processes.js";
-import { until } from "../harness/until.js";
+import { metricOf, until } from "@raftkv/kit";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import type { LossyScene } from "./lossy-links.js";
 
 export interface KeptSessionOptions {
@@ -58,7 +57,7 @@ export async function keepSession(
     await client.put(KEY, "the session is open");
     for (const [i, trial] of trials.entries()) {
       const before = i + 1;
-      await nodes.startAll();
+      await nodes.start();
       await nodes.converged();
       const away = trial === "a restart of all" ? null : await followerOf(nodes);
       if (away !== null) await nodes.kill(away);

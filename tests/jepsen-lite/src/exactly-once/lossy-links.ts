@@ -1,9 +1,10 @@
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { LossyLink } from "../harness/lossy-link.js";
 import type { Fate } from "../harness/lossy-link.js";
-import { NodeProcesses } from "../harness/node-processes.js";
 import { patchedEnv } from "../harness/patches.js";
 import { CONTROLS } from "./controls.js";
 import type { Control } from "./controls.js";
@@ -55,7 +56,8 @@ export async function behindLossyLinks<T>(
 ): Promise<T> {
   const links = new LossyLinks();
   let patched: NodeJS.ProcessEnv = {};
-  const nodes = await NodeProcesses.prepare({
+  const nodes = await planCluster({
+    ...AS_DEPLOYED,
     nodes: count,
     env,
     envOf: () => patched,
@@ -64,10 +66,10 @@ export async function behindLossyLinks<T>(
   try {
     if (control !== null) patched = patchedEnv([CONTROLS[control]], join(nodes.dir, "patches.json"));
     for (const name of nodes.names) await links.add(name, nodes.endpoint(name));
-    await nodes.startAll();
+    await nodes.start();
     return await play({ nodes, links });
   } finally {
-    await nodes.stop();
+    await nodes.close();
     await links.close();
   }
 }

@@ -1,7 +1,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { connect } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import {
   CLIENT_PATH,
   Op,
@@ -15,8 +17,6 @@ import {
 import type { Reply } from "@raftkv/protocol";
 import { expect } from "chai";
 import { WebSocket } from "ws";
-import { LIGHT_NODES } from "../harness/node-processes.js";
-import { until } from "../harness/until.js";
 import { Testbed } from "../run/testbed/testbed.js";
 
 const KEY = "stalled";

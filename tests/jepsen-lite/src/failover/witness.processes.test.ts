@@ -1,9 +1,11 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
-import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
+import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 
 const PUTS = 100;
 
@@ -14,12 +16,12 @@ describe("two processes with data and one witness (R24)", function () {
   const kept: string[] = [];
 
   before(async () => {
-    nodes = await NodeProcesses.start({ nodes: 3, witnesses: 1, env: LIGHT_NODES });
+    nodes = await startCluster({ ...AS_DEPLOYED, nodes: 3, witnesses: 1, env: LIGHT_NODES });
     client = await connect({ endpoints: nodes.endpoints, timeoutMs: 60_000 });
   });
   after(async () => {
     await client?.close();
-    await nodes?.stop();
+    await nodes?.close();
   });
 
   const other = (name: string): string => (name === "n1" ? "n2" : "n1");

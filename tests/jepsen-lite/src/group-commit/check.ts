@@ -3,9 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import { metricOf } from "@raftkv/kit";
+import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { untilAtRest } from "../harness/at-rest.js";
-import { metricOf } from "../harness/metric.js";
-import { NodeProcesses } from "../harness/node-processes.js";
 import { isLog, isWrite, syncsWritesToLog } from "../sync-order/log-file.js";
 import { Strace, straceMissing } from "../sync-order/strace.js";
 import type { SystemCall } from "../sync-order/strace.js";
@@ -46,7 +47,8 @@ export const ratioOf = ({ committed, syncs }: SyncsOfPuts): number => syncs / co
 /** Concurrent proposers on a fresh cluster of three: how many syncs their puts cost the leader. */
 export async function checkGroupCommit(options: GroupCommitOptions): Promise<GroupCommit> {
   // The log's idle sealing is put off, so that every sync that is counted belongs to the puts; and so is an election: a leader that strace holds up is late.
-  const cluster = await NodeProcesses.start({
+  const cluster = await startCluster({
+    ...AS_DEPLOYED,
     nodes: 3,
     env: {
       RAFTKV_WAL_SEAL_AFTER_MS: "60000",
@@ -76,7 +78,7 @@ export async function checkGroupCommit(options: GroupCommitOptions): Promise<Gro
     await Promise.all(clients.map((client) => client.close()));
     return { load, traced };
   } finally {
-    await cluster.stop();
+    await cluster.close();
     rmSync(traces, { recursive: true, force: true });
   }
 }

@@ -1,6 +1,6 @@
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { metricOf } from "./metric.js";
-import type { NodeProcesses } from "./node-processes.js";
+import { metricOf } from "@raftkv/kit";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 
 /** Waits until all is applied and synced everywhere, also what a new cluster writes by itself: its leader raises the format of the log. */
 export async function untilAtRest(nodes: NodeProcesses): Promise<void> {

@@ -2,8 +2,8 @@ import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { metricOf } from "../harness/metric.js";
-import { NodeProcesses } from "../harness/node-processes.js";
+import { metricOf } from "@raftkv/kit";
+import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
 import { GoodClient, latenciesOf } from "./good-client.js";
 import type { Latencies } from "./good-client.js";
 import { CUT_BY_NODE } from "./misbehaviour.js";
@@ -54,7 +54,8 @@ export interface HostileVerdict {
 export async function checkHostile(options: HostileOptions): Promise<HostileVerdict> {
   const { connections, log, only, quietSeconds } = options;
   const logs = new Map<string, string>();
-  const nodes = await NodeProcesses.prepare({
+  const nodes = await planCluster({
+    ...AS_DEPLOYED,
     nodes: 3,
     env: options.env,
     logOf: (name) => {
@@ -125,7 +126,7 @@ export async function checkHostile(options: HostileOptions): Promise<HostileVerd
     return { quiet: latenciesOf(quiet), outcomes, ended };
   } finally {
     await good?.close().catch(() => undefined);
-    await nodes.stop();
+    await nodes.close();
   }
 }
 

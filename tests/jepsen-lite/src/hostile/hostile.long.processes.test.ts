@@ -1,8 +1,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
-import { until } from "../harness/until.js";
+import { LIGHT_NODES } from "../harness/light-nodes.js";
+import { until } from "@raftkv/kit";
+import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { cutBy } from "./check.js";
 import { GoodClient } from "./good-client.js";
 import { ofOwnProtocol } from "./misbehaviours.js";
@@ -34,13 +36,13 @@ describe("clients that misbehave (C5, C6, C7)", function () {
   const logOf = (name: string): string => join(nodes.dir, `${name}.log`);
 
   before(async () => {
-    nodes = await NodeProcesses.prepare({ nodes: 3, env: ENV, logOf });
-    leader = (await nodes.startAll()).name;
+    nodes = await planCluster({ ...AS_DEPLOYED, nodes: 3, env: ENV, logOf });
+    leader = (await nodes.start()).name;
     good = await GoodClient.connect(nodes.endpoints);
   });
   after(async () => {
     await good?.close();
-    await nodes?.stop();
+    await nodes?.close();
   });
 
   async function act(misbehaviour: Misbehaviour): Promise<Record<string, number>> {

@@ -1,9 +1,9 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { exitCodeOf, forceNewCluster, startNode } from "@raftkv/node";
 import type { Survivor, TestNodes } from "@raftkv/node";
 import { expect } from "chai";
-import { until } from "../harness/until.js";
 import { joiner, member, startAlone } from "./live-nodes.js";
 
 describe("a cluster that lost its majority for good (R21, R23, R25)", function () {

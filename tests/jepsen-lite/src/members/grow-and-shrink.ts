@@ -1,4 +1,4 @@
-import { until } from "../harness/until.js";
+import { until } from "@raftkv/kit";
 import { untilNot } from "./live-nodes.js";
 import type { Scene } from "./show.js";
 

@@ -1,9 +1,9 @@
 // What the tests of a cluster whose members change do with its nodes.
 import { RaftKvError } from "@raftkv/client";
 import type { ErrorCode, MemberInfo } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { TestNodes, formatHostPort, freePorts } from "@raftkv/node";
 import type { RawNodeOptions } from "@raftkv/node";
-import { until } from "../harness/until.js";
 
 const QUICK = { heartbeatMs: "20", electionTimeoutMs: "200" };
 /** For tests in which no leader may step down, and no member count as gone, because the process stood still. */

@@ -1,9 +1,9 @@
 import { connect } from "@raftkv/client";
 import type { Client, MemberInfo } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { exitCodeOf, startNode } from "@raftkv/node";
 import type { RawNodeOptions, TestNodes } from "@raftkv/node";
 import { expect } from "chai";
-import { until } from "../harness/until.js";
 import { STEADY, codeOf, failureOf, joiner, member, newAddress, startAlone, untilNot } from "./live-nodes.js";
 
 describe("the members of a live cluster (§4)", function () {

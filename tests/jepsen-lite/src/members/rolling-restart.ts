@@ -1,5 +1,5 @@
-import { until } from "../harness/until.js";
-import type { Random } from "../harness/random.js";
+import { until } from "@raftkv/kit";
+import type { Random } from "@raftkv/kit";
 import type { Scene } from "./show.js";
 
 /** @param restMs how long the load goes on between two nodes. */
@@ -10,7 +10,7 @@ export async function restartAll(scene: Scene, rounds: number, restMs: number): 
   for (let round = 1; round <= rounds; round += 1) {
     for (const name of shuffled(nodes.names, random)) {
       const { name: leader } = await nodes.leader();
-      const { code, signal, stderr } = await nodes.terminate(name);
+      const { code, signal, stderr } = await nodes.stop(name);
       if (code !== 0) throw new Error(`${name} was stopped, and ended with ${code ?? signal}: ${stderr}`);
       nodes.spawn(name);
       await nodes.ready(name);

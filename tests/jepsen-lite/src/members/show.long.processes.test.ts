@@ -1,5 +1,5 @@
 import { assert } from "chai";
-import { LIGHT_NODES } from "../harness/node-processes.js";
+import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { FIRST, SMALL_GROWTH, growAndShrink } from "./grow-and-shrink.js";
 import { restartAll } from "./rolling-restart.js";
 import { show } from "./show.js";

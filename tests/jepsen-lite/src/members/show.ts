@@ -2,8 +2,9 @@ import { monitorEventLoopDelay } from "node:perf_hooks";
 import type { Operation } from "@raftkv/checker";
 import { RaftKvError, connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { NodeProcesses } from "../harness/node-processes.js";
-import { Random } from "../harness/random.js";
+import { Random } from "@raftkv/kit";
+import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { Load } from "../run/load.js";
 import { WORKLOADS } from "../run/workloads/all.js";
 import type { Stage, Workload } from "../run/workloads/workload.js";
@@ -52,7 +53,7 @@ export async function show(
 ): Promise<ShowVerdict> {
   const { env, pauseMs, seed, tell } = options;
   const random = new Random(seed);
-  const nodes = await NodeProcesses.prepare({ nodes: first, env });
+  const nodes = await planCluster({ ...AS_DEPLOYED, nodes: first, env });
   const delay = monitorEventLoopDelay({ resolution: 5 });
   delay.enable();
   const findings: string[] = [];
@@ -60,7 +61,7 @@ export async function show(
   let operator: Client | null = null;
   const workloads = WORKLOADS.filter(({ name }) => options.workloads.includes(name));
   try {
-    await nodes.startAll();
+    await nodes.start();
     const { endpoints } = nodes;
     load = new Load(() => endpoints, performance.now(), CLIENT_TIMEOUT_MS);
     operator = await connect({ endpoints, timeoutMs: 60_000 });
@@ -82,7 +83,7 @@ export async function show(
   } finally {
     await operator?.close();
     await load?.close().catch((error: unknown) => findings.push(textOf(error as Error)));
-    await nodes.stop();
+    await nodes.close();
   }
   delay.disable();
   const delayMs = Math.round(delay.max / 1e6);

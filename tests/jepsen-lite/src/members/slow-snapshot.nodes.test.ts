@@ -1,9 +1,8 @@
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import { metricOf, until } from "@raftkv/kit";
 import type { TestNodes } from "@raftkv/node";
 import { expect } from "chai";
-import { metricOf } from "../harness/metric.js";
-import { until } from "../harness/until.js";
 import { STEADY, joiner, member, startAlone } from "./live-nodes.js";
 
 const KEYS = 200;

@@ -1,16 +1,18 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { connect } from "@raftkv/client";
 import { CATALOG_REVISION, FIRST_CATALOG, encodeCatalog, readCatalog } from "@raftkv/fsm";
+import { Random } from "@raftkv/kit";
+import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { Store } from "@raftkv/store";
 import { expect } from "chai";
-import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
 import { compileShim } from "./compile.js";
 import { PowerLossDisk } from "./disk.js";
 import { patchedEnv } from "../harness/patches.js";
 import type { Patch } from "../harness/patches.js";
-import { Random } from "../harness/random.js";
 
 /** A node goes no further once the bootstrap's promise has resolved, and says so. */
 const STOP_BEHIND_BOOTSTRAP: Patch = {
@@ -35,7 +37,7 @@ describe("the catalog, with the power cut right behind its bootstrap (S6)", func
     process.stderr.write(`skipped: ${missing}\n`);
     this.skip();
   });
-  afterEach(() => nodes?.stop());
+  afterEach(() => nodes?.close());
   after(() => rmSync(root, { recursive: true, force: true }));
 
   for (const seed of [null, 1]) {
@@ -46,7 +48,8 @@ describe("the catalog, with the power cut right behind its bootstrap (S6)", func
       const disk = new PowerLossDisk(dir, shim);
       const mark = (name: string): string => `${dir}.${name}.reached`;
       let patched = patchedEnv([STOP_BEHIND_BOOTSTRAP], `${dir}.patches`);
-      const all = await NodeProcesses.prepare({
+      const all = await planCluster({
+        ...AS_DEPLOYED,
         nodes: 3,
         dir,
         env: LIGHT_NODES,
@@ -77,7 +80,7 @@ describe("the catalog, with the power cut right behind its bootstrap (S6)", func
       }
 
       patched = {};
-      await all.startAll();
+      await all.start();
       const client = await connect({ endpoints: all.endpoints, timeoutMs: 30_000 });
       expect((await client.put("first", "v")).revision).to.equal(CATALOG_REVISION + 1);
       await client.close();

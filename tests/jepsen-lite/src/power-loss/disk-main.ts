@@ -4,9 +4,9 @@ import { mkdirSync } from "node:fs";
 import { constants } from "node:os";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { Random } from "@raftkv/kit";
 import { compileShim } from "./compile.js";
 import { PowerLossDisk, PowerLossError } from "./disk.js";
-import { Random } from "../harness/random.js";
 
 const USAGE = `usage: npm run power-loss:disk -- run DIR -- COMMAND [ARGUMENTS]
        npm run power-loss:disk -- cut DIR [--seed S]

@@ -1,6 +1,6 @@
 import { existsSync, lstatSync, mkdirSync, readFileSync, readdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
-import type { Random } from "../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import { restoreData } from "./restore-data.js";
 import type { DataFate } from "./restore-data.js";
 import { restoreNames } from "./restore-names.js";

@@ -1,11 +1,11 @@
 import { rmSync } from "node:fs";
 import { RaftKvError, connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import { metricOf } from "@raftkv/kit";
+import type { Random } from "@raftkv/kit";
+import { AS_DEPLOYED, NodeFailure, describeEnd, planCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import type { NodeStatus } from "@raftkv/node";
-import { metricOf } from "../harness/metric.js";
-import { describeEnd } from "../harness/node-process.js";
-import { NodeFailure, NodeProcesses } from "../harness/node-processes.js";
-import type { Random } from "../harness/random.js";
 import { NodeDisks } from "./node-disks.js";
 import { replayLog } from "./replay/replay.js";
 import { allGenerators } from "./workload/all.js";
@@ -75,12 +75,12 @@ export class Life {
     // A store that a power loss has damaged must be a finding, and not heal unseen.
     const env = { ...options.env, RAFTKV_MAX_HEALINGS: "0" };
     const disks = new NodeDisks(shim);
-    const nodes = await NodeProcesses.prepare({ nodes: 3, dir, env, envOf: (name) => disks.env(name) });
+    const nodes = await planCluster({ ...AS_DEPLOYED, nodes: 3, dir, env, envOf: (name) => disks.env(name) });
     try {
       for (const name of nodes.names) disks.add(name, nodes.dataDir(name));
-      await nodes.startAll();
+      await nodes.start();
     } catch (error) {
-      await nodes.stop();
+      await nodes.close();
       throw error;
     }
     return new Life(options, nodes, disks);
@@ -109,7 +109,7 @@ export class Life {
         cuts += 1;
       }
       this.#startedMs = { first, last: performance.now() };
-      await this.#nodes.startAll();
+      await this.#nodes.start();
       wrong.push(...(await this.#compare(depth)));
       snapshots += await this.#snapshotsInstalled();
     } catch (error) {
@@ -124,7 +124,7 @@ export class Life {
   /** Ends its processes. The directories are kept where they are to be looked at. */
   async end({ keep }: { readonly keep: boolean }): Promise<void> {
     await this.#client?.close();
-    await this.#nodes.stop();
+    await this.#nodes.close();
     if (keep) return;
     this.#disks.remove();
     rmSync(this.#options.dir, { recursive: true, force: true });

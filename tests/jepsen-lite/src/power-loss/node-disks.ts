@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { Random } from "../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import { PowerLossDisk } from "./disk.js";
 import type { CutOptions } from "./disk.js";
 

@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, ftruncateSync, openSync, readSync, writeSync } from "node:fs";
+import type { Random } from "@raftkv/kit";
 import { readDataJournal } from "./journal.js";
 import type { DataChange } from "./journal.js";
-import type { Random } from "../harness/random.js";
 
 export interface DataFate {
   /** Null: every unsynced byte is lost. */

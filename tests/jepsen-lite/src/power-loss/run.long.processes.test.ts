@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { LIGHT_NODES } from "../harness/node-processes.js";
+import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { compileShim } from "./compile.js";
 import type { Control } from "../harness/patches.js";
 import { run } from "./run.js";

@@ -1,11 +1,11 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { NodeFailure } from "../harness/node-processes.js";
+import { Random } from "@raftkv/kit";
+import { NodeFailure } from "@raftkv/kit/cluster";
 import { Life } from "./life.js";
 import type { RoundSize } from "./life.js";
 import { CONTROLS, MEMTABLE_BYTES, memtablePatch, patchedEnv } from "../harness/patches.js";
 import type { Control, Patch } from "../harness/patches.js";
-import { Random } from "../harness/random.js";
 
 /** After so many cuts a cluster ends, and the next begins with other settings. */
 const ROUNDS_OF_A_LIFE = 20;

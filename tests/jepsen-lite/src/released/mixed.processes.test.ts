@@ -1,7 +1,9 @@
+import { LIGHT_NODES } from "../harness/light-nodes.js";
+import { metricOf } from "@raftkv/kit";
+import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import type { NodeStatus, RunningNode } from "@raftkv/node";
 import { expect } from "chai";
-import { metricOf } from "../harness/metric.js";
-import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
 import { TODAY } from "./build.js";
 import type { Build } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
@@ -56,11 +58,11 @@ describe("the released commit, built from git's history, beside today's build", 
 
     before(async () => {
       // Every build gets the same settings, as from a unit file that nobody touches.
-      cluster = await NodeProcesses.prepare({ nodes: 3, env: SETTINGS });
+      cluster = await planCluster({ ...AS_DEPLOYED, nodes: 3, env: SETTINGS });
     });
     after(async () => {
       for (const writer of writers) await writer.close();
-      await cluster.stop();
+      await cluster.close();
     });
 
     const statuses = (): Promise<NodeStatus[]> =>
@@ -81,7 +83,7 @@ describe("the released commit, built from git's history, beside today's build", 
 
     async function terminate(name: string): Promise<void> {
       up.delete(name);
-      const { code, stderr } = await cluster.terminate(name);
+      const { code, stderr } = await cluster.stop(name);
       expect(code, stderr).to.equal(0);
     }
 

@@ -3,10 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
 import { decodeNodeFrame } from "@raftkv/protocol";
 import { expect } from "chai";
-import type { NodeProcesses } from "../harness/node-processes.js";
 import { TODAY } from "./build.js";
 import { complaintOf, runTool } from "./run-tool.js";
 import { ARCHIVE } from "./stored/carried.js";
@@ -71,7 +71,7 @@ describe("what the released commit stored", function () {
     before(async () => {
       nodes = await prepareSingleNode(folder, { init: false });
     });
-    after(() => nodes.stop());
+    after(() => nodes.close());
 
     it("opens as the same member, with every key, change, lease and route (S3)", async () => {
       const endpoint = await start();

@@ -3,7 +3,7 @@ import { HistoryRecorder } from "@raftkv/checker";
 import type { Answer, Invocation, Operation } from "@raftkv/checker";
 import { RaftKvError, connect } from "@raftkv/client";
 import type { Client, ConnectOptions } from "@raftkv/client";
-import type { Random } from "../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import { Deadlines } from "./verdict/deadlines.js";
 
 /** The clients' deadline: short enough that faults leave outcomes unknown. */

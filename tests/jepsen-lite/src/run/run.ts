@@ -1,8 +1,7 @@
 import { cpSync, mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { Random } from "../harness/random.js";
-import { until } from "../harness/until.js";
+import { Random, until } from "@raftkv/kit";
 import { Testbed } from "./testbed/testbed.js";
 import { compileShim } from "../power-loss/compile.js";
 import { mountSmallFileSystem } from "../harness/small-file-system.js";

@@ -1,12 +1,12 @@
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { metricOf, until } from "@raftkv/kit";
+import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { generation, killAt, momentSince } from "./kill-at.js";
 import type { Moment } from "./kill-at.js";
-import { metricOf } from "../harness/metric.js";
-import { NodeProcesses } from "../harness/node-processes.js";
 import { PutLoad } from "./put-load.js";
 import type { Stretch } from "./put-load.js";
-import { until } from "../harness/until.js";
 
 export interface FollowerAwayOptions {
   readonly puts: number;
@@ -53,7 +53,8 @@ const MOMENTS: readonly Moment[] = ["receiving", "whole", "installed"];
  */
 export async function followerAway(options: FollowerAwayOptions): Promise<FollowerAwayVerdict> {
   const { calmSeconds, kills, log, logKeepEntries, puts } = options;
-  const nodes = await NodeProcesses.start({
+  const nodes = await startCluster({
+    ...AS_DEPLOYED,
     nodes: 3,
     env: {
       RAFTKV_LOG_KEEP_ENTRIES: String(logKeepEntries),
@@ -140,7 +141,7 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
     };
   } finally {
     await load.close();
-    await nodes.stop();
+    await nodes.close();
   }
 }
 

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { LIGHT_NODES } from "../harness/node-processes.js";
+import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { followerAway } from "./follower-away.js";
 
 const PUTS = 1_000;

@@ -1,10 +1,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { connect } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
 import { untilAtRest } from "../harness/at-rest.js";
-import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
-import { until } from "../harness/until.js";
 import { isLog, isWrite, syncsWritesToLog } from "./log-file.js";
 import { Strace } from "./strace.js";
 import type { SystemCall } from "./strace.js";
@@ -60,7 +61,8 @@ interface Put {
 /** Watches all nodes of a fresh cluster while one put runs. */
 export async function checkSyncOrder(mode: Mode): Promise<SyncOrder> {
   // What is seen is to belong to the put: the log's idle sealing and checkpoints write too, and a leader that strace holds up is late.
-  const cluster = await NodeProcesses.start({
+  const cluster = await startCluster({
+    ...AS_DEPLOYED,
     nodes: 3,
     env: {
       ...LIGHT_NODES,
@@ -108,7 +110,7 @@ export async function checkSyncOrder(mode: Mode): Promise<SyncOrder> {
     await client.close();
     return judge(mode, { leader: leader.name, endpoint: cluster.endpoint(leader.name), askedAt }, seen);
   } finally {
-    await cluster.stop();
+    await cluster.close();
     rmSync(traces, { recursive: true, force: true });
   }
 }

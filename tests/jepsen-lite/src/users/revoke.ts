@@ -1,7 +1,9 @@
 import { deepStrictEqual, ok } from "node:assert/strict";
+import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
+import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { APP, APP_KEYS, ROOT, TIMEOUT_MS, codeOf, enableAuth } from "./accounts.js";
 
 const CLIENTS = 64;
@@ -85,14 +87,18 @@ async function round(
       "an acknowledged write is missing",
     );
   }
-  await nodes.startAll();
+  await nodes.start();
   await nodes.ready(leader);
   return `${KILLS[at]}: ${entries.length - CLIENTS} writes before the change, no write and no event behind it`;
 }
 
 /** A permission is taken away while clients write and watch. */
 export async function checkRevoke(log: (line: string) => void): Promise<void> {
-  const nodes = await NodeProcesses.start({ nodes: 3, env: { ...LIGHT_NODES, RAFTKV_PASSWORD_COST: "4" } });
+  const nodes = await startCluster({
+    ...AS_DEPLOYED,
+    nodes: 3,
+    env: { ...LIGHT_NODES, RAFTKV_PASSWORD_COST: "4" },
+  });
   const options = { endpoints: nodes.endpoints, timeoutMs: TIMEOUT_MS };
   const clients: Client[] = [];
   try {
@@ -103,6 +109,6 @@ export async function checkRevoke(log: (line: string) => void): Promise<void> {
     for (const at of KILLS.keys()) log(await round(nodes, root, clients.slice(1), at));
   } finally {
     await Promise.all(clients.map((client) => client.close()));
-    await nodes.stop();
+    await nodes.close();
   }
 }

@@ -3,9 +3,10 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { httpGet } from "../harness/http.js";
-import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
-import { RAFTKV } from "../harness/raftkv.js";
+import { LIGHT_NODES } from "../harness/light-nodes.js";
+import { httpGet } from "@raftkv/kit";
+import { AS_DEPLOYED, RAFTKV, planCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { TODAY } from "../released/build.js";
 import { APP, ROOT } from "./accounts.js";
 
@@ -22,7 +23,8 @@ function hashesIn(folder: string): string[] {
 
 /** Uses passwords in every way, also wrongly, and searches all that was printed, logged or could be listed for them and their hashes. */
 export async function checkSecrets(log: (line: string) => void): Promise<void> {
-  const nodes: NodeProcesses = await NodeProcesses.prepare({
+  const nodes: NodeProcesses = await planCluster({
+    ...AS_DEPLOYED,
     nodes: 1,
     env: { ...LIGHT_NODES, RAFTKV_LOG_LEVEL: "trace" },
     logOf: () => join(nodes.dir, "node.log"),
@@ -44,7 +46,7 @@ export async function checkSecrets(log: (line: string) => void): Promise<void> {
     seen.push(answer.stdout, answer.stderr);
   };
   try {
-    await nodes.startAll();
+    await nodes.start();
     const [root, app] = [as(ROOT.user, ROOT.password), as(APP.user, APP.password)];
     await run(root, 0, "user add root --new-password-file -", ROOT.password);
     await run(root, 0, "user add app --new-password-file -", APP.password);
@@ -62,15 +64,15 @@ export async function checkSecrets(log: (line: string) => void): Promise<void> {
     for (const line of ["kv get a", "user list", "admin checkpoint"]) await run(app, 5, line);
     for (const line of ["kv get a", "admin checkpoint"]) await run(as("app", WRONG), 5, line);
     seen.push((await httpGet(nodes.endpoint("n1"), "/metrics")).body, await processList(root));
-    await nodes.terminate("n1");
+    await nodes.stop("n1");
     const hashes = hashesIn(nodes.dataDir("n1"));
     ok(hashes.length >= 4, "the hashes were not found in the data directory, so nothing would find them");
     await run({}, 0, `wal dump ${nodes.dataDir("n1")}`);
     await run({}, 0, `auth reset-root --data-dir ${nodes.dataDir("n1")} --new-password-file -`, RESET);
-    await nodes.startAll();
+    await nodes.start();
     const isReset = (): Promise<true> => run(as("root", RESET), 0, "kv get a").then(() => true);
     await nodes.reach("root has the new password", isReset);
-    await nodes.terminate("n1");
+    await nodes.stop("n1");
     const text = [...seen, readFileSync(join(nodes.dir, "node.log"), "utf8")].join("\n");
     ok(text.includes("LOGIN_FAILED") && text.includes("userAdd"), "the log has no audit lines");
     const passwords = [ROOT.password, APP.password, WRONG, RESET];
@@ -87,7 +89,7 @@ export async function checkSecrets(log: (line: string) => void): Promise<void> {
       `no password and no hash in ${text.length} characters of logs, errors, listings, export and process list`,
     );
   } finally {
-    await nodes.stop();
+    await nodes.close();
   }
 }
 

@@ -1,7 +1,8 @@
 import { deepStrictEqual } from "node:assert/strict";
+import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { LIGHT_NODES, NodeProcesses } from "../harness/node-processes.js";
+import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
 import { releasedBuild } from "../released/from-history.js";
 import { Writer } from "../released/mixed/writer.js";
 import { APP, APP_KEYS, ROOT, TIMEOUT_MS, codeOf, enableAuth } from "./accounts.js";
@@ -11,7 +12,7 @@ const WRITERS = 8;
 /** Clients with a login connect to released nodes, which are then upgraded one by one and have authentication turned on. */
 export async function checkUpgrade(log: (line: string) => void): Promise<void> {
   const released = await releasedBuild();
-  const nodes = await NodeProcesses.prepare({ nodes: 3, env: LIGHT_NODES });
+  const nodes = await planCluster({ ...AS_DEPLOYED, nodes: 3, env: LIGHT_NODES });
   const clients: Client[] = [];
   const writers: Writer[] = [];
   const another = async (login: object): Promise<Client> => {
@@ -37,7 +38,7 @@ export async function checkUpgrade(log: (line: string) => void): Promise<void> {
     const lease = await (await another(APP)).lease({ ttlSeconds: 20 });
     for (const name of nodes.names) {
       await goOn();
-      await nodes.terminate(name);
+      await nodes.stop(name);
       nodes.spawn(name);
       await nodes.ready(name);
     }
@@ -63,6 +64,6 @@ export async function checkUpgrade(log: (line: string) => void): Promise<void> {
   } finally {
     for (const writer of writers) await writer.close();
     await Promise.all(clients.map((client) => client.close()));
-    await nodes.stop();
+    await nodes.close();
   }
 }

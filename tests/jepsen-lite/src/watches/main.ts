@@ -1,7 +1,7 @@
 // `npm run check:watches`: watches on distinct keys and on one prefix, over two killed leaders and a compaction (F6). Exits 1 when one
 // of them missed an event, saw it twice or in another order, or ended; 2 for a wrong option.
 import { parseArgs } from "node:util";
-import { NodeProcesses } from "../harness/node-processes.js";
+import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
 import { WATCHED_ENV, watchOverChanges } from "./watched.js";
 
 const USAGE = "usage: npm run check:watches -- [--keys 10000] [--readers 100]";
@@ -36,9 +36,9 @@ try {
   process.exitCode = 2;
 }
 if (settings !== null) {
-  const nodes = await NodeProcesses.start({ nodes: 3, env: WATCHED_ENV });
+  const nodes = await startCluster({ ...AS_DEPLOYED, nodes: 3, env: WATCHED_ENV });
   const { events, puts, wrong } = await watchOverChanges(nodes, { ...settings, log });
-  await nodes.stop();
+  await nodes.close();
   for (const line of wrong.slice(0, SHOWN_MAX)) log(`WRONG: ${line}`);
   log(`${puts} puts, ${events} events: ${wrong.length === 0 ? "kept" : `BROKEN (${wrong.length} watches)`}`);
   process.exitCode = wrong.length === 0 ? 0 : 1;

@@ -1,7 +1,7 @@
 import { connect } from "@raftkv/client";
 import type { Client, Watch } from "@raftkv/client";
-import type { NodeProcesses } from "../harness/node-processes.js";
-import { until } from "../harness/until.js";
+import { until } from "@raftkv/kit";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 
 export interface WatchedOptions {
   /** Each with a watch of its own. */

@@ -1,4 +1,4 @@
-import type { Random } from "../../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import type { Target } from "../raw-socket.js";
 import { RandomFrames } from "./random-frames.js";
 import { ACK, RawHttp2, TYPE, frame, word } from "./raw-http2.js";

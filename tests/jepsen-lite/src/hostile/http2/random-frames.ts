@@ -1,6 +1,6 @@
 import { gzipSync } from "node:zlib";
 import { Health, KV, Lease, Watch, encode } from "@raftkv/etcd";
-import type { Random } from "../../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import {
   END_HEADERS,
   END_STREAM,

@@ -2,10 +2,10 @@ import { closeSync, mkdtempSync, openSync, readSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { StateMachine, bootstrapCatalog } from "@raftkv/fsm";
 import type { CommittedEntry } from "@raftkv/fsm";
+import type { Random } from "@raftkv/kit";
 import { Store } from "@raftkv/store";
 import type { StateHash } from "@raftkv/store";
 import { readFrame } from "raft-ts";
-import type { Random } from "../../harness/random.js";
 import { wholeLog } from "./whole-log.js";
 import type { EntryPlace } from "./whole-log.js";
 

@@ -1,6 +1,6 @@
+import type { Random } from "@raftkv/kit";
 import { Op, REPLY_ERROR, putRequest, sessionCloseRequest, sessionOpenRequest } from "@raftkv/protocol";
 import type { Reply, SessionPlace } from "@raftkv/protocol";
-import type { Random } from "../../harness/random.js";
 import type { Depth, Generator, Load, Reach } from "./generator.js";
 import type { Wire } from "./wire.js";
 

@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import type { Random } from "../../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import type { Wire } from "./wire.js";
 
 /** How much of what was promised is looked at: what is recent and a part of the rest, or all of it. */

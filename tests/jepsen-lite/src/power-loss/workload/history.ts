@@ -1,5 +1,5 @@
 import type { Client } from "@raftkv/client";
-import type { Random } from "../../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import { outcomeOf } from "./generator.js";
 import type { Depth, Generator, Load, Reach } from "./generator.js";
 

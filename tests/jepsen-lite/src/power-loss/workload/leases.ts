@@ -1,4 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
+import { until } from "@raftkv/kit";
+import type { Random } from "@raftkv/kit";
 import {
   Op,
   REPLY_ERROR,
@@ -10,8 +12,6 @@ import {
 } from "@raftkv/protocol";
 import type { Reply } from "@raftkv/protocol";
 import type { Client } from "@raftkv/client";
-import { until } from "../../harness/until.js";
-import type { Random } from "../../harness/random.js";
 import type { Generator, Load, Reach } from "./generator.js";
 import type { Wire } from "./wire.js";
 

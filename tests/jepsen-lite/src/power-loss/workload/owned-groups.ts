@@ -1,6 +1,6 @@
 import { compare, del, get, put, txn } from "@raftkv/client";
 import type { Client, Operation, OperationResult, Txn } from "@raftkv/client";
-import type { Random } from "../../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import { outcomeOf } from "./generator.js";
 import type { Depth, Generator, Load, Reach } from "./generator.js";
 

@@ -1,4 +1,4 @@
-import type { Random } from "../../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import { outcomeOf } from "./generator.js";
 import type { Depth, Generator, Load, Reach } from "./generator.js";
 

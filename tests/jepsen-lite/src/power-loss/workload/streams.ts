@@ -1,6 +1,6 @@
 import { append, increment } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import type { Random } from "../../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import { outcomeOf } from "./generator.js";
 import type { Depth, Generator, Load, Reach } from "./generator.js";
 

@@ -1,6 +1,6 @@
 import type { Client, KeyValue } from "@raftkv/client";
+import { httpGet } from "@raftkv/kit";
 import type { NodeStatus } from "@raftkv/node";
-import { httpGet } from "../../harness/http.js";
 
 const ANSWER_MS_MAX = 60_000;
 const EVERYTHING = { prefix: new Uint8Array() };

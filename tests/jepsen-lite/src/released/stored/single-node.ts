@@ -1,4 +1,5 @@
-import { NodeProcesses } from "../../harness/node-processes.js";
+import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
 import type { Build } from "../build.js";
 import { NODE_FLAGS } from "./carried.js";
 
@@ -10,7 +11,7 @@ export function prepareSingleNode(
   folder: string,
   { init }: { readonly init: boolean },
 ): Promise<NodeProcesses> {
-  return NodeProcesses.prepare({ nodes: 1, dir: folder, init, flags: NODE_FLAGS, env: NO_VARIABLES });
+  return planCluster({ ...AS_DEPLOYED, nodes: 1, dir: folder, init, flags: NODE_FLAGS, env: NO_VARIABLES });
 }
 
 /** Starts it with this build unless it runs, and returns its endpoint when it serves. @throws it ended instead. */

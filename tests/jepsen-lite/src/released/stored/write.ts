@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type * as Library from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { until } from "../../harness/until.js";
+import { until } from "@raftkv/kit";
 import type { Build } from "../build.js";
 import type { Expected, UnconfirmedWrite } from "./carried.js";
 import { readContents, statusOf } from "./contents.js";
@@ -64,7 +64,7 @@ export async function writeStored(build: Build, folder: string): Promise<void> {
     const expected: Expected = { directory, snapshot };
     writeFileSync(join(folder, "expected.json"), JSON.stringify(expected, null, 1));
   } finally {
-    await nodes.stop();
+    await nodes.close();
     await client.close();
   }
 }

@@ -2,7 +2,7 @@ import { assert } from "chai";
 import { once } from "node:events";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { Random } from "../../harness/random.js";
+import { Random } from "@raftkv/kit";
 import type { Testbed } from "../testbed/testbed.js";
 import { playFaults } from "./faults.js";
 import { untilOver } from "../nemeses/nemesis.js";

@@ -1,5 +1,5 @@
 import { assert } from "chai";
-import { Random } from "../../harness/random.js";
+import { Random } from "@raftkv/kit";
 import { NEMESES } from "../nemeses/all.js";
 import { sharesGroup } from "../nemeses/nemesis.js";
 import { planFaults } from "./schedule.js";

@@ -1,4 +1,4 @@
-import type { Random } from "../../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import { NEMESES } from "../nemeses/all.js";
 import { sharesGroup, shuffled } from "../nemeses/nemesis.js";
 import type { Nemesis } from "../nemeses/nemesis.js";

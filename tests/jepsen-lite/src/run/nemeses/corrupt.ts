@@ -1,10 +1,9 @@
 import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { httpGet, until } from "@raftkv/kit";
+import type { Random } from "@raftkv/kit";
 import { flipBit } from "../../damage/structures.js";
 import type { Structure } from "../../damage/structures.js";
-import { httpGet } from "../../harness/http.js";
-import type { Random } from "../../harness/random.js";
-import { until } from "../../harness/until.js";
 import { follower, leaderOrAny, untilOver } from "./nemesis.js";
 import type { Fault, Nemesis, Scene } from "./nemesis.js";
 

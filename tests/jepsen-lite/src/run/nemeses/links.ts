@@ -1,4 +1,4 @@
-import type { Random } from "../../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import type { Held } from "../network/link.js";
 import type { Network } from "../network/network.js";
 import { leaderOrAny, shuffled } from "./nemesis.js";

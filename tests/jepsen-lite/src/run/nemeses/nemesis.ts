@@ -1,4 +1,4 @@
-import type { Random } from "../../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import type { Testbed } from "../testbed/testbed.js";
 
 /** What a nemesis works on. Its random numbers are the fault's own. */

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { RaftKvError, connect } from "@raftkv/client";
-import type { Random } from "../../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import type { Nemesis, Scene } from "./nemesis.js";
 
 const CALL_MS = 2_000;

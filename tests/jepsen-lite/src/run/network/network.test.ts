@@ -2,7 +2,7 @@ import { assert } from "chai";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import type { AddressInfo, Server, Socket } from "node:net";
-import { until } from "../../harness/until.js";
+import { until } from "@raftkv/kit";
 import { Network } from "./network.js";
 
 /** A node that hears, and says nothing. */

@@ -1,4 +1,4 @@
-import type { Random } from "../../harness/random.js";
+import type { Random } from "@raftkv/kit";
 
 const KIB = 1024;
 

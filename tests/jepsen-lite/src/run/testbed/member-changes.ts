@@ -1,6 +1,6 @@
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { until } from "../../harness/until.js";
+import { until } from "@raftkv/kit";
 import type { Testbed } from "./testbed.js";
 
 const CALL_MS = 5_000;

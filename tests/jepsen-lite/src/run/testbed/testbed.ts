@@ -1,13 +1,12 @@
 import { mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { describeEnd } from "../../harness/node-process.js";
-import type { Ended } from "../../harness/node-process.js";
-import { NodeProcesses, leaderAmong } from "../../harness/node-processes.js";
-import { until } from "../../harness/until.js";
+import { until } from "@raftkv/kit";
+import type { Random } from "@raftkv/kit";
+import { AS_DEPLOYED, describeEnd, leaderAmong, planCluster } from "@raftkv/kit/cluster";
+import type { Ended, NodeProcesses } from "@raftkv/kit/cluster";
 import { PowerLossDisk } from "../../power-loss/disk.js";
 import type { SmallFileSystem } from "../../harness/small-file-system.js";
 import type { Loss } from "../../power-loss/disk.js";
-import type { Random } from "../../harness/random.js";
 import { MemberChanges } from "./member-changes.js";
 import { Network } from "../network/network.js";
 
@@ -70,7 +69,8 @@ export class Testbed {
       return later.cluster;
     };
     mkdirSync(dir, { recursive: true });
-    const processes = await NodeProcesses.prepare({
+    const processes = await planCluster({
+      ...AS_DEPLOYED,
       nodes,
       dir: disk === null ? dir : join(disk.path, "nodes"),
       env,
@@ -232,7 +232,7 @@ export class Testbed {
   /** Asks it to end, as an operator does; kills it when it does not. False: it did not run. */
   async terminate(name: string): Promise<boolean> {
     if (!this.running(name)) return false;
-    await this.processes.terminate(name, GRACE_MS);
+    await this.processes.stop(name, GRACE_MS);
     return true;
   }
 
@@ -262,7 +262,7 @@ export class Testbed {
     this.#closed = true;
     // Whoever still waits for something gives it up.
     this.#broken.abort();
-    await this.processes.stop();
+    await this.processes.close();
     await this.network.close();
   }
 

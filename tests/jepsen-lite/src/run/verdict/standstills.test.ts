@@ -1,5 +1,5 @@
 import { assert } from "chai";
-import { until } from "../../harness/until.js";
+import { until } from "@raftkv/kit";
 import { Standstills, stoodStillMs } from "./standstills.js";
 
 describe("a standstill of the clients' process", () => {

@@ -1,8 +1,8 @@
 import type { Step } from "@raftkv/checker";
 import { compare, get, put } from "@raftkv/client";
 import type { Client, Operation as Part, OperationResult } from "@raftkv/client";
+import type { Random } from "@raftkv/kit";
 import { judge } from "../../check/judge.js";
-import type { Random } from "../../harness/random.js";
 import { NothingDone } from "../load.js";
 import { lookAtAll } from "./workload.js";
 import type { Stage, Workload } from "./workload.js";

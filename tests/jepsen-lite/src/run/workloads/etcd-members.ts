@@ -1,7 +1,7 @@
 import { RaftKvError } from "@raftkv/client";
 import { GrpcClient, KV, STATUS, StatusError } from "@raftkv/etcd";
 import type { Init, Method } from "@raftkv/etcd";
-import type { Random } from "../../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import { TIMEOUT_MS } from "../load.js";
 import type { Load } from "../load.js";
 

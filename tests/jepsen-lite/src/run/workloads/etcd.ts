@@ -3,8 +3,8 @@ import type { Change, Operation, WatchMessage, WatchOperation } from "@raftkv/ch
 import { RaftKvError } from "@raftkv/client";
 import { COMPARE_TARGET, EVENT_TYPE, KV, StatusError, Watch } from "@raftkv/etcd";
 import type { WatchResponse } from "@raftkv/etcd";
+import type { Random } from "@raftkv/kit";
 import { judge } from "../../check/judge.js";
-import type { Random } from "../../harness/random.js";
 import type { Load } from "../load.js";
 import { EtcdMember } from "./etcd-members.js";
 import { judgement } from "./workload.js";

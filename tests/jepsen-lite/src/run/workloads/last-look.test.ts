@@ -1,7 +1,7 @@
 import { assert } from "chai";
 import { RaftKvError } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { Random } from "../../harness/random.js";
+import { Random } from "@raftkv/kit";
 import { Load } from "../load.js";
 import { append } from "./append.js";
 import { register } from "./register.js";

@@ -3,9 +3,9 @@ import type { LockOperation } from "@raftkv/checker";
 import { compare, put } from "@raftkv/client";
 import type { Client, Lock } from "@raftkv/client";
 import { setTimeout as pause } from "node:timers/promises";
+import type { Random } from "@raftkv/kit";
 import { NothingDone, TIMEOUT_MS } from "../load.js";
 import type { Load } from "../load.js";
-import type { Random } from "../../harness/random.js";
 import { judgement } from "./workload.js";
 import type { Stage, Workload } from "./workload.js";
 

@@ -2,7 +2,7 @@ import { checkStreams } from "@raftkv/checker";
 import type { NumberedRecord, StreamOperation } from "@raftkv/checker";
 import { RaftKvError, append, put } from "@raftkv/client";
 import type { Client, StreamWriter } from "@raftkv/client";
-import type { Random } from "../../harness/random.js";
+import type { Random } from "@raftkv/kit";
 import { TIMEOUT_MS } from "../load.js";
 import type { Load } from "../load.js";
 import { judgement } from "./workload.js";

@@ -1,7 +1,7 @@
 import type { Operation } from "@raftkv/checker";
 import type { Client, ConnectOptions } from "@raftkv/client";
+import type { Random } from "@raftkv/kit";
 import type { Judgement } from "../../check/judge.js";
-import type { Random } from "../../harness/random.js";
 import type { Load } from "../load.js";
 
 /** What a workload is started with. */

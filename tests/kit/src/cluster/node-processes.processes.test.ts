@@ -2,20 +2,17 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { expect } from "chai";
-import { httpGet } from "./http.js";
-import { NodeFailure, NodeProcesses } from "./node-processes.js";
-import { until } from "./until.js";
+import { httpGet, until } from "../index.js";
+import { NodeFailure, startCluster } from "./index.js";
 
 /** Starts a node, tells where it is, and goes on until it is ended. */
 const CHECK = `
-import { LIGHT_NODES, NodeProcesses } from ${JSON.stringify(new URL("node-processes.js", import.meta.url))};
-const { dir, endpoints } = await NodeProcesses.start({ nodes: 1, env: LIGHT_NODES });
+import { startCluster } from ${JSON.stringify(new URL("index.js", import.meta.url))};
+const { dir, endpoints } = await startCluster({ processes: true, nodes: 1, disk: true });
 process.stdout.write(JSON.stringify([dir, ...endpoints]));
 `;
 
-describe("the node processes of a check", function () {
-  this.timeout(180_000);
-
+describe("the node processes of a check", () => {
   it("end when the check alone is interrupted, and their directory is removed", async () => {
     const check = spawn(process.execPath, ["--input-type=module", "--eval", CHECK], {
       stdio: ["ignore", "pipe", "inherit"],
@@ -35,7 +32,7 @@ describe("the node processes of a check", function () {
   });
 
   it("are not waited for when one refuses to start: the error has its last words", async () => {
-    const error = await NodeProcesses.start({ nodes: 1, flags: ["--tick-ms=0"] }).catch(
+    const error = await startCluster({ processes: true, nodes: 1, flags: ["--tick-ms=0"] }).catch(
       (why: unknown) => why,
     );
     expect(error).to.be.instanceOf(NodeFailure);

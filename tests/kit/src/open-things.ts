@@ -1,0 +1,56 @@
+// .mocharc.json loads this file for its hooks, which close whatever a test has left open.
+
+interface Closable {
+  close(): unknown;
+}
+
+/** What is open, with the test or the file that it belongs to. Null stands for the file whose next test is about to begin. */
+const owners = new Map<Closable, Mocha.Test | string | null>();
+let runningTest: Mocha.Test | null = null;
+
+/**
+ * Has `thing` closed behind the test that opens it, however that test ends. What a `before` hook opens is closed behind the
+ * tests of its file. Its `close` must bear a second call.
+ */
+export function closeWithTest<T extends Closable>(thing: T): T {
+  owners.set(thing, runningTest);
+  return thing;
+}
+
+/** Takes back `closeWithTest`, so that a long run does not keep what it has closed. */
+export function forget(thing: Closable): void {
+  owners.delete(thing);
+}
+
+/** Closes all of them, the last one first, and only then throws the first error. */
+export async function closeAll(things: readonly Closable[]): Promise<void> {
+  const errors: unknown[] = [];
+  for (const thing of things.toReversed()) {
+    forget(thing);
+    try {
+      await thing.close();
+    } catch (error) {
+      errors.push(error);
+    }
+  }
+  if (errors.length > 0) throw errors[0];
+}
+
+function closeOwnedBy(isOver: (owner: Mocha.Test | string | null) => boolean): Promise<void> {
+  return closeAll([...owners].flatMap(([thing, owner]) => (isOver(owner) ? [thing] : [])));
+}
+
+export const mochaHooks: Mocha.RootHookObject = {
+  beforeEach(this: Mocha.Context) {
+    runningTest = this.currentTest ?? null;
+    const file = runningTest?.file ?? "";
+    for (const [thing, owner] of owners) if (owner === null) owners.set(thing, file);
+    return closeOwnedBy((owner) => owner !== file);
+  },
+  afterEach() {
+    const test = runningTest;
+    runningTest = null;
+    return closeOwnedBy((owner) => owner === test);
+  },
+  afterAll: () => closeOwnedBy(() => true),
+};
