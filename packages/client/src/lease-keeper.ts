@@ -129,7 +129,7 @@ export class LeaseKeeper {
       lease.renewed(sentAt, ttlMs);
       return;
     }
-    const message = `the cluster does not know lease ${lease.id} any more`;
+    const message = `the cluster does not know lease ${lease.id} any more, or the user may not write all its keys`;
     lease.lose(new RaftKvError("LEASE_NOT_FOUND", message, { lease: lease.id }));
   }
 }

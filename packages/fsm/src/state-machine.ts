@@ -1,5 +1,5 @@
 import type { Txn } from "@raftkv/protocol/model";
-import { judgeEntry, ownerOf, withheld } from "./auth/judge-entry.js";
+import { judgeEntry, ownerOf, withheld, withoutForbidden } from "./auth/judge-entry.js";
 import type { UsersView } from "./auth/users.js";
 import type { Catalog } from "./state/catalog.js";
 import type { Command } from "./command/command.js";
@@ -193,11 +193,15 @@ export class StateMachine {
         }
         const reader = this.#reader;
         reader.open(entry.source, entry.bodyFrom, entry.end);
-        const command = reader.kind === "put" ? null : reader.command();
+        let command = reader.kind === "put" ? null : reader.command();
         let denial = this.#state.users.enabled ? judgeEntry(reader, command, this.#state) : null;
         if (denial?.kind === "leases") {
           await this.#store.applyMutationsRaft(batch);
-          denial = await this.#state.leaseGuard.check(denial.leases, denial.rights, this.#store);
+          const forbidden = await this.#state.leaseGuard.forbidden(denial.leases, denial.rights, this.#store);
+          const left = withoutForbidden(command, forbidden);
+          denial = null;
+          if (left?.kind === "refused") denial = left;
+          else command = left;
           batch = this.#store.beginBatch();
         }
         let decision: Decision | null = null;

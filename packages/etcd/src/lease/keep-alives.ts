@@ -1,6 +1,6 @@
 import type { Login } from "@raftkv/node";
 import { setImmediate } from "@raftkv/protocol/timers";
-import { statusOfRefused } from "../api/errors.js";
+import { PERMISSION_DENIED, statusOfRefused } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
 import type { Call, RequestListener } from "../grpc/call.js";
 import type { Status } from "../grpc/status.js";
@@ -95,9 +95,13 @@ export class KeepAlives {
     const fail = (status: Status): void => finish(({ stream }) => stream.call.fail(status));
     const answer = (ttlsMs: ReadonlyMap<number, number>): void => {
       const header = member.header();
-      finish(({ id, stream }) =>
-        stream.answer({ header, ID: id, TTL: Math.ceil((ttlsMs.get(leaseNumberOf(id)) ?? 0) / 1_000) }),
-      );
+      finish(({ id, stream }) => {
+        const lease = leaseNumberOf(id);
+        // The result leaves out the leases that the user may not renew (A4).
+        const ttlMs = lease === 0 ? 0 : ttlsMs.get(lease);
+        if (ttlMs === undefined) stream.call.fail(PERMISSION_DENIED);
+        else stream.answer({ header, ID: id, TTL: Math.ceil(ttlMs / 1_000) });
+      });
     };
     if (leases.length === 0) {
       answer(new Map());

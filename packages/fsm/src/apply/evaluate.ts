@@ -1,4 +1,7 @@
 import type { KeyRange, TxnDelete, TxnIncrement, TxnPut } from "@raftkv/protocol/model";
+import { withOneAllKeys } from "../auth/all-keys.js";
+import type { UsersChange } from "../auth/users-change.js";
+import { PERMISSIONS_FORMAT } from "../command/log-format.js";
 import { changedCatalog, wrongRoute } from "../state/catalog-change.js";
 import type { ChosenLease, Command } from "../command/command.js";
 import { rangeOfKey } from "../bytes/key-range.js";
@@ -56,8 +59,7 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
       if (command.compact) compact(command.revision, context);
       return { kind: "revisionRaise", revision: batch.revision };
     case "authChange":
-      state.leaseGuard.usersChanged();
-      return state.users.change(command.change) ?? { kind: "authChange", authRevision: state.users.revision };
+      return changeUsers(command.change, state);
     case "alarm":
       return setAlarm(command, command.raise, state);
     case "delete":
@@ -99,6 +101,11 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
     case "hashPart":
       return { kind: "hashCheck" };
     case "settingsChange":
+      if (
+        state.settings.logFormat < PERMISSIONS_FORMAT &&
+        (command.settings.logFormat ?? 0) >= PERMISSIONS_FORMAT
+      )
+        state.users.joinAllKeys();
       state.settings = { ...state.settings, ...command.settings };
       return { kind: "settingsChange", settings: state.settings };
   }
@@ -180,6 +187,12 @@ function setAlarm({ member, type }: Alarm, raise: boolean, state: MachineState):
   if (raise && others.length >= ALARMS_MAX) return refused("TOO_LARGE", { alarmsMax: ALARMS_MAX });
   state.alarms = raise ? [...others, { member, type }] : others;
   return { kind: "alarm", changed: true };
+}
+
+function changeUsers(change: UsersChange, { leaseGuard, settings, users }: MachineState): CommandResult {
+  leaseGuard.usersChanged();
+  const refusal = users.change(settings.logFormat < PERMISSIONS_FORMAT ? change : withOneAllKeys(change));
+  return refusal ?? { kind: "authChange", authRevision: users.revision };
 }
 
 function openSession(ttlMs: number, { index: session, owner, state }: EntryContext): CommandResult {

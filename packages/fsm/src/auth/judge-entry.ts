@@ -2,6 +2,7 @@
 import type { TxnOp } from "@raftkv/protocol/model";
 import type { Command } from "../command/command.js";
 import type { CommandReader } from "../command/command-codec.js";
+import { PERMISSIONS_FORMAT } from "../command/log-format.js";
 import { readPut } from "../command/operation-codec.js";
 import { refused } from "../command/result.js";
 import type { CommandResult, Refused } from "../command/result.js";
@@ -78,6 +79,21 @@ export function ownerOf({ user, isForwarded }: CommandReader, { users }: Machine
   return isForwarded || user === MEMBER_USER ? MEMBER_USER : (users.numbered(user)?.id ?? 0);
 }
 
+/**
+ * Judges an entry once it is known of which leases its user may not write all keys. The refusal names no key. Clients renew their leases in
+ * batches, and one lease must not take the others with it: so a renewal goes on with 0, which is no lease, in the place of each forbidden one.
+ */
+export function withoutForbidden(
+  command: Command | null,
+  forbidden: ReadonlySet<number>,
+): Command | Refused | null {
+  const [lease] = forbidden;
+  if (lease === undefined) return command;
+  if (command?.kind !== "leaseKeepAlive" || command.leases.every((one) => forbidden.has(one)))
+    return refused("PERMISSION_DENIED", { lease });
+  return { ...command, leases: command.leases.map((one) => (forbidden.has(one) ? 0 : one)) };
+}
+
 /** Answers the retry of a command whose user has lost the permission since. "Denied" would promise that it had no effect (C1). */
 export function withheld(kept: CommandResult, denial: Refused, revision: number): CommandResult {
   if (kept.kind === "refused") return denial;
@@ -97,8 +113,11 @@ function judgeCommand(command: Command, rights: Rights, state: MachineState): Re
       return rights.toWriteStream(command.name);
     case "leaseRevoke":
       return leasesToCheck([command.lease], rights, state);
-    case "leaseGrant":
     case "leaseKeepAlive":
+      return state.settings.logFormat < PERMISSIONS_FORMAT
+        ? null
+        : leasesToCheck(command.leases, rights, state);
+    case "leaseGrant":
     case "sessionKeepAlive":
     case "sessionClose":
       return null;

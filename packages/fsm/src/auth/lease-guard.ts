@@ -1,11 +1,9 @@
 import type { Store } from "@raftkv/store";
-import { refused } from "../command/result.js";
-import type { Refused } from "../command/result.js";
 import type { Leases } from "../state/leases.js";
 import type { Rights } from "./rights.js";
 
 /**
- * Who attaches a key to a lease or revokes it must be allowed to write all its keys (A4). Reading them for each put would make a lease with
+ * Whoever attaches a key to a lease, renews it or revokes it must be allowed to write all its keys (A4). Reading them for each put would make a lease with
  * many keys quadratic, so this replica remembers who has passed. It remembers only what reading would find again, so no result depends on it (F1).
  */
 export class LeaseGuard {
@@ -16,7 +14,7 @@ export class LeaseGuard {
     this.#leases = leases;
   }
 
-  /** False: the lease's keys must be read by `check`. */
+  /** False: the lease's keys must be read by `forbidden`. */
   isKnownToPass(lease: number, rights: Rights): boolean {
     if (rights.isRoot || !this.#leases.has(lease)) return true;
     if (this.#passed.get(lease)?.includes(rights) === true) return true;
@@ -25,14 +23,15 @@ export class LeaseGuard {
     return true;
   }
 
-  /** Nothing may be applied meanwhile. The refusal names no key. */
-  async check(leases: Iterable<number>, rights: Rights, store: Store): Promise<Refused | null> {
+  /** Finds the leases with a key that these rights do not let write. Nothing may be applied meanwhile. */
+  async forbidden(leases: Iterable<number>, rights: Rights, store: Store): Promise<Set<number>> {
+    const forbidden = new Set<number>();
     for (const lease of leases) {
       const keys = await store.loadLease(lease);
-      if (!keys.every(({ key }) => rights.writable.has(key))) return refused("PERMISSION_DENIED", { lease });
-      this.#note(lease, rights);
+      if (!keys.every(({ key }) => rights.writable.has(key))) forbidden.add(lease);
+      else this.#note(lease, rights);
     }
-    return null;
+    return forbidden;
   }
 
   /** An entry may attach this key, whoever's entry it is. */

@@ -5,6 +5,7 @@ import { compareBytes } from "../bytes/bytes.js";
 import { refused } from "../command/result.js";
 import type { Refused } from "../command/result.js";
 import { encodePiece } from "../state/small-state.js";
+import { joinAllKeys } from "./all-keys.js";
 import { ALL_KEYS, ROOT_RIGHTS, Rights } from "./rights.js";
 import {
   readName,
@@ -33,7 +34,7 @@ export interface User {
 }
 
 /** What others than the state machine may ask of the users. */
-export type UsersView = Omit<Users, "change" | "read" | "piece">;
+export type UsersView = Omit<Users, "change" | "joinAllKeys" | "read" | "piece">;
 
 /** The users and roles, with etcd's rules for changing them. Names are as in `UsersChange`. */
 export class Users {
@@ -97,10 +98,14 @@ export class Users {
     const outcome = this.#carryOut(change);
     if (outcome !== true) return outcome === false ? null : outcome;
     if (change.kind !== "enable") this.revision += 1;
-    this.changes += 1;
-    this.#rights.clear();
-    this.#piece = null;
+    this.#changed();
     return null;
+  }
+
+  /** Brings the permissions on all keys that 0.2.0 stored into their one form. */
+  joinAllKeys(): void {
+    for (const [role, permissions] of this.#roles) this.#roles.set(role, joinAllKeys(permissions));
+    this.#changed();
   }
 
   /** Null while nothing was ever changed. */
@@ -128,6 +133,12 @@ export class Users {
       }),
     );
     list(() => this.#roles.set(readName(reader), list(readPermission)));
+  }
+
+  #changed(): void {
+    this.changes += 1;
+    this.#rights.clear();
+    this.#piece = null;
   }
 
   #write(writer: ByteWriter): void {

@@ -20,6 +20,8 @@ import { NewerFormatError } from "../errors.js";
 export const LOG_FORMAT = 7;
 /** The format of version 0.3.0. From here on the log has the calendar time on which the voters agree. */
 export const CALENDAR_FORMAT = 7;
+/** From here on a renewal of a lease needs what a revoke needs, and the permission on all keys has one form. */
+export const PERMISSIONS_FORMAT = 7;
 /** From here on there are streams, counters, keys with a due time, and what etcd's clients need. */
 export const STREAMS_FORMAT = 6;
 /** From here on a transaction is refused that would look at too many keys which it does not give. */

@@ -52,8 +52,10 @@ export class PlainUser {
         );
       case "leaseRevoke":
         return ownsLease(op.lease);
+      case "leaseKeepAlive":
+        return op.leases.some(ownsLease);
       default:
-        return op.kind === "leaseKeepAlive";
+        return false;
     }
   }
 }

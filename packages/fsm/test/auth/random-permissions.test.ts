@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { MEMBER_USER } from "@raftkv/fsm";
+import { LOG_FORMAT, MEMBER_USER } from "@raftkv/fsm";
 import type { Command, KeyRange, Op, Permission } from "@raftkv/fsm";
 import { TestLog } from "../support/log.js";
 import { bytes, get, putWith, removeDirectories, txn } from "../support/machine.js";
@@ -108,6 +108,7 @@ describe("permissions against a plain model (A2, A4)", () => {
 
   it(`agree on ${CASES} random commands and reads, and a refusal changes nothing`, async () => {
     const log = await TestLog.open();
+    await log.apply({ kind: "settingsChange", settings: { logFormat: LOG_FORMAT } });
     const roles = new Roles();
     const leaseOf = (key: string): number => log.store.get(bytes(key))?.lease ?? 0;
     const keysOf = (lease: number): string[] => KEYS.filter((key) => lease !== 0 && leaseOf(key) === lease);

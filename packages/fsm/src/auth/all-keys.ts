@@ -1,0 +1,25 @@
+// etcd has no empty key, so its clients write "all keys" as the range from one zero byte on. Here that range begins at the empty key.
+import type { KeyRange, Permission } from "@raftkv/protocol/model";
+import { ALL_KEYS } from "./rights.js";
+import type { UsersChange } from "./users-change.js";
+
+/** Whether a range is all keys, in either form. */
+export function isAllKeys({ start, end }: KeyRange): boolean {
+  return end === null && (start.length === 0 || (start.length === 1 && start[0] === 0));
+}
+
+/** Gives a change that is about all keys the form in which that permission is stored. */
+export function withOneAllKeys(change: UsersChange): UsersChange {
+  const { range } = ALL_KEYS;
+  if (change.kind === "roleDeny" && isAllKeys(change.range)) return { ...change, range };
+  if (change.kind !== "roleAllow" || !isAllKeys(change.permission.range)) return change;
+  return { ...change, permission: { access: change.permission.access, range } };
+}
+
+/** A role of 0.2.0 may have both forms. They become one permission, which gives what the two gave together. */
+export function joinAllKeys(permissions: readonly Permission[]): readonly Permission[] {
+  const [first, second = first] = permissions.filter(({ range }) => isAllKeys(range));
+  if (first === undefined) return permissions;
+  const access = first.access === second?.access ? first.access : "readwrite";
+  return [{ access, range: ALL_KEYS.range }, ...permissions.filter(({ range }) => !isAllKeys(range))];
+}
