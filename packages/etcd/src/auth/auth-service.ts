@@ -1,5 +1,5 @@
 import type { RequestRefusal } from "@raftkv/node";
-import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX, singleKey } from "@raftkv/protocol";
+import { AUTH_NAME_BYTES_MAX, singleKey } from "@raftkv/protocol";
 import type { AuthChange, AuthQuery, AuthView, Permission } from "@raftkv/protocol";
 import { answering } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
@@ -14,9 +14,11 @@ import { rangeOf } from "../kv/keys.js";
 import type { Keys } from "../kv/keys.js";
 import { checkKeys } from "../kv/validate.js";
 import { Auth, NO_BYTES } from "../wire/index.js";
+import { attemptOf, newPasswordOf } from "./passwords.js";
 
 /** By etcd's numbers. */
 const ACCESSES: readonly Permission["access"][] = ["read", "write", "readwrite"];
+const FIRST_KEY = Uint8Array.of(0);
 const TO_THE_END = Uint8Array.of(0);
 
 /** etcd's texts for the codes whose meaning depends on the call. */
@@ -33,8 +35,8 @@ export function authRoutes(member: LocalMember): Route[] {
     return answerOf(member, await caller.link.queryAuth(asked));
   };
   const permitted = (keys: Keys, whenEmpty: Status): Permission["range"] => {
-    const range = (keys.key.length === 0 ? null : rangeOf(keys)) ?? refuse(whenEmpty);
-    checkKeys(keys, member.node.limits);
+    const range = rangeOf(keys) ?? refuse(whenEmpty);
+    checkKeys(keys.key.length === 0 ? { ...keys, key: FIRST_KEY } : keys, member.node.limits);
     return range;
   };
   return [
@@ -51,18 +53,21 @@ export function authRoutes(member: LocalMember): Route[] {
       return { header: member.header(), enabled, authRevision };
     }),
     answering(member, Auth.Authenticate, async ({ name, password }, caller, call) => {
-      const bytes = Buffer.from(password);
-      if (bytes.length > PASSWORD_BYTES_MAX || Buffer.byteLength(name) > AUTH_NAME_BYTES_MAX)
-        refuse(AUTH_FAILED);
+      if (Buffer.byteLength(name) > AUTH_NAME_BYTES_MAX) refuse(AUTH_FAILED);
       const { own } = member.identitiesOf(call);
-      const result = await member.node.auth.login(own.login, name, bytes, () => !caller.isCanceled);
+      const result = await member.node.auth.login(
+        own.login,
+        name,
+        attemptOf(password),
+        () => !caller.isCanceled,
+      );
       const { enabled, ticket } = answerOf(member, result);
       if (!enabled) refuse(AUTH_NOT_ENABLED);
       return { header: member.header(), token: ticket ?? refuse(AUTH_FAILED) };
     }),
     answering(member, Auth.UserAdd, async (request, caller) => {
       if (request.name === "") refuse(USER_EMPTY);
-      const password = request.options?.no_password === true ? null : passwordOf(request);
+      const password = request.options?.no_password === true ? null : newPasswordOf(request);
       return change(caller, { kind: "userAdd", name: request.name, password });
     }),
     answering(member, Auth.UserGet, async ({ name }, caller) => {
@@ -78,7 +83,7 @@ export function authRoutes(member: LocalMember): Route[] {
       const { name } = request;
       const { users } = await query(caller, { kind: "user", name });
       // In etcd a user who was added without a password never gets one.
-      const password = users[0]?.hasPassword === true ? passwordOf(request) : null;
+      const password = users[0]?.hasPassword === true ? newPasswordOf(request) : null;
       return change(caller, { kind: "userPassword", name, password });
     }),
     answering(member, Auth.UserGrantRole, ({ role, user }, caller) =>
@@ -94,7 +99,7 @@ export function authRoutes(member: LocalMember): Route[] {
       const { roles } = await query(caller, { kind: "role", name: role });
       return {
         header: member.header(),
-        perm: roles.flatMap(({ permissions }) => permissions.map(toPermission)),
+        perm: roles.flatMap(({ permissions }) => permissions.map((one) => toPermission(one, role))),
       };
     }),
     answering(member, Auth.RoleList, async (_request, caller) => {
@@ -107,10 +112,12 @@ export function authRoutes(member: LocalMember): Route[] {
     answering(member, Auth.RoleGrantPermission, async ({ name, perm }, caller) => {
       if (perm === null) refuse(NO_PERMISSION_GIVEN);
       const access = ACCESSES[perm.permType] ?? refuse(BAD_AUTH_MANAGEMENT);
+      if (perm.key.length === 0) refuse(BAD_AUTH_MANAGEMENT);
       const range = permitted(perm, BAD_AUTH_MANAGEMENT);
       return change(caller, { kind: "roleAllow", name, permission: { access, range } });
     }),
     answering(member, Auth.RoleRevokePermission, async (request, caller) => {
+      // The key may be empty here, since raftkv's own protocol gives permissions that begin there.
       const range = permitted(request, PERMISSION_NOT_GRANTED);
       const texts = { NOT_GRANTED: PERMISSION_NOT_GRANTED };
       return change(caller, { kind: "roleDeny", name: request.role, range }, texts);
@@ -133,19 +140,13 @@ function checkNames(asked: AuthChange | AuthQuery): void {
     refuse(ownError(STATUS.invalidArgument, `a name has at most ${AUTH_NAME_BYTES_MAX} bytes`));
 }
 
-function passwordOf(request: { readonly password: string; readonly hashedPassword: string }): Buffer {
-  if (request.hashedPassword !== "")
-    refuse(ownError(STATUS.invalidArgument, "a bcrypt hash cannot be taken: send the password"));
-  const bytes = Buffer.from(request.password);
-  if (bytes.length <= PASSWORD_BYTES_MAX) return bytes;
-  return refuse(ownError(STATUS.invalidArgument, `a password has at most ${PASSWORD_BYTES_MAX} bytes`));
-}
-
-function toPermission({ access, range: { end, start } }: Permission) {
+function toPermission({ access, range: { end, start } }: Permission, role: string) {
+  // etcd shows "all keys" as its clients give it, but with an empty key for the role root.
+  const isAllKeys = start.length === 0 && end === null && role !== "root";
   const isOneKey = end !== null && Buffer.compare(end, singleKey(start).end ?? start) === 0;
   return {
     permType: ACCESSES.indexOf(access),
-    key: start,
+    key: isAllKeys ? FIRST_KEY : start,
     range_end: isOneKey ? NO_BYTES : (end ?? TO_THE_END),
   };
 }

@@ -2,7 +2,7 @@ import type { LentConnection, LentNode, Login } from "@raftkv/node";
 import type { Call, Connection } from "../grpc/call.js";
 
 /** A proxy brings the tokens of many users over one connection. */
-const TOKENS_MAX = 64;
+const USERS_MAX = 64;
 
 /** Whose a call is, and the link that makes its requests in that name. */
 export interface Identity {
@@ -22,8 +22,7 @@ export class Identities {
   readonly own: Identity;
   readonly #auth: LentNode["auth"];
   readonly #link: LentConnection;
-  /** A token that is here is not checked for its time again: as in etcd, one that is in use does not expire. */
-  readonly #byToken = new Map<string, Identity>();
+  readonly #byUser = new Map<number, Identity>();
 
   constructor(node: LentNode, connection: Connection) {
     const link = node.connect({
@@ -42,21 +41,23 @@ export class Identities {
   /** It is a promise only where this member has to catch up before it can tell. */
   of(token: string | null): Identity | Promise<Identity> {
     if (token === null) return this.own;
-    const known = this.#byToken.get(token);
-    if (known !== undefined && !this.#auth.isVoid(known.login)) return known;
-    this.#byToken.delete(token);
-    const login = this.#auth.ofTicket(this.own.login, token);
-    return login instanceof Promise
-      ? login.then((found) => this.#keep(token, found))
-      : this.#keep(token, login);
+    const login = this.#auth.ofToken(this.own.login, token);
+    return login instanceof Promise ? login.then((found) => this.#ofLogin(found)) : this.#ofLogin(login);
   }
 
-  #keep(token: string, login: Login | null): Identity {
+  /** As in etcd, a request on an open stream counts as a use of the stream's token. */
+  noteUse(token: string | null): void {
+    if (token !== null) void this.#auth.ofToken(this.own.login, token);
+  }
+
+  #ofLogin(login: Login | null): Identity {
     if (login === null) return { ...this.own, proof: "invalid token" };
-    const [oldest] = this.#byToken.keys();
-    if (oldest !== undefined && this.#byToken.size >= TOKENS_MAX) this.#byToken.delete(oldest);
+    const known = this.#byUser.get(login.proven);
+    if (known !== undefined) return known;
+    const [oldest] = this.#byUser.keys();
+    if (oldest !== undefined && this.#byUser.size >= USERS_MAX) this.#byUser.delete(oldest);
     const identity = { login, link: this.#link.as(login), proof: "token" } as const;
-    this.#byToken.set(token, identity);
+    this.#byUser.set(login.proven, identity);
     return identity;
   }
 }

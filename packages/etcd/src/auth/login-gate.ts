@@ -4,7 +4,7 @@ import { INVALID_TOKEN } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
 import type { Call, RequestListener, Route } from "../grpc/call.js";
 import type { Status } from "../grpc/status.js";
-import { Watch } from "../wire/index.js";
+import { Maintenance, Watch } from "../wire/index.js";
 import { tokenOf } from "./identities.js";
 import type { Identity } from "./identities.js";
 
@@ -15,8 +15,11 @@ import type { Identity } from "./identities.js";
 export function guardLogin(member: LocalMember, route: Route): Route {
   const { auth } = member.node;
   const needs: Readonly<Record<string, string | undefined>> = NEEDS.etcd;
+  // An operator who keeps the node's own status for root means etcd's too.
+  const isClosed = route.method === Maintenance.Status && member.node.options.statusAccess === "root";
+  const listed = isClosed ? "root" : (needs[route.method.path] ?? "root");
   // etcd refuses each watch by itself, and leaves the stream open.
-  const need = route.method === Watch.Watch ? "anybody" : (needs[route.method.path] ?? "root");
+  const need = route.method === Watch.Watch ? "anybody" : listed;
 
   const refusalOf = ({ login, proof }: Identity): Status | null => {
     if (need === "anybody" || !auth.enabled) return null;
@@ -62,7 +65,19 @@ export function guardLogin(member: LocalMember, route: Route): Route {
       },
     };
   }
-  const { open } = route;
+  const open = (call: Call<unknown>): RequestListener<unknown> => {
+    const listener = route.open(call);
+    const token = tokenOf(call);
+    if (token === null) return listener;
+    const identities = member.identitiesOf(call);
+    return {
+      onRequest(request) {
+        identities.noteUse(token);
+        listener.onRequest(request);
+      },
+      onEnd: () => listener.onEnd(),
+    };
+  };
   return {
     ...route,
     open(call) {

@@ -51,8 +51,11 @@ function valueOf(field: Field, value: unknown): unknown {
     case "bool":
       if (typeof value === "boolean") return value;
       throw invalid(name, value, "true or false");
-    case "string":
+    case "secret":
       if (typeof value === "string") return value;
+      throw new WireError(`${name} must be a string`);
+    case "string":
+      if (typeof value === "string") return Buffer.from(value).toString();
       throw invalid(name, value, "a string");
     case "bytes":
       return bytesOf(name, value);

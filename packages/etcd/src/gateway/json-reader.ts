@@ -1,3 +1,4 @@
+import { isUtf8 } from "node:buffer";
 import { ByteQueue } from "../http2/byte-queue.js";
 import { WireError } from "../wire/schema.js";
 import type { DecodeLimits } from "../wire/schema.js";
@@ -73,10 +74,12 @@ export class JsonReader {
   take(): unknown {
     const bytes = this.#bytes.view();
     const bounds = [0, ...this.#longIntegers, this.#at];
-    const text = bounds
+    const decoded = bounds
       .slice(1)
       .map((to, index) => bytes.toString("utf8", bounds[index], to))
       .join('"');
+    // Bytes that are no UTF-8 become half a surrogate pair, so that a password with them cannot pass for one with U+FFFD.
+    const text = isUtf8(bytes.subarray(0, this.#at)) ? decoded : decoded.replaceAll("\uFFFD", "\uD800");
     this.#bytes.drop(this.#at);
     this.#at = 0;
     this.#parts = 0;

@@ -30,6 +30,7 @@ function valueOf({ kind, names, type }: Field, value: unknown): string {
       return JSON.stringify(names[value as number] ?? value);
     case "bool":
     case "string":
+    case "secret":
     case "uint32":
       return JSON.stringify(value);
     default:

@@ -40,6 +40,8 @@ export async function serveAlarm(caller: Caller, request: AlarmRequest): Promise
     const alarms = alarmsOf(member, await member.node.status(false));
     return alarms.filter(({ alarm }) => type === ALARM_TYPE.NONE || alarm === type);
   }
+  // A read that names no need is for root.
+  if (member.node.auth.enabled) await caller.read({ linearizable: true, isLarge: false, run: () => null });
   const raise = action === ALARM_ACTION.ACTIVATE;
   if (!raise && action !== ALARM_ACTION.DEACTIVATE) return [];
   if (type !== ALARM_TYPE.NOSPACE && type !== ALARM_TYPE.CORRUPT) return [];

@@ -3,6 +3,10 @@ import type { Identity } from "../auth/identities.js";
 import { STATUS } from "../grpc/status.js";
 
 export const LOG_IN_AGAIN = ownError(STATUS.unavailable, "the stream needs a new token: open it again");
+export const PERMISSION_LOST = ownError(
+  STATUS.unavailable,
+  "permission denied for a running watch: open the stream again",
+);
 
 /** Why a watch is canceled, as Go prints a gRPC error. etcd's clients compare the whole text. */
 export function reasonOfDenial(code: string, { proof }: Identity): string {

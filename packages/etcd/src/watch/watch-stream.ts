@@ -2,7 +2,7 @@ import type { LentEvent, LentOutlet, LentWatches, RequestRefusal } from "@raftkv
 import { queueMicrotask } from "@raftkv/protocol/timers";
 import { COMPACTED, statusOf } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
-import { LOG_IN_AGAIN, reasonOfDenial } from "./denials.js";
+import { LOG_IN_AGAIN, PERMISSION_LOST, reasonOfDenial } from "./denials.js";
 import type { Call, RequestListener } from "../grpc/call.js";
 import { rangeOf } from "../kv/keys.js";
 import { clamped } from "../kv/selection.js";
@@ -138,15 +138,17 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
     this.#call.send({ header, watch_id: watch.id, canceled: true, compact_revision: floor });
   }
 
+  /**
+   * clientv3 shows a reason only in the answer to a watch's creation, and takes a later "canceled" for a quiet end. So the stream ends:
+   * the client opens it again and resumes its watches, and this one is refused then.
+   */
   denied(number: number, refusal: Pick<RequestRefusal, "code" | "message">): void {
     const watch = this.#byNumber.get(number);
     if (watch === undefined) return;
     if (!watch.isMidRevision) this.#sendHeld(watch, watch.heldRevision);
-    this.#forget(watch);
     if (this.#endsForLogin(refusal.code)) return;
-    const { member } = this.#host;
-    const cancel_reason = reasonOfDenial(refusal.code, member.identityOf(this.#call));
-    this.#call.send({ header: member.header(), watch_id: watch.id, canceled: true, cancel_reason });
+    this.#call.fail(PERMISSION_LOST);
+    this.#close();
   }
 
   /**

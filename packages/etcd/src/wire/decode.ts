@@ -1,3 +1,4 @@
+import { isUtf8 } from "node:buffer";
 import { NO_ELEMENTS, TRUSTING, WireError, toId } from "./schema.js";
 import type { DecodeLimits, Field, Id, MessageType } from "./schema.js";
 import { WIRE } from "./wire-types.js";
@@ -84,7 +85,9 @@ class Reader {
     }
     const from = this.#at;
     this.#at = to;
-    return field.kind === "bytes" ? this.#bytes.subarray(from, to) : this.#bytes.toString("utf8", from, to);
+    const isBytes =
+      field.kind === "bytes" || (field.kind === "secret" && !isUtf8(this.#bytes.subarray(from, to)));
+    return isBytes ? this.#bytes.subarray(from, to) : this.#bytes.toString("utf8", from, to);
   }
 
   #integer({ kind }: Field, low: number): boolean | Id {
@@ -157,5 +160,5 @@ class Reader {
 }
 
 function isDelimited({ kind }: Field): boolean {
-  return kind === "bytes" || kind === "message" || kind === "string";
+  return kind === "bytes" || kind === "message" || kind === "string" || kind === "secret";
 }

@@ -42,7 +42,7 @@ class Writer {
   }
 
   #field(field: Field, value: unknown): void {
-    if (field.type === null && field.kind !== "bytes" && field.kind !== "string") {
+    if (field.type === null && field.kind !== "bytes" && field.kind !== "string" && field.kind !== "secret") {
       this.#reserve(FIELD_BYTES_MAX);
       this.#integer(typeof value === "boolean" ? Number(value) : (value as Id));
       this.#varint((field.number << 3) | WIRE.varint, 0);

@@ -18,6 +18,7 @@ export type Kind =
   | "unsignedId"
   | "enum"
   | "string"
+  | "secret"
   | "bytes"
   | "message";
 
@@ -81,6 +82,8 @@ export const uint64 = scalar<number>("uint64");
 export const signedId = scalar<Id>("signedId");
 export const unsignedId = scalar<Id>("unsignedId");
 export const string = scalar<string>("string");
+/** A string whose every byte counts. Go sends any bytes as a string, so one that is no UTF-8 is decoded as bytes. */
+export const secret = scalar<string | Buffer>("secret");
 export const bytes = scalar<Buffer>("bytes");
 
 /** A peer may send a number that has no name. `values` must count from 0 without gaps. */
@@ -120,7 +123,7 @@ function defaultOf({ kind, isList, isOneOf }: Field): unknown {
   if (isList) return NO_ELEMENTS;
   if (isOneOf || kind === "message") return null;
   if (kind === "bool") return false;
-  if (kind === "string") return "";
+  if (kind === "string" || kind === "secret") return "";
   return kind === "bytes" ? NO_BYTES : 0;
 }
 

@@ -17,8 +17,10 @@ import { Login, OwnLogin, loginOfSocket } from "./login.js";
 import { shownName, storedName } from "./names.js";
 import type { Standing } from "./needs.js";
 import { Passwords } from "./passwords/passwords.js";
+import type { Attempt } from "./passwords/passwords.js";
 import { NOT_CURRENT, WRONG_PASSWORD } from "./refusals.js";
 import { claimedNumber, issueTicket, userOfTicket } from "./tickets.js";
+import { TokensInUse } from "./tokens-in-use.js";
 import { withoutKeys } from "./without-keys.js";
 
 /** A member that is cut off goes by the users that it knows after so long. */
@@ -41,6 +43,7 @@ export class Authority implements LentAuth {
   readonly users: () => UsersView | null;
   readonly #options: AuthorityOptions;
   readonly #passwords: Passwords;
+  readonly #tokens: TokensInUse;
   /** HTTP asks for each request, and the queue of passwords tells connections apart by their login. */
   readonly #ofSocket = new WeakMap<Socket, Login>();
   /** When the latest attempt to catch up that is over had begun, and whether a leader confirmed it. */
@@ -50,11 +53,12 @@ export class Authority implements LentAuth {
   #tryAtMs = 0;
 
   constructor(parts: AuthorityOptions) {
-    const { logRepeatMs, maxWaitingLogins, passwordCost } = parts.options;
+    const { logRepeatMs, maxWaitingLogins, passwordCost, ticketTtlMs } = parts.options;
     this.#options = parts;
     this.users = parts.users;
     this.audit = new Audit(parts.logger, logRepeatMs, parts.users);
     this.#passwords = new Passwords({ cost: passwordCost, waitingMax: maxWaitingLogins });
+    this.#tokens = new TokensInUse(ticketTtlMs);
   }
 
   get enabled(): boolean {
@@ -86,6 +90,17 @@ export class Authority implements LentAuth {
     return this.isAhead(ticket) || !this.#wasCurrent ? this.catchUp().then(check) : check();
   }
 
+  ofToken(base: Login, token: string): Login | null | Promise<Login | null> {
+    const user = this.#tokens.use(token, performance.now());
+    if (user !== 0 && this.users()?.numbered(user) !== null) return new Login(base.address, user);
+    const remember = (login: Login | null): Login | null => {
+      if (login !== null) this.#tokens.add(token, login.proven, performance.now());
+      return login;
+    };
+    const login = this.ofTicket(base, token);
+    return login instanceof Promise ? login.then(remember) : remember(login);
+  }
+
   /** A welcome waits for nothing. Null also where this node would have to catch up first; the client sends a login then. */
   ofTicketAtOnce(base: Login, ticket: string): Login | null {
     return this.#wasCurrent ? this.#checked(base, ticket) : null;
@@ -99,10 +114,10 @@ export class Authority implements LentAuth {
   async login(
     base: Login,
     name: string,
-    password: Uint8Array,
+    attempt: Attempt,
     isWanted: () => boolean,
   ): Promise<LoginResult | RequestRefusal> {
-    const login = await this.ofPassword(base, name, password, isWanted);
+    const login = await this.ofPassword(base, name, attempt.password, isWanted, attempt.legacyForm);
     return login instanceof Login ? this.resultOf(login) : login;
   }
 
@@ -112,6 +127,7 @@ export class Authority implements LentAuth {
     name: string,
     password: Uint8Array,
     isWanted: () => boolean,
+    legacyForm: Uint8Array | null = null,
   ): Promise<Login | RequestRefusal> {
     const { address } = base;
     const known = this.users();
@@ -125,7 +141,7 @@ export class Authority implements LentAuth {
     const fits = asking.name.length <= AUTH_NAME_BYTES_MAX && password.length <= PASSWORD_BYTES_MAX;
     // The copy lets go of the frame while the login waits.
     const user: User | null | RequestRefusal = fits
-      ? await this.#passwords.check(asking, Uint8Array.from(password), users)
+      ? await this.#passwords.check(asking, { password: Uint8Array.from(password), legacyForm }, users)
       : null;
     if (user !== null) return "code" in user ? user : new Login(address, user.number);
     if (!this.enabled) return new Login(address, 0);

@@ -7,7 +7,7 @@ import { isLoopback, parseHostPort } from "../settings/host-port.js";
 import type { NodeOptions } from "../settings/options.js";
 import { storedName } from "./names.js";
 import type { Asking, Passwords } from "./passwords/passwords.js";
-import { newSecret } from "./passwords/scrypt.js";
+import { isEmptyPassword, newSecret } from "./passwords/scrypt.js";
 
 const ADDING: ReadonlySet<AuthChange["kind"]> = new Set(["userAdd", "roleAdd", "userGrant", "roleAllow"]);
 
@@ -34,12 +34,19 @@ export function faultOf(change: AuthChange): RequestRefusal | null {
   if (change.name === "" && (change.kind === "userAdd" || change.kind === "roleAdd"))
     return { code: "INVALID_ARGUMENT", message: "the name is empty" };
   if (Buffer.byteLength(change.name) > AUTH_NAME_BYTES_MAX) return tooLong("name", AUTH_NAME_BYTES_MAX);
-  if ("password" in change && (change.password?.length ?? 0) > PASSWORD_BYTES_MAX)
-    return tooLong("password", PASSWORD_BYTES_MAX);
+  if ("password" in change) return change.password === null ? null : faultOfPassword(change.password);
   const range = "permission" in change ? change.permission.range : "range" in change ? change.range : null;
   return range !== null && isEmpty(range)
     ? { code: "INVALID_ARGUMENT", message: "the range ends at or before its start" }
     : null;
+}
+
+/** An empty password is what a script sends whose variable is not set. */
+export function faultOfPassword(password: Uint8Array): RequestRefusal | null {
+  if (password.length > PASSWORD_BYTES_MAX) return tooLong("password", PASSWORD_BYTES_MAX);
+  if (!isEmptyPassword(password)) return null;
+  const message = password.length === 0 ? "the password is empty" : "the password has only zero bytes";
+  return { code: "INVALID_ARGUMENT", message };
 }
 
 /** What this node's settings forbid. The log cannot judge it, since settings differ between members (F1). */

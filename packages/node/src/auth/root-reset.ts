@@ -4,7 +4,6 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { MEMBER_USER, ROOT } from "@raftkv/fsm";
 import type { Command, CommandResult } from "@raftkv/fsm";
-import { PASSWORD_BYTES_MAX } from "@raftkv/protocol";
 import { nodeFileSystem } from "raft-ts";
 import { checkedJson, parseCheckedJson } from "../data-dir/checked-json.js";
 import { replaceFileDurably, syncDirectory } from "../data-dir/durable-file.js";
@@ -13,6 +12,7 @@ import { WriteCall, forwardedSize } from "../forward/call.js";
 import type { Forwarder } from "../forward/forwarder.js";
 import type { Logger } from "../log-lines/logger.js";
 import { AUTH_KNOBS } from "../settings/auth-knobs.js";
+import { faultOfPassword } from "./changes.js";
 import { hashWith, newSecret, newSetting } from "./passwords/scrypt.js";
 
 const FILE = "root-reset.json";
@@ -22,7 +22,7 @@ const RETRY_MS = 500;
 /**
  * Leaves a new password for root in a stopped node's directory. A running node would not see it, and would set it at some later start.
  * @throws {WalLockedError} the node runs.
- * @throws {DataDirectoryError} NO_DATA: no node is there; FOREIGN_DATA: it is another user's. @throws {RangeError} the password is too long.
+ * @throws {DataDirectoryError} NO_DATA: no node is there; FOREIGN_DATA: it is another user's. @throws {RangeError} the password is empty or too long.
  */
 export async function prepareRootReset(
   dataDir: string,
@@ -30,8 +30,8 @@ export async function prepareRootReset(
   cost: number = AUTH_KNOBS.passwordCost.default,
 ): Promise<void> {
   demandOwner(dataDir);
-  if (password.length > PASSWORD_BYTES_MAX)
-    throw new RangeError(`the password has more than ${PASSWORD_BYTES_MAX} bytes`);
+  const fault = faultOfPassword(password);
+  if (fault !== null) throw new RangeError(fault.message);
   const lock = await nodeFileSystem.lock(join(dataDir, "wal"));
   try {
     replaceFileDurably(join(dataDir, FILE), checkedJson({ hash: hashWith(newSetting(cost), password) }));
@@ -89,6 +89,9 @@ export class RootReset {
     try {
       const { fields } = parseCheckedJson(readFileSync(join(this.#dataDir, FILE), "utf8"));
       if (!("hash" in fields) || typeof fields.hash !== "string") throw new Error("it has no hash");
+      // Version 0.2.0 may have left such a file.
+      if (hashWith(fields.hash, new Uint8Array()) === fields.hash)
+        return this.#ignore("its password is empty");
       return {
         kind: "authChange",
         change: { kind: "userPassword", name: ROOT, secret: newSecret(fields.hash) },
@@ -96,8 +99,12 @@ export class RootReset {
     } catch (error) {
       // A parser's message may quote the hash.
       const { code = "it is damaged" } = error as NodeJS.ErrnoException;
-      if (code !== "ENOENT") this.#logger.error(`${FILE} is ignored (${code}): reset the password once more`);
-      return null;
+      return code === "ENOENT" ? null : this.#ignore(code);
     }
+  }
+
+  #ignore(reason: string): null {
+    this.#logger.error(`${FILE} is ignored (${reason}): reset the password once more`);
+    return null;
   }
 }

@@ -5,6 +5,7 @@ import type { User, UsersView } from "@raftkv/fsm";
 const FIELD_BYTES = 6;
 const HEAD_BYTES = 2 * FIELD_BYTES;
 const TICKET_BYTES = HEAD_BYTES + 32;
+export const TICKET_LENGTH = Math.ceil((TICKET_BYTES * 4) / 3);
 /** Signs in the place of a user that is not there, so that this takes as long. */
 const NO_KEY = new Uint8Array(32);
 

@@ -2,6 +2,7 @@ import type { Socket } from "node:net";
 import type { LoginResult } from "@raftkv/protocol";
 import type { Login } from "../auth/login.js";
 import type { Standing } from "../auth/needs.js";
+import type { Attempt } from "../auth/passwords/passwords.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 
 /** How another protocol finds out who its clients are. */
@@ -12,15 +13,13 @@ export interface LentAuth {
   readonly own: Login;
   /** Nobody, or the common name of the socket's verified certificate. It is made once for a connection. */
   ofSocket(socket: Socket): Login;
-  /** Null when the ticket is not valid. `base` is the connection's login. */
-  ofTicket(base: Login, ticket: string): Login | null | Promise<Login | null>;
-  /** Whether the user of a ticket was deleted since, or has another password. */
-  isVoid(login: Login): boolean;
+  /** Null when the token is not valid. A token is a ticket whose time begins anew at this member with each use. `base` is the connection's login. */
+  ofToken(base: Login, token: string): Login | null | Promise<Login | null>;
   /** Checks a password in its turn. While authentication is off it does not fail. */
   login(
     base: Login,
     name: string,
-    password: Uint8Array,
+    attempt: Attempt,
     isWanted: () => boolean,
   ): Promise<LoginResult | RequestRefusal>;
   /** Judges by this member's state, and writes the audit line. */

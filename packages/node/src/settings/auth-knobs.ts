@@ -9,14 +9,15 @@ export const AUTH_KNOBS = {
     max: 20,
     unit: "count",
     description:
-      "scrypt's cost for new passwords, as log2 N; 15 takes 32 MiB, and each step doubles time and memory",
+      "scrypt's cost for new passwords, as log2 N; 15 takes 32 MiB and meets OWASP's minimum, and each step doubles the memory",
   },
   ticketTtlMs: {
     default: HOUR_MS,
     min: 1_000,
     max: 365 * 24 * HOUR_MS,
     unit: "ms",
-    description: "how long a ticket, or a token of etcd's API, logs in new connections",
+    description:
+      "how long a ticket logs in new connections, and how long a token of etcd's API may go unused",
   },
   maxWaitingLogins: {
     default: 4_096,

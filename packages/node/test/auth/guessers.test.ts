@@ -3,7 +3,8 @@ import { expect } from "chai";
 import { Passwords } from "../../dist/auth/passwords/passwords.js";
 import { newSecret } from "../../dist/auth/passwords/scrypt.js";
 
-const ANN: User = { name: "ann", id: 2, number: 2, roles: [], secret: newSecret("right") };
+const SETTING = "$scrypt$ln=1,r=8,p=1$salt$";
+const ANN: User = { name: "ann", id: 2, number: 2, roles: [], secret: newSecret(`${SETTING}right`) };
 const USERS = {
   enabled: true,
   named: (name: string) => (name === ANN.name ? ANN : null),
@@ -16,7 +17,7 @@ describe("a guesser at a good client's own address (A7)", () => {
   const check = (connection: object, name: string, password: string) =>
     passwords.check(
       { address: "shared", connection, name, isWanted: () => true },
-      Buffer.from(password),
+      { password: Buffer.from(password), legacyForm: null },
       () => Promise.resolve(USERS),
     );
 
@@ -31,7 +32,7 @@ describe("a guesser at a good client's own address (A7)", () => {
     hashed = [];
     const hash = (_setting: string, password: Uint8Array): Promise<string> => {
       hashed.push(Buffer.from(password).toString());
-      return Promise.resolve(Buffer.from(password).toString());
+      return Promise.resolve(SETTING + Buffer.from(password).toString());
     };
     passwords = new Passwords({ cost: 1, waitingMax: 20, hasher: { hash, close: () => undefined } });
   });

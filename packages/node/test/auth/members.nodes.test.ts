@@ -17,7 +17,7 @@ describe("users on three members", () => {
   let ticket: string;
   const as = async (member: string, proof: string): Promise<LentConnection> => {
     const { auth } = cluster.node(member);
-    const login = await until(`${member} takes the ticket`, () => auth.ofTicket(auth.own, proof));
+    const login = await until(`${member} takes the ticket`, () => auth.ofToken(auth.own, proof));
     return cluster.connect(member).as(login);
   };
   const change = async (...changes: AuthChange[]): Promise<void> => {

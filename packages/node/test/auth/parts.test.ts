@@ -44,8 +44,10 @@ describe("passwords (A7)", () => {
     };
     const passwords = new Passwords({ cost: 5, waitingMax, hasher: { hash, close: () => undefined } });
     const check = (address: string, name: string, password: string) =>
-      passwords.check({ address, name, isWanted: () => true }, Buffer.from(password), () =>
-        Promise.resolve(USERS),
+      passwords.check(
+        { address, name, isWanted: () => true },
+        { password: Buffer.from(password), legacyForm: null },
+        () => Promise.resolve(USERS),
       );
     return { hashed, check };
   };
@@ -63,7 +65,7 @@ describe("passwords (A7)", () => {
   it("of an unknown user cost what those of a real one do", async () => {
     const { check, hashed } = checking(10);
     expect([await check("a", "ann", "wrong"), await check("a", "eve", "right")]).to.deep.equal([null, null]);
-    expect(hashed).to.deep.equal(["ln=3,r=8,p=1 wrong", "ln=3,r=8,p=1 right"]);
+    expect(hashed).to.deep.equal(["ln=3,r=8,p=3 wrong", "ln=3,r=8,p=3 right"]);
   });
 
   it("of a crowd of one user cost one hash, and wait for few of a guesser's", async () => {

@@ -1,7 +1,7 @@
 import type { Argv } from "yargs";
 import { findLogin } from "../../connect/login.js";
 import type { Chosen, Context } from "../../context.js";
-import { CliError } from "../../errors.js";
+import { CliError, usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
 import { directoryArgument } from "../../input/directory-argument.js";
@@ -21,7 +21,9 @@ async function resetRoot(context: Context, argv: ResetArguments): Promise<ExitCo
   const password = await newPassword(context, "root", argv.newPasswordFile);
   // This loads the node, which the other commands need not wait for.
   const { prepareRootReset } = await import("@raftkv/node");
-  await withNodeErrors(() => prepareRootReset(dataDir, Buffer.from(password)));
+  await withNodeErrors(() => prepareRootReset(dataDir, Buffer.from(password))).catch((error: unknown) => {
+    throw error instanceof RangeError ? usageError(error.message) : error;
+  });
   const text = "start the node: root has the new password once it has reached a leader";
   return sayDone(context, argv.json, text, { dataDir });
 }

@@ -1,5 +1,5 @@
 import { service, unary } from "../method.js";
-import { bool, bytes, enumOf, list, message, nested, string, uint64 } from "../schema.js";
+import { bool, bytes, enumOf, list, message, nested, secret, string, uint64 } from "../schema.js";
 import type { Of } from "../schema.js";
 import { ResponseHeader } from "./common.js";
 
@@ -11,7 +11,7 @@ export const AuthDisableRequest = message({});
 
 export const AuthStatusRequest = message({});
 
-export const AuthenticateRequest = message({ name: string(1), password: string(2) });
+export const AuthenticateRequest = message({ name: string(1), password: secret(2) });
 export type AuthenticateRequest = Of<typeof AuthenticateRequest>;
 
 export const UserAddOptions = message({ no_password: bool(1) });
@@ -19,7 +19,7 @@ export type UserAddOptions = Of<typeof UserAddOptions>;
 
 export const AuthUserAddRequest = message({
   name: string(1),
-  password: string(2),
+  password: secret(2),
   options: nested(3, UserAddOptions),
   hashedPassword: string(4),
 });
@@ -33,7 +33,7 @@ export type AuthUserDeleteRequest = Of<typeof AuthUserDeleteRequest>;
 
 export const AuthUserChangePasswordRequest = message({
   name: string(1),
-  password: string(2),
+  password: secret(2),
   hashedPassword: string(3),
 });
 export type AuthUserChangePasswordRequest = Of<typeof AuthUserChangePasswordRequest>;

@@ -6,11 +6,18 @@ import { STOPPING, unavailable } from "../../group/writes/refusals.js";
 import { FairQueue } from "./fair-queue.js";
 import type { Queued } from "./fair-queue.js";
 import { Hasher } from "./hasher.js";
-import { newSecret, newSetting } from "./scrypt.js";
+import {
+  isEmptyPassword,
+  isLegacyHash,
+  newSecret,
+  newSetting,
+  settingForDifference,
+  workOf,
+} from "./scrypt.js";
 
-/** After a wrong password the thread rests three times as long as it worked, so guessing gets a quarter of a core. */
+/** After a wrong password the thread rests three times as long as it worked, so that guessing never gets a whole core. */
 const REST_FACTOR = 3;
-/** A busy machine stretches the work, and the rest is not stretched with it. */
+/** Right passwords wait during the rest too, so a dear hash or a busy machine does not stretch it beyond this. */
 const REST_MS_MAX = 300;
 /** So many wrong passwords, each within this time of the last, are guesses. Hashing gives way to the node's other work while they go on. */
 const GUESSES_MIN = 5;
@@ -35,6 +42,13 @@ export interface Asking extends Queued {
   readonly isWanted: () => boolean;
 }
 
+/** A password as a login brings it. */
+export interface Attempt {
+  readonly password: Uint8Array;
+  /** Through etcd's API, 0.2.0 hashed U+FFFD in the place of whatever was no UTF-8. This is that form, if it differs. */
+  readonly legacyForm: Uint8Array | null;
+}
+
 interface Job extends Asking {
   readonly run: () => Promise<void>;
   readonly refuse: (refusal: RequestRefusal) => void;
@@ -57,6 +71,7 @@ export class Passwords {
   /** Connections with a password that waits among those of the unsuspected. */
   readonly #trusted = new WeakSet<object>();
   readonly #digestKey = randomBytes(32);
+  readonly #dearest = new WeakMap<UsersView, { readonly changes: number; readonly hash: string }>();
   #isRunning = false;
   #closed = false;
   #hasHashed = false;
@@ -75,14 +90,14 @@ export class Passwords {
   /** Resolves with null if name or password is wrong. `users` is asked in the login's turn. */
   async check(
     asking: Asking,
-    password: Uint8Array,
+    attempt: Attempt,
     users: () => Promise<UsersView>,
   ): Promise<User | null | RequestRefusal> {
     const { connection = asking, name } = asking;
     const isSuspect = this.#mistaken.has(connection) || this.#trusted.has(connection);
     if (!isSuspect) this.#trusted.add(connection);
     const found = await this.#inTurn({ ...asking, isSuspect }, async () =>
-      this.#check(name, password, await users()),
+      this.#check(name, attempt, await users()),
     );
     if (!isSuspect) this.#trusted.delete(connection);
     if (found === null) this.#mistaken.add(connection);
@@ -106,21 +121,36 @@ export class Passwords {
     this.#yielding.close();
   }
 
-  async #check(name: string, password: Uint8Array, users: UsersView): Promise<User | null> {
+  async #check(name: string, { password, legacyForm }: Attempt, users: UsersView): Promise<User | null> {
     const user = users.named(name);
-    const digest = createHmac("sha256", this.#digestKey).update(password).digest();
-    if (user !== null && this.#proven.get(user.secret)?.equals(digest) === true) return user;
-    const own = user === null || user.secret.hash.length === 0 ? null : Buffer.from(user.secret.hash);
+    const own = user === null || user.secret.hash.length === 0 ? null : textOf(user.secret);
     // While authentication is off anybody may list the users, so there is nothing to hide.
     if (own === null && !users.enabled) return null;
+    // Version 0.2.0 may have stored the hash of an empty password, which must open nothing.
+    const forms = [password, legacyForm]
+      .filter((form) => form !== null)
+      .filter((form) => !isEmptyPassword(form));
+    const counts = (form: Uint8Array): boolean => own !== null && (form === password || isLegacyHash(own));
+    const proven = user === null ? undefined : this.#proven.get(user.secret);
+    if (forms.some((form) => proven?.equals(this.#digestOf(form)) === true && counts(form))) return user;
     const beganMs = performance.now();
-    const hash = Buffer.from(await this.#hash(own?.toString() ?? this.#standIn(users), password));
-    if (user === null || own?.length !== hash.length || !timingSafeEqual(own, hash)) {
-      this.#wasWrong(beganMs);
-      return null;
+    const standIn = this.#standIn(users);
+    for (const form of forms) {
+      const hash = await this.#hash(own ?? standIn, form);
+      if (user !== null && counts(form) && isSame(Buffer.from(hash), user.secret.hash)) {
+        this.#proven.set(user.secret, this.#digestOf(form));
+        return user;
+      }
+      const difference = settingForDifference(standIn, hash);
+      if (difference !== null) await this.#hash(difference, form);
     }
-    this.#proven.set(user.secret, digest);
-    return user;
+    this.#wasWrong(beganMs);
+    return null;
+  }
+
+  /** Unlike scrypt, this takes the password as HMAC's message, so every byte counts. */
+  #digestOf(password: Uint8Array): Buffer {
+    return createHmac("sha256", this.#digestKey).update(password).digest();
   }
 
   #wasWrong(beganMs: number): void {
@@ -130,11 +160,18 @@ export class Passwords {
     this.#lastWrongMs = nowMs;
   }
 
-  /** An unknown user costs what a real one does, also when the setting has changed since the passwords were set. */
+  /** Every failed login costs what the dearest stored hash does. Otherwise its time would give away the users with other hashes (A7). */
   #standIn(users: UsersView): string {
-    for (const { secret } of users.all())
-      if (secret.hash.length > 0) return Buffer.from(secret.hash).toString();
-    return newSetting(this.#cost);
+    const known = this.#dearest.get(users);
+    if (known !== undefined && known.changes === users.changes) return known.hash;
+    let dearest = { hash: newSetting(this.#cost), work: 0 };
+    for (const { secret } of users.all()) {
+      const hash = textOf(secret);
+      const work = hash === "" ? 0 : workOf(hash);
+      if (work > dearest.work) dearest = { hash, work };
+    }
+    this.#dearest.set(users, { changes: users.changes, hash: dearest.hash });
+    return dearest.hash;
   }
 
   #hash(setting: string, password: Uint8Array): Promise<string> {
@@ -168,4 +205,12 @@ export class Passwords {
     }
     this.#isRunning = false;
   }
+}
+
+function textOf({ hash }: Secret): string {
+  return Buffer.from(hash).toString();
+}
+
+function isSame(a: Uint8Array, b: Uint8Array): boolean {
+  return a.length === b.length && timingSafeEqual(a, b);
 }

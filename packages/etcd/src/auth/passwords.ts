@@ -1,0 +1,32 @@
+// A password is its bytes. gRPC carries any; JSON carries only text, and a string with half a surrogate pair stands for no bytes at all.
+import { PASSWORD_BYTES_MAX } from "@raftkv/protocol";
+import { AUTH_FAILED, ownError, refuse } from "../api/errors.js";
+import { STATUS } from "../grpc/status.js";
+import { NO_BYTES } from "../wire/index.js";
+
+const HALF_A_PAIR = /\p{Surrogate}/u;
+
+/** The password that a user is to get. The node refuses an empty one. @throws {StatusError} */
+export function newPasswordOf(request: {
+  readonly password: string | Buffer;
+  readonly hashedPassword: string;
+}): Buffer {
+  const invalid = (message: string): never => refuse(ownError(STATUS.invalidArgument, message));
+  if (request.hashedPassword !== "") invalid("a bcrypt hash cannot be taken: send the password");
+  const bytes = bytesOf(request.password) ?? invalid("a password in JSON must be valid UTF-8");
+  return bytes.length <= PASSWORD_BYTES_MAX
+    ? bytes
+    : invalid(`a password has at most ${PASSWORD_BYTES_MAX} bytes`);
+}
+
+/** The password of a login, and the form in which 0.2.0 would have hashed it. @throws {StatusError} */
+export function attemptOf(given: string | Buffer): { password: Buffer; legacyForm: Buffer | null } {
+  if (Buffer.byteLength(given) > PASSWORD_BYTES_MAX) refuse(AUTH_FAILED);
+  const password = bytesOf(given) ?? NO_BYTES;
+  const legacyForm = Buffer.from(given.toString());
+  return { password, legacyForm: legacyForm.equals(password) ? null : legacyForm };
+}
+
+function bytesOf(password: string | Buffer): Buffer | null {
+  return typeof password === "string" && HALF_A_PAIR.test(password) ? null : Buffer.from(password);
+}

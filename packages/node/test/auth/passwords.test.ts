@@ -1,0 +1,118 @@
+import { createHash, randomBytes, scryptSync } from "node:crypto";
+import { expect } from "chai";
+import type { UsersView } from "@raftkv/fsm";
+import { Passwords } from "../../dist/auth/passwords/passwords.js";
+import { hashWith, newSecret, newSetting, workOf } from "../../dist/auth/passwords/scrypt.js";
+import { TokensInUse } from "../../dist/auth/tokens-in-use.js";
+import { AUTH_KNOBS } from "../../dist/settings/auth-knobs.js";
+
+const bytes = (text: string): Buffer => Buffer.from(text, "latin1");
+const unpadded = (some: Buffer): string => some.toString("base64").replaceAll("=", "");
+const newHash = (password: Buffer): string => hashWith(newSetting(2), password);
+
+/** Version 0.2.0 makes and verifies hashes this way. */
+function oldHash(password: Buffer, setting = `$scrypt$ln=2,r=8,p=1$${unpadded(randomBytes(16))}$`): string {
+  const [head = "", ln, r, p, salt = ""] =
+    /^\$scrypt\$ln=(\d+),r=(\d+),p=(\d+)\$([^$]+)\$/.exec(setting) ?? [];
+  const cost = { N: 2 ** Number(ln), r: Number(r), p: Number(p) };
+  return head + unpadded(scryptSync(password, Buffer.from(salt, "base64"), 32, cost));
+}
+
+/** Makes users with these hashes, and a login that tells whether it passed and how much it hashed. */
+function usersWith(hashes: Readonly<Record<string, string>>) {
+  const all = Object.entries(hashes).map(([name, hash]) => ({ name, secret: newSecret(hash) }));
+  const named = (name: string) => all.find((user) => user.name === name) ?? null;
+  const users = { enabled: true, changes: 0, named, all: () => all } as unknown as UsersView;
+  let work = 0;
+  const hash = (setting: string, password: Uint8Array): Promise<string> => {
+    work += workOf(setting);
+    return Promise.resolve(hashWith(setting, password));
+  };
+  const passwords = new Passwords({ cost: 2, waitingMax: 9, hasher: { hash, close: () => undefined } });
+  return async (name: string, password: Buffer, legacyForm: Buffer | null = null) => {
+    work = 0;
+    const asking = { address: "", name, isWanted: () => true };
+    const user = await passwords.check(asking, { password, legacyForm }, () => Promise.resolve(users));
+    return { passed: user !== null, work };
+  };
+}
+
+describe("a password", () => {
+  const LONG = bytes("long".repeat(20));
+  const ALIKE = [
+    ...[
+      "pw",
+      "pw\0",
+      "pw\0\0",
+      "\0pw",
+      "pw ",
+      "pw".padEnd(64, "\0"),
+      "pw".padEnd(65, "\0"),
+      "\xff",
+      "\xfe",
+    ].map(bytes),
+    ...["\uFFFD", "\u00E9", "e\u0301"].map((text) => Buffer.from(text)),
+    LONG,
+    createHash("sha256").update(LONG).digest(),
+  ];
+
+  it("is its bytes, also where HMAC makes one key of two", () => {
+    for (const set of ALIKE) {
+      const hash = newHash(set);
+      expect(ALIKE.filter((tried) => hashWith(hash, tried) === hash)).to.deep.equal([set]);
+    }
+  });
+
+  it("is verified by this version and by 0.2.0, whichever has hashed it", () => {
+    for (const password of ALIKE) {
+      const [old, current] = [oldHash(password), newHash(password)];
+      expect([hashWith(old, password), oldHash(password, current)]).to.deep.equal([old, current]);
+    }
+  });
+
+  it("opens nothing if it is empty, although 0.2.0 has stored it", async () => {
+    const logIn = usersWith({ ann: oldHash(bytes("")) });
+    for (const tried of ["", "\0", "\0".repeat(64)])
+      expect(await logIn("ann", bytes(tried))).to.include({ passed: false });
+  });
+
+  it("counts in the form that 0.2.0 gave it only against a hash of 0.2.0", async () => {
+    const replaced = Buffer.from("caf\uFFFD");
+    const logIn = usersWith({ old: oldHash(replaced), current: newHash(replaced) });
+    expect(await logIn("old", bytes("caf\xe9"), replaced)).to.include({ passed: true });
+    expect(await logIn("current", replaced)).to.include({ passed: true });
+    expect(await logIn("current", bytes("caf\xe9"), replaced)).to.include({ passed: false });
+  });
+
+  it("costs the same when it is wrong, whether the user's hash is old, new or missing (A7)", async () => {
+    const logIn = usersWith({ old: oldHash(bytes("a")), current: newHash(bytes("b")), certified: "" });
+    for (const name of ["old", "current", "certified", "unknown"])
+      expect(await logIn(name, bytes("wrong")), name).to.deep.equal({ passed: false, work: 4 * 8 * 3 });
+  });
+
+  it("is hashed with one of OWASP's settings by default and above, in 32 MiB by default", () => {
+    const costs = [0, 1, 2].map((more) => newSetting(AUTH_KNOBS.passwordCost.default + more).split("$")[2]);
+    expect(costs).to.deep.equal(["ln=15,r=8,p=3", "ln=16,r=8,p=2", "ln=17,r=8,p=1"]);
+  });
+});
+
+describe("tokens in use (A5)", () => {
+  const token = (number: number): string => String(number).padEnd(59, "x");
+
+  it("last while no pause is as long as their time", () => {
+    const tokens = new TokensInUse(100);
+    tokens.add(token(1), 7, 0);
+    expect([99, 198, 297, 397, 398].map((nowMs) => tokens.use(token(1), nowMs))).to.deep.equal([
+      7, 7, 7, 0, 0,
+    ]);
+  });
+
+  it("make room at the cost of those that were not used", () => {
+    const tokens = new TokensInUse(100, 4);
+    for (let number = 1; number <= 20; number++) {
+      tokens.add(token(number), number, 0);
+      expect(tokens.use(token(1), 0)).to.equal(1);
+    }
+    expect([2, 20].map((number) => tokens.use(token(number), 0))).to.deep.equal([0, 20]);
+  });
+});
