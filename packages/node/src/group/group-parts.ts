@@ -96,7 +96,6 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
   const { isStopped, onApplied, onFailed, onPersisted, onResult, step } = loop;
 
   const writes = new PendingWrites();
-  const reads = assembleReads(host, recovered, loop);
   const readers = new Readers();
   const arriving = new ArrivingWrites(options.batchWaitMs, loop.schedule);
   const bodies = new EntryBodies(group);
@@ -131,6 +130,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
             if (healing?.takes(error) !== true) onFailed(error);
           },
         });
+  const reads = assembleReads(host, recovered, { applier, step });
   const healing = data === null ? null : assembleHealing(host, loop, { raft, data, applier });
   const checkpointer = assembleCheckpointer(host, { raft, data, applier, step });
   const snapshots = data?.snapshots ?? null;
@@ -190,14 +190,14 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
 function assembleReads(
   host: GroupHost,
   { raft, replica }: RecoveredGroup,
-  { step }: GroupLoop,
+  { applier, step }: Pick<GroupParts, "applier"> & Pick<GroupLoop, "step">,
 ): PendingReads {
   const { id: group, log } = host;
   const leaseHolds = (grant: ReadGrant): boolean => raft.leaseHolds(grant, monotonicMicros());
   if (replica === null) return new PendingReads({ leaseHolds });
   const unapplied = new UnappliedEntries({
     store: () => replica.store,
-    commitIndex: () => raft.commitIndex,
+    commitIndex: () => applier.commitIndex,
     cached: (from, to, maxBytes) => log.cached(group, from, to, maxBytes),
   });
   const survey = new AppliedSurvey({

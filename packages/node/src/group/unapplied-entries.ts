@@ -36,6 +36,7 @@ export interface ReadSubject {
 export interface UnappliedEntriesOptions {
   /** Null while there is none to read. */
   readonly store: () => Pick<Store, "applied" | "revision" | "get"> | null;
+  /** This must be `Applies.commitIndex`, since the core's says nothing about the entries that the log holds now. */
   readonly commitIndex: () => LogIndex;
   /** See `LogWriter.cached`. */
   readonly cached: (from: LogIndex, to: LogIndex, maxBytes: number) => readonly Frame[] | null;

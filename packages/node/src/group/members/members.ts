@@ -288,9 +288,9 @@ export class Members {
     } else if (asked.entry !== null && asked.entry.index <= raft.commitIndex) {
       const standing = raft.termAt(asked.entry.index);
       this.#underWay = null;
-      // Another leader's entry stands there: the change never happened.
-      if (standing === null || standing === asked.entry.term) this.#done(asked);
-      else asked.requester?.refused(notLeader(leader()));
+      if (standing === asked.entry.term) this.#done(asked);
+      // Another leader's entry shows that the change never happened, but a snapshot in its place shows nothing (C1).
+      else asked.requester?.refused(standing === null ? OUTCOME_UNKNOWN : notLeader(leader()));
     } else if (!raft.isLeader) {
       this.#underWay = null;
       asked.requester?.refused(asked.entry === null ? notLeader(leader()) : OUTCOME_UNKNOWN);
@@ -359,8 +359,9 @@ export class Members {
     const asked = this.#underWay;
     if (asked === null || !isLate(asked)) return;
     this.#underWay = null;
+    // The core may have appended a change whose entry is not known here until the next turn.
     asked.requester?.refused(
-      asked.entry === null ? unavailable("no member took over in time") : OUTCOME_UNKNOWN,
+      asked.doing === "transfer" ? unavailable("no member took over in time") : OUTCOME_UNKNOWN,
     );
   }
 

@@ -36,6 +36,11 @@ export interface ApplierOptions {
 /** Takes what is committed. */
 export interface Applies {
   readonly appliedIndex: LogIndex;
+  /**
+   * The log holds committed entries up to here. The core's own commit index can be a turn ahead, and until that turn the log
+   * still holds the entries that the core has replaced.
+   */
+  readonly commitIndex: LogIndex;
   /** Contiguous to the ranges before, or to what `resume` names. */
   add(range: IndexRange): void;
   /** Somebody is about to read: what was added is applied now. */
@@ -71,6 +76,10 @@ export class Applier implements Applies {
 
   get appliedIndex(): LogIndex {
     return this.#appliedIndex;
+  }
+
+  get commitIndex(): LogIndex {
+    return this.#commitIndex;
   }
 
   add(range: IndexRange): void {

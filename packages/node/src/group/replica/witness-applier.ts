@@ -16,6 +16,10 @@ export class WitnessApplier implements Applies {
     return this.#appliedIndex;
   }
 
+  get commitIndex(): LogIndex {
+    return this.#appliedIndex;
+  }
+
   add(range: IndexRange): void {
     const entries = range.to - 1 - this.#appliedIndex;
     this.#appliedIndex = logIndex(range.to - 1);
