@@ -41,9 +41,9 @@ export function guardLogin(member: LocalMember, route: Route): Route {
 
   const admitLater = async (call: Call<unknown>, found: Identity | Promise<Identity>): Promise<boolean> => {
     // The leader may have acknowledged a role, or the end of authentication, that this member has yet to apply.
-    const [identity] = await Promise.all([found, auth.catchUp()]);
+    const [identity, behind] = await Promise.all([found, auth.catchUp()]);
     const refusal = refusalOf(identity);
-    if (refusal !== null) call.fail(refusal);
+    if (refusal !== null) call.fail(behind === null ? refusal : member.statusOf(behind));
     call.context = identity;
     return !call.isOver;
   };

@@ -1,11 +1,18 @@
 import { leaseOfId, shownLease } from "@raftkv/protocol";
 import type { Caller } from "../api/caller.js";
+import { ownError, refuse } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
+import { STATUS } from "../grpc/status.js";
 import { toId } from "../wire/index.js";
 import type { Id } from "../wire/index.js";
 
 /** Below this a lease's number in the store is its id. Larger and negative ids stand there as handles. */
 const PLAIN_IDS = 2 ** 51;
+/** The write is done, and the usual errors tell a client that nothing was. */
+const ID_NOT_KNOWN = ownError(
+  STATUS.unknown,
+  "the request was carried out, but its answer is lost: this member is behind, and lacks the id of a lease",
+);
 
 export function leaseNumberOf(id: Id): number {
   return typeof id === "number" && id >= 0 && id < PLAIN_IDS ? id : leaseOfId(BigInt(id));
@@ -38,9 +45,8 @@ export async function withLeaseIds<Response>(
   const ids = new LeaseIds(caller.member);
   const response = respond(ids);
   if (!ids.hasMissed) return response;
-  // The write is done, so a failure to catch up must not be told as its failure.
   await caller
-    .read({ linearizable: false, isLarge: false, needs: "anybody", run: () => null })
-    .catch(() => null);
+    .read({ linearizable: true, isLarge: false, needs: "anybody", run: () => null })
+    .catch(() => refuse(ID_NOT_KNOWN));
   return respond(ids);
 }

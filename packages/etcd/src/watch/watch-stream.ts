@@ -186,7 +186,7 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
     return this.#byId.size;
   }
 
-  #create(request: WatchCreateRequest, hasCaughtUp = false): void {
+  #create(request: WatchCreateRequest, hasWaited = false, behind: RequestRefusal | null = null): void {
     const { member } = this.#host;
     const refuse = (cancel_reason: string): void =>
       this.#answer({
@@ -218,13 +218,16 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
     });
     if (typeof opened !== "number") {
       if (opened.code === "TOO_LARGE") refuse(`raftkv: ${opened.message}`);
-      else if (opened.code === "UNAUTHENTICATED" || opened.code === "PERMISSION_DENIED") {
-        if (!hasCaughtUp) this.#createLater(request);
+      else if (
+        behind === null &&
+        (opened.code === "UNAUTHENTICATED" || opened.code === "PERMISSION_DENIED")
+      ) {
+        if (!hasWaited) this.#createLater(request);
         else if (!this.#endsForLogin(opened.code))
           refuse(reasonOfDenial(opened.code, member.identityOf(this.#call)));
       } else {
         // Clients give a canceled watch up, but open a broken stream again at another member, unless they are told "no leader".
-        this.#call.fail(statusOf(opened, true));
+        this.#call.fail(statusOf(behind ?? opened, true));
         this.#close();
       }
       return;
@@ -256,14 +259,14 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
     this.#call.pause();
     node.auth
       .catchUp()
-      .then(() => this.#goOn(request))
+      .then((behind) => this.#goOn(request, behind))
       .catch((error: unknown) => node.fail(error));
   }
 
-  #goOn(request: WatchCreateRequest): void {
+  #goOn(request: WatchCreateRequest, behind: RequestRefusal | null): void {
     this.#isWaiting = false;
     if (this.#call.isOver) return;
-    this.#create(request, true);
+    this.#create(request, true, behind);
     if (!this.#isPaused) this.#call.resume();
   }
 

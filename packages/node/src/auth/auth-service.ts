@@ -146,14 +146,16 @@ export class AuthService {
   watch(request: WatchRequest | WatchCancelRequest, requester: Requester & WatchOutlet): void {
     const { authority, onFailed, watches } = this.#options;
     const before = this.#watchesWaiting.get(requester);
-    const isDenied = request.op === Op.watch && watches.denialOf(request.range, requester.login) !== null;
-    if (before === undefined && !isDenied) {
+    const isDenied = (): boolean =>
+      request.op === Op.watch && watches.denialOf(request.range, requester.login) !== null;
+    if (before === undefined && !isDenied()) {
       watches.serve(request, requester);
       return;
     }
-    const served: Promise<void> = Promise.all([before, isDenied && authority.catchUp()])
-      .then(() => {
+    const served: Promise<void> = Promise.all([before, isDenied() ? authority.catchUp() : null])
+      .then(([, behind]) => {
         if (this.#watchesWaiting.get(requester) === served) this.#watchesWaiting.delete(requester);
+        if (behind !== null && isDenied()) return requester.refused(request.requestId, behind);
         return watches.serve(request, requester);
       })
       .catch(onFailed);

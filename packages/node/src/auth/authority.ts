@@ -18,12 +18,12 @@ import { shownName, storedName } from "./names.js";
 import type { Standing } from "./needs.js";
 import { Passwords } from "./passwords/passwords.js";
 import type { Attempt } from "./passwords/passwords.js";
-import { NOT_CURRENT, WRONG_PASSWORD } from "./refusals.js";
+import { BEHIND, NOT_CURRENT, WRONG_PASSWORD } from "./refusals.js";
 import { claimedNumber, issueTicket, userOfTicket } from "./tickets.js";
 import { TokensInUse } from "./tokens-in-use.js";
 import { withoutKeys } from "./without-keys.js";
 
-/** A member that is cut off goes by the users that it knows after so long. */
+/** A member waits this long for the latest users before it judges by those that it knows. */
 const CATCH_UP_MS = 1_000;
 
 export interface AuthorityOptions {
@@ -174,21 +174,21 @@ export class Authority implements LentAuth {
     return users === null ? null : judge(need, login, users);
   }
 
-  catchUp(): Promise<void> {
+  catchUp(): Promise<RequestRefusal | null> {
     const fromMs = performance.now();
     const group = this.#options.serving()?.group;
     return new Promise((resolve) => {
-      const over = (isConfirmed: boolean): void => {
+      const over = (isConfirmed: boolean, isLate = false): void => {
         if (fromMs > this.#caughtUp.fromMs) this.#caughtUp = { fromMs, isConfirmed };
         this.#wasCurrent ||= isConfirmed;
-        resolve();
+        resolve(isLate ? BEHIND : null);
       };
       if (group === undefined || !group.hasData || group.leader === null) over(false);
       else
         group.read({
           expiresAtMs: fromMs + CATCH_UP_MS,
           granted: () => over(true),
-          refused: () => over(false),
+          refused: (isLate) => over(false, isLate),
         });
     });
   }
@@ -199,7 +199,7 @@ export class Authority implements LentAuth {
     login: Login,
     isWanted: () => boolean,
   ): Promise<Command | RequestRefusal> {
-    if (this.judge(login, "root") !== null) await this.catchUp();
+    const behind = this.judge(login, "root") === null ? null : await this.catchUp();
     const { options, serving } = this.#options;
     const users = this.users();
     if (users === null) return this.noUsers();
@@ -210,7 +210,7 @@ export class Authority implements LentAuth {
         .map(({ peer }) => peer) ?? [];
     const objection = faultOf(change) ?? objectionTo(change, { options, users, peers });
     if (objection !== null || (denial !== null && "password" in change))
-      return denial ?? (objection as RequestRefusal);
+      return denial === null ? (objection as RequestRefusal) : (behind ?? denial);
     return commandOf(change, this.#passwords, { address: login.address, isWanted });
   }
 

@@ -6,7 +6,7 @@ import type { Authority } from "./authority.js";
 import { Login } from "./login.js";
 import { NEEDS } from "./needs.js";
 import type { Standing } from "./needs.js";
-import { WRONG_TICKET } from "./refusals.js";
+import { NOT_CURRENT, WRONG_TICKET } from "./refusals.js";
 import { snapshotRefusal } from "./snapshot-guard.js";
 
 const COLON = 0x3a;
@@ -28,7 +28,8 @@ export async function httpRefusal(
   if (!authority.enabled) return null;
   const login = await loginOf(request, authority, performance.now() + options.requestTimeoutMs);
   if (!(login instanceof Login)) return login;
-  if (authority.judge(login, need) !== null) await authority.catchUp();
+  const behind = authority.judge(login, need) === null ? null : await authority.catchUp();
+  if (behind !== null && authority.judge(login, need) !== null) return behind;
   return authority.refusalOf(login, need);
 }
 
@@ -55,6 +56,7 @@ async function loginOf(
   const [scheme = "", credentials = ""] = (headers.authorization ?? "").split(/ +/);
   if (scheme.toLowerCase() === "bearer") {
     const login = await authority.ofTicket(base, credentials);
+    if (login === null && authority.isAhead(credentials) && !authority.isConfirmed) return NOT_CURRENT;
     if (login === null) authority.audit.refused(base, WRONG_TICKET);
     return login ?? WRONG_TICKET;
   }

@@ -19,6 +19,7 @@ export const WRONG_TICKET: RequestRefusal = {
 export const NOT_CURRENT = unavailable(
   "the login failed at a node that no leader confirms, which may not know the latest users",
 );
+export const BEHIND = unavailable("this node is behind its leader, and may not know the latest permissions");
 
 const LACKS: Readonly<Record<string, string>> = {
   read: "read the key",

@@ -1,14 +1,22 @@
 import type { ServingGroup } from "../client/serving.js";
 
+interface Waiting {
+  /** This is 0 if no write was answered since the start. */
+  readonly index: number;
+  readonly expiresAtMs: number;
+  readonly onApplied: () => void;
+  readonly onLate: () => void;
+}
+
 /**
  * How far the writes reach that this node has answered. The leader's answer mostly comes before this node has applied the write. Whatever
- * shows this node's own state waits here for the rest, so that a client never finds its write undone at the member that confirmed it.
+ * shows this node's own state waits here for the rest, so that a client never finds its write undone at the member that confirmed it (C10).
  */
 export class AnsweredWrites {
   readonly #serving: () => ServingGroup | null;
   #index = 0;
   #revision = 0;
-  #waiting: { readonly index: number; readonly expiresAtMs: number; readonly go: () => void }[] = [];
+  #waiting: Waiting[] = [];
 
   constructor(serving: () => ServingGroup | null) {
     this.#serving = serving;
@@ -24,32 +32,34 @@ export class AnsweredWrites {
     if (revision > this.#revision) this.#revision = revision;
   }
 
-  /** Calls `go` when all that is answered by now is applied here; at the latest when the time is over, or no leader is known. */
-  whenApplied(expiresAtMs: number, go: () => void): void {
-    if (this.#index <= this.#reachedIndex()) {
-      go();
+  /** Calls `onApplied` when all that is answered by now is applied here, or no leader is known. Calls `onLate` if the time is over first. */
+  whenApplied(expiresAtMs: number, onApplied: () => void, onLate: () => void): void {
+    if (this.#mayShow(this.#index)) {
+      onApplied();
       return;
     }
-    this.#waiting.push({ index: this.#index, expiresAtMs, go });
+    this.#waiting.push({ index: this.#index, expiresAtMs, onApplied, onLate });
     this.#serving()?.group.willRead();
   }
 
-  /** Lets those go on that need wait no longer. `nowMs` is left out when only the applied index has changed. */
+  /** Ends the waits that are over. `nowMs` is left out when only the applied index has changed. */
   look(nowMs = -Infinity): void {
     if (this.#waiting.length === 0) return;
-    const reached = this.#reachedIndex();
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const one of waiting) {
-      if (one.index <= reached || one.expiresAtMs <= nowMs) one.go();
+      if (this.#mayShow(one.index)) one.onApplied();
+      else if (one.expiresAtMs <= nowMs) one.onLate();
       else this.#waiting.push(one);
     }
   }
 
-  /** Infinity when there is nothing to wait for: a member that is cut off still answers from what it has. */
-  #reachedIndex(): number {
+  #mayShow(index: number): boolean {
     const group = this.#serving()?.group;
-    if (group === undefined || !group.hasData) return Infinity;
-    return group.appliedIndex < this.#index && group.leader === null ? Infinity : group.appliedIndex;
+    if (group === undefined || !group.hasData) return true;
+    // A restart forgets what was answered and returns the store to its checkpoint (S3). Any write of this run lies behind all that.
+    const needed = index > 0 ? index : (group.firstReadIndex ?? Infinity);
+    // A member that is cut off still answers from what it has.
+    return needed <= group.appliedIndex || group.leader === null;
   }
 }

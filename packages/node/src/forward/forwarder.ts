@@ -30,6 +30,10 @@ const UNKNOWN: RequestRefusal = {
   code: "OUTCOME_UNKNOWN",
   message: "it was passed to the leader, and no answer came: it may have been carried out, or may yet be",
 };
+const NOT_APPLIED_HERE: RequestRefusal = {
+  code: "OUTCOME_UNKNOWN",
+  message: "the leader has carried it out, but this node has not applied it in time",
+};
 
 export type LeaderLane = Pick<ForwardLane, "isUnknownThere" | "open" | "send">;
 
@@ -154,7 +158,12 @@ export class Forwarder {
     this.#session?.remove(call);
     this.answered.note(index, "revision" in result ? result.revision : 0);
     if (isToldAtOnce(result)) call.succeed(result);
-    else this.answered.whenApplied(call.expiresAtMs, () => call.succeed(result));
+    else {
+      const succeed = (): void => call.succeed(result);
+      // A node that stops shows nothing more, so it need not have the write.
+      const late = (): void => (this.#stopped ? succeed() : call.fail(NOT_APPLIED_HERE));
+      this.answered.whenApplied(call.expiresAtMs, succeed, late);
+    }
   }
 
   #refused(id: number, refusal: RequestRefusal): void {

@@ -60,6 +60,11 @@ export class AppliedSurvey {
     return this.#nextRound;
   }
 
+  /** Nothing that an earlier run of this server has applied or answered lies above this index; null until it is known. */
+  get firstReadIndex(): LogIndex | null {
+    return this.#firstReadIndex;
+  }
+
   /** Gets the first read index early, since one that is taken during a deletion lies behind it. */
   tick(): void {
     if (this.#firstReadIndex !== null || this.#isReading) return;

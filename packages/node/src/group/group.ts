@@ -66,6 +66,11 @@ export class Group {
     return this.#parts.applier.appliedIndex;
   }
 
+  /** See `AppliedSurvey.firstReadIndex`. */
+  get firstReadIndex(): LogIndex | null {
+    return this.#parts.reads.firstReadIndex;
+  }
+
   /** The leader's log time, at others that of the last entry applied (F5). */
   get logTimeMs(): number {
     return this.#parts.duties.logTimeMs();

@@ -105,6 +105,11 @@ export class PendingReads {
     return { granted: this.#byLease, ended: this.#leaseEnded };
   }
 
+  /** See `AppliedSurvey.firstReadIndex`. */
+  get firstReadIndex(): LogIndex | null {
+    return this.#survey?.firstReadIndex ?? null;
+  }
+
   /** The read ids for everything that came in this turn. */
   takeTurn(): TurnOfReads {
     if (this.#arriving.length === 0 && this.#arrivingByMajority.length === 0) return NO_READS;

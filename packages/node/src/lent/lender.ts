@@ -1,7 +1,8 @@
 import type { Limits, MemberInfo } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
 import { readRefusal, readableData } from "../client/serving.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
-import { overloaded } from "../group/writes/refusals.js";
+import { NOT_SHOWN, overloaded } from "../group/writes/refusals.js";
 import type { NodeStatus } from "../http/status.js";
 import type { Logger } from "../log-lines/logger.js";
 import type { Formation } from "../peer/formation.js";
@@ -98,6 +99,7 @@ export class Lender implements LentNode {
     write: (bytes: Uint8Array) => Promise<void>,
     login: Login = ANONYMOUS,
   ): Promise<RequestRefusal | null> {
+    if (!(await this.#hasAnsweredWrites())) return NOT_SHOWN;
     const serving = this.#parts.serving();
     if (serving === null || serving.data === null || serving.store === null)
       return readRefusal(serving, this.#parts.whyNot);
@@ -118,5 +120,17 @@ export class Lender implements LentNode {
 
   fail(error: unknown): void {
     this.#parts.onFailed(error);
+  }
+
+  /** Resolves with false if this node does not apply in time the writes that it has answered (C10). */
+  #hasAnsweredWrites(): Promise<boolean> {
+    const { answered, requestTimeoutMs } = this.#parts;
+    return new Promise((resolve) => {
+      answered.whenApplied(
+        performance.now() + requestTimeoutMs,
+        () => resolve(true),
+        () => resolve(false),
+      );
+    });
   }
 }

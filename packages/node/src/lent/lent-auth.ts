@@ -24,6 +24,9 @@ export interface LentAuth {
   ): Promise<LoginResult | RequestRefusal>;
   /** Judges by this member's state, and writes the audit line. */
   refusalOf(login: Login, need: Standing): RequestRefusal | null;
-  /** Resolves when this member has applied all that was acknowledged before the call, or after a second without a leader's word. */
-  catchUp(): Promise<void>;
+  /**
+   * Resolves with null when this member has applied all that was acknowledged before the call, or knows no leader. If that takes more
+   * than a second, it resolves with the refusal that must be given in place of any denial, since clients take a denial for final.
+   */
+  catchUp(): Promise<RequestRefusal | null>;
 }

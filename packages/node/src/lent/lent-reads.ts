@@ -71,7 +71,11 @@ export class LentReads implements Requester {
       });
     } else {
       group.willRead();
-      answered.whenApplied(expiresAtMs, () => this.#read(read, LASTING_LEAVE, expiresAtMs));
+      answered.whenApplied(
+        expiresAtMs,
+        () => this.#read(read, LASTING_LEAVE, expiresAtMs),
+        () => this.#notGranted(read, true),
+      );
     }
   }
 

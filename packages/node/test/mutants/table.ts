@@ -2,6 +2,7 @@ import { AUTH } from "./auth.js";
 import { BETWEEN_MEMBERS } from "./between-members.js";
 import { mutantsIn } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
+import { OUT_OF_STEP } from "./out-of-step.js";
 import { UPKEEP } from "./upkeep.js";
 
 const opening = mutantsIn("group/open-group.ts", "group/log-format");
@@ -27,6 +28,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...BETWEEN_MEMBERS,
   ...UPKEEP,
   ...AUTH,
+  ...OUT_OF_STEP,
   opening("S3", "the store stays open after a failed opening, and a second opening cannot lock it", [
     "await closeStore({ isClean: false });",
     "",

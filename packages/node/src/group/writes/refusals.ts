@@ -63,7 +63,7 @@ export const OUTCOME_UNKNOWN: RequestRefusal = {
   retryAfterMs: null,
 };
 
-/** Of a linearizable read. */
+/** A read gets this when it has waited in vain for the entries that it must show (R18, C10). */
 export const NOT_SHOWN: RequestRefusal = {
   code: "TIMEOUT",
   message: "its deadline passed before this node had everything that it must show",
