@@ -1,6 +1,8 @@
-import { existsSync, readdirSync, rmSync } from "node:fs";
-import { join, relative } from "node:path";
-import { run } from "./child.mjs";
+import { createHash } from "node:crypto";
+import { existsSync, readFileSync, readdirSync, rmSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { firstDamaged, inventoryOf, readRecord, writeRecord } from "./checkout/inventory.mjs";
+import { STATE, runUnderLock } from "./checkout/lock.mjs";
 import { packageFolders } from "./install.mjs";
 import { withProgress } from "./progress.mjs";
 
@@ -12,6 +14,13 @@ const OUTPUTS = [
   ["test", "dist-test"],
 ];
 const COMPILED = /\.(?:js|d\.ts)(?:\.map)?$/;
+/** The compiler's own record of a project, in the folder that it compiles to. */
+const BUILD_INFO = ".tsbuildinfo";
+/** For each compiled folder: the hash of its build info, and the inventory that belongs to that. */
+const RECORD = join(STATE, "build.json");
+
+const projectFolders = () => [...packageFolders(), "examples"];
+const productFolders = () => packageFolders().filter((folder) => dirname(folder) === "packages");
 
 /**
  * Takes away compiled files whose source is gone: `tsc -b` leaves them, so a deleted test would go on passing, and an
@@ -34,8 +43,54 @@ export function pruneOutputs(folder) {
   return removed;
 }
 
-/** Resolves with the compiler's exit code; 0 when everything is compiled. */
-export function build() {
-  for (const folder of [...packageFolders(), "examples"]) pruneOutputs(folder);
-  return withProgress("compiling", () => run(process.execPath, [TSC, "-b"]));
+/** Without its records the compiler writes every file of the folder anew. */
+export function forgetBuild(out) {
+  for (const name of readdirSync(out, { recursive: true })) {
+    if (name.endsWith(BUILD_INFO)) rmSync(join(out, name));
+  }
+}
+
+function buildInfoHash(out) {
+  const path = join(out, BUILD_INFO);
+  return existsSync(path) ? createHash("sha256").update(readFileSync(path)).digest("hex") : null;
+}
+
+/** A folder whose build info has changed was compiled to its end since the record was made, so its inventory says nothing. */
+function forgetDamagedBuilds() {
+  for (const [out, { hash, files }] of Object.entries(readRecord(RECORD) ?? {})) {
+    const damaged = firstDamaged(files);
+    if (damaged === null || buildInfoHash(out) !== hash) continue;
+    console.error(`${damaged} is not as the last build left it, so ${out} is compiled anew …`);
+    forgetBuild(out);
+  }
+}
+
+function recordBuild() {
+  const record = {};
+  for (const out of projectFolders().flatMap((folder) => OUTPUTS.map(([, to]) => join(folder, to)))) {
+    const hash = buildInfoHash(out);
+    if (hash !== null)
+      record[out] = { hash, files: inventoryOf(out, (path) => /\.(?:map|tsbuildinfo)$/.test(path)) };
+  }
+  writeRecord(RECORD, record);
+}
+
+/** Whether the packages are as a finished build left them. Their sources may have changed since. */
+export function isProductBuilt() {
+  const record = readRecord(RECORD) ?? {};
+  return productFolders()
+    .map((folder) => join(folder, "dist"))
+    .every((out) => record[out]?.hash === buildInfoHash(out) && firstDamaged(record[out].files) === null);
+}
+
+/** Resolves with the compiler's exit code. `productOnly` leaves out tests, benchmarks and examples. */
+export async function build({ productOnly = false } = {}) {
+  if (buildInfoHash("packages/cli/dist") === null)
+    console.error("compiling, which takes a while the first time …");
+  forgetDamagedBuilds();
+  for (const folder of projectFolders()) pruneOutputs(folder);
+  const args = [TSC, "-b", ...(productOnly ? productFolders() : [])];
+  const code = await withProgress("compiling", () => runUnderLock(process.execPath, args));
+  if (code < 127) recordBuild();
+  return code;
 }

@@ -1,53 +1,64 @@
-// What .ci/run runs: install, build, `npm test`, `npm run test:tools`, lint. The last line is `N passed, N failed`, whatever
-// came before it: each test counts, lint is one check, and an install or a build that fails is one failure.
+// What .ci/run runs: the documented commands, one after the other. The last line is `N passed, N failed`, whatever came before it.
+// A command that counts its own checks adds those. Any other is one check.
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { run } from "./child.mjs";
-import { TOOL_RUNS, everydayFiles } from "./suite/plan.mjs";
-import { runFiles, sumUp } from "./test.mjs";
+import { TEST_COMMAND } from "./readme/readme.mjs";
+import { sumUp } from "./test.mjs";
+
+const COUNTING = [TEST_COMMAND, "npm run test:tools", "npm run check:readme"];
+/** Debian's package of each program without which a check skips itself. */
+const PACKAGES = { strace: "strace", etcdctl: "etcd-client" };
+const SUMMARY = /(?:^(?<skipped>\d+) skipped\n)?^(?<passed>\d+) passed, (?<failed>\d+) failed\n*$(?![^])/m;
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 const totals = { passed: 0, skipped: 0, failed: [] };
 
-/** Some tests watch system calls and skip themselves without strace: the build machine gets it where that is possible. */
-async function installStrace() {
+async function installPrograms() {
   const has = (program) => spawnSync(program, ["--version"]).error === undefined;
-  if (process.env.CI !== "true" || process.getuid?.() !== 0 || has("strace") || !has("apt-get")) return;
-  const command = "apt-get update && apt-get install --yes --no-install-recommends strace";
-  if ((await run("sh", ["-c", command], { onOutput: () => undefined })) !== 0)
-    console.error("strace could not be installed; the tests that need it are skipped");
+  const missing = Object.keys(PACKAGES).filter((program) => !has(program));
+  if (missing.length === 0) return;
+  const names = missing.map((program) => PACKAGES[program]).join(" ");
+  const command = `apt-get update && apt-get install --yes --no-install-recommends ${names}`;
+  const mayInstall = process.env.CI === "true" && process.getuid() === 0 && has("apt-get");
+  if (!mayInstall || (await run("sh", ["-c", command], { onOutput: () => undefined })) !== 0)
+    console.error(`not installed: ${missing.join(", ")}; the checks that need them are skipped`);
 }
 
-/** Whether a step that prints for itself ended with 0. If not, it is one failure. */
-function succeeded(title, exitCode) {
-  if (exitCode !== 0) totals.failed.push({ title, error: `it ended with ${exitCode}; see above` });
-  return exitCode === 0;
-}
-
-async function count(files) {
-  const { passed, skipped, failed } = await runFiles(files);
-  totals.passed += passed;
-  totals.skipped += skipped;
-  totals.failed.push(...failed);
-}
-
-async function checkEverything() {
-  await import("./node-version.mjs");
-  const { install } = await import("./install.mjs");
-  const { build } = await import("./build.mjs");
-  const { lint } = await import("./lint.mjs");
-  const [installed] = await Promise.all([install(), installStrace()]);
-  if (!succeeded("install", installed)) return;
-  if (succeeded("build", await build())) {
-    await count(everydayFiles());
-    await count(TOOL_RUNS);
-  }
-  // Also when the build failed: lint says in words which import is not allowed.
-  if (succeeded("lint", await lint())) totals.passed += 1;
+/** Runs a command in front of the user, adds its result to the totals, and resolves with its exit code. */
+async function check(command) {
+  console.log(`\n$ ${command}`);
+  const chunks = [];
+  const onOutput = (chunk) => chunks.push(chunk) && process.stdout.write(chunk);
+  const [program, ...args] = command.split(" ");
+  const code = await run(program, args, { onOutput, onStderr: null });
+  const output = Buffer.concat(chunks).toString();
+  const summary = COUNTING.includes(command) ? SUMMARY.exec(output) : null;
+  const { passed = 0, skipped = 0, failed = 0 } = summary?.groups ?? {};
+  totals.passed += Number(passed);
+  totals.skipped += Number(skipped);
+  if (Number(failed) > 0) {
+    // The command has listed its failures right above its summary, and they are repeated at our own end.
+    const reports = output
+      .slice(0, summary.index)
+      .split(/^failed: /m)
+      .slice(1);
+    for (let left = Number(failed); left > 0; left -= 1) {
+      const [title, ...error] = (reports.at(-left) ?? command).trim().split("\n");
+      totals.failed.push({ title, error: error.join("\n") });
+    }
+  } else if (code !== 0) totals.failed.push({ title: command, error: `it ended with ${code}; see above` });
+  else if (!COUNTING.includes(command)) totals.passed += 1;
+  else if (Number(passed) + Number(skipped) === 0)
+    totals.failed.push({ title: command, error: "it counted no check" });
+  return code;
 }
 
 try {
-  await checkEverything();
+  await import("./node-version.mjs");
+  await installPrograms();
+  // Lint also runs when the tests have failed. Only an interrupt ends the round early.
+  for (const command of [...COUNTING, "npm run lint"]) if ((await check(command)) === 130) break;
 } catch (error) {
   totals.failed.push({ title: ".ci/run", error: error.stack ?? String(error) });
 }

@@ -1,19 +1,15 @@
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import {
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  readdirSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
-import { join } from "node:path";
-import { run } from "./child.mjs";
+import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, symlinkSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { firstDamaged, inventoryOf, readRecord, writeRecord } from "./checkout/inventory.mjs";
+import { STATE, runUnderLock } from "./checkout/lock.mjs";
 import { withProgress } from "./progress.mjs";
 
-const STAMP = join("node_modules", ".raftkv-install");
+/** The fingerprint and the inventory of the last install. It is there only if that install came to its end. */
+const RECORD = join("node_modules", ".raftkv-install");
+/** Caches and pnpm's notes about itself change without harm. */
+const NOT_RECORDED = /node_modules\/\.(?!pnpm(?:\/|$)|bin(?:\/|$))[^/]*$/;
 /** What npm and yarn leave in a modules folder that they have changed. */
 const FOREIGN_MARKS = [".package-lock.json", ".yarn-integrity"].map((name) => join("node_modules", name));
 /** Folders whose children are packages, and folders that are one (pnpm-workspace.yaml says the same to pnpm). */
@@ -27,6 +23,8 @@ const NPM_SETTINGS = {
   npm_config_fetch_retry_mintimeout: "1000",
   npm_config_fetch_retry_maxtimeout: "5000",
 };
+/** The flags of the user's own command, as in `npm pack --dry-run`, reach us as variables, and are not meant for an install. */
+const USER_FLAGS = /^npm_config_(?:dry_run|global|json|location|omit|production)$/;
 
 /** Every folder of the workspace that holds a package. */
 export function packageFolders() {
@@ -50,76 +48,104 @@ function fingerprint() {
   return hash.digest("hex");
 }
 
-function isInstalled(wanted) {
-  if (!existsSync(STAMP) || readFileSync(STAMP, "utf8") !== wanted) return false;
-  return packageFolders().every((folder) => {
-    const { dependencies = {}, devDependencies = {} } = manifestOf(folder);
-    const needsModules = Object.keys({ ...dependencies, ...devDependencies }).length > 0;
-    return !needsModules || existsSync(join(folder, "node_modules"));
-  });
-}
-
-/** The pnpm on the PATH when it is the pinned one, else npx fetches that one. */
-export function pnpmCommand(version) {
-  const found = spawnSync("pnpm", ["--version"], { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] });
-  if (found.status === 0 && found.stdout.trim() === version) return ["pnpm"];
-  return ["npx", "--yes", `pnpm@${version}`];
-}
-
 /** The version that package.json pins; null when it pins none. */
-export function pinnedPnpm() {
+function pinnedPnpm() {
   return /^pnpm@([^+]+)/.exec(manifestOf(".").packageManager ?? "")?.[1] ?? null;
 }
 
-/** Another package manager puts its own versions over pnpm's links, and pnpm does not notice. So all of it goes. */
-export function removeForeignInstall(root = ".", folders = packageFolders()) {
-  if (!FOREIGN_MARKS.some((mark) => existsSync(join(root, mark)))) return;
-  for (const folder of folders) rmSync(join(root, folder, "node_modules"), { recursive: true, force: true });
+/** Runs npm or pnpm, and shows what it printed only if it fails. Resolves with its exit code. */
+async function runInstaller(program, args) {
+  const output = [];
+  const inherited = Object.entries(process.env).filter(([name]) => !USER_FLAGS.test(name));
+  const env = { ...Object.fromEntries(inherited), ...NPM_SETTINGS };
+  const code = await runUnderLock(program, args, { env, onOutput: (chunk) => output.push(chunk) });
+  if (code === 0 || code > 128) return code;
+  process.stderr.write(Buffer.concat(output));
+  console.error(
+    "error: the dependencies could not be installed. The first run needs the npm registry: `npm ping` says " +
+      "whether it can be reached. Afterwards no network is needed.",
+  );
+  return code;
+}
+
+/**
+ * Resolves with the pinned pnpm as `program`, and an exit code. One that is not on the PATH is fetched into the checkout:
+ * npx would keep a download that was cut short for ever.
+ */
+export async function findPnpm() {
+  const version = pinnedPnpm();
+  if (version === null) {
+    console.error('error: package.json must pin pnpm, as in "packageManager": "pnpm@X.Y.Z"');
+    return { program: "", code: 2 };
+  }
+  const prefix = resolve(STATE, "pnpm");
+  const fetched = join(prefix, "node_modules", ".bin", "pnpm");
+  const isPinned = (program) =>
+    spawnSync(program, ["--version"], { encoding: "utf8" }).stdout?.trim() === version;
+  const found = [fetched, "pnpm"].find(isPinned);
+  if (found !== undefined) return { program: found, code: 0 };
+  rmSync(prefix, { recursive: true, force: true });
+  const args = [
+    "install",
+    "--prefix",
+    prefix,
+    "--prefer-offline",
+    "--no-audit",
+    "--no-fund",
+    `pnpm@${version}`,
+  ];
+  return { program: fetched, code: await runInstaller("npm", args) };
 }
 
 /** pnpm links the commands of dependencies only, and `raftkv` is the root's own. */
 function linkCommand() {
   const link = join("node_modules", ".bin", "raftkv");
-  if (existsSync(link)) return;
   mkdirSync(join(link, ".."), { recursive: true });
   rmSync(link, { force: true });
   symlinkSync(join("..", "..", manifestOf(".").bin.raftkv), link);
 }
 
-/** Resolves with an exit code: 0 when everything that the lockfile names is there. */
-export async function install() {
-  removeForeignInstall();
-  const wanted = fingerprint();
-  const code = isInstalled(wanted) ? 0 : await installWithPnpm(wanted);
-  if (code === 0) linkCommand();
-  return code;
+/** Says why the installed modules cannot be trusted, or returns null. */
+function damageOf(record) {
+  // Another package manager puts its own versions over pnpm's links, and pnpm does not notice.
+  if (FOREIGN_MARKS.some((mark) => existsSync(mark)))
+    return "another package manager has changed node_modules";
+  if (record?.files === undefined) return "the last install did not come to its end";
+  const damaged = firstDamaged(record.files);
+  return damaged === null ? null : `${damaged} is not as the last install left it`;
 }
 
-async function installWithPnpm(wanted) {
-  const version = pinnedPnpm();
-  if (version === null) {
-    console.error('error: package.json must pin pnpm, as in "packageManager": "pnpm@X.Y.Z"');
-    return 2;
-  }
-  console.error(`installing dependencies with pnpm ${version} (once, until the lockfile changes) …`);
-  const [program, ...before] = pnpmCommand(version);
-  // A modules folder that another pnpm or another setting made is replaced without a question that nobody answers.
-  const args = [...before, "install", "--frozen-lockfile", "--config.confirmModulesPurge=false"];
-  // The root's `prepare` is for those who install raftkv from git; here the build follows anyway.
-  args.push("--ignore-scripts");
-  const output = [];
-  const env = { ...process.env, ...NPM_SETTINGS };
-  const code = await withProgress("installing", () =>
-    run(program, args, { env, onOutput: (chunk) => output.push(chunk) }),
+/** Whether the modules are as a finished install left them. The lockfile may have changed since. */
+export function isInstallWhole() {
+  return damageOf(readRecord(RECORD)) === null;
+}
+
+/** Resolves with an exit code: 0 when everything that the lockfile names is there. The caller has the lock. */
+export async function install() {
+  const record = readRecord(RECORD);
+  const damage = damageOf(record);
+  const wanted = fingerprint();
+  if (damage === null && record.fingerprint === wanted) return 0;
+  const isAgain = damage !== null && existsSync("node_modules");
+  console.error(
+    isAgain ? `${damage}, so the dependencies are installed anew …` : "installing dependencies …",
   );
-  if (code !== 0) {
-    process.stderr.write(Buffer.concat(output));
-    console.error(
-      "error: the dependencies could not be installed. The first run needs the npm registry: `npm ping` says " +
-        "whether it can be reached. Afterwards no network is needed.",
-    );
-    return code;
-  }
-  writeFileSync(STAMP, wanted);
-  return 0;
+  return withProgress("installing", async () => {
+    const pnpm = await findPnpm();
+    if (pnpm.code !== 0) return pnpm.code;
+    const modules = packageFolders().map((folder) => join(folder, "node_modules"));
+    for (const path of damage === null ? [RECORD] : [RECORD, ...modules])
+      rmSync(path, { recursive: true, force: true });
+    // A modules folder that another pnpm or another setting made is replaced without a question that nobody answers.
+    const args = ["install", "--frozen-lockfile", "--config.confirmModulesPurge=false"];
+    // The root's `prepare` is for those who install raftkv from git; here the build follows anyway.
+    const code = await runInstaller(pnpm.program, [...args, "--ignore-scripts"]);
+    if (code !== 0) return code;
+    linkCommand();
+    const files = {};
+    for (const folder of modules.filter((path) => existsSync(path)))
+      inventoryOf(folder, (path) => NOT_RECORDED.test(path), files);
+    writeRecord(RECORD, { fingerprint: wanted, files });
+    return 0;
+  });
 }

@@ -1,5 +1,5 @@
 // The door of every root script: `npm start`, `npm test` … work in a fresh clone that has only Node.js and npm.
-// Installs when the lockfile or a package.json changed, builds what changed, then runs the task. No dependencies.
+// It waits for other commands of the checkout, installs and builds what has changed or is damaged, and runs the task.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -10,8 +10,8 @@ try {
   console.error(`error: ${error.message}`);
   process.exit(2);
 }
-const { install } = await import("./install.mjs");
-const { build } = await import("./build.mjs");
+const { withLock } = await import("./checkout/lock.mjs");
+const { makeReady, start } = await import("./checkout/ready.mjs");
 const { run } = await import("./child.mjs");
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
@@ -19,7 +19,6 @@ process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 /** What each task runs once everything is installed and built. Resolves with its exit code. */
 const TASKS = {
   build: () => 0,
-  start: (args) => run(process.execPath, ["packages/cli/bin/raftkv.cjs", "cluster", "start", ...args]),
   demo: (args) => compiled("packages/cli/dist/demo.js", args),
   bench: (args) => compiled("bench/dist/bench.js", args),
   "bench:failover": (args) => compiled("bench/dist/failover.js", args),
@@ -61,13 +60,21 @@ const TASKS = {
   "power-loss": (args) => compiled("tests/jepsen-lite/dist/power-loss/main.js", args),
   "power-loss:disk": (args) => compiled("tests/jepsen-lite/dist/power-loss/disk-main.js", args),
   "check:packages": async (args) => (await import("./package/check.mjs")).checkPackages(args),
+  "check:readme": async (args) => (await import("./readme/check.mjs")).checkReadme(args),
   "check:node-versions": async (args) => (await import("./package/node-versions.mjs")).checkVersions(args),
-  pack: async (args) => (await import("./package/pack.mjs")).packPackages(args),
   test: async (args) => (await import("./test.mjs")).test(args),
   "test:tools": async (args) => (await import("./test.mjs")).testTools(args),
   lint: async () => (await import("./lint.mjs")).lint(),
   format: (args) => run(join("node_modules", ".bin", "oxfmt"), args),
 };
+
+/** These tasks install and build by themselves, since they keep other commands waiting for longer. */
+const OWN_WAY = {
+  start,
+  pack: async (args) => (await import("./package/pack.mjs")).packPackages(args),
+};
+/** These tasks need no compiled tests. */
+const PRODUCT_ONLY = ["demo", "check:packages", "check:node-versions", "check:readme"];
 
 async function mutants(name, args) {
   return (await import("./mutants.mjs")).mutants(name, args);
@@ -80,9 +87,17 @@ function compiled(path, args) {
 }
 
 const [task = "", ...args] = process.argv.slice(2);
-if (!Object.hasOwn(TASKS, task)) {
-  console.error(`error: no task "${task}"; there are ${Object.keys(TASKS).join(", ")}`);
-  process.exit(2);
+if (Object.hasOwn(OWN_WAY, task)) {
+  process.exitCode = await OWN_WAY[task](args);
+} else if (Object.hasOwn(TASKS, task)) {
+  const command = task === "test" ? "`npm test`" : `\`npm run ${task}\``;
+  const ready = () => makeReady({ productOnly: PRODUCT_ONLY.includes(task) });
+  const code = await withLock(command, ready);
+  // Lint says in words which import is not allowed, so it also runs after a build that has failed.
+  const isRun =
+    code === 0 || (task === "lint" && code < 127 && existsSync(join("node_modules", ".bin", "oxlint")));
+  process.exitCode = (isRun && (await TASKS[task](args))) || code;
+} else {
+  console.error(`error: no task "${task}"; there are ${Object.keys({ ...OWN_WAY, ...TASKS }).join(", ")}`);
+  process.exitCode = 2;
 }
-if (!existsSync("packages/cli/dist")) console.error("building, which takes a minute the first time …");
-process.exitCode = (await install()) || (await build()) || (await TASKS[task](args));

@@ -1,11 +1,18 @@
 // `npm run check:packages -- [WAY…]`: installs raftkv in every way that the docs promise, each in an empty folder, and uses it.
-import { cpSync, existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { manifestOf } from "../install.mjs";
-import { packAll } from "./pack.mjs";
-import { attempt, exitCodeOf, fetchTool, inTemporaryFolder, installStep, step } from "./steps.mjs";
-import { newProject, runUserProgram, tryCommand, tryProject } from "./trial.mjs";
+import { packInto, repositoryIn } from "./fresh.mjs";
+import {
+  attempt,
+  exitCodeOf,
+  fetchTool,
+  inTemporaryFolder,
+  installStep,
+  newProject,
+  step,
+} from "./steps.mjs";
+import { runUserProgram, tryCommand, tryProject } from "./trial.mjs";
 import { tryReleasedPrograms, tryTypes } from "./typed.mjs";
 
 async function fromGit(shell, { url }) {
@@ -29,6 +36,15 @@ const WAYS = {
       await installStep(["npm", "install", tarballs[0]], shell);
       await tryProject(shell);
       await tryTypes(shell);
+    },
+  },
+  "npm-pack": {
+    title: "the tarball of a plain npm pack, by npm",
+    async check(shell) {
+      const pack = ["npm", "pack", "--silent", "--pack-destination", shell.cwd];
+      const name = (await step(pack, { env: shell.env })).trim();
+      await installStep(["npm", "install", join(shell.cwd, name)], shell);
+      await tryProject(shell);
     },
   },
   pnpm: {
@@ -90,17 +106,6 @@ const WAYS = {
   },
 };
 
-/** A repository of the checkout as it is now, with the changes that are not committed. Resolves with its URL for npm. */
-async function repositoryIn(cwd) {
-  const listed = await step(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
-  for (const file of listed.split("\0").filter(existsSync)) cpSync(file, join(cwd, file));
-  const git = ["git", "-c", "user.name=check", "-c", "user.email=check@localhost"];
-  await step([...git, "init"], { cwd });
-  await step([...git, "add", "--all"], { cwd });
-  await step([...git, "commit", "--no-gpg-sign", "--no-verify", "--message", "As checked"], { cwd });
-  return `git+${pathToFileURL(cwd).href}`;
-}
-
 /** Resolves with 0, with 1 when something is wrong, with 2 for an unknown way, with 77 when the registry cannot be reached. */
 export async function checkPackages(args) {
   const unknown = args.find((name) => !Object.hasOwn(WAYS, name));
@@ -112,11 +117,10 @@ export async function checkPackages(args) {
   return inTemporaryFolder(async (folder) => {
     const sources = { tarballs: [], url: "" };
     const unpacked = await attempt("packing", async () => {
-      mkdirSync(join(folder, "packed"));
       if (names.some((name) => !name.startsWith("git-")))
-        sources.tarballs = await packAll(join(folder, "packed"));
+        sources.tarballs = await packInto(join(folder, "packed"));
       if (names.some((name) => name.startsWith("git-")))
-        sources.url = await repositoryIn(join(folder, "raftkv"));
+        sources.url = `git+${pathToFileURL(await repositoryIn(join(folder, "raftkv"))).href}`;
     });
     if (unpacked !== null) return 1;
     const failures = [];

@@ -3,8 +3,7 @@ import { expect } from "chai";
 import { manifestOf } from "../install.mjs";
 import { withTable } from "./node-versions.mjs";
 import { tarballName } from "./pack.mjs";
-import { Failure, Unreachable, exitCodeOf, installStep, step, userEnvironment } from "./steps.mjs";
-import { readmeProgram } from "./trial.mjs";
+import { Failure, Skipped, exitCodeOf, installStep, step, userEnvironment } from "./steps.mjs";
 
 describe("the checks of the packages", () => {
   const failureOf = (promise) => promise.then(() => null).catch((error) => error);
@@ -18,7 +17,7 @@ describe("the checks of the packages", () => {
     const offline = await failureOf(installStep(sh("echo ENOTFOUND >&2; exit 1")));
     const broken = await failureOf(installStep(sh("echo EUNSUPPORTEDPROTOCOL; exit 1")));
     expect(wrong).to.be.instanceOf(Failure);
-    expect(offline).to.be.instanceOf(Unreachable);
+    expect(offline).to.be.instanceOf(Skipped);
     const codes = [passed, offline, wrong, refused, broken].map((failure) => exitCodeOf([null, failure]));
     expect(codes).to.deep.equal([0, 77, 1, 1, 1]);
     expect(exitCodeOf([offline, wrong])).to.equal(1);
@@ -35,9 +34,8 @@ describe("the checks of the packages", () => {
     expect(env).to.not.have.any.keys("RAFTKV_ENDPOINTS", "npm_config_local_prefix");
   });
 
-  it("run the program of the README, and the docs name the tarball of this version", () => {
+  it("find the tarball of this version in the docs", () => {
     const readme = readFileSync("README.md", "utf8");
-    expect(readmeProgram(readme, ["a:1", "b:2"])).to.contain('endpoints: ["a:1","b:2"]');
     const named = (readme + readFileSync("contrib/README.md", "utf8")).match(/raftkv-[\d.]+tgz/g);
     expect([...new Set(named)]).to.deep.equal([tarballName(manifestOf("."))]);
   });

@@ -1,8 +1,8 @@
 // Compiles a clone that has no pnpm, and makes the package `raftkv` of it.
-import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { TSC, pruneOutputs } from "../build.mjs";
-import { run } from "../child.mjs";
+import { TSC, forgetBuild, pruneOutputs } from "../build.mjs";
+import { runUnderLock, withLock } from "../checkout/lock.mjs";
 import { withProgress } from "../progress.mjs";
 import { makeImportsRelative, partsIn } from "./parts.mjs";
 
@@ -23,7 +23,9 @@ function fetchCompiler() {
     "--no-fund",
     "--loglevel=error",
   );
-  return withProgress("installing", () => run("npm", args, { env: { ...process.env, [NESTED]: "1" } }));
+  return withProgress("installing", () =>
+    runUnderLock("npm", args, { env: { ...process.env, [NESTED]: "1" } }),
+  );
 }
 
 /** The links that let the parts find each other exist only while they are compiled: they would open every boundary. */
@@ -40,30 +42,23 @@ async function compile(parts) {
     }
     // npm does not read the lockfile, and a newer library's types are no reason to refuse an install.
     const args = [TSC, "-b", "--noCheck", ...parts.map(({ folder }) => folder)];
-    return await withProgress("compiling", () => run(process.execPath, args));
+    return await withProgress("compiling", () => runUnderLock(process.execPath, args));
   } finally {
     for (const link of links) rmSync(link);
   }
 }
 
-/** Without its records the compiler writes every file anew, so the next build of a checkout undoes what was done here. */
-function forgetBuild(parts) {
-  for (const { folder } of parts) {
-    const dist = join(folder, "dist");
-    for (const name of readdirSync(dist, { recursive: true })) {
-      if (name.endsWith(".tsbuildinfo")) rmSync(join(dist, name));
-    }
-  }
-}
-
-/** Resolves with an exit code. */
-export async function prepareClone(env = process.env) {
-  if (env[NESTED] !== undefined) return 0;
-  console.error("compiling raftkv …");
-  const parts = partsIn(".");
-  const code = (existsSync(TSC) ? 0 : await fetchCompiler()) || (await compile(parts));
-  if (code !== 0) return code;
-  forgetBuild(parts);
-  makeImportsRelative(".");
-  return 0;
+/** Resolves with an exit code. npm calls `prepare` more than once, so a clone that is compiled is left alone. */
+export async function prepareClone() {
+  if (process.env[NESTED] !== undefined) return 0;
+  return withLock("npm's `prepare`", async () => {
+    if (existsSync("packages/cli/dist/index.js")) return 0;
+    console.error("compiling raftkv …");
+    const parts = partsIn(".");
+    const code = (existsSync(TSC) ? 0 : await fetchCompiler()) || (await compile(parts));
+    // The next build of a checkout must check the types, and undo the rewritten imports.
+    for (const dist of parts.map(({ folder }) => join(folder, "dist")).filter(existsSync)) forgetBuild(dist);
+    if (code === 0) makeImportsRelative(".");
+    return code;
+  });
 }

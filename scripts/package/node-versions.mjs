@@ -2,9 +2,17 @@
 // npm package `node`. Without arguments it writes the table of contrib/README.md anew.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { packRaftkv } from "./pack.mjs";
-import { attempt, exitCodeOf, fetchTool, inTemporaryFolder, installStep, step } from "./steps.mjs";
-import { newProject, tryProject } from "./trial.mjs";
+import { packInto } from "./fresh.mjs";
+import {
+  attempt,
+  exitCodeOf,
+  fetchTool,
+  inTemporaryFolder,
+  installStep,
+  newProject,
+  step,
+} from "./steps.mjs";
+import { tryProject } from "./trial.mjs";
 
 const VERSIONS = ["20", "22", "24", "26"];
 const PAGE = "contrib/README.md";
@@ -47,7 +55,7 @@ export async function checkVersions(args) {
   }
   return inTemporaryFolder(async (folder) => {
     let tarball = "";
-    if ((await attempt("packing", async () => (tarball = await packRaftkv(folder)))) !== null) return 1;
+    if ((await attempt("packing", async () => ([tarball] = await packInto(folder)))) !== null) return 1;
     const results = [];
     for (const version of args.length > 0 ? new Set(args) : VERSIONS)
       results.push(await tryVersion(version, tarball, folder));

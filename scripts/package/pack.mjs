@@ -1,7 +1,9 @@
 // `npm run pack -- DIR`: the tarball of `raftkv`, and one of each package that it is made of.
 import { cpSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, join, relative, resolve } from "node:path";
-import { manifestOf, pinnedPnpm, pnpmCommand } from "../install.mjs";
+import { withLock } from "../checkout/lock.mjs";
+import { makeReady } from "../checkout/ready.mjs";
+import { findPnpm, manifestOf } from "../install.mjs";
 import { withProgress } from "../progress.mjs";
 import { codeFiles, makeImportsRelative, packagesIn, partsIn } from "./parts.mjs";
 import { Failure, inTemporaryFolder, step, userEnvironment } from "./steps.mjs";
@@ -9,7 +11,7 @@ import { Failure, inTemporaryFolder, step, userEnvironment } from "./steps.mjs";
 /** These fields serve the checkout and the install from git. */
 const NOT_PACKED = ["scripts", "devDependencies", "bundleDependencies", "packageManager"];
 
-/** `@raftkv/cli` -> `raftkv-cli-0.1.0.tgz`, as npm and pnpm name it. */
+/** `@raftkv/cli` -> `raftkv-cli-1.2.3.tgz`, as npm and pnpm name it. */
 export function tarballName({ name, version }) {
   return `${name.replace("@", "").replace("/", "-")}-${version}.tgz`;
 }
@@ -53,7 +55,7 @@ async function lookInto(manifest, folder) {
 }
 
 /** Resolves with the path of `raftkv-VERSION.tgz` in the folder `to`. */
-export async function packRaftkv(to) {
+async function packRaftkv(to) {
   await inTemporaryFolder(async (cwd) => {
     layOut(".", cwd);
     await step(["npm", "pack", "--silent", "--pack-destination", to], { cwd, env: userEnvironment() });
@@ -62,32 +64,47 @@ export async function packRaftkv(to) {
 }
 
 /** Resolves with the paths of all tarballs, that of `raftkv` first. */
-export async function packAll(to) {
-  const version = pinnedPnpm();
-  if (version === null) throw new Failure("package.json pins no pnpm");
+async function packAll(to) {
+  const pnpm = await findPnpm();
+  if (pnpm.code !== 0) throw new Failure("error: the parts cannot be packed without pnpm");
   const published = packagesIn(".").filter(({ manifest }) => manifest.private !== true);
   const filters = published.flatMap(({ folder }) => ["--filter", `./packages/${basename(folder)}`]);
-  await step([...pnpmCommand(version), "--recursive", ...filters, "pack", "--pack-destination", to]);
+  await step([pnpm.program, "--recursive", ...filters, "pack", "--pack-destination", to]);
   const tarballs = [await packRaftkv(to)];
   for (const { manifest } of published) tarballs.push(await lookInto(manifest, to));
   return tarballs;
 }
 
+/** Machines are upgraded with `DIR/*.tgz`, so a folder must not hold two versions. */
+function refuseOtherVersions(folder) {
+  const ending = `-${manifestOf(".").version}.tgz`;
+  const other = readdirSync(folder).find(
+    (name) => /^raft(?:kv|-ts)-.*\.tgz$/.test(name) && !name.endsWith(ending),
+  );
+  if (other !== undefined)
+    throw new Failure(
+      `error: ${join(folder, other)} is of another version: remove it, or name another folder`,
+    );
+}
+
 /** Resolves with an exit code. */
-export async function packPackages([to]) {
-  if (to === undefined) {
-    console.error("error: say where to: npm run pack -- DIR");
+export async function packPackages(args) {
+  if (args.length !== 1 || args[0] === "" || args[0].startsWith("-")) {
+    console.error("error: name one folder for the tarballs: npm run pack -- DIR");
     return 2;
   }
+  const to = resolve(process.env.INIT_CWD ?? ".", args[0]);
   try {
-    const empty = resolve(process.env.INIT_CWD ?? ".", to);
-    mkdirSync(empty, { recursive: true });
-    if (readdirSync(empty).length > 0) throw new Failure(`error: ${empty} is not empty`);
-    for (const tarball of await withProgress("packing", () => packAll(empty))) console.log(tarball);
-    return 0;
+    mkdirSync(to, { recursive: true });
+    refuseOtherVersions(to);
+    return await withLock("`npm run pack`", async () => {
+      const code = await makeReady({ productOnly: true });
+      if (code === 0) console.log((await withProgress("packing", () => packAll(to))).join("\n"));
+      return code;
+    });
   } catch (error) {
-    if (!(error instanceof Failure)) throw error;
-    console.error(error.message);
+    if (!(error instanceof Failure) && error.syscall === undefined) throw error;
+    console.error(error instanceof Failure ? error.message : `error: ${error.message}`);
     return 1;
   }
 }

@@ -65,12 +65,12 @@ export function withRelativeImports(text, file, parts) {
   });
 }
 
-/** Rewrites the compiled files under `root` in place. A second call changes nothing. */
-export function makeImportsRelative(root) {
+/** Rewrites the compiled files under `root` in place, by `write`. A second call changes nothing. */
+export function makeImportsRelative(root, write = writeFileSync) {
   const parts = partsIn(root);
   for (const file of parts.flatMap(codeFiles)) {
     const text = readFileSync(file, "utf8");
     const changed = withRelativeImports(text, file, parts);
-    if (changed !== text) writeFileSync(file, changed);
+    if (changed !== text) write(file, changed);
   }
 }

@@ -65,9 +65,17 @@ describe("the root's package.json", () => {
       .filter(([, range]) => !range.startsWith("workspace:"));
   const asLines = (entries) => [...new Set(entries.map((entry) => entry.join("@")))];
 
-  it("has the libraries of the parts in their versions, no others, and bundles them", () => {
+  it("has the libraries of the parts in their versions, and no others", () => {
     expect(asLines(Object.entries(libraries))).to.have.members(asLines(outside("dependencies")));
-    expect(root.bundleDependencies).to.have.members(Object.keys(libraries));
+  });
+
+  it("bundles a library, and none with dependencies, which npm pack would leave behind", () => {
+    expect(root.bundleDependencies).to.not.have.length(0);
+    for (const name of root.bundleDependencies)
+      expect(manifestOf(join("node_modules", name))).to.not.have.any.keys(
+        "dependencies",
+        "optionalDependencies",
+      );
   });
 
   it("has the types that the parts are compiled with, and nothing that only pnpm understands", () => {

@@ -1,22 +1,21 @@
 // Runs other programs for `pack` and the checks, as a user would in a shell that knows nothing of this checkout.
 import { spawn } from "node:child_process";
-import { mkdtempSync, realpathSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { withProgress } from "../progress.mjs";
 
 /** What the shell's test frameworks take for "skipped". */
 const SKIPPED = 77;
 const UNREACHABLE =
   /ENOTFOUND|ECONNREFUSED|ECONNRESET|ETIMEDOUT|EAI_AGAIN|ENETUNREACH|ENOTCACHED|ERR_SOCKET_TIMEOUT|\bE(?:429|5\d\d)\b/;
-const STEP_MS_MAX = 15 * 60_000;
+export const STEP_MS_MAX = 15 * 60_000;
 /** What `npm run` has set for this checkout, and what would lead the command to a cluster of the user's. */
 const NOT_INHERITED =
   /^(?:npm_(?!config_)|npm_config_(?:(?:local_|global_)?prefix|user_agent)$|INIT_CWD$|NODE_PATH$|RAFTKV_)/;
 
 export class Failure extends Error {}
-/** An install failed for want of a registry, which says nothing about the packages. */
-export class Unreachable extends Failure {}
+/** The machine lacks something, such as a registry, which says nothing about what was to be checked. */
+export class Skipped extends Failure {}
 
 /** `env` without the checkout, and with the folders of `tools` first on the PATH. */
 export function userEnvironment(tools = [], env = process.env) {
@@ -30,6 +29,14 @@ export function userEnvironment(tools = [], env = process.env) {
     npm_config_audit: "false",
     npm_config_update_notifier: "false",
   };
+}
+
+/** Makes an empty project in `folder`, and returns its shell, which finds the commands in `tools` first. */
+export function newProject(folder, tools = []) {
+  mkdirSync(folder, { recursive: true });
+  const manifest = { name: "stranger", version: "1.0.0", private: true, type: "module" };
+  writeFileSync(join(folder, "package.json"), JSON.stringify(manifest));
+  return { cwd: folder, env: userEnvironment(tools) };
 }
 
 /**
@@ -59,7 +66,7 @@ export async function installStep(line, options) {
   try {
     return await step(line, options);
   } catch (error) {
-    throw UNREACHABLE.test(error.message) ? new Unreachable(error.message) : error;
+    throw UNREACHABLE.test(error.message) ? new Skipped(error.message) : error;
   }
 }
 
@@ -73,13 +80,14 @@ export async function fetchTool(spec, folder) {
 /** Runs one check and prints how it went. Resolves with its `Failure`, or with null. */
 export async function attempt(title, check) {
   console.log(`${title} …`);
+  const startMs = performance.now();
   try {
-    await withProgress("at it", check, { stream: process.stdout });
-    console.log("  ok");
+    await check();
+    console.log(`  ok, ${Math.round((performance.now() - startMs) / 1000)} s: ${title}`);
     return null;
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
-    console.log(`  ${error instanceof Unreachable ? "skipped" : "FAILED"}: ${error.message}`);
+    console.log(`  ${error instanceof Skipped ? "skipped" : "FAILED"}: ${error.message}`);
     return error;
   }
 }
@@ -87,7 +95,7 @@ export async function attempt(title, check) {
 /** 0 when every attempt passed, 77 when only the registry was missing, otherwise 1. */
 export function exitCodeOf(failures) {
   if (failures.every((failure) => failure === null)) return 0;
-  return failures.every((failure) => failure === null || failure instanceof Unreachable) ? SKIPPED : 1;
+  return failures.every((failure) => failure === null || failure instanceof Skipped) ? SKIPPED : 1;
 }
 
 export async function inTemporaryFolder(work) {

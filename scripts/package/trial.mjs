@@ -1,26 +1,9 @@
 // What a new user does once raftkv is installed. A `shell` is `{ cwd, env }`: the folder of a project, and its variables.
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { Failure, step, userEnvironment } from "./steps.mjs";
-
-const NPX = ["npx", "raftkv"];
-const README_ENDPOINTS = /\[(?:"127\.0\.0\.1:740\d",? ?)+\]/;
-
-/** An empty project in `folder`, whose shell finds the commands in `tools` first. */
-export function newProject(folder, tools = []) {
-  mkdirSync(folder, { recursive: true });
-  const manifest = { name: "stranger", version: "1.0.0", private: true, type: "module" };
-  writeFileSync(join(folder, "package.json"), JSON.stringify(manifest));
-  return { cwd: folder, env: userEnvironment(tools) };
-}
-
-/** The program of the README, for a cluster at other addresses than the usual ones. */
-export function readmeProgram(readme, endpoints) {
-  const program = /^```ts\n(.*?)^```$/ms.exec(readme)?.[1] ?? "";
-  if (!program.includes('from "raftkv"') || !README_ENDPOINTS.test(program))
-    throw new Failure('the first program of README.md must import "raftkv" and name the local cluster');
-  return program.replace(README_ENDPOINTS, JSON.stringify(endpoints));
-}
+import { readmeBlocks, useInProject } from "../readme/readme.mjs";
+import { refuseBusyPorts } from "./fresh.mjs";
+import { Failure, step } from "./steps.mjs";
 
 /** Three nodes on free ports run while `use` does, which gets their endpoints. */
 export async function withCluster(shell, command, use) {
@@ -36,13 +19,12 @@ export async function withCluster(shell, command, use) {
 }
 
 /** Three nodes, a put, a node killed, a get, and a command under a lock, which starts a program of raftkv's by its path. */
-export function tryCommand(shell, command, andThen = async () => undefined) {
-  return withCluster(shell, command, async (endpoints) => {
+export function tryCommand(shell, command) {
+  return withCluster(shell, command, async () => {
     await step([...command, "kv", "put", "greeting", "hello"], shell);
     await step([...command, "cluster", "kill", "n1"], shell);
     await step([...command, "kv", "get", "greeting"], { ...shell, expected: /^hello$/m });
     await step([...command, "lock", "nightly", "--", "echo", "held"], { ...shell, expected: /^held$/m });
-    await andThen(endpoints);
   });
 }
 
@@ -52,11 +34,9 @@ export function runUserProgram(shell, name) {
   return step(["node", name], { ...shell, expected: /^ok$/m });
 }
 
-/** For a project that depends on `raftkv`: the command, the README's program, and every entry point. */
+/** For a project that depends on `raftkv`: the README's commands and its program, and every entry point. */
 export async function tryProject(shell) {
-  await tryCommand(shell, NPX, (endpoints) => {
-    writeFileSync(join(shell.cwd, "hello.mjs"), readmeProgram(readFileSync("README.md", "utf8"), endpoints));
-    return step(["node", "hello.mjs"], { ...shell, expected: /^hello$/m });
-  });
+  await refuseBusyPorts();
+  await useInProject(readmeBlocks(readFileSync("README.md", "utf8")), shell);
   await runUserProgram(shell, "entry-points.mjs");
 }

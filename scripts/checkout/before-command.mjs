@@ -1,0 +1,13 @@
+// The command `raftkv` of a checkout runs this before it loads. It compiles no changed sources, which would slow every call.
+import { fileURLToPath } from "node:url";
+import { isProductBuilt } from "../build.mjs";
+import { isInstallWhole } from "../install.mjs";
+import { waitForOthers, withLock } from "./lock.mjs";
+import { makeReady } from "./ready.mjs";
+
+process.chdir(fileURLToPath(new URL("../..", import.meta.url)));
+await waitForOthers(["start", "lock", "group"]);
+if (!isInstallWhole() || !isProductBuilt()) {
+  process.exitCode = await withLock("`raftkv`", () => makeReady({ productOnly: true }));
+  if (process.exitCode === 0) await waitForOthers(["start"]);
+}

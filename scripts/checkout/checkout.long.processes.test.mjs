@@ -1,0 +1,150 @@
+import { existsSync, readFileSync, readdirSync, rmSync, statSync, truncateSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "chai";
+import { until } from "../../tests/kit/dist/index.js";
+import { manifestOf } from "../install.mjs";
+import { newProject, step } from "../package/steps.mjs";
+import { inTinyCheckout, write } from "./tiny-checkout.mjs";
+
+const BUILD = ["node", "scripts/run.mjs", "build"];
+const RAFTKV = ["node_modules/.bin/raftkv", "get"];
+const LIBRARY = "node_modules/library/lib/index.js";
+const TARBALL = `raftkv-${manifestOf(".").version}.tgz`;
+
+const installsIn = ({ cwd }) => readFileSync(join(cwd, "installs"), "utf8").trim().split("\n").map(Number);
+const remove = ({ cwd }, path) => rmSync(join(cwd, path), { recursive: true });
+const untilInstalling = ({ cwd }) =>
+  until("the install has begun", () => existsSync(join(cwd, "node_modules/library")));
+const untilTold = (command, pattern) => until(`it says ${pattern}`, () => pattern.test(command.err));
+
+describe("commands of one checkout", function () {
+  this.timeout(300_000);
+
+  it("wait for the first install, say for whom, and `npx raftkv` waits for the cluster too", () =>
+    inTinyCheckout(async ({ shell, type }) => {
+      write(shell.cwd, { hold: "", slow: "" });
+      const start = type("npm start");
+      await untilInstalling(shell);
+      const [get, build] = [type("npx --no-install raftkv get"), type("npm run build")];
+      await untilTold(build, /waiting for `npm start` \(process \d+\), which installs or builds/);
+      await untilTold(get, /waiting for `npm start`/);
+      remove(shell, "hold");
+      expect(await build.ended).to.equal(0);
+      const later = type(RAFTKV.join(" "));
+      await untilTold(later, /waiting for `npm start` \(process \d+\), which starts the cluster/);
+      remove(shell, "slow");
+      expect([await get.ended, get.out, await later.ended, later.out]).to.deep.equal([
+        0,
+        "1 up\n",
+        0,
+        "1 up\n",
+      ]);
+      expect(start.err).to.contain("The cluster is up");
+      expect(installsIn(shell)).to.have.length(1);
+    }));
+
+  it("install once when several begin at the same moment", () =>
+    inTinyCheckout(async ({ shell }) => {
+      await Promise.all([1, 2, 3, 4].map(() => step(BUILD, shell)));
+      expect(installsIn(shell)).to.have.length(1);
+    }));
+
+  it("build when `npx raftkv` is the first of them", () =>
+    inTinyCheckout(async ({ shell }) => {
+      expect(await step(["npx", "--no-install", "raftkv", "get"], shell)).to.equal("1 down\n");
+    }));
+
+  for (const signal of ["SIGINT", "SIGKILL"]) {
+    it(`install anew after ${signal} in the middle of an install`, () =>
+      inTinyCheckout(async ({ shell, type }) => {
+        write(shell.cwd, { hold: "" });
+        const first = type("npm start");
+        await untilInstalling(shell);
+        await until("pnpm is known", () => readdirSync(join(shell.cwd, ".checkout/claims")).length === 3);
+        first.signal(signal);
+        await first.ended;
+        expect(first.err).to.not.contain("registry");
+        const next = type(BUILD.join(" "));
+        if (signal === "SIGKILL") {
+          await untilTold(next, /waiting for a program of an earlier command/);
+          process.kill(-installsIn(shell)[0], signal);
+        }
+        await until("the second install has begun", () => installsIn(shell).length === 2);
+        remove(shell, "hold");
+        expect(await next.ended).to.equal(0);
+        expect(existsSync(join(shell.cwd, LIBRARY))).to.equal(true);
+        expect(await step(RAFTKV, shell)).to.equal("1 down\n");
+      }));
+  }
+
+  it("mend whatever is damaged, and touch nothing otherwise", () =>
+    inTinyCheckout(async ({ shell }) => {
+      const at = (path) => join(shell.cwd, path);
+      await step(BUILD, shell);
+      const compiledAt = statSync(at("packages/a/dist/index.js")).mtimeMs;
+      write(shell.cwd, { "node_modules/.cache/other": "", ".checkout/claims/lock.1-of_a_boot_before": "" });
+      await step(BUILD, shell);
+      expect([installsIn(shell).length, statSync(at("packages/a/dist/index.js")).mtimeMs]).to.deep.equal([
+        1,
+        compiledAt,
+      ]);
+
+      const damages = [
+        [1, () => remove(shell, "node_modules/library/lib")],
+        [1, () => truncateSync(at(LIBRARY), 2)],
+        [1, () => remove(shell, "packages/cli/node_modules/@raftkv")],
+        [1, () => truncateSync(at("node_modules/.raftkv-install"), 20)],
+        [1, () => write(shell.cwd, { "node_modules/.package-lock.json": "" })],
+        [1, () => write(shell.cwd, { "node_modules/.yarn-integrity": "" })],
+        [0, () => remove(shell, "packages/a/dist/index.js")],
+        [0, () => truncateSync(at("packages/cli/dist/main.js"), 0)],
+        [0, () => remove(shell, "packages/a/dist")],
+        [0, () => remove(shell, ".checkout")],
+      ];
+      for (const [installs, damage] of damages) {
+        const before = installsIn(shell).length;
+        damage();
+        expect(await step(RAFTKV, shell), String(damage)).to.equal("1 down\n");
+        expect(installsIn(shell).length - before, String(damage)).to.equal(installs);
+        expect(readFileSync(at(LIBRARY), "utf8")).to.equal("some code\n");
+      }
+    }));
+});
+
+describe("packing", function () {
+  this.timeout(300_000);
+
+  async function expectToRun(tarball, shell) {
+    const project = { ...newProject(join(shell.cwd, "..", "project")), env: shell.env };
+    await step(["npm", "install", "--offline", join(shell.cwd, tarball)], project);
+    expect(await step(RAFTKV, project)).to.equal("1 down\n");
+  }
+  const compiledIn = ({ cwd }) => readFileSync(join(cwd, "packages/cli/dist/main.js"), "utf8");
+
+  it("by `npm run pack` gives a tarball that runs, also twice, but not beside another version", () =>
+    inTinyCheckout(async ({ shell, type }) => {
+      write(shell.cwd, { "my tarballs/notes.txt": "", [`my tarballs/${TARBALL}`]: "of an earlier call" });
+      await step(["npm", "run", "pack", "--", "my tarballs"], shell);
+      await expectToRun(join("my tarballs", TARBALL), shell);
+      write(shell.cwd, { "old/raftkv-cli-0.1.0.tgz": "" });
+      const refused = type("npm run pack -- old");
+      expect(await refused.ended).to.equal(1);
+      expect(refused.err).to.contain("raftkv-cli-0.1.0.tgz is of another version");
+    }));
+
+  it("by a plain `npm pack` gives a tarball that runs, and leaves the build as it was", () =>
+    inTinyCheckout(async ({ shell }) => {
+      const [{ filename }] = JSON.parse(await step(["npm", "pack", "--json"], shell));
+      expect(filename).to.equal(TARBALL);
+      expect(compiledIn(shell)).to.contain('from "@raftkv/a"');
+      await expectToRun(filename, shell);
+    }));
+
+  it("that ends before `postpack` is undone by the next command", () =>
+    inTinyCheckout(async ({ shell, type }) => {
+      expect(await type("npm pack --pack-destination nowhere").ended).to.not.equal(0);
+      expect(compiledIn(shell)).to.contain('from "../../a/dist/index.js"');
+      await step(BUILD, shell);
+      expect(compiledIn(shell)).to.contain('from "@raftkv/a"');
+    }));
+});

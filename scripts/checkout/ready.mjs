@@ -1,0 +1,34 @@
+// Makes a checkout ready for a command, and lets a command that is typed too early wait for `npm start`.
+import { build } from "../build.mjs";
+import { run } from "../child.mjs";
+import { install } from "../install.mjs";
+import { claim, release, withLock } from "./lock.mjs";
+
+const CLUSTER_IS_UP = "The cluster is up";
+
+/** Installs and builds what is missing or damaged, and resolves with an exit code. The caller has the lock. */
+export async function makeReady(options) {
+  return (await install()) || (await build(options));
+}
+
+/** `npm start`. Other commands wait from its first moment until its nodes serve. Resolves with an exit code. */
+export async function start(args) {
+  claim("start", "`npm start`");
+  try {
+    const code = await withLock("`npm start`", () => makeReady({ productOnly: true }));
+    if (code !== 0) return code;
+    // The nodes must still be stopped in order when the terminal has gone.
+    process.stderr.on("error", () => undefined);
+    let recent = "";
+    const onStderr = (chunk) => {
+      recent = recent.slice(-CLUSTER_IS_UP.length) + String(chunk);
+      if (recent.includes(CLUSTER_IS_UP)) release("start");
+      process.stderr.write(chunk);
+    };
+    return await run(process.execPath, ["packages/cli/bin/raftkv.cjs", "cluster", "start", ...args], {
+      onStderr,
+    });
+  } finally {
+    release("start");
+  }
+}

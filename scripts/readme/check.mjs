@@ -1,0 +1,43 @@
+// `npm run check:readme`: runs the commands of README.md and of contrib as they are printed, in a copy of the checkout.
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { copyCheckout, refuseBusyPorts, repositoryIn } from "../package/fresh.mjs";
+import { Failure, Skipped, attempt, inTemporaryFolder, userEnvironment } from "../package/steps.mjs";
+import { sumUp } from "../test.mjs";
+import { followContrib } from "./contrib.mjs";
+import { followReadme, readmeBlocks } from "./readme.mjs";
+
+const PAGES = {
+  async readme(folder, check) {
+    const blocks = readmeBlocks(readFileSync("README.md", "utf8"));
+    const shell = { cwd: await repositoryIn(join(folder, "raftkv")), env: userEnvironment() };
+    await followReadme(blocks, { shell, folder, check });
+  },
+  async contrib(folder, check) {
+    await followContrib({ context: await copyCheckout(join(folder, "context")), folder, check });
+  },
+};
+
+/** Ends with `N passed, N failed`, and resolves with an exit code. */
+export async function checkReadme(args) {
+  if (!args.every((name) => Object.hasOwn(PAGES, name))) {
+    console.error(`error: name ${Object.keys(PAGES).join(" or ")}, or nothing for both`);
+    return 2;
+  }
+  const totals = { passed: 0, skipped: 0, failed: [] };
+  const check = async (title, work) => {
+    const failure = await attempt(title, work);
+    if (failure === null) totals.passed += 1;
+    else if (failure instanceof Skipped) totals.skipped += 1;
+    else totals.failed.push({ title, error: failure.message });
+  };
+  try {
+    await refuseBusyPorts();
+    for (const name of args.length > 0 ? args : Object.keys(PAGES))
+      await inTemporaryFolder((folder) => PAGES[name](folder, check));
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    totals.failed.push({ title: "npm run check:readme", error: error.message });
+  }
+  return sumUp(totals);
+}

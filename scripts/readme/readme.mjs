@@ -1,0 +1,72 @@
+// What a reader of README.md does, block by block. A `shell` is `{ cwd, env }`.
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Failure, Skipped, newProject, step } from "../package/steps.mjs";
+import { namedBlocks, runBlock, shellLine, whileRunning } from "./blocks.mjs";
+
+/** `.ci/run` runs this block itself, once. */
+export const TEST_COMMAND = "npm test";
+
+const BLOCKS = {
+  raftkv: ["start", "test"],
+  "Try it": ["tryIt", "etcdctl", "demo"],
+  "From your code": ["fromGit", "pack", "fromTarball", "inProject", "program"],
+};
+/** `kv get` adds no line break where its output is no terminal. */
+const HELLO = /^hello/m;
+
+/** @throws {Failure} the README has other blocks than those that are run. */
+export function readmeBlocks(text) {
+  const blocks = namedBlocks("README.md", text, BLOCKS);
+  if (blocks.test.trim() !== TEST_COMMAND)
+    throw new Failure(`README.md tests with \`${blocks.test.trim()}\`, and .ci/run with \`${TEST_COMMAND}\``);
+  return blocks;
+}
+
+/** Runs the README's commands for a project that has raftkv installed. The get and the program each print the value. */
+export async function useInProject(blocks, shell) {
+  writeFileSync(join(shell.cwd, "hello.mjs"), blocks.program);
+  try {
+    await runBlock(blocks.inProject, { ...shell, expected: /^hello\s*hello$/m });
+  } catch (error) {
+    await step(["npx", "raftkv", "cluster", "stop"], shell).catch(() => undefined);
+    throw error;
+  }
+}
+
+/**
+ * Follows the README in the fresh clone of `shell`, with its projects in `folder`.
+ * `check(title, work)` runs one part, and keeps how it went.
+ */
+export async function followReadme(blocks, { shell, folder, check }) {
+  const clone = shell.cwd;
+  const install = async (name, block) => {
+    const project = { ...newProject(join(folder, name)), env: shell.env };
+    await runBlock(block, { ...project, clone });
+    await useInProject(blocks, project);
+  };
+
+  await check("npm start in a fresh clone, and the first commands before it is up", () =>
+    whileRunning(shellLine(blocks.start), { ...shell, signal: "SIGINT" }, async (printed) => {
+      await printed(/ …$/m);
+      await runBlock(blocks.tryIt, { ...shell, expected: HELLO });
+      await printed(/The cluster is up/);
+      await check("etcdctl", async () => {
+        await step(["etcdctl", "version"], shell).catch(() => {
+          throw new Skipped("etcdctl is not installed");
+        });
+        await runBlock(blocks.etcdctl, { ...shell, expected: HELLO });
+      });
+    }),
+  );
+  await check("the demo", () => runBlock(blocks.demo, shell));
+  await check("a project with the tarball", async () => {
+    await runBlock(blocks.pack, shell);
+    await install("from-tarball", blocks.fromTarball);
+  });
+  await check("a project with the git URL", async () => {
+    const version = (await step(["npm", "--version"], shell)).trim();
+    if (Number.parseInt(version, 10) >= 12) throw new Skipped(`npm ${version} needs the tarball`);
+    await install("from-git", blocks.fromGit);
+  });
+}

@@ -1,0 +1,86 @@
+import { chmodSync, mkdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "chai";
+import { write } from "../checkout/tiny-checkout.mjs";
+import { Failure, inTemporaryFolder, userEnvironment } from "../package/steps.mjs";
+import { runBlock } from "./blocks.mjs";
+import { contribBlocks, stagesOf } from "./contrib.mjs";
+import { followReadme, readmeBlocks } from "./readme.mjs";
+
+const README = readFileSync("README.md", "utf8");
+
+/** This stands in for every program of the README, and takes any argument but `--broken`. */
+const PROGRAM = `#!/bin/sh
+case "$*" in
+  *--broken*) exit 1 ;;
+  start) echo "starting …"; echo "The cluster is up"; exec sleep 600 ;;
+  --version) echo 11.0.0 ;;
+  *get\\ greeting | hello.mjs) echo hello ;;
+esac
+`;
+
+/** Resolves with the titles of the parts that fail. */
+function failuresOf(text) {
+  return inTemporaryFolder(async (folder) => {
+    const tools = join(folder, "tools");
+    for (const name of ["npm", "npx", "node", "etcdctl"]) {
+      write(tools, { [name]: PROGRAM });
+      chmodSync(join(tools, name), 0o755);
+    }
+    const shell = { cwd: join(folder, "clone"), env: userEnvironment([tools]) };
+    mkdirSync(shell.cwd);
+    const failures = [];
+    const check = (title, work) =>
+      work().catch((error) => {
+        if (!(error instanceof Failure)) throw error;
+        failures.push(title);
+      });
+    await check("the blocks", async () => followReadme(readmeBlocks(text), { shell, folder, check }));
+    return failures;
+  });
+}
+
+describe("the check of the README", () => {
+  it("passes when every command does, and fails for each single one that is broken", async () => {
+    expect(await failuresOf(README)).to.deep.equal([]);
+    const commands = [...README.matchAll(/^```sh\n([^]*?)^```/gm)].flatMap(({ 1: block, index }) =>
+      [...block.matchAll(/^\S+/gm)].map((word) => index + "```sh\n".length + word.index + word[0].length),
+    );
+    expect(commands).to.have.length.above(15);
+    for (const at of commands) {
+      const broken = `${README.slice(0, at)} --broken${README.slice(at)}`;
+      expect(await failuresOf(broken), broken.slice(at - 10, at + 50)).to.not.have.length(0);
+    }
+  });
+
+  it("fails when a get ends well and does not print the value", async () => {
+    expect(await failuresOf(README.replaceAll("get greeting", "get other"))).to.have.length(3);
+  });
+
+  it("notices a block that it does not run, however that is fenced", () => {
+    for (const block of [
+      "```sh\nls\n```",
+      "```\nls\n```",
+      "~~~bash\nls\n~~~",
+      "1. Then:\n   ```console\n   ls\n   ```",
+    ]) {
+      expect(() => readmeBlocks(`${README}\n${block}\n`)).to.throw('1 code blocks under "Read on"');
+      expect(() => readmeBlocks(README.replace("## Try it\n", `$&\n${block}\n`))).to.throw('under "Try it"');
+    }
+    const contrib = readFileSync("contrib/README.md", "utf8");
+    expect(contribBlocks(contrib).command).to.contain("npm run pack");
+    expect(() => contribBlocks(`${contrib}\n\`\`\`sh\nls\n\`\`\`\n`)).to.throw("contrib/README.md has");
+  });
+
+  it("sees a failure that a shell would pass over", async () => {
+    for (const block of ["false && true\ntrue\n", "false | true\n", "false\ntrue\n"])
+      expect(await runBlock(block, {}).catch((error) => error), block).to.be.instanceOf(Failure);
+  });
+
+  it("reads a Dockerfile's stages, with their continued lines", () => {
+    expect(stagesOf("# RUN no\nFROM a AS b\nRUN x \\\n  && y\n\nFROM c\nUSER d\n")).to.deep.equal([
+      [["RUN", "x   && y"]],
+      [["USER", "d"]],
+    ]);
+  });
+});
