@@ -20,6 +20,7 @@ interface LockArguments extends ClusterOptions {
   readonly noWait: boolean;
   readonly grace: string;
   readonly margin: string;
+  readonly commandOnly: boolean;
 }
 
 async function run(context: Context, argv: LockArguments, behind: readonly string[]): Promise<number> {
@@ -42,7 +43,11 @@ async function run(context: Context, argv: LockArguments, behind: readonly strin
     if (lock === null) {
       throw new CliError("LOCK_HELD", EXIT.refused, `somebody has lock ${JSON.stringify(name)}`);
     }
-    const code = await runHolding(lock, command, context, { graceMs, marginPercent });
+    const code = await runHolding(lock, command, context, {
+      graceMs,
+      marginPercent,
+      isCommandOnly: argv.commandOnly,
+    });
     if (lock.signal.aborted) {
       const { message } = lock.signal.reason as Error;
       const said = `the lock was lost while ${command[0]} ran, which ended with ${code}: ${message}`;
@@ -74,6 +79,10 @@ export function lockCommand(parser: Argv, context: Context, chosen: Chosen, head
         .option(
           "grace",
           timeoutOption("10s", "how long the command may go on after SIGTERM, before it is killed"),
+        )
+        .option(
+          "command-only",
+          flagOption("neither wait for nor signal the processes that the command starts"),
         )
         .epilogue(
           "The command has the fencing token in RAFTKV_LOCK_TOKEN, the key that stands for the lock in RAFTKV_LOCK_KEY, and its " +

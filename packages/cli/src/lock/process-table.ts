@@ -96,6 +96,16 @@ export function processRow(pid: number): ProcessRow | null {
   return tableFromPs().find((row) => row.pid === pid) ?? null;
 }
 
+/** The name of a process's program, or null. Its arguments are left out, since they may hold secrets. */
+export function programOf(pid: number): string | null {
+  try {
+    if (rowFromProc(process.pid) !== null) return readFileSync(`/proc/${pid}/comm`, "utf8").trim();
+    return execFileSync("ps", ["-o", "comm=", "-p", String(pid)], { encoding: "utf8", stdio: "pipe" }).trim();
+  } catch {
+    return null;
+  }
+}
+
 /** Whether a process was started with `NAME=value` in its environment. False where that cannot be read. */
 export function hasVariable(pid: number, assignment: string): boolean {
   try {

@@ -5,10 +5,11 @@ import { once } from "node:events";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Lock } from "@raftkv/client";
+import { visible } from "@raftkv/node/visible-text";
 import type { Context } from "../context.js";
 import { ENDING_SIGNALS } from "../ending-signals.js";
 import { Guard, machineMs } from "./guard.js";
-import { processRow } from "./process-table.js";
+import { processRow, programOf } from "./process-table.js";
 import { GroupWitness, hasTerminal } from "./terminal.js";
 import { Work, identify } from "./work.js";
 import type { WorkPlan } from "./work.js";
@@ -20,6 +21,9 @@ const NOT_EXECUTABLE = 126;
 const LOOK_MS = 50;
 /** What is left of a command for a shorter time is not worth a line. */
 const SAY_WAITING_MS = 1_000;
+/** A script in the background may start a process each second, and must not fill the log. */
+const SAY_AGAIN_MS = 10_000;
+const NAMED_MAX = 20;
 const ORDER_MS = { least: 10, most: 1_000 };
 const MARK = "RAFTKV_LOCK_RUN";
 
@@ -28,6 +32,15 @@ export interface HoldingOptions {
   readonly graceMs: number;
   /** As the lock was taken with. */
   readonly marginPercent: number;
+  /** What the command starts is neither waited for nor signalled. */
+  readonly isCommandOnly: boolean;
+}
+
+/** Gives `4711 (sleep), 4712 (ssh)`. */
+function processesText(pids: readonly number[]): string {
+  const named = pids.slice(0, NAMED_MAX).map((pid) => `${pid} (${visible(programOf(pid) ?? "?")})`);
+  const more = pids.length > NAMED_MAX ? ` and ${pids.length - NAMED_MAX} more` : "";
+  return named.length === 0 ? "hidden" : named.join(", ") + more;
 }
 
 /** One run of a command under a lock. */
@@ -36,8 +49,8 @@ class Holding {
   readonly #context: Context;
   readonly #options: HoldingOptions;
   readonly #guard = new Guard((why) => this.#say(`warning: the guard against kill -9 is gone: ${why}`));
-  /** Null without a terminal, where the command has a group of its own. */
-  readonly #witness = hasTerminal() ? new GroupWitness() : null;
+  /** Null where the command has a group of its own. */
+  readonly #witness: GroupWitness | null;
   readonly #refused = new Set<number>();
   #work: Work | null = null;
   #marginMs = 0;
@@ -51,6 +64,7 @@ class Holding {
     this.#lock = lock;
     this.#context = context;
     this.#options = options;
+    this.#witness = options.isCommandOnly || hasTerminal() ? new GroupWitness() : null;
   }
 
   async run(program: string, args: readonly string[]): Promise<number> {
@@ -65,7 +79,7 @@ class Holding {
     };
     const detached = this.#witness === null;
     const sharedSession = detached ? null : (processRow(process.pid)?.session ?? 0);
-    const plan = { mark: `${MARK}=${run}`, sharedSession };
+    const plan = { mark: `${MARK}=${run}`, sharedSession, isCommandOnly: this.#options.isCommandOnly };
     this.#keepOrdering(plan);
     const child = spawn(program, args, { stdio: "inherit", cwd: this.#context.cwd, env, detached });
     if (child.pid === undefined) return this.#notStarted(child, program);
@@ -118,14 +132,17 @@ class Holding {
   /** What the command left behind is waited for, and killed only when somebody wanted the end. */
   async #restEnded(work: Work, program: string): Promise<void> {
     let sayAtMs = performance.now() + SAY_WAITING_MS;
+    let said: string | null = null;
     while (!work.isOver()) {
       if (this.#wasSignalled) this.#killAfterGrace();
       // A process that was started while the others were killed one by one has not been killed.
       if (this.#isKilled) work.signal("SIGKILL");
-      if (performance.now() >= sayAtMs) {
-        sayAtMs = Infinity;
-        const pids = work.pids.map((pid) => ` ${pid}`).join("");
-        this.#say(`${program} has ended; waiting for the processes that it started:${pids || " hidden"}`);
+      if (performance.now() >= sayAtMs && said !== work.pids.join()) {
+        const hint = said === null ? "; with --command-only the lock would be free" : "";
+        const processes = processesText(work.pids);
+        this.#say(`${program} has ended; waiting for the processes that it started: ${processes}${hint}`);
+        said = work.pids.join();
+        sayAtMs = performance.now() + SAY_AGAIN_MS;
       }
       await sleep(LOOK_MS);
     }

@@ -7,6 +7,8 @@ export interface WorkPlan {
   readonly mark: string;
   /** That of whoever started raftkv, when the command stays in it. Null: it leads a session and a group that were made for it. */
   readonly sharedSession: number | null;
+  /** What the command starts is no part of the work. The command stays in the shared session then. */
+  readonly isCommandOnly?: boolean;
 }
 
 export interface WorkIdentity extends WorkPlan {
@@ -119,6 +121,7 @@ export class Work {
     const isKnown = ({ pid, started }: ProcessRow): boolean => known.get(pid) === started;
     const inSession = alive.filter(({ session }) => session === this.identity.sharedSession);
     const found = new Set(alive.filter((row) => row.pid === this.identity.pid && isKnown(row)));
+    if (this.identity.isCommandOnly === true) return [...found];
     for (const row of inSession) if (isKnown(row) || hasVariable(row.pid, this.identity.mark)) found.add(row);
     // A Set visits what is added while it is gone through.
     for (const { pid } of found) for (const row of inSession) if (row.parent === pid) found.add(row);
