@@ -49,6 +49,10 @@ export class StreamReads {
     return this.#streams.appended;
   }
 
+  has(name: Uint8Array): boolean {
+    return this.#streams.find(name) !== null;
+  }
+
   list(query: StreamsQuery): ReturnType<Streams["list"]> {
     return this.#streams.list(query);
   }

@@ -84,13 +84,22 @@ export class WriteAdmission {
       return false;
     }
     const space = this.#space();
-    if (!hasRoomFor(proposal, space)) {
+    if (!this.#hasRoomFor(proposal, space)) {
       proposal.refused(noSpace(space.freeBytes, space.neededBytes));
       return false;
     }
     space.spend(proposal.bytes);
     return true;
   }
+
+  #hasRoomFor({ command }: LogProposal, { admits, takesEntries }: WriteSpace): boolean {
+    return admits || (takesEntries && !growsStore(command, this.#hasStream));
+  }
+
+  readonly #hasStream = (name: Uint8Array): boolean => {
+    const replica = this.#group()?.data?.replica;
+    return replica?.damage === null && replica.machine.streams.has(name);
+  };
 
   #permit(proposal: ClientProposal): void {
     const answer = this.budget.take(proposal);
@@ -114,7 +123,7 @@ export class WriteAdmission {
     const space = this.#space();
     const refusal = noSpace(space.freeBytes, space.neededBytes);
     for (const proposal of this.budget.remove(
-      (waiting) => needsThisLeader(waiting) && !hasRoomFor(waiting, space),
+      (waiting) => needsThisLeader(waiting) && !this.#hasRoomFor(waiting, space),
     ))
       proposal.refused(refusal);
   }
@@ -145,10 +154,6 @@ export class WriteAdmission {
 
 function needsThisLeader({ origin }: ClientProposal): boolean {
   return !(origin instanceof WriteCall);
-}
-
-function hasRoomFor({ command }: LogProposal, { admits, takesEntries }: WriteSpace): boolean {
-  return admits || (takesEntries && !growsStore(command));
 }
 
 function full({ inflightBytes, limitBytes, waiting }: ByteBudget<ClientProposal>): RequestRefusal {

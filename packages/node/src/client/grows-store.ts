@@ -5,7 +5,7 @@ import type { Command, Op } from "@raftkv/fsm";
  * operator makes room, and a lease or a session whose keep-alives were refused would end, with all of its keys, while its
  * client is alive (F5). The command line opens a session for each of them.
  */
-export function growsStore(command: Command): boolean {
+export function growsStore(command: Command, hasStream: (name: Uint8Array) => boolean): boolean {
   switch (command.kind) {
     case "put":
     case "increment":
@@ -17,7 +17,9 @@ export function growsStore(command: Command): boolean {
     case "txn":
       return [...command.then, ...command.else].some(puts);
     case "streamChange":
-      return command.change.kind === "create" || command.change.kind === "fence";
+      // The settings of a stream that is there take no further room, and a lower limit makes some.
+      if (command.change.kind === "create") return !hasStream(command.name);
+      return command.change.kind === "fence";
     case "streamUpkeep":
     case "expire":
     case "revisionRaise":
