@@ -1,5 +1,6 @@
-import { badLine, bytesIn, countIn, field, fieldsOf } from "./export/line-fields.js";
-import { parseStreamLine } from "./export/stream-lines.js";
+import { badLine, bytesIn, countIn, field } from "./export/line-fields.js";
+import type { Fields } from "./export/line-fields.js";
+import { RECORD_FIELDS, STREAM_FIELDS, parseStreamLine } from "./export/stream-lines.js";
 import type { RecordLine, StreamLine } from "./export/stream-lines.js";
 import { counted } from "./input/numbers.js";
 import type { FoundKey } from "./output/key-value-text.js";
@@ -65,9 +66,17 @@ export type ExportLine =
   | RecordLine
   | ({ readonly kind: "end"; readonly keys: number } & FurtherCounts);
 
+/** The fields that an import reads of each kind of line. It warns of all others. */
+export const LINE_FIELDS: Readonly<Record<ExportLine["kind"], readonly string[]>> = {
+  head: ["format", "version", "revision", "keys"],
+  entry: ["key", "keyBase64", "value", "valueBase64", "lease", "ttlMs"],
+  stream: STREAM_FIELDS,
+  record: RECORD_FIELDS,
+  end: ["end", "keys", "streams", "records", "leftOut"],
+};
+
 /** @param isFirst no line stands before it but blank ones. @throws {CliError} BAD_INPUT, naming the line. */
-export function parseExportLine(text: string, number: number, isFirst: boolean): ExportLine {
-  const fields = fieldsOf(text, number);
+export function parseExportLine(fields: Fields, number: number, isFirst: boolean): ExportLine {
   const { end, format, keys, lease, revision, version } = fields;
   if (isFirst) {
     if (format !== FORMAT)

@@ -12,6 +12,7 @@ import type { ExitCode } from "../exit-codes.js";
 import { lineOf } from "../output/key-value-text.js";
 import { marginOf, marginOption } from "../lock/margin.js";
 import { bytesFields, sayChunk } from "../output/output.js";
+import { endWithReader } from "../output/reader-gone.js";
 import { clusterOptions, flagOption, timeoutOption } from "./options.js";
 
 interface ElectArguments extends ClusterOptions {
@@ -50,6 +51,7 @@ async function run(context: Context, argv: ElectArguments): Promise<ExitCode> {
   if (argv.listen === (argv.value !== undefined))
     throw usageError("give a VALUE to lead with, or --listen to look who leads");
   const value = textArgument("VALUE", argv.value ?? "");
+  if (argv.listen) endWithReader(context);
   await withClient(context, argv, async (client) => {
     const election = client.election(name, { ttlSeconds, marginPercent });
     if (argv.listen) {

@@ -1,6 +1,6 @@
 import { createReadStream, openSync, statSync } from "node:fs";
 import type { Readable } from "node:stream";
-import type { Appender, Client, Operation, RaftKvError } from "@raftkv/client";
+import type { Client, Operation } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { unescapeText } from "../input/arguments.js";
 import { withClient } from "../connect/cluster-request.js";
@@ -13,6 +13,8 @@ import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { contentsOf } from "../export-format.js";
+import { BATCH_KEYS, KeyBatches } from "../export/key-batches.js";
+import { naming, quoted } from "../export/naming.js";
 import { StreamImport } from "../export/stream-import.js";
 import { fromEtcdOptions, wantsEtcd } from "../from-etcd/options.js";
 import type { FromEtcdArguments } from "../from-etcd/options.js";
@@ -28,8 +30,6 @@ interface ImportArguments extends ClusterOptions, FromEtcdArguments {
   readonly batch: string | undefined;
 }
 
-const BATCH_KEYS = 100;
-const BATCH_BYTES = 512 * 1024;
 const PIPELINE_SIZE = 4;
 const SHOWN_FROM_KEYS = 10_000;
 
@@ -48,62 +48,10 @@ function inputOf(context: Context, argv: ImportArguments): Readable {
   }
 }
 
-/** Gathers puts to batches, and appends them in order, each atomic. */
-class Batches {
-  readonly #appender: Appender;
-  readonly #keysMax: number;
-  readonly #put: (entry: ExportEntry) => Operation;
-  /** A transaction changes no key twice. */
-  readonly #keys = new Set<string>();
-  #operations: Operation[] = [];
-  #bytes = 0;
-  #failure: Error | null = null;
-
-  constructor(appender: Appender, keysMax: number, put: (entry: ExportEntry) => Operation) {
-    this.#appender = appender;
-    this.#keysMax = keysMax;
-    this.#put = put;
-  }
-
-  async add(entry: ExportEntry): Promise<void> {
-    const { key, value } = entry;
-    const name = key.toString("latin1");
-    const bytes = key.length + value.length;
-    const isFull = this.#operations.length === this.#keysMax || this.#bytes + bytes > BATCH_BYTES;
-    if (isFull || this.#keys.has(name)) await this.#append();
-    this.#operations.push(this.#put(entry));
-    this.#keys.add(name);
-    this.#bytes += bytes;
-  }
-
-  /** Resolves when everything is durable. */
-  async end(): Promise<void> {
-    await this.#append();
-    await this.#appender.close();
-    if (this.#failure !== null) throw this.#failure;
-  }
-
-  async #append(): Promise<void> {
-    // What fails behind the first failure is CLOSED for that, which tells nobody anything.
-    if (this.#failure !== null) throw this.#failure;
-    if (this.#operations.length === 0) return;
-    const operations = this.#operations;
-    this.#operations = [];
-    this.#keys.clear();
-    this.#bytes = 0;
-    const waiting = this.#appender.append(operations, (_result, error) => {
-      this.#failure ??= error;
-    });
-    await waiting.catch((error: unknown) => {
-      const { cause, code } = error as RaftKvError;
-      throw code === "CLOSED" && cause instanceof Error ? cause : error;
-    });
-  }
-}
-
 interface Target {
   readonly client: Client;
-  readonly batches: Batches;
+  readonly batches: KeyBatches;
+  readonly putOf: (entry: ExportEntry) => Operation;
 }
 
 /**
@@ -113,7 +61,7 @@ interface Target {
 async function putAll(
   reader: ExportReader,
   input: Readable,
-  { batches, client }: Target,
+  { batches, client, putOf }: Target,
   progress: ProgressBar,
 ) {
   let keys = 0;
@@ -125,7 +73,8 @@ async function putAll(
         await stream?.end();
         stream = await StreamImport.begin(client, line);
       } else {
-        await batches.add(line);
+        const { key, value } = line;
+        await batches.add({ operation: putOf(line), key, bytes: key.length + value.length, line: line.line });
         if (!line.isRepeated) keys += 1;
         progress.at(reader.count, reader.total);
       }
@@ -135,11 +84,11 @@ async function putAll(
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
     await stream?.flush();
-    await batches.end();
+    await batches.flush();
     const done = `${counted(keys, "key")} before it ${keys === 1 ? "was" : "were"} put`;
     throw new CliError(error.code, error.exitCode, keys === 0 ? error.message : `${error.message}; ${done}`);
   }
-  await batches.end();
+  await batches.flush();
   if (reader.isEnded) return keys;
   const message = `the export was cut off, or is empty: ${keys} of ${reader.total} keys were put`;
   throw usageError(message, "BAD_INPUT");
@@ -158,15 +107,20 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
   const reader = new ExportReader((text) => warnings.push(text));
   const keys = await withClient(context, argv, async (client) => {
     const { put, streamOfKey } = await import("@raftkv/client");
-    const putOf = ({ key, ttlMs, value }: ExportEntry): Operation =>
-      // A key from before there were streams may look like a chunk.
-      put(key, value, {
-        anyKey: streamOfKey(key) !== null,
-        ...(ttlMs === 0 ? {} : { ttlSeconds: ttlMs / 1000 }),
-      });
-    const batches = new Batches(client.appender({ pipelineSize: PIPELINE_SIZE }), keysMax, putOf);
+    const putOf = ({ key, line, ttlMs, value }: ExportEntry): Operation => {
+      try {
+        // A key from before there were streams may look like a chunk.
+        return put(key, value, {
+          anyKey: streamOfKey(key) !== null,
+          ...(ttlMs === 0 ? {} : { ttlSeconds: ttlMs / 1000 }),
+        });
+      } catch (error) {
+        throw naming(`the key ${quoted(key)} (line ${line})`, error);
+      }
+    };
+    const batches = new KeyBatches(client, { pipelineSize: PIPELINE_SIZE, keysMax });
     try {
-      return await putAll(reader, input, { batches, client }, progress);
+      return await putAll(reader, input, { batches, client, putOf }, progress);
     } finally {
       progress.end();
       for (const text of warnings) context.err.write(`warning: ${text}\n`);
@@ -197,7 +151,11 @@ export function importCommand(parser: Argv, context: Context, chosen: Chosen, he
         )
         .example("$0 import all.jsonl", "what `raftkv export > all.jsonl` wrote")
         .example("gunzip -c users.jsonl.gz | $0 import --json", '{"keys":1042}')
-        .example("$0 import --from-etcd 10.0.0.1:2379 --follow", "copy an etcd, and follow it until Ctrl-C"),
+        .example("$0 import --from-etcd 10.0.0.1:2379 --follow", "copy an etcd, and follow it until Ctrl-C")
+        .example(
+          "$0 import --from-etcd 10.0.0.1:2379 --from-prefix /service/",
+          "only the keys of one program",
+        ),
     (argv) => {
       chosen.action = () => run(context, argv);
     },

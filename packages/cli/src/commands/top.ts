@@ -10,8 +10,9 @@ import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { demandOneCluster } from "../output/node-table.js";
 import { say, sayJson } from "../output/output.js";
-import { findLogin } from "../connect/login.js";
-import { findTls } from "../connect/tls.js";
+import { endWithReader } from "../output/reader-gone.js";
+import { awaitNewPassword, findLogin, latestLogin } from "../connect/login.js";
+import { findTls, latestTls } from "../connect/tls.js";
 import { figuresOf } from "../top/figures.js";
 import type { ClusterFigures } from "../top/figures.js";
 import { Sampler } from "../top/sample.js";
@@ -28,17 +29,43 @@ interface TopOptions extends ClusterOptions {
 /** Nothing is cut off where nobody looks. */
 const UNLIMITED = { columns: Infinity, rows: Infinity };
 
-async function run(context: Context, argv: TopOptions): Promise<ExitCode> {
-  const intervalMs = parseDuration("--interval", argv.interval);
+type Take = (signal?: AbortSignal) => Promise<readonly NodeSample[]>;
+
+/** Gives a function that takes a sample, with the certificates and the password that the files have then. */
+async function sampling(context: Context, argv: TopOptions): Promise<Take> {
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
-  const sampler = new Sampler(endpoints, timeoutMs, findTls(argv, context), await findLogin(argv, context));
+  let tls = findTls(argv, context);
+  let login = await findLogin(argv, context);
+  const sampler = new Sampler(endpoints, timeoutMs, tls, login);
+  let hasWorked = false;
+  return async function take(signal) {
+    tls = latestTls(argv, context, tls);
+    sampler.renew(tls, login);
+    try {
+      const sample = await sampler.take();
+      hasWorked = true;
+      return sample;
+    } catch (error) {
+      const isRefused = error instanceof CliError && error.code === "LOGIN_FAILED";
+      if (!hasWorked || !isRefused || login === null) throw error;
+      if (!(await awaitNewPassword(argv, context, login, signal))) throw error;
+      login = await latestLogin(argv, context);
+      return take(signal);
+    }
+  };
+}
+
+async function run(context: Context, argv: TopOptions): Promise<ExitCode> {
+  const intervalMs = parseDuration("--interval", argv.interval);
+  const take = await sampling(context, argv);
   if (context.out.isTTY === true && !argv.once && !argv.json)
-    return live(context, sampler, intervalMs, namedCluster(argv, context.env));
-  let before = await reached(sampler, context, argv);
+    return live(context, take, intervalMs, namedCluster(argv, context.env));
+  if (argv.json && !argv.once) endWithReader(context);
+  let before = await reached(take, context, argv);
   do {
     await sleep(intervalMs);
-    const now = argv.once ? await reached(sampler, context, argv) : await sampler.take();
+    const now = argv.once ? await reached(take, context, argv) : await take();
     const figures = figuresOf(before, now);
     if (argv.json) sayJson(context, figures);
     else for (const line of viewLines(figures, UNLIMITED)) say(context, line);
@@ -48,8 +75,8 @@ async function run(context: Context, argv: TopOptions): Promise<ExitCode> {
 }
 
 /** @throws {CliError} UNAVAILABLE; MIXED_CLUSTERS; WRONG_CLUSTER */
-async function reached(sampler: Sampler, context: Context, argv: TopOptions): Promise<readonly NodeSample[]> {
-  const sample = await sampler.take();
+async function reached(take: Take, context: Context, argv: TopOptions): Promise<readonly NodeSample[]> {
+  const sample = await take();
   demandOneCluster(
     sample.map(({ row }) => row),
     namedCluster(argv, context.env),
@@ -62,7 +89,7 @@ async function reached(sampler: Sampler, context: Context, argv: TopOptions): Pr
 /** Until a key or a signal ends it; a cluster that is down is shown as such. */
 async function live(
   context: Context,
-  sampler: Sampler,
+  take: Take,
   intervalMs: number,
   wanted: string | null,
 ): Promise<ExitCode> {
@@ -84,7 +111,7 @@ async function live(
     draw(screen);
     let before: readonly NodeSample[] = [];
     while (!quit.signal.aborted) {
-      const now = await Promise.race([sampler.take(), aborted(quit.signal)]);
+      const now = await Promise.race([aborted(quit.signal), take(quit.signal)]);
       if (now === null) break;
       demandOneCluster(
         now.map(({ row }) => row),

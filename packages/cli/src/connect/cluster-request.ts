@@ -1,4 +1,4 @@
-import type { Client } from "@raftkv/client";
+import type { Client, ConnectOptions } from "@raftkv/client";
 import type { Context } from "../context.js";
 import { parseDuration } from "../input/duration.js";
 import { findEndpoints, namedCluster, stoppedHint, wantedCluster } from "./endpoints.js";
@@ -8,6 +8,7 @@ import { EXIT, isExitCode } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { findLogin, withLoginHint } from "./login.js";
 import type { LoginArguments } from "./login.js";
+import { PasswordSource } from "./password-source.js";
 import { findTls, inOptions } from "./tls.js";
 import type { TlsArguments } from "./tls.js";
 
@@ -29,6 +30,7 @@ export async function withClient<T>(
   context: Context,
   options: ClusterOptions,
   body: (client: Client, timeoutMs: number) => Promise<T>,
+  session: Pick<ConnectOptions, "sessionTtlMs"> = {},
 ): Promise<T> {
   const timeoutMs = parseDuration("--timeout", options.timeout);
   const endpoints = findEndpoints(options.endpoints, context.env, context.cwd);
@@ -41,23 +43,35 @@ export async function withClient<T>(
   const deadline = performance.now() + timeoutMs;
   let leftMs = timeoutMs;
   let client: Client | null = null;
+  const dial: ConnectOptions = {
+    endpoints: endpoints.map(({ address }) => address),
+    timeoutMs,
+    clientName: "raftkv-cli",
+    maxFrameBytes: FRAME_BYTES_MAX,
+    // While the local cluster is stopped another one may have its ports: nothing may be written there, or deleted.
+    ...(clusterId === null ? {} : { clusterId }),
+    // Read again for each connection: a lock may be held for longer than a certificate lasts.
+    ...(tls === null ? {} : { tls: () => findTls(options, context) ?? tls }),
+  };
+  const passwords = login === null ? null : new PasswordSource(options, context, login);
   try {
     client = await connect({
-      endpoints: endpoints.map(({ address }) => address),
-      ...login,
-      timeoutMs,
-      clientName: "raftkv-cli",
-      maxFrameBytes: FRAME_BYTES_MAX,
-      // While the local cluster is stopped another one may have its ports: nothing may be written there, or deleted.
-      ...(clusterId === null ? {} : { clusterId }),
+      ...dial,
+      ...session,
+      ...passwords?.options,
       onMixedClusters: ({ message }) => context.err.write(`warning: ${inFlags(message)}\n`),
-      // Read again for each connection: a lock may be held for longer than a certificate lasts.
-      ...(tls === null ? {} : { tls: () => findTls(options, context) ?? tls }),
     });
+    passwords?.hasWorked(async (tried) => (await connect({ ...dial, ...tried })).close());
     leftMs = Math.max(1, Math.ceil(deadline - performance.now()));
     return await body(client, leftMs);
-  } catch (error) {
-    if (!(error instanceof RaftKvError)) throw error;
+  } catch (thrown) {
+    if (!(thrown instanceof RaftKvError)) throw thrown;
+    // The library blames our function for a password that is too long, and has the true reason as the cause.
+    const { cause } = thrown;
+    const error =
+      thrown.code === "LOGIN_FAILED" && cause instanceof RaftKvError && cause.code === "INVALID_ARGUMENT"
+        ? cause
+        : thrown;
     const { code, exitCode } = error;
     const said = error.message.replace(`within ${leftMs} ms`, `within ${options.timeout.trim()}`);
     const message = withLoginHint(code, inFlags(said));
@@ -70,6 +84,7 @@ export async function withClient<T>(
       error.nextSeq === null ? {} : { nextSeq: error.nextSeq, fence: error.fence },
     );
   } finally {
+    passwords?.close();
     await client?.close();
   }
 }

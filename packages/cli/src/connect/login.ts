@@ -1,7 +1,11 @@
+import { statSync } from "node:fs";
 import type { Readable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Context } from "../context.js";
 import { usageError } from "../errors.js";
 import { unescapeText } from "../input/arguments.js";
+import { fileArgument } from "../input/directory-argument.js";
+import { formatDuration } from "../input/duration.js";
 import { askPassword, readPassword } from "../input/password.js";
 
 /** Every command that talks to a cluster takes these arguments; see commands/options.ts. */
@@ -15,6 +19,10 @@ export interface Login {
   readonly password: string;
 }
 
+/** A secret store changes the password first and the file afterwards, which takes Kubernetes up to a minute and a half. */
+const RENEWAL_MS = 120_000;
+const LOOK_MS = 200;
+
 /** A command that talks to the cluster several times asks for the password once. */
 const FOUND = new WeakMap<LoginArguments, Promise<Login | null>>();
 
@@ -23,6 +31,49 @@ export function findLogin(argv: LoginArguments, context: Context): Promise<Login
   const login = FOUND.get(argv) ?? readLogin(argv, context);
   FOUND.set(argv, login);
   return login;
+}
+
+/** As `findLogin`, with the password that the file has now. While that is missing or half written, the last one counts. */
+export async function latestLogin(argv: LoginArguments, context: Context): Promise<Login | null> {
+  const last = await findLogin(argv, context);
+  if (last === null || !hasPasswordFile(argv, context)) return last;
+  const login = await readLogin(argv, context).catch(() => last);
+  FOUND.set(argv, Promise.resolve(login));
+  return login;
+}
+
+/**
+ * Waits until the file has another password than one that has worked and is refused now.
+ * @returns false if there is no such file, or it stays as it is.
+ */
+export async function awaitNewPassword(
+  argv: LoginArguments,
+  context: Context,
+  refused: Login,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  const isNew = async (): Promise<boolean> =>
+    (await latestLogin(argv, context))?.password !== refused.password;
+  if (await isNew()) return true;
+  if (!hasPasswordFile(argv, context)) return false;
+  const waiting = `waiting up to ${formatDuration(RENEWAL_MS)} for a new one in its file`;
+  context.err.write(`warning: the password of ${refused.user} is refused; ${waiting}\n`);
+  for (const endMs = performance.now() + RENEWAL_MS; performance.now() < endMs;) {
+    await sleep(LOOK_MS, null, { signal });
+    if (await isNew()) return true;
+  }
+  return false;
+}
+
+/** Only a regular file can be read again. A pipe, as of `<(pass show raftkv)`, would be empty or block. */
+export function hasPasswordFile(argv: LoginArguments, context: Context): boolean {
+  const file = passwordFileOf(argv, context);
+  if (file === null || file.text === "-") return false;
+  try {
+    return statSync(fileArgument(context, file.setting, file.text)).isFile();
+  } catch {
+    return false;
+  }
 }
 
 async function readLogin(argv: LoginArguments, context: Context): Promise<Login | null> {

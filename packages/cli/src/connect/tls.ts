@@ -52,6 +52,15 @@ export function findTls(argv: TlsArguments, world: World): Tls | null {
   return { ...(ca === null ? {} : { ca }), ...(cert === null || key === null ? {} : { cert, key }) };
 }
 
+/** As `findTls`, for a command that outlives its certificates. While a file is missing or half written, `last` counts. */
+export function latestTls(argv: TlsArguments, world: World, last: Tls | null): Tls | null {
+  try {
+    return findTls(argv, world);
+  } catch {
+    return last;
+  }
+}
+
 /** A flag goes before its variable, and an empty variable counts as none. */
 function pemOf(
   option: string,

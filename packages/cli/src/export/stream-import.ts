@@ -1,6 +1,7 @@
 import type { Client, RaftKvError, Stream, StreamInfo, StreamWriter } from "@raftkv/client";
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
+import { isRefusal, naming, quoted } from "./naming.js";
 import type { RecordLine, StreamLine } from "./stream-lines.js";
 
 const PIPELINE_SIZE = 4;
@@ -28,7 +29,7 @@ export class StreamImport {
   /** @throws {CliError} STREAM_EXISTS. */
   static async begin(client: Client, line: StreamLine): Promise<StreamImport> {
     const stream = client.stream(line.name);
-    const found = await stream.create({ startSeq: line.first });
+    const found = await about(line, stream.create({ startSeq: line.first }));
     if (found.next < line.first) throw otherStream(line);
     return new StreamImport(stream, line, found);
   }
@@ -39,7 +40,7 @@ export class StreamImport {
       return;
     }
     if (this.#writer === null) {
-      await this.#checkSkipped();
+      await about(this.#line, this.#checkSkipped());
       // An earlier import of a shortened export may have set the fence already.
       const fence = this.#line.fence === null ? {} : { fence: this.#line.fence };
       this.#writer = this.#stream.writer({ matchSeq: record.seq, pipelineSize: PIPELINE_SIZE, ...fence });
@@ -47,9 +48,17 @@ export class StreamImport {
     // What fails behind the first failure is CLOSED for that, which tells nobody anything.
     if (this.#failure !== null) throw this.#failure;
     const { body, headers, timestampMs } = record;
-    await this.#writer.append([{ body, headers, timestampMs }], (_result, error) => {
-      this.#failure ??= error;
-    });
+    const named = (error: RaftKvError): RaftKvError =>
+      naming(`record ${record.seq} of the stream ${quoted(this.#line.name)}`, error);
+    await this.#writer
+      .append([{ body, headers, timestampMs }], (_result, error) => {
+        if (error !== null) this.#failure ??= named(error);
+      })
+      .catch(async (error: unknown) => {
+        // An earlier record may fail yet, and its failure is the cause then.
+        await this.flush();
+        throw named(error as RaftKvError);
+      });
   }
 
   /** Resolves when what was added is durable. */
@@ -60,13 +69,13 @@ export class StreamImport {
 
   /** The settings and the fence come last, since they could refuse the records or delete the stream before it has any. */
   async end(): Promise<void> {
-    if (this.#writer === null) await this.#checkSkipped();
+    if (this.#writer === null) await about(this.#line, this.#checkSkipped());
     await this.flush();
     const { fence, first, settings } = this.#line;
     // A stream that has grown beyond the export is in use, and an old fence or limit would disturb its writers.
     if (this.#found.next > (this.#skipped?.seq ?? first - 1) + 1) return;
-    if (Object.keys(settings).length > 0) await this.#stream.create(settings);
-    if (fence !== null) await this.#stream.fence(fence);
+    if (Object.keys(settings).length > 0) await about(this.#line, this.#stream.create(settings));
+    if (fence !== null) await about(this.#line, this.#stream.fence(fence));
   }
 
   async #checkSkipped(): Promise<void> {
@@ -79,6 +88,13 @@ export class StreamImport {
         throw otherStream(this.#line);
     }
   }
+}
+
+/** Names the stream in what the cluster refuses. */
+function about<T>({ name }: StreamLine, request: Promise<T>): Promise<T> {
+  return request.catch((error: unknown) => {
+    throw isRefusal(error) ? naming(`the stream ${quoted(name)}`, error) : error;
+  });
 }
 
 function otherStream({ name }: StreamLine): CliError {

@@ -8,6 +8,8 @@ import type { Fields } from "./line-fields.js";
 //   {"seq":5,"timestampMs":1767225600000,"headers":{"type":"paid"},"body":"order 7"}
 
 const LIMITS = ["keepMs", "keepBytes", "keepRecords", "deleteEmptyMs"] as const;
+export const STREAM_FIELDS = ["stream", "streamBase64", "first", ...LIMITS, "requireFence", "fence"];
+export const RECORD_FIELDS = ["seq", "timestampMs", "headers", "body", "bodyBase64"];
 
 export interface StreamLine {
   readonly kind: "stream";

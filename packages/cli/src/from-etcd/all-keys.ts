@@ -1,31 +1,61 @@
-import { KV } from "@raftkv/etcd";
+import { KV, STATUS, StatusError } from "@raftkv/etcd";
 import type { KeyValue } from "@raftkv/etcd";
+import { spanOf } from "../commands/kv/chunks.js";
+import { naming, quoted } from "../export/naming.js";
 import type { Link } from "./link.js";
 
 const ZERO = Uint8Array.of(0);
-/** The range that etcd's API takes for all keys. */
-export const ALL_KEYS = { key: ZERO, range_end: ZERO } as const;
 
 const FIRST_PAGE_KEYS = 32;
 /** So many values of etcd's default limit still fit into one answer. */
 const PAGE_KEYS_MAX = 1_000;
 const PAGE_BYTES = 8 * 1024 * 1024;
 
-export async function countKeys(link: Link, revision = 0): Promise<number> {
-  return (await link.call(KV.Range, { ...ALL_KEYS, revision, count_only: true })).count;
+/** The keys that are imported, as etcd's API names a range. */
+export interface EtcdRange {
+  readonly key: Uint8Array;
+  readonly range_end: Uint8Array;
 }
 
-/** Yields every key in order. With the revision 0 each page is read at the latest. */
+/** @param prefix null for all keys. */
+export function rangeOf(prefix: Buffer | null): EtcdRange {
+  return { key: prefix ?? ZERO, range_end: (prefix === null ? null : spanOf({ prefix }).end) ?? ZERO };
+}
+
+export async function countKeys(link: Link, revision = 0): Promise<number> {
+  return (await link.call(KV.Range, { ...link.range, revision, count_only: true })).count;
+}
+
+/** Whether a key that is there at `revision` was put behind `since`. */
+export async function hasPutSince(link: Link, since: number, revision: number): Promise<boolean> {
+  const bounds = { revision, min_mod_revision: since + 1, limit: 1, keys_only: true };
+  return (await link.call(KV.Range, { ...link.range, ...bounds })).kvs.length > 0;
+}
+
+/** Yields every key of the link's range in order. With the revision 0 each page is read at the latest. */
 export async function* allKeys(link: Link, revision: number): AsyncGenerator<KeyValue, undefined> {
-  let key: Uint8Array = ZERO;
+  let last: KeyValue | undefined;
   let limit = FIRST_PAGE_KEYS;
   for (;;) {
-    const { kvs, more } = await link.call(KV.Range, { ...ALL_KEYS, key, limit, revision });
+    const key = last === undefined ? link.range.key : Buffer.concat([last.key, ZERO]);
+    const page = await link
+      .call(KV.Range, { ...link.range, key, limit, revision })
+      .catch(async (error: unknown) => {
+        if (!(error instanceof StatusError) || error.code !== STATUS.resourceExhausted) throw error;
+        if (limit > 1) return null;
+        const { kvs } = await link.call(KV.Range, { ...link.range, key, limit, revision, keys_only: true });
+        throw naming(`the key ${quoted(kvs[0]?.key ?? key)} of ${link.name}`, error);
+      });
+    if (page === null) {
+      // The node or a proxy has refused an answer of that size.
+      limit = Math.ceil(limit / 8);
+      continue;
+    }
+    const { kvs, more } = page;
     yield* kvs;
-    const last = kvs.at(-1);
+    last = kvs.at(-1);
     if (!more || last === undefined) return undefined;
-    key = Buffer.concat([last.key, ZERO]);
     const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
-    limit = Math.min(Math.ceil((kvs.length * PAGE_BYTES) / bytes), 4 * limit, PAGE_KEYS_MAX);
+    limit = Math.min(Math.ceil((kvs.length * PAGE_BYTES) / bytes), 2 * limit, PAGE_KEYS_MAX);
   }
 }

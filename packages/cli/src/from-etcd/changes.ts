@@ -1,13 +1,12 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Watch } from "@raftkv/etcd";
 import type { GrpcStream, WatchRequest, WatchResponse } from "@raftkv/etcd";
-import { ALL_KEYS } from "./all-keys.js";
 import { mayPass } from "./link.js";
 import type { Link } from "./link.js";
 
 const REOPEN_MS = 250;
 
-/** A watch of all keys of etcd, which is opened again when it breaks. */
+/** A watch of the keys that are imported, which is opened again when it breaks. */
 export class Changes {
   readonly #source: Link;
   #stream: GrpcStream<WatchRequest, WatchResponse> | null = null;
@@ -53,7 +52,7 @@ export class Changes {
     const stream = await this.#source.attempt(async (client, { metadata = {} }) =>
       client.open(Watch.Watch, { metadata }),
     );
-    stream.send({ create_request: { ...ALL_KEYS, start_revision } });
+    stream.send({ create_request: { ...this.#source.range, start_revision } });
     this.#stream = stream;
     this.#read(stream);
     return stream;

@@ -3,23 +3,23 @@ import { StatusError, toId } from "@raftkv/etcd";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import { findEndpoints, namedCluster, parseEndpoints, wantedCluster } from "../connect/endpoints.js";
-import { findLogin } from "../connect/login.js";
-import { findTls, requestOver } from "../connect/tls.js";
-import type { Tls } from "../connect/tls.js";
+import { awaitNewPassword, findLogin, latestLogin } from "../connect/login.js";
+import { findTls, latestTls, requestOver } from "../connect/tls.js";
 import type { Context } from "../context.js";
 import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
+import { quoted } from "../export/naming.js";
 import { unescapeText } from "../input/arguments.js";
 import { parseDuration } from "../input/duration.js";
 import { counted, wholeNumber } from "../input/numbers.js";
 import { say, sayJson } from "../output/output.js";
 import { Progress, nowAndThen } from "../output/progress-lines.js";
-import { countKeys } from "./all-keys.js";
+import { countKeys, rangeOf } from "./all-keys.js";
 import { Link } from "./link.js";
-import type { LinkOptions } from "./link.js";
+import type { LinkOptions, User } from "./link.js";
 import { Mirror, PATIENCE_MS } from "./mirror.js";
-import { BUMP_REVISION } from "./options.js";
+import { BUMP_REVISION, prefixOf } from "./options.js";
 import type { FromEtcdArguments } from "./options.js";
 
 type Arguments = ClusterOptions & FromEtcdArguments;
@@ -34,13 +34,14 @@ export async function importFromEtcd(context: Context, argv: Arguments): Promise
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const bumpRevision =
     argv.bumpRevision === undefined ? BUMP_REVISION : wholeNumber("--bump-revision", argv.bumpRevision, 1);
+  const prefix = prefixOf(argv);
   const source = new Link(await sourceOf(context, argv, warn), timeoutMs);
   const target = new Link(await targetOf(context, argv, warn), timeoutMs);
   try {
     await withClient(context, argv, async (client) => {
-      await checkSides({ client, source, target }, argv);
+      await checkSides({ client, prefix, source, target }, argv);
       source.patienceMs = target.patienceMs = Math.max(timeoutMs, PATIENCE_MS);
-      await move(context, argv, { client, source, target, bumpRevision, timeoutMs, warn });
+      await move(context, argv, { client, prefix, source, target, bumpRevision, timeoutMs, warn });
     });
     return EXIT.done;
   } catch (error) {
@@ -53,6 +54,7 @@ export async function importFromEtcd(context: Context, argv: Arguments): Promise
 
 interface Move {
   readonly client: Client;
+  readonly prefix: Buffer | null;
   readonly source: Link;
   readonly target: Link;
   readonly bumpRevision: number;
@@ -123,7 +125,7 @@ async function untilSwitch(body: (stop: AbortSignal) => Promise<void>): Promise<
 
 /** @throws {CliError} before anything is changed. */
 async function checkSides(
-  { client, source, target }: Pick<Move, "client" | "source" | "target">,
+  { client, prefix, source, target }: Pick<Move, "client" | "prefix" | "source" | "target">,
   { replace }: Arguments,
 ): Promise<void> {
   await source.revision();
@@ -134,42 +136,53 @@ async function checkSides(
   if (source.clusterId === target.clusterId) throw usageError("--from-etcd names the cluster itself");
   if (keys === 0) return;
   // No delete takes a stream's records, so the copy would fail halfway, with the history compacted and other keys gone.
-  for await (const { name } of client.streams({ prefix: "" }, { limit: 1 })) {
+  for await (const { name } of client.streams({ prefix: prefix ?? Buffer.alloc(0) }, { limit: 1 })) {
     const advice = "--replace deletes no streams: see `raftkv stream list`, and delete them first";
-    throw usageError(`the cluster has the stream ${JSON.stringify(name)}, and ${advice}`, "NOT_EMPTY");
+    throw usageError(`the cluster has the stream ${quoted(Buffer.from(name))}, and ${advice}`, "NOT_EMPTY");
   }
   if (replace) return;
   const hint = "--replace makes it equal to etcd, and deletes the keys that etcd lacks";
-  throw usageError(`the cluster has ${counted(keys, "key")}; ${hint}`, "NOT_EMPTY");
+  const where = prefix === null ? "" : ` below ${quoted(prefix)}`;
+  throw usageError(`the cluster has ${counted(keys, "key")}${where}; ${hint}`, "NOT_EMPTY");
 }
 
 function refusalOf({ message }: StatusError): CliError {
   const isAboutUser = /user name is empty|permission denied|authentication failed/.test(message);
-  const hint = isAboutUser ? "; --from-user must name a user who may read all keys and leases" : "";
+  const hint = isAboutUser
+    ? "; --from-user must name a user who may read all keys and leases, or those of --from-prefix"
+    : "";
   return new CliError("ETCD_REFUSED", EXIT.refused, message + hint);
 }
 
 async function sourceOf(context: Context, argv: Arguments, warn: Warn): Promise<LinkOptions> {
   const endpoints = parseEndpoints("--from-etcd", unescapeText(argv.fromEtcd ?? ""));
+  const tls = await sourceTls(context, argv);
+  const user = sourceUser(context, argv);
   return {
     name: "etcd",
     addresses: endpoints.map(({ address }) => address),
-    tls: await sourceTls(context, argv),
-    user: sourceUser(context, argv),
+    range: rangeOf(prefixOf(argv)),
+    tls,
+    user: () => Promise.resolve(user),
     clusterId: null,
     warn,
   };
 }
 
-async function sourceTls({ cwd, env }: Context, argv: Arguments): Promise<Tls | null> {
-  const files = { cacert: argv.fromCacert, cert: argv.fromCert, tlsKey: argv.fromKey };
+async function sourceTls({ cwd, env }: Context, argv: Arguments): Promise<LinkOptions["tls"]> {
+  const files = {
+    endpoints: argv.fromEtcd,
+    cacert: argv.fromCacert,
+    cert: argv.fromCert,
+    tlsKey: argv.fromKey,
+  };
   // The variables name the certificates for the cluster.
   const others = Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith("RAFTKV_")));
   try {
-    const tls = findTls({ endpoints: argv.fromEtcd, ...files }, { cwd, env: others });
+    const tls = findTls(files, { cwd, env: others });
     // This refuses files that do not go together.
     await requestOver(tls);
-    return tls;
+    return () => latestTls(files, { cwd, env: others }, tls);
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
     const message = error.message
@@ -179,7 +192,7 @@ async function sourceTls({ cwd, env }: Context, argv: Arguments): Promise<Tls | 
   }
 }
 
-function sourceUser({ env }: Context, { fromUser }: Arguments): LinkOptions["user"] {
+function sourceUser({ env }: Context, { fromUser }: Arguments): User | null {
   if (fromUser === undefined) return null;
   const name = unescapeText(fromUser);
   const password = env["RAFTKV_FROM_PASSWORD"];
@@ -191,14 +204,22 @@ function sourceUser({ env }: Context, { fromUser }: Arguments): LinkOptions["use
 
 /** Only etcd's API grants a lease with a given id. */
 async function targetOf(context: Context, argv: Arguments, warn: Warn): Promise<LinkOptions> {
-  const login = await findLogin(argv, context);
+  // A password is asked for, or refused, before anything else is done.
+  await findLogin(argv, context);
+  const tls = findTls(argv, context);
   const { cwd, env } = context;
   const clusterId = namedCluster(argv, env) ?? wantedCluster(argv.endpoints, env, cwd);
   return {
     name: "the cluster",
     addresses: findEndpoints(argv.endpoints, env, cwd).map(({ address }) => address),
-    tls: findTls(argv, context),
-    user: login === null ? null : { name: login.user, password: login.password },
+    range: rangeOf(prefixOf(argv)),
+    tls: () => latestTls(argv, context, tls),
+    user: async () => {
+      const login = await latestLogin(argv, context);
+      return login === null ? null : { name: login.user, password: login.password };
+    },
+    awaitNewPassword: ({ name, password }, closed) =>
+      awaitNewPassword(argv, context, { user: name, password }, closed),
     clusterId: clusterId === null ? null : toId(BigInt(`0x${clusterId.slice(0, 16)}`)),
     warn,
   };

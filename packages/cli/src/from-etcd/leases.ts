@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Lease, STATUS, StatusError } from "@raftkv/etcd";
 import type { Id } from "@raftkv/etcd";
+import { naming } from "../export/naming.js";
 import { says } from "./link.js";
 import type { Link } from "./link.js";
 
@@ -24,10 +25,21 @@ export class Leases {
   hasLost = false;
   readonly #source: Link;
   readonly #target: Link;
+  readonly #copiesAll: boolean;
   readonly #copies = new Map<Id, Copied>();
   readonly #closed = new AbortController();
 
-  constructor({ source, target }: { readonly source: Link; readonly target: Link }) {
+  /** With a prefix only the leases of its keys are copied. */
+  constructor({
+    prefix,
+    source,
+    target,
+  }: {
+    readonly prefix: Buffer | null;
+    readonly source: Link;
+    readonly target: Link;
+  }) {
+    this.#copiesAll = prefix === null;
     this.#source = source;
     this.#target = target;
     void this.#keepAlive();
@@ -45,7 +57,7 @@ export class Leases {
       () => nextRenewalMs(ttlSeconds),
       (error: unknown) => {
         if (says(error, "lease already exists")) return 0;
-        throw error;
+        throw naming(`the lease ${BigInt.asUintN(64, BigInt(ID)).toString(16)}`, error);
       },
     );
     this.#copies.set(ID, { ttlSeconds, renewAtMs, endedBy: null });
@@ -53,9 +65,9 @@ export class Leases {
 
   /** Copies the leases that are new, and notes those that have ended. Watches tell neither. */
   async compare(): Promise<void> {
-    const listed = new Set((await this.#source.call(Lease.LeaseLeases, {})).leases.map(({ ID }) => ID));
+    const listed = new Set(await this.#listed());
     const missing: Copied[] = [];
-    await forEach([...listed], (id) => this.copy(id));
+    if (this.#copiesAll) await forEach([...listed], (id) => this.copy(id));
     await forEach([...this.#copies], async ([id, copied]) => {
       if (listed.has(id)) copied.endedBy = null;
       // A member that lags lists too few leases. The time to live comes from the leader.
@@ -84,6 +96,16 @@ export class Leases {
 
   close(): void {
     this.#closed.abort();
+  }
+
+  /** The user of a prefix may not be allowed to list leases. Each copy is then asked for by itself. */
+  async #listed(): Promise<Id[]> {
+    try {
+      return (await this.#source.call(Lease.LeaseLeases, {})).leases.map(({ ID }) => ID);
+    } catch (error) {
+      if (this.#copiesAll || !says(error, "permission denied")) throw error;
+      return [];
+    }
   }
 
   /** 0 when etcd has no such lease. */

@@ -4,6 +4,7 @@ import type { CallOptions, Id, Init, Method } from "@raftkv/etcd";
 import type { Tls } from "../connect/tls.js";
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
+import type { EtcdRange } from "./all-keys.js";
 
 const RETRY_MS = 250;
 /** A page of a large range may take this long. */
@@ -14,12 +15,21 @@ const SMALL_CALL_MS = 10_000;
 const PASSING =
   /too many requests|invalid auth token|revision of auth store is old|not supported for learner/;
 
+export interface User {
+  readonly name: string;
+  readonly password: string;
+}
+
 export interface LinkOptions {
   /** How messages name the other side. */
   readonly name: string;
   readonly addresses: readonly string[];
-  readonly tls: Tls | null;
-  readonly user: { readonly name: string; readonly password: string } | null;
+  readonly range: EtcdRange;
+  /** These two are asked for each connection, since an import may outlast a certificate or a password. */
+  readonly tls: () => Tls | null;
+  readonly user: () => Promise<User | null>;
+  /** Waits for the password that follows a refused one; false when none comes. */
+  readonly awaitNewPassword?: (refused: User, closed: AbortSignal) => Promise<boolean>;
   /** Members of other clusters are passed over. Null takes the cluster that answers first. */
   readonly clusterId: Id | null;
   readonly warn: (text: string) => void;
@@ -34,16 +44,22 @@ interface Connected {
 export class Link {
   /** How long a call is tried, from its beginning. A change also holds for calls that are under way. */
   patienceMs: number;
+  readonly name: string;
+  /** The user may have no permission for any key outside it. */
+  readonly range: EtcdRange;
   readonly #options: LinkOptions;
+  readonly #closed = new AbortController();
   #clusterId: Id | null;
   #connected: Promise<Connected> | null = null;
   #client: GrpcClient | null = null;
   #turn = 0;
+  #hasWorked = false;
   #isLost = false;
-  #isClosed = false;
 
   constructor(options: LinkOptions, patienceMs: number) {
     this.#options = options;
+    this.name = options.name;
+    this.range = options.range;
     this.#clusterId = options.clusterId;
     this.patienceMs = patienceMs;
   }
@@ -63,7 +79,7 @@ export class Link {
 
   /** The cluster's latest revision. */
   async revision(): Promise<number> {
-    const { header } = await this.call(KV.Range, { key: Uint8Array.of(0), count_only: true }, SMALL_CALL_MS);
+    const { header } = await this.call(KV.Range, { key: this.range.key, count_only: true }, SMALL_CALL_MS);
     return header?.revision ?? 0;
   }
 
@@ -85,9 +101,10 @@ export class Link {
         const answer = await act(client, { metadata, signal: AbortSignal.timeout(limitMs) });
         if (this.#isLost) warn(`${name} answers again`);
         this.#isLost = false;
+        this.#hasWorked = true;
         return answer;
       } catch (error) {
-        if (!mayPass(error) || this.#isClosed) throw error;
+        if (!mayPass(error) || this.#closed.signal.aborted) throw error;
         if (turn === this.#turn) this.moveOn();
         if (failures % addresses.length !== 0) continue;
         const cause = /\(caused by: (.*)\)$/s.exec(error.message)?.[1] ?? error.message;
@@ -112,32 +129,38 @@ export class Link {
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.#closed.abort();
     this.moveOn();
   }
 
   async #connect(): Promise<Connected> {
-    if (this.#isClosed) throw new StatusError({ code: STATUS.canceled, message: "the import has ended" });
-    const { addresses, tls } = this.#options;
+    if (this.#closed.signal.aborted)
+      throw new StatusError({ code: STATUS.canceled, message: "the import has ended" });
+    const { addresses } = this.#options;
+    const tls = this.#options.tls();
     const address = addresses[this.#turn % addresses.length] as string;
     const client = new GrpcClient(`${tls === null ? "http" : "https"}://${address}`, tls ?? {});
     this.#client = client;
+    const metadata = { hasleader: "true", ...(await this.#tokenOf(client)) };
     const signal = AbortSignal.timeout(SMALL_CALL_MS);
-    const metadata = { hasleader: "true", ...(await this.#tokenOf(client, signal)) };
-    const probe = { key: Uint8Array.of(0), count_only: true, serializable: true };
+    const probe = { key: this.range.key, count_only: true, serializable: true };
     const { header } = await client.call(KV.Range, probe, { metadata, signal });
     this.#clusterId ??= header?.cluster_id ?? 0;
     if (header?.cluster_id === this.#clusterId) return { client, metadata };
     throw new StatusError({ code: STATUS.unavailable, message: `${address} is of another cluster` });
   }
 
-  async #tokenOf(client: GrpcClient, signal: AbortSignal): Promise<{ readonly token?: string }> {
-    const { user } = this.#options;
+  async #tokenOf(client: GrpcClient): Promise<{ readonly token?: string }> {
+    const user = await this.#options.user();
     if (user === null) return {};
+    const signal = AbortSignal.timeout(SMALL_CALL_MS);
     try {
       return { token: (await client.call(Auth.Authenticate, user, { signal })).token };
     } catch (error) {
       if (says(error, "authentication is not enabled")) return {};
+      const isChanged = this.#hasWorked && says(error, "invalid user ID or password");
+      if (isChanged && (await this.#options.awaitNewPassword?.(user, this.#closed.signal)) === true)
+        return this.#tokenOf(client);
       throw error;
     }
   }

@@ -1,15 +1,16 @@
 import { RaftKvError } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { EVENT_TYPE, STATUS, StatusError } from "@raftkv/etcd";
+import { EVENT_TYPE, KV, STATUS, StatusError } from "@raftkv/etcd";
 import type { WatchResponse } from "@raftkv/etcd";
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
-import { countKeys } from "./all-keys.js";
+import { countKeys, hasPutSince } from "./all-keys.js";
 import { Changes } from "./changes.js";
 import { copyAt } from "./copy.js";
 import { Leases } from "./leases.js";
 import { mayPass, says } from "./link.js";
 import type { Link } from "./link.js";
+import { OtherWriters } from "./other-writers.js";
 import { Writer } from "./writer.js";
 
 /** How long the cluster may be away before the import fails. */
@@ -18,6 +19,8 @@ export const PATIENCE_MS = 60_000;
 const LOOK_EVERY_MS = 1_000;
 /** At the end, a revision whose events do not come for so long is fetched by a copy. */
 const SILENCE_MS = 5_000;
+/** Asking etcd whether a prefix is unchanged makes it read all of that, so it is done seldom. */
+const SKIP_EVERY_MS = 10_000;
 const COMPACTED = "etcd has compacted what was still to be read";
 const LOST_LEASE = "the copy of a lease has expired";
 
@@ -25,6 +28,8 @@ export interface MirrorOptions {
   readonly client: Client;
   readonly source: Link;
   readonly target: Link;
+  /** Null when all keys are imported. */
+  readonly prefix: Buffer | null;
   readonly bumpRevision: number;
   readonly warn: (text: string) => void;
   readonly onCopied: (keys: number, total: number) => void;
@@ -44,7 +49,12 @@ export class Mirror {
   readonly #options: MirrorOptions;
   readonly #leases: Leases;
   readonly #changes: Changes;
+  /** Null without a prefix. */
+  readonly #others: OtherWriters | null;
   #writer: Writer;
+  /** The cluster has all that etcd had at this revision, although the watch may still tell of it. */
+  #skippedTo = 0;
+  #skipAtMs = 0;
   /** The cluster is compacted up to here. */
   #floor = 0;
   /** The cluster's revision at the last look, and how many transactions the writer had begun by then. */
@@ -54,7 +64,8 @@ export class Mirror {
     this.#options = options;
     this.#leases = new Leases(options);
     this.#changes = new Changes(options.source);
-    this.#writer = new Writer(options.client, PATIENCE_MS);
+    this.#others = options.prefix === null ? null : new OtherWriters(options.client, options.prefix);
+    this.#writer = this.#newWriter();
   }
 
   get leaseCount(): number {
@@ -89,10 +100,16 @@ export class Mirror {
   async close(): Promise<void> {
     this.#changes.close();
     this.#leases.close();
+    this.#others?.close();
     await this.#writer.close();
   }
 
+  #newWriter(): Writer {
+    return new Writer(this.#options.client, PATIENCE_MS, (revision) => this.#others?.wrote(revision));
+  }
+
   async #copyOnce(): Promise<void> {
+    this.#others?.close();
     const { onCopied, source, target } = this.#options;
     const revision = await source.revision();
     const total = await countKeys(source, revision);
@@ -103,8 +120,10 @@ export class Mirror {
     await this.#stayAbove(await source.revision());
     // In this order a lease that expires is noticed now, or by its revision at the next look.
     await this.#noteTarget();
+    await this.#others?.begin();
     await this.#renewLeases();
     this.revision = revision;
+    this.#skippedTo = 0;
   }
 
   /** @throws what was thrown, unless a new copy mends it. */
@@ -114,7 +133,7 @@ export class Mirror {
     this.#options.warn(`${reason}; copying again`);
     this.#changes.close();
     await this.#writer.close();
-    this.#writer = new Writer(this.#options.client, PATIENCE_MS);
+    this.#writer = this.#newWriter();
     await this.#leases.renewAll();
     this.#leases.hasLost = false;
   }
@@ -132,10 +151,11 @@ export class Mirror {
       else await this.#apply(response);
     }
     const last = await this.#look();
+    await this.#skipTo(last);
     for (let heardMs = performance.now(); this.revision < last;) {
       const before = this.revision;
       const response = await this.#changes.next(before + 1, LOOK_EVERY_MS);
-      if (response !== null) await this.#apply(response);
+      await (response === null ? this.#skipTo(last) : this.#apply(response));
       if (this.revision > before) heardMs = performance.now();
       else if (performance.now() - heardMs > SILENCE_MS)
         throw new MustCopy(`etcd tells no change of revision ${before + 1}`);
@@ -152,9 +172,9 @@ export class Mirror {
       this.#options.source.moveOn();
     }
     for (const { kv, type } of events) {
-      if (kv === null) continue;
-      // Each revision has an event. Some versions of etcd silently drop the deletions of the revision that they compact to.
-      if (kv.mod_revision > this.revision + 1)
+      if (kv === null || kv.mod_revision <= this.#skippedTo) continue;
+      // Without a prefix each revision has an event. Some versions of etcd silently drop the deletions of the revision that they compact to.
+      if (this.#others === null && kv.mod_revision > this.revision + 1)
         throw new MustCopy(`etcd tells no change of revision ${this.revision + 1}`);
       if (kv.mod_revision > this.revision) await this.#writer.endTransaction();
       this.revision = kv.mod_revision;
@@ -173,20 +193,37 @@ export class Mirror {
     await this.#refuseOtherWriters();
     if (this.#leases.hasLost) throw new MustCopy(LOST_LEASE);
     if (latest < this.revision) throw new MustCopy(`etcd has gone back to revision ${latest}`);
+    if (performance.now() >= this.#skipAtMs) await this.#skipTo(latest);
     await this.#leases.revokeEnded(this.revision);
     await this.#stayAbove(latest);
     onFollowed(this.revision, latest);
     return latest;
   }
 
+  /**
+   * Passes the revisions that changed nothing below the prefix, of which the watch does not tell. Marks of progress cannot be
+   * used, since older versions of etcd send them ahead of events. If no key was put and none is missing, both sides are equal.
+   */
+  async #skipTo(latest: number): Promise<void> {
+    const { prefix, source, target } = this.#options;
+    if (prefix === null || latest <= this.revision) return;
+    this.#skipAtMs = performance.now() + SKIP_EVERY_MS;
+    await this.#writer.flush();
+    if (await hasPutSince(source, this.revision, latest)) return;
+    if ((await countKeys(source, latest)) === (await countKeys(target)))
+      this.revision = this.#skippedTo = latest;
+  }
+
   /** Once clients have switched, their old leases expire in etcd. To follow that would take their locks and keys away. */
   async #refuseOtherWriters(): Promise<void> {
     const before = this.#seen;
     await this.#noteTarget();
-    if (this.#seen.revision - before.revision <= this.#seen.transactions - before.transactions) return;
+    const isAhead = this.#seen.revision - before.revision > this.#seen.transactions - before.transactions;
+    if (!((await this.#others?.areFound()) ?? isAhead)) return;
     // A lease that expires makes a revision too.
     await this.#renewLeases();
-    const message = `somebody else writes to the cluster, so etcd is followed no further than revision ${this.revision}`;
+    const where = this.#others === null ? "to the cluster" : "below the prefix";
+    const message = `somebody else writes ${where}, so etcd is followed no further than revision ${this.revision}`;
     throw new CliError("OTHER_WRITER", EXIT.refused, message);
   }
 
@@ -202,11 +239,22 @@ export class Mirror {
   /** Every revision that a client of etcd may remember must be a compacted one of the cluster, so that the client reads anew. */
   async #stayAbove(latest: number): Promise<void> {
     const { bumpRevision, client } = this.#options;
-    if (this.#floor > latest + 1 + bumpRevision / 2) return;
+    const enough = Math.floor(latest + 1 + bumpRevision / 2);
+    if (this.#floor > enough) return;
+    // The programs of a prefix that came earlier keep their history.
+    if (this.#others !== null && (await this.#isCompacted(enough))) return;
     // A watch may begin at the floor, and a client resumes one behind its revision.
     this.#floor = latest + 2 + bumpRevision;
     await client.raiseRevision(this.#floor, { timeoutMs: PATIENCE_MS });
     await this.#noteTarget();
+  }
+
+  async #isCompacted(revision: number): Promise<boolean> {
+    const { target } = this.#options;
+    const refusal: unknown = await target
+      .call(KV.Range, { key: target.range.key, revision, count_only: true })
+      .catch((error: unknown) => error);
+    return says(refusal, "required revision has been compacted");
   }
 }
 

@@ -1,12 +1,14 @@
 import type { Argv } from "yargs";
 import { flagOption, textOption } from "../commands/options.js";
 import { usageError } from "../errors.js";
+import { bytesOf } from "../input/arguments.js";
 
 /** How far the cluster's revision begins above etcd's. No etcd writes so much while it is followed. */
 export const BUMP_REVISION = 1_000_000_000;
 
 export interface FromEtcdArguments {
   readonly fromEtcd: string | undefined;
+  readonly fromPrefix: string | undefined;
   readonly follow: boolean;
   readonly replace: boolean;
   readonly bumpRevision: string | undefined;
@@ -19,6 +21,10 @@ export interface FromEtcdArguments {
 export function fromEtcdOptions<T>(parser: Argv<T>) {
   return parser
     .option("from-etcd", textOption("copy the keys and leases of the etcd at HOST:PORT,… instead of a file"))
+    .option(
+      "from-prefix",
+      textOption("copy only the keys that begin with this, and leave all others of the cluster alone"),
+    )
     .option("follow", flagOption("then copy etcd's changes until Ctrl-C"))
     .option("replace", flagOption("copy etcd over a cluster with keys, and delete those that etcd lacks"))
     .option("bump-revision", textOption("begin so many revisions above etcd's", String(BUMP_REVISION)))
@@ -26,6 +32,12 @@ export function fromEtcdOptions<T>(parser: Argv<T>) {
     .option("from-cert", textOption("the certificate to show to etcd"))
     .option("from-key", textOption("its private key"))
     .option("from-user", textOption("etcd's user; $RAFTKV_FROM_PASSWORD has the password"));
+}
+
+/** Null for all keys. @throws {CliError} USAGE: it is empty, as an unset variable is, with which `--replace` would delete everything. */
+export function prefixOf({ fromPrefix }: FromEtcdArguments): Buffer | null {
+  if (fromPrefix === "") throw usageError("--from-prefix is empty: leave it out to copy all keys");
+  return fromPrefix === undefined ? null : bytesOf(fromPrefix);
 }
 
 /** @throws {CliError} USAGE: options for a file and for etcd are mixed. */
@@ -38,6 +50,7 @@ export function wantsEtcd(
     return true;
   }
   const given = Object.entries({
+    "--from-prefix": argv.fromPrefix,
     "--follow": argv.follow,
     "--replace": argv.replace,
     "--bump-revision": argv.bumpRevision,

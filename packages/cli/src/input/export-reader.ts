@@ -1,8 +1,9 @@
 import type { Readable } from "node:stream";
-import { parseExportLine } from "../export-format.js";
+import { LINE_FIELDS, parseExportLine } from "../export-format.js";
 import type { FurtherCounts } from "../export-format.js";
-import { badLine } from "../export/line-fields.js";
+import { badLine, fieldsOf } from "../export/line-fields.js";
 import type { RecordLine, StreamLine } from "../export/stream-lines.js";
+import { UnknownFields } from "../export/unknown-fields.js";
 import { linesOf } from "./json-lines.js";
 import { counted } from "./numbers.js";
 import { SeenKeys } from "./seen-keys.js";
@@ -16,6 +17,7 @@ export interface ExportEntry {
   readonly value: Buffer;
   /** 0: the key stays. */
   readonly ttlMs: number;
+  readonly line: number;
   /** An earlier line has this key, which is therefore no further one. */
   readonly isRepeated: boolean;
 }
@@ -45,10 +47,13 @@ export class ExportReader {
 
   /** What is to be put, in its order. @throws {CliError} BAD_INPUT, naming the line; as `linesOf`. */
   async *entries(input: Readable): AsyncGenerator<ExportEntry | StreamLine | RecordLine, void, undefined> {
+    const unknown = new UnknownFields(this.#warn);
     let headNumber: number | null = null;
     for await (const { text, number } of linesOf(input)) {
       if (this.isEnded) throw badLine(number, "stands behind the export's end: import one export at a time");
-      const line = parseExportLine(text, number, headNumber === null);
+      const fields = fieldsOf(text, number);
+      const line = parseExportLine(fields, number, headNumber === null);
+      unknown.check(fields, LINE_FIELDS[line.kind], number);
       if (line.kind === "head") {
         headNumber = number;
         this.total = line.keys;
@@ -64,6 +69,7 @@ export class ExportReader {
             key: line.key,
             value: line.value,
             ttlMs: line.ttlMs,
+            line: number,
             isRepeated: this.#isRepeated(line.key, number),
           };
       }

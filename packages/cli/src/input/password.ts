@@ -4,6 +4,7 @@ import type { Readable } from "node:stream";
 import { unescapeText } from "./arguments.js";
 import type { Context } from "../context.js";
 import { fileArgument } from "./directory-argument.js";
+import { endBy } from "../ending-signals.js";
 import { usageError } from "../errors.js";
 import { decodeText, encodingOf, whyNoText } from "./text.js";
 
@@ -57,7 +58,7 @@ export async function askPassword(context: Context, question: string, instead: s
     lines.once("line", resolve).once("close", () => resolve(""));
     lines.once("SIGINT", () => {
       lines.close();
-      process.kill(process.pid, "SIGINT");
+      endBy("SIGINT");
     });
   });
   lines.close();

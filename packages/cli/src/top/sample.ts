@@ -32,8 +32,8 @@ async function sampleNode(
 export class Sampler {
   readonly #given: readonly Endpoint[];
   readonly #timeoutMs: number;
-  readonly #tls: Tls | null;
-  readonly #login: Login | null;
+  #tls: Tls | null;
+  #login: Login | null;
   #endpoints: readonly Endpoint[];
 
   constructor(
@@ -47,6 +47,12 @@ export class Sampler {
     this.#endpoints = endpoints;
     this.#timeoutMs = timeoutMs;
     this.#tls = tls;
+  }
+
+  /** Later samples are taken with these. */
+  renew(tls: Tls | null, login: Login | null): void {
+    this.#tls = tls;
+    this.#login = login;
   }
 
   async take(): Promise<readonly NodeSample[]> {

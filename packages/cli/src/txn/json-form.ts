@@ -10,6 +10,7 @@ import type { ComparePlan, Keys, OperationPlan, Relation, TxnPlan } from "./plan
 // Bytes that are no text stand as base64 in `keyBase64`, `valueBase64` and so on.
 
 type Fields = Readonly<Record<string, unknown>>;
+type Warn = (text: string) => void;
 
 const KEY_FIELDS = ["key", "prefix", "start", "end"].flatMap((name) => [name, `${name}Base64`]);
 
@@ -83,7 +84,7 @@ function oneOf<T extends string>(value: unknown, name: string, allowed: readonly
   throw badTxn(where, `${name} is ${JSON.stringify(value)}, but must be one of ${allowed.join(" ")}`);
 }
 
-function compareIn(value: unknown, where: string): ComparePlan {
+function compareIn(value: unknown, where: string, warn: Warn): ComparePlan {
   const names = [...KEY_FIELDS, "target", "relation", "operand", "operandBase64"];
   const fields = fieldsOf(value, where, names);
   const name = oneOf(fields["target"], "target", Object.keys(TARGETS) as (keyof typeof TARGETS)[], where);
@@ -92,10 +93,12 @@ function compareIn(value: unknown, where: string): ComparePlan {
   const keys = keysIn(fields, where);
   if (target === "value") return { target, keys, relation, operand: required(fields, "operand", where) };
   if (fields["operand"] === undefined) throw badTxn(where, "operand is missing");
+  if ((fields["operandBase64"] ?? null) !== null)
+    warn(`${where}: operandBase64 is ignored, since only a value is compared with bytes`);
   return { target, keys, relation, operand: numberIn(fields, "operand", where) };
 }
 
-function operationIn(value: unknown, where: string): OperationPlan {
+function operationIn(value: unknown, where: string, warn: Warn): OperationPlan {
   const op = oneOf(
     (value as Fields | null)?.["op"],
     "op",
@@ -148,7 +151,7 @@ function operationIn(value: unknown, where: string): OperationPlan {
       return { op, keys: keysIn(fields, where), previous: flagIn(fields, "previous", where) };
     }
     case "txn":
-      return { op, plan: planIn(value, where, ["op"]) };
+      return { op, plan: planIn(value, where, warn, ["op"]) };
   }
 }
 
@@ -164,17 +167,17 @@ function listIn<T>(
   return value.map((item, index) => each(item, `${path}[${index}]`));
 }
 
-function planIn(value: unknown, where: string, more: readonly string[] = []): TxnPlan {
+function planIn(value: unknown, where: string, warn: Warn, more: readonly string[] = []): TxnPlan {
   const fields = fieldsOf(value, where === "" ? "at its top" : where, ["if", "then", "else", ...more]);
   return {
-    compares: listIn(fields, "if", where, compareIn),
-    then: listIn(fields, "then", where, operationIn),
-    else: listIn(fields, "else", where, operationIn),
+    compares: listIn(fields, "if", where, (compare, at) => compareIn(compare, at, warn)),
+    then: listIn(fields, "then", where, (operation, at) => operationIn(operation, at, warn)),
+    else: listIn(fields, "else", where, (operation, at) => operationIn(operation, at, warn)),
   };
 }
 
 /** @throws {CliError} BAD_INPUT, naming the place. */
-export function parseTxnJson(text: string): TxnPlan {
+export function parseTxnJson(text: string, warn: Warn = () => undefined): TxnPlan {
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -183,5 +186,5 @@ export function parseTxnJson(text: string): TxnPlan {
   }
   const repeated = repeatedField(text);
   if (repeated !== null) throw badTxn("as JSON", `an object has the field ${JSON.stringify(repeated)} twice`);
-  return planIn(value, "");
+  return planIn(value, "", warn);
 }

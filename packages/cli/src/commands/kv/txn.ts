@@ -40,7 +40,8 @@ async function readPlan(context: Context, argv: ClusterOptions): Promise<TxnPlan
       "BAD_INPUT",
     );
   if (text.trim() === "") throw usageError("standard input is empty: a transaction is wanted", "BAD_INPUT");
-  return text.trimStart().startsWith("{") ? parseTxnJson(text) : parseTxnText(text);
+  const warn = (line: string): void => void context.err.write(`warning: ${line}\n`);
+  return text.trimStart().startsWith("{") ? parseTxnJson(text, warn) : parseTxnText(text);
 }
 
 type Result = OperationResult<Uint8Array>;

@@ -13,6 +13,7 @@ import { keyValueJson, lineOf } from "../../output/key-value-text.js";
 import type { Encodings } from "../../output/key-value-text.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { bytesFields, sayChunk } from "../../output/output.js";
+import { endWithReader } from "../../output/reader-gone.js";
 import { flagOption, textOption } from "../options.js";
 import { CHUNKS, rangeOptions } from "./options.js";
 
@@ -69,6 +70,7 @@ async function watch(context: Context, argv: WatchArguments): Promise<ExitCode> 
     noDelete: argv.put,
   };
   let left = argv.count === undefined ? Number.POSITIVE_INFINITY : wholeNumber("--count", argv.count, 1);
+  endWithReader(context);
   await withClient(context, argv, async (client) => {
     const events = client.watch(keys, options);
     if (context.err.isTTY === true) {

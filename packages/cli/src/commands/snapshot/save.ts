@@ -20,6 +20,7 @@ import { fileArgument } from "../../input/directory-argument.js";
 import { parseDuration } from "../../input/duration.js";
 import { findEndpoints, namedCluster, stoppedHint, wantedCluster } from "../../connect/endpoints.js";
 import type { ClusterIdArgument } from "../../connect/endpoints.js";
+import { endBy } from "../../ending-signals.js";
 import { CliError, usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
@@ -65,7 +66,7 @@ export async function save(context: Context, argv: SaveArguments): Promise<ExitC
   const onSignal = (signal: NodeJS.Signals): void => {
     rmSync(temporary, { force: true });
     unlisten();
-    process.kill(process.pid, signal);
+    endBy(signal);
   };
   const unlisten = (): void => SIGNALS.forEach((signal) => process.off(signal, onSignal));
   for (const signal of SIGNALS) process.on(signal, onSignal);

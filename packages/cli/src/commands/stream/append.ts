@@ -1,100 +1,91 @@
-import type { Readable } from "node:stream";
-import type { AppendResult, RaftKvError, StreamWriter } from "@raftkv/client";
+import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Client } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { dataInput } from "../../connect/login.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { Chosen, Context } from "../../context.js";
-import { usageError } from "../../errors.js";
+import { untilToldToEnd } from "../../ending-signals.js";
+import { CliError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
-import { decodeBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { parseDuration } from "../../input/duration.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
-import { encodingOption, flagOption, textOption } from "../options.js";
-import { filledText, streamOptions } from "./options.js";
+import { encodingOption, endpointOptions, flagOption, jsonOption, textOption } from "../options.js";
+import { LineAppender } from "./append-lines.js";
+import { NAME, filledText } from "./options.js";
 import type { StreamArguments } from "./options.js";
-import { recordLines } from "./record-lines.js";
+import { readAhead } from "./read-ahead.js";
+import type { Ahead } from "./read-ahead.js";
 
-interface AppendArguments extends StreamArguments {
+interface AppendArguments extends Omit<StreamArguments, "timeout"> {
+  readonly timeout: string | undefined;
   readonly matchSeq: string | undefined;
   readonly fence: string | undefined;
   readonly verbatim: boolean;
   readonly valueEncoding: Encoding;
 }
 
-/** Counts what the cluster has acknowledged, and keeps the first failure. */
-class Progress {
-  records = 0;
-  first: number | null = null;
-  next: number | null = null;
-  failure: RaftKvError | null = null;
-  readonly #input: Readable;
+const TIMEOUT = "5s";
+/** No timer waits longer than these 24 days (J). */
+const OUTLAST_MS = 24 * 86_400_000;
+/** Only the session knows whether a batch without an answer was appended (F3), so it must outlast a broken network. */
+const LONG_SESSION = { sessionTtlMs: 3_600_000 };
+/** After a signal the lines that were read get so long, and then the closing of the session. */
+const ENDING_MS = 1_000;
 
-  constructor(input: Readable) {
-    this.#input = input;
-  }
-
-  readonly told = (result: AppendResult | null, error: RaftKvError | null): void => {
-    if (result === null) {
-      this.failure ??= error;
-      // The next line of a slow pipe may never come, and the command must end all the same.
-      this.#input.destroy();
-      return;
-    }
-    this.records += result.next - result.first;
-    this.first ??= result.first;
-    this.next = result.next;
-  };
-}
-
-function bodyOf(line: Buffer, number: number, encoding: Encoding): Buffer {
-  if (encoding === "raw") return line;
-  try {
-    return decodeBytes(`line ${number}`, line.toString("latin1").trim(), encoding);
-  } catch (error) {
-    throw usageError((error as Error).message, "BAD_INPUT");
-  }
-}
-
-/** @throws the first failure, with the number of lines that were appended in its message. */
-async function appendLines(context: Context, writer: StreamWriter, argv: AppendArguments): Promise<Progress> {
-  const progress = new Progress(context.input);
-  let stopped: unknown = null;
-  let number = 0;
-  try {
-    for await (const lines of recordLines(context.input, argv.verbatim)) {
-      for (const line of lines) {
-        number += 1;
-        await writer.append([{ body: bodyOf(line, number, argv.valueEncoding) }], progress.told);
-      }
-    }
-  } catch (error) {
-    stopped = error;
-  }
-  await writer.close();
-  const failure = progress.failure ?? stopped;
-  if (failure === null) return progress;
-  if (!(failure instanceof Error) || progress.records === 0) throw failure;
-  const { records } = progress;
-  failure.message += `; the first ${records === 1 ? "line was" : `${records} lines were`} appended`;
-  throw failure;
+/** Runs the appender to the end of its input, or until the process is told to end. */
+function runToEnd(context: Context, client: Client, appender: LineAppender, ahead: Ahead): Promise<void> {
+  return untilToldToEnd(async (ending) => {
+    const running = appender.run(ahead);
+    await Promise.race([running, once(ending, "abort")]);
+    if (!ending.aborted) return;
+    context.input.destroy();
+    await Promise.race([running.catch(() => null), sleep(ENDING_MS)]);
+    const { records, waiting } = appender;
+    if (waiting > 0)
+      context.err.write(
+        `warning: ended with ${counted(waiting, "line")} unacknowledged, behind line ${records}\n`,
+      );
+    await Promise.race([client.close(), sleep(ENDING_MS)]);
+  });
 }
 
 async function append(context: Context, argv: AppendArguments): Promise<ExitCode> {
   const name = filledText("NAME", argv.name);
-  const options = {
-    batchTimeoutMs: parseDuration("--timeout", argv.timeout),
+  const cluster = { ...argv, timeout: argv.timeout ?? TIMEOUT };
+  const timeoutMs = parseDuration("--timeout", cluster.timeout);
+  const conditions = {
     ...(argv.matchSeq === undefined ? {} : { matchSeq: wholeNumber("--match-seq", argv.matchSeq) }),
     ...(argv.fence === undefined ? {} : { fence: filledText("--fence", argv.fence) }),
   };
   const input = dataInput(argv, context);
-  const { first, next, records } = await withClient(context, argv, (client) => {
-    if ((input as { isTTY?: boolean }).isTTY === true)
+  let ahead: Ahead | null = null;
+  const appendAll = async (client: Client): Promise<LineAppender> => {
+    if (ahead === null && (input as { isTTY?: boolean }).isTTY === true)
       context.err.write("each line is a record; Ctrl-D ends it\n");
-    return appendLines(context, client.stream(name).writer(options), argv);
-  });
+    ahead ??= await readAhead(input, argv.verbatim);
+    const outlasts = ahead.isLive && argv.timeout === undefined;
+    const batchTimeoutMs = outlasts ? OUTLAST_MS : timeoutMs;
+    const writer = client.stream(name).writer({ ...conditions, batchTimeoutMs });
+    const appender = new LineAppender(context, writer, argv.valueEncoding);
+    const timer = outlasts ? appender.tellOutages() : undefined;
+    await runToEnd(context, client, appender, ahead).finally(() => clearInterval(timer));
+    return appender;
+  };
+  const { first, next, records } = await withClient(context, cluster, appendAll, LONG_SESSION)
+    .catch((error: unknown) => {
+      // With a low --max-ttl-ms the cluster refuses the long session, before it has taken any line.
+      const isTooLong =
+        error instanceof CliError &&
+        error.code === "INVALID_ARGUMENT" &&
+        error.message.includes("(ttlMsMax)");
+      if (isTooLong) return withClient(context, cluster, appendAll);
+      throw error;
+    })
+    .finally(() => input.destroy());
   if (argv.json) sayJson(context, { records, first, next });
   else
     say(context, `appended ${counted(records, "record")}${next === null ? "" : `, ${first} to ${next - 1}`}`);
@@ -106,7 +97,15 @@ export function appendCommand(parser: Argv, context: Context, chosen: Chosen): A
     "append <name>",
     "append each line of standard input as a record",
     (command) =>
-      streamOptions(command, "how long to try, for each batch of lines")
+      endpointOptions(command.positional("name", NAME))
+        .option(
+          "timeout",
+          textOption(
+            "how long to try, for each batch of lines: 500ms, 5s, 1m",
+            `${TIMEOUT}; a pipe that stays open outlasts outages`,
+          ),
+        )
+        .option("json", jsonOption)
         .option(
           "match-seq",
           textOption("only if the first record gets this number, and nobody appends between"),

@@ -8,10 +8,11 @@ export interface StreamArguments extends ClusterOptions {
   readonly name: string;
 }
 
+export const NAME = { type: "string", demandOption: true, describe: "the stream's name" } as const;
+
 /** Adds NAME, and what every command on a cluster takes. */
 export function streamOptions<T>(parser: Argv<T>, limit?: string) {
-  const name = { type: "string", demandOption: true, describe: "the stream's name" } as const;
-  return clusterOptions(parser.positional("name", name), limit);
+  return clusterOptions(parser.positional("name", NAME), limit);
 }
 
 /** An unset variable of the shell gives an empty argument, which must not pass for a name or a token. @throws {CliError} USAGE. */

@@ -9,6 +9,7 @@ import { encodedBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { sayChunk } from "../../output/output.js";
+import { endWithReader } from "../../output/reader-gone.js";
 import { encodingOption, flagOption, textOption } from "../options.js";
 import { parseMoment } from "./moment.js";
 import { filledText, streamOptions } from "./options.js";
@@ -57,6 +58,7 @@ async function read(context: Context, argv: ReadArguments): Promise<ExitCode> {
     follow,
     skipTrimmed,
   };
+  if (follow) endWithReader(context);
   await withClient(context, argv, async (client, timeoutMs) => {
     if (follow && context.err.isTTY === true) context.err.write(`following ${name}; Ctrl-C ends it\n`);
     const reading = client.stream(name).read({ ...options, timeoutMs });

@@ -1,0 +1,101 @@
+import type { AppendResult, RaftKvError, StreamWriter } from "@raftkv/client";
+import type { Context } from "../../context.js";
+import { usageError } from "../../errors.js";
+import { decodeBytes } from "../../input/byte-text.js";
+import type { Encoding } from "../../input/byte-text.js";
+import { counted } from "../../input/numbers.js";
+import type { Ahead } from "./read-ahead.js";
+
+/** Lines that wait for so long are told of. */
+const STALLED_MS = 5_000;
+
+/** Hands the lines of an input to a writer, counts what the cluster has acknowledged, and keeps the first failure. */
+export class LineAppender {
+  records = 0;
+  first: number | null = null;
+  next: number | null = null;
+  readonly #context: Context;
+  readonly #writer: StreamWriter;
+  readonly #encoding: Encoding;
+  #taken = 0;
+  #failure: RaftKvError | null = null;
+  #isReading = false;
+
+  constructor(context: Context, writer: StreamWriter, encoding: Encoding) {
+    this.#context = context;
+    this.#writer = writer;
+    this.#encoding = encoding;
+  }
+
+  /** The number of lines that were read and are not acknowledged. */
+  get waiting(): number {
+    return this.#taken - this.records;
+  }
+
+  /**
+   * Reads no further before the first lines are acknowledged, so that another appender can begin with the same `Ahead`.
+   * @throws the first failure, with the number of lines that were appended in its message.
+   */
+  async run({ first, rest }: Ahead): Promise<void> {
+    let stopped: unknown = null;
+    try {
+      await this.#append(first);
+      await this.#writer.flush();
+      this.#isReading = true;
+      for await (const lines of rest) await this.#append(lines);
+    } catch (error) {
+      stopped = error;
+    }
+    await this.#writer.close();
+    const failure = this.#failure ?? stopped;
+    if (failure === null) return;
+    const { records } = this;
+    if (failure instanceof Error && records > 0)
+      failure.message += `; the first ${records === 1 ? "line was" : `${records} lines were`} appended`;
+    throw failure;
+  }
+
+  /** Says when the cluster stops taking lines, and when it takes them again. The caller clears the timer. */
+  tellOutages(): NodeJS.Timeout {
+    const { err } = this.#context;
+    let before = { records: 0, waiting: 0 };
+    let isTold = false;
+    return setInterval(() => {
+      const { records, waiting } = this;
+      const isStalled = before.waiting > 0 && records === before.records;
+      if (isStalled && !isTold)
+        err.write(`warning: the cluster is away or full; waiting to append ${counted(waiting, "line")}\n`);
+      if (isTold && !isStalled) err.write("the cluster takes lines again\n");
+      isTold = isStalled;
+      before = { records, waiting };
+    }, STALLED_MS);
+  }
+
+  async #append(lines: readonly Buffer[]): Promise<void> {
+    for (const line of lines) {
+      await this.#writer.append([{ body: this.#bodyOf(line) }], this.#told);
+      this.#taken += 1;
+    }
+  }
+
+  #bodyOf(line: Buffer): Buffer {
+    if (this.#encoding === "raw") return line;
+    try {
+      return decodeBytes(`line ${this.#taken + 1}`, line.toString("latin1").trim(), this.#encoding);
+    } catch (error) {
+      throw usageError((error as Error).message, "BAD_INPUT");
+    }
+  }
+
+  readonly #told = (result: AppendResult | null, error: RaftKvError | null): void => {
+    if (result === null) {
+      this.#failure ??= error;
+      // The next line of a slow pipe may never come, and the command must end all the same.
+      if (this.#isReading) this.#context.input.destroy();
+      return;
+    }
+    this.records += result.next - result.first;
+    this.first ??= result.first;
+    this.next = result.next;
+  };
+}

@@ -1,0 +1,61 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Client } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import { expect } from "chai";
+import { Command } from "./running.js";
+
+async function linesIn(client: Client, name: string): Promise<string[]> {
+  const lines: string[] = [];
+  for await (const record of client.stream(name).read()) lines.push(record.text());
+  return lines;
+}
+
+describe("stream append from a pipe that stays open", () => {
+  it("outlasts the loss of the majority with each line once (F3), unless --timeout limits it", async () => {
+    const cluster = await startCluster({ nodes: 2 });
+    const client = await cluster.connect();
+    const env = { RAFTKV_ENDPOINTS: cluster.endpoints.join(",") };
+    const [patient, limited] = [
+      new Command("stream append log", env),
+      new Command("stream append other --timeout 4s", env),
+    ];
+    const lines: string[] = [];
+    const write = (count: number): void => {
+      for (let left = count; left > 0; left -= 1)
+        patient.input.write(`line ${lines.push(`line ${lines.length + 1}`)}\n`);
+    };
+    write(1);
+    limited.input.write("one\n");
+    for (const name of ["log", "other"]) await until(`${name} has begun`, () => client.stream(name).info());
+
+    // The leader's log gets these lines, and they stay without an answer.
+    const { name: leader } = await cluster.leader();
+    await cluster.kill(leader === "n1" ? "n2" : "n1");
+    for (let batches = 0; batches < 20; batches += 1) {
+      write(50);
+      await nextTurn();
+    }
+    limited.input.write("two\n");
+    await patient.printed(/the cluster is away or full; waiting to append \d+ lines/);
+    expect(await limited.ended()).to.be.oneOf([3, 4]);
+    expect(limited.said).to.include("the first line was appended");
+    write(100);
+    patient.input.end();
+    await cluster.restart();
+
+    expect(await patient.ended(), patient.said).to.equal(0);
+    expect(await linesIn(client, "log")).to.deep.equal(lines);
+  });
+
+  it("works on a cluster that allows no long session", async () => {
+    const cluster = await startCluster({ nodes: 1, settings: { maxTtlMs: 120_000 } });
+    const client = await cluster.connect();
+    const append = new Command("stream append log", { RAFTKV_ENDPOINTS: cluster.endpoint("n1") });
+    append.input.write("one\ntwo\n");
+    await until("the first lines are there", () => client.stream("log").info());
+    append.input.end("three");
+    expect(await append.ended(), append.said).to.equal(0);
+    expect(await linesIn(client, "log")).to.deep.equal(["one", "two", "three"]);
+  });
+});
