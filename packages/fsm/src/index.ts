@@ -37,7 +37,9 @@ export type { LeaseStatus } from "./state/leases.js";
 export type { Alarm } from "./state/alarms.js";
 export type { DueKey, ExpiringKeys } from "./state/expiring-keys.js";
 export type { StreamReads } from "./stream/stream-reads.js";
-export { LogClock } from "./log-clock.js";
+export { CLOCK_TOLERANCE_MS } from "./time/calendar.js";
+export { withExpiryHeld } from "./time/hold.js";
+export { LogClock } from "./time/log-clock.js";
 export {
   CALENDAR_FORMAT,
   LOG_FORMAT,

@@ -23,6 +23,7 @@ import { readPut } from "./command/operation-codec.js";
 import { resultBytes } from "./command/result-codec.js";
 import type { CommandResult, Refused } from "./command/result.js";
 import type { Settings } from "./state/settings.js";
+import type { CalendarView } from "./time/calendar.js";
 import { readTxn } from "./apply/txn.js";
 
 /** A committed entry, as the log has it. */
@@ -112,6 +113,17 @@ export class StateMachine {
   /** The largest stamp that was applied, in ms (F5). */
   get logTimeMs(): number {
     return this.#state.logTimeMs;
+  }
+
+  get calendar(): CalendarView {
+    return this.#state.calendar;
+  }
+
+  /** Returns a revision that the store had reached at this elapsed time (F11); 0 if none is known. */
+  revisionAt(elapsedMs: number): number {
+    const { calendar } = this.#state;
+    if (!calendar.isCurrent) return 0;
+    return elapsedMs >= this.#state.elapsedMs ? this.#store.revision : calendar.history.revisionAt(elapsedMs);
   }
 
   /**
@@ -250,7 +262,7 @@ export class StateMachine {
     batch.beginEntry(entry.index, entry.term);
     if (entry.term === this.#term) return;
     this.#term = entry.term;
-    this.#state.renewAll();
+    this.#state.beginTerm(batch.revision);
   }
 
   /** In one turn: the keys, the small state and the applied index change together, and a checkpoint sees all or nothing. */
@@ -263,7 +275,7 @@ export class StateMachine {
     const state = this.#state;
     const reader = this.#reader;
     this.#begin(batch, entry);
-    if (reader.stampMs > state.logTimeMs) state.logTimeMs = reader.stampMs;
+    state.advance(reader.stampMs, batch.revision);
     if (reader.session === 0) return this.#evaluate(batch, entry.index, command, decision);
     const { sessions, settings } = state;
     const session = sessions.find(reader.session);
@@ -283,7 +295,7 @@ export class StateMachine {
     const state = this.#state;
     const reader = this.#reader;
     this.#begin(batch, entry);
-    state.logTimeMs = this.#logTimeAfter(reader);
+    state.advance(reader.stampMs, batch.revision);
     if (reader.session === 0 || denial.code !== "PERMISSION_DENIED") return denial;
     const { sessions, settings } = state;
     const session = sessions.find(reader.session);
@@ -303,8 +315,9 @@ export class StateMachine {
     command: Command | null,
     decision: Decision | null,
   ): CommandResult {
-    if (decision !== null) return decision.conclude();
     const state = this.#state;
+    if (command !== null) state.calendar.carryingOut(command);
+    if (decision !== null) return decision.conclude();
     if (command?.kind === "hashCheck") this.#tellHashPoint(index, batch.revision, null);
     // A copy: the entry's bytes are not kept for as long as somebody reads.
     if (command?.kind === "hashPart")
@@ -333,6 +346,7 @@ export class StateMachine {
     }
     const put = readPut(reader, flags);
     reader.end();
+    state.calendar.carryingOut(put);
     return evaluatePut(put, batch, state);
   }
 

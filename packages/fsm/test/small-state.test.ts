@@ -289,6 +289,6 @@ function apply(state: MachineState, kind: string, id: number, next: number): voi
     case "close":
       return state.sessions.close(id);
     default:
-      return state.renewAll();
+      return state.beginTerm(1);
   }
 }

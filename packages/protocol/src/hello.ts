@@ -16,12 +16,14 @@ export const CLIENT_PATH = "/v1/client";
 
 /** The versions that this code speaks, both ends included. */
 export const PROTOCOL_VERSION_MIN = 1;
-export const PROTOCOL_VERSION_MAX = 3;
+export const PROTOCOL_VERSION_MAX = 4;
 
 /** From here on a frame of events may be for several watches. */
 export const VERSION_OF_SHARED_EVENTS = 2;
 /** From here on there are streams, counters, keys with a ttl and chosen lease ids; see `needsVersion3`. */
 export const VERSION_OF_STREAMS = 3;
+/** From here on a node may send warnings. */
+export const VERSION_OF_WARNINGS = 4;
 
 /** WebSocket close codes that a node uses (RFC 6455, §7.4.1). */
 export const CLOSE_GOING_AWAY = 1001;

@@ -62,6 +62,7 @@ export const NODE_FRAME_LEADER = 2;
 export const NODE_FRAME_EVENTS = 3;
 export const NODE_FRAME_WATCH_END = 4;
 export const NODE_FRAME_MEMBERS = 5;
+export const NODE_FRAME_WARNING = 6;
 
 /** Of a key with its value, see WireKeyValue. */
 export const ENTRY_FIELDS = 6;

@@ -31,7 +31,11 @@ interface Question {
   readonly method?: "GET" | "POST";
 }
 
-async function httpRequest(address: string, path: string, question: Question): Promise<Probe<HttpAnswer>> {
+export async function httpRequest(
+  address: string,
+  path: string,
+  question: Question,
+): Promise<Probe<HttpAnswer>> {
   const { login = null, method = "GET", timeoutMs, tls } = question;
   const parts = splitAddress(address);
   if (parts === null) return { ok: false, reason: `${address} is no HOST:PORT` };

@@ -15,6 +15,7 @@ import { say, sayJson, sayTable } from "../output/output.js";
 import { findLogin } from "../connect/login.js";
 import { findTls } from "../connect/tls.js";
 import { leasesCommand } from "./admin/leases.js";
+import { resumeExpiryCommand } from "./admin/resume-expiry.js";
 import { clusterOptions, flagOption, jsonOption, textOption, timeoutOption } from "./options.js";
 
 async function members(
@@ -166,7 +167,7 @@ async function compact(
 }
 
 export function adminCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
-  return leasesCommand(parser, context, chosen)
+  return resumeExpiryCommand(leasesCommand(parser, context, chosen), context, chosen)
     .usage("$0 admin <command>\n\nWhat an operator does to a running cluster.")
     .command(
       "checkpoint",
@@ -240,5 +241,5 @@ export function adminCommands(parser: Argv, context: Context, chosen: Chosen): A
         };
       },
     )
-    .demandCommand(1, "admin: say checkpoint, compact, hash, leases or force-new-cluster");
+    .demandCommand(1, "admin: say checkpoint, compact, hash, leases, resume-expiry or force-new-cluster");
 }

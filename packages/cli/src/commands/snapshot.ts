@@ -65,6 +65,7 @@ export function snapshotCommands(parser: Argv, context: Context, chosen: Chosen)
           .option("initial-cluster", textOption("all members, NAME=HOST:PORT,…, as for node start"))
           .option("bump-revision", textOption("begin so many revisions further on", "0"))
           .option("mark-compacted", flagOption("let reads and watches of older revisions fail"))
+          .option("hold-expiry", flagOption("let nothing expire or be trimmed until admin resume-expiry"))
           .option("control", flagOption("read everything again, and compare its hash with the snapshot's"))
           .option("json", jsonOption)
           .epilogue(

@@ -64,6 +64,8 @@ function json({ name, endpoint, reachable, reason, status }: NodeRow) {
     hashRevision: status?.hashRevision ?? null,
     hashComparedIndex: status?.hashComparedIndex ?? null,
     hashAlarm: status?.hashAlarm ?? null,
+    clockAlarm: status?.clockAlarm ?? null,
+    expiryHeld: status?.expiryHeld ?? null,
     logFormat: status?.logFormat ?? null,
     leaderLeases: status?.leaderLeases ?? null,
     leaseRemainingMs: status?.leaseRemainingMs ?? null,
@@ -110,7 +112,10 @@ export function statusCommand(parser: Argv, context: Context, chosen: Chosen, he
             if (failure !== null) context.err.write(`${name} does not serve: ${failure.message}\n`);
             if (status?.healing) context.err.write(`${name} does not serve for now: ${status.healing}\n`);
             if (hashAlarm !== null) context.err.write(`alarm of ${name}: ${hashAlarm}\n`);
+            if (status?.clockAlarm) context.err.write(`alarm of ${name}: ${status.clockAlarm}\n`);
           }
+          if (rows.some(({ status }) => status?.expiryHeld === true))
+            context.err.write("nothing expires or is trimmed until: raftkv admin resume-expiry\n");
         }
         demandOneCluster(rows, wanted);
         if (rows.some((row) => row.reachable)) return EXIT.done;

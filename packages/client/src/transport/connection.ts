@@ -323,6 +323,9 @@ export class Connection {
       case "members":
         this.#topology.membersChanged(this, frame.members);
         break;
+      case "warning":
+        process.emitWarning(frame.message, { type: "RaftKvWarning", code: frame.code });
+        break;
       case "events":
         this.#requester.watched(this, frame);
         break;

@@ -106,8 +106,15 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
         (command.settings.logFormat ?? 0) >= PERMISSIONS_FORMAT
       )
         state.users.joinAllKeys();
-      state.settings = { ...state.settings, ...command.settings };
+      state.changeSettings(command.settings);
       return { kind: "settingsChange", settings: state.settings };
+    case "calendar":
+      state.calendar.lapse(state.logTimeMs, batch.revision);
+      if (command.originMs !== 0) state.calendar.agree(command.originMs);
+      return { kind: "upkeep", deleted: 0 };
+    case "expiryResume":
+      state.calendar.isHeld = false;
+      return { kind: "upkeep", deleted: 0 };
   }
 }
 
@@ -142,7 +149,7 @@ function routeOfKey(key: Uint8Array, state: MachineState): Refused | null {
 /** The leader only names the keys. One that was put anew since it looked stays (F9). */
 function expireKeys(keys: readonly Uint8Array[], { batch, state }: EntryContext): CommandResult {
   let deleted = 0;
-  const isDue = (lease: number): boolean => isDueMark(lease) && lease <= dueMark(state.logTimeMs);
+  const isDue = (lease: number): boolean => isDueMark(lease) && lease <= dueMark(state.elapsedMs);
   for (const key of keys) if (batch.delete(key, isDue)) deleted += 1;
   return { kind: "upkeep", deleted };
 }

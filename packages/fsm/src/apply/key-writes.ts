@@ -33,7 +33,7 @@ export function resolvePut(put: TxnPut, { keys, state, logTimeMs }: WriteContext
   if (put.lease !== 0 && !state.leases.has(put.lease))
     return refused("LEASE_NOT_FOUND", { lease: put.lease });
   if (extra === undefined) return put;
-  if (extra.ttlMs !== 0) lease = dueMark(logTimeMs + extra.ttlMs);
+  if (extra.ttlMs !== 0) lease = dueMark(logTimeMs + state.calendar.skippedMs + extra.ttlMs);
   return { kind: "put", key, value, lease, wantPrevious };
 }
 
@@ -50,7 +50,7 @@ export function resolveIncrement(
   if (found === null) return refused("NOT_A_NUMBER");
   const sum = found + by;
   if (!Number.isSafeInteger(sum)) return refused("COUNTER_OVERFLOW");
-  const lease = before?.lease ?? (ttlMs === 0 ? 0 : dueMark(logTimeMs + ttlMs));
+  const lease = before?.lease ?? (ttlMs === 0 ? 0 : dueMark(logTimeMs + state.calendar.skippedMs + ttlMs));
   return { put: { kind: "put", key, value: counterText(sum), lease, wantPrevious: false }, sum };
 }
 

@@ -69,7 +69,7 @@ export function mustLoad(command: Command, state: MachineState, logTimeMs: numbe
     case "leaseRevoke":
       return state.leases.has(command.lease);
     case "clock":
-      return state.leases.due(logTimeMs, 1).length > 0;
+      return !state.calendar.isHeld && state.leases.due(logTimeMs, 1).length > 0;
     default:
       return false;
   }

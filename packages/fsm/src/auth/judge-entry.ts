@@ -26,6 +26,8 @@ const WITHOUT_USER: ReadonlySet<Command["kind"]> = new Set([
   "hashPart",
   "streamUpkeep",
   "expire",
+  "calendar",
+  "expiryResume",
   "sessionOpen",
 ]);
 

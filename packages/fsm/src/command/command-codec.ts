@@ -49,6 +49,8 @@ export const KINDS = [
   "revisionRaise",
   "alarm",
   "authChange",
+  "calendar",
+  "expiryResume",
 ] as const satisfies readonly Command["kind"][];
 
 const KIND_BYTES: ReadonlyMap<Command["kind"], number> = new Map(KINDS.map((kind, i) => [kind, i + 1]));
@@ -272,6 +274,10 @@ function writeCommand(writer: ByteWriter, command: Command): void {
     case "hashPart":
       writer.blob(command.start);
       return;
+    case "calendar":
+      writer.varint(command.originMs);
+      return;
+    case "expiryResume":
     case "sessionKeepAlive":
     case "sessionClose":
     case "clock":
@@ -332,6 +338,9 @@ function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
       return { kind, settings: readSettings(reader) };
     case "hashPart":
       return { kind, start: reader.blob() };
+    case "calendar":
+      return { kind, originMs: reader.varint() };
+    case "expiryResume":
     case "sessionKeepAlive":
     case "sessionClose":
     case "clock":

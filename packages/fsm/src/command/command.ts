@@ -40,7 +40,7 @@ export type Command =
   | { readonly kind: "hashCheck" }
   /** The same of a part of the keys: that which begins at `start`. */
   | { readonly kind: "hashPart"; readonly start: Uint8Array }
-  /** `nowMs` is the leader's wall clock, since log time is no clock. */
+  /** `nowMs` is the cluster's time (F11), since log time is no calendar. */
   | {
       readonly kind: "streamChange";
       readonly name: Uint8Array;
@@ -52,6 +52,10 @@ export type Command =
   | { readonly kind: "expire"; readonly keys: readonly Uint8Array[] }
   /** The revision is at least `revision` afterwards, and with `compact` so is the floor. */
   | { readonly kind: "revisionRaise"; readonly revision: number; readonly compact: boolean }
+  /** The leader tells the time on which the voters agree, minus log time; 0 says that they do not agree (F11). */
+  | { readonly kind: "calendar"; readonly originMs: number }
+  /** The leader ends a restore's hold on expiry and trimming. */
+  | { readonly kind: "expiryResume" }
   | { readonly kind: "authChange"; readonly change: UsersChange }
   | ({ readonly kind: "alarm"; readonly raise: boolean } & Alarm);
 
@@ -75,7 +79,7 @@ export interface StreamUpkeep {
   /** The stream's `version` when `seq` was worked out. With another one nothing is trimmed. */
   readonly version: number;
   readonly seq: number;
-  /** The leader's wall clock. */
+  /** The cluster's time; 0 while no majority agrees on one, so that nothing is old (F11). */
   readonly nowMs: number;
 }
 

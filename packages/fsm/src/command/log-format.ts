@@ -15,7 +15,7 @@ import { NewerFormatError } from "../errors.js";
  * - 5: the kind 15, `hashPart`.
  * - 6: the kinds 16 to 23; a user in the envelope; puts, deletes, gets and grants with more fields; the setting 12; the pieces `streams`, `lease-ids`, `alarms`, `users` and `session-owners`.
  *   The keys of streams are reserved.
- * - 7: the calendar: the kind 24 and the piece `calendar`.
+ * - 7: the calendar: the kinds 24 and 25 and the piece `calendar`.
  */
 export const LOG_FORMAT = 7;
 /** The format of version 0.3.0. From here on the log has the calendar time on which the voters agree. */
@@ -48,6 +48,9 @@ export function formatOf(command: Command): number {
     case "alarm":
     case "authChange":
       return STREAMS_FORMAT;
+    case "calendar":
+    case "expiryResume":
+      return CALENDAR_FORMAT;
     case "hashCheck":
       return 2;
     case "hashPart":

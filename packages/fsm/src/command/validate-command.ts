@@ -82,6 +82,8 @@ export function validateCommand(command: Command, limits: CommandLimits): void {
     case "expire":
     case "revisionRaise":
     case "alarm":
+    case "calendar":
+    case "expiryResume":
     case "authChange":
       return;
   }

@@ -3,7 +3,7 @@ import { DUE_MARKS_FROM, dueMark } from "./lease-numbers.js";
 
 export interface DueKey {
   readonly key: Uint8Array;
-  /** In log time. */
+  /** In elapsed time (F11). */
   readonly dueMs: number;
 }
 

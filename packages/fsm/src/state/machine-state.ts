@@ -9,19 +9,21 @@ import { LeaseIds } from "./lease-ids.js";
 import { Streams } from "../stream/streams.js";
 import { SLICE_BYTES } from "./items-sample.js";
 import { Leases } from "./leases.js";
-import { LOG_FORMAT } from "../command/log-format.js";
+import { Calendar } from "../time/calendar.js";
+import { CALENDAR_FORMAT, LOG_FORMAT } from "../command/log-format.js";
 import { Sessions } from "./sessions.js";
 import { DEFAULT_SETTINGS, readSettings, writeSettings } from "./settings.js";
 import type { Settings } from "./settings.js";
 import { decodePiece, encodePiece, pieceHead } from "./small-state.js";
 
 const ALARMS_STATE = "alarms";
+export const CALENDAR_STATE = "calendar";
 const CLOCK_STATE = "clock";
 const LEASE_IDS_STATE = "lease-ids";
 const LEASES_STATE = "leases";
 const OWNERS_STATE = "session-owners";
 const SESSIONS_STATE = "sessions";
-const SETTINGS_STATE = "settings";
+export const SETTINGS_STATE = "settings";
 const STREAMS_STATE = "streams";
 const USERS_STATE = "users";
 
@@ -32,6 +34,7 @@ export class MachineState {
   readonly leaseIds = new LeaseIds();
   readonly streams = new Streams();
   readonly users = new Users();
+  readonly calendar = new Calendar();
   readonly leaseGuard = new LeaseGuard(this.leases);
   /** In the order in which they were raised. */
   alarms: readonly Alarm[] = [];
@@ -57,6 +60,7 @@ export class MachineState {
     decodePiece(SETTINGS_STATE, piece(SETTINGS_STATE), (reader) => {
       this.settings = { ...DEFAULT_SETTINGS, ...readSettings(reader, logFormat) };
     });
+    decodePiece(CALENDAR_STATE, piece(CALENDAR_STATE), (reader) => this.calendar.read(reader));
     decodePiece(ALARMS_STATE, piece(ALARMS_STATE), (reader) => (this.alarms = readAlarms(reader)));
     decodePiece(LEASE_IDS_STATE, piece(LEASE_IDS_STATE), (reader) => this.leaseIds.read(reader));
     decodePiece(STREAMS_STATE, piece(STREAMS_STATE), (reader) => this.streams.read(reader));
@@ -82,9 +86,31 @@ export class MachineState {
     return this.#ownsAllKeys;
   }
 
+  /** Log time and the gaps that the calendar has shown in it (F11). */
+  get elapsedMs(): number {
+    return this.logTimeMs + this.calendar.skippedMs;
+  }
+
+  /** Takes the stamp of an entry. `revision` is the store's before that entry. */
+  advance(stampMs: number, revision: number): void {
+    if (stampMs <= this.logTimeMs) return;
+    this.calendar.advancing(this.logTimeMs, stampMs, revision);
+    this.logTimeMs = stampMs;
+  }
+
+  changeSettings(changes: Partial<Settings>): void {
+    const hadCalendar = this.#hasCalendar;
+    this.settings = { ...this.settings, ...changes };
+    if (!hadCalendar && this.#hasCalendar) this.calendar.becomeReplicated();
+  }
+
+  get #hasCalendar(): boolean {
+    return this.settings.logFormat >= CALENDAR_FORMAT;
+  }
+
   /** When the next lease or session falls due. */
   get nextDueMs(): number | null {
-    const lease = this.leases.nextDueMs;
+    const lease = this.calendar.isHeld ? null : this.leases.nextDueMs;
     const session = this.sessions.nextDueMs;
     return lease === null || session === null ? (lease ?? session) : Math.min(lease, session);
   }
@@ -96,8 +122,9 @@ export class MachineState {
     this.leaseIds.ended(lease, revision, this.settings.leasesMax);
   }
 
-  /** The first entry of a term: nobody could keep anything alive while there was no leader (F5). */
-  renewAll(): void {
+  /** The first entry of a term: nobody could keep anything alive while there was no leader (F5), and log time stood still (F11). */
+  beginTerm(revision: number): void {
+    if (this.#hasCalendar) this.calendar.lapse(this.logTimeMs, revision);
     this.leases.renewAll(this.logTimeMs);
     this.sessions.renewAll(this.logTimeMs);
   }
@@ -111,6 +138,7 @@ export class MachineState {
     // A piece of format 6 is left out while it is empty, so that older members have the same pieces until then.
     return slicesOf([
       [ALARMS_STATE, alarms.length === 0 ? [] : [encodePiece((writer) => writeAlarms(writer, alarms))]],
+      [CALENDAR_STATE, this.#hasCalendar ? [encodePiece((writer) => this.calendar.write(writer))] : []],
       [CATALOG_STATE, [encodeCatalog(this.#catalog)]],
       [CLOCK_STATE, [encodePiece((writer) => writer.varint(this.logTimeMs))]],
       [LEASE_IDS_STATE, leaseIds.size === 0 ? [] : withHead(leaseIds.slices(sliceBytes))],

@@ -57,6 +57,11 @@ export class StreamReads {
     return this.#streams.list(query);
   }
 
+  /** Null if there is no such stream. */
+  info(name: Uint8Array): StreamInfo | null {
+    return this.#streams.find(name)?.info ?? null;
+  }
+
   /** Answers as of the call. */
   async seek(name: Uint8Array, { by, at }: StreamSeek): Promise<SoughtChunk> {
     const { revision } = this.#store;
@@ -71,7 +76,7 @@ export class StreamReads {
     return { revision, stream: info, chunk: seq };
   }
 
-  /** The names of the streams that the leader has something to do for, at this time of its wall clock. */
+  /** The names of the streams that the leader has something to do for, at this time of the cluster. */
   needingUpkeep(nowMs: number): Uint8Array[] {
     const names: Uint8Array[] = [];
     for (const stream of this.#streams.all()) if (needsUpkeep(stream, nowMs)) names.push(stream.name);

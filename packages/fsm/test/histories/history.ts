@@ -293,12 +293,26 @@ const RAISE: EntrySpec = {
   advanceMs: 0,
   inSession: null,
 };
+/** The origin rises with an entry's place in the history, by steps that lie around the times to live. */
+const withCalendar = (entries: EntrySpec[]): EntrySpec[] => [
+  { ...RAISE, command: { kind: "settingsChange", settings: { logFormat: 7 } } } as EntrySpec,
+  ...entries.map((entry, at): EntrySpec =>
+    entry.kind === "command" && entry.command.kind === "calendar" && entry.command.originMs !== 0
+      ? { ...entry, command: { kind: "calendar", originMs: 1_800_000_000_000 + 300 * at } }
+      : entry,
+  ),
+];
+const commandOfFormat7: Arbitrary<Command> = oneof(
+  { weight: 7, arbitrary: commandOfFormat6 },
+  constantFrom(1, 1, 1, 0).map((originMs) => ({ kind: "calendar" as const, originMs })),
+);
 const LENGTH = { minLength: 5, maxLength: 90, size: "max" } as const;
 
 export const history: Arbitrary<History> = record({
   entries: oneof(
     array(entryOf(command), LENGTH),
     array(entryOf(commandOfFormat6), LENGTH).map((entries) => [RAISE, ...entries]),
+    array(entryOf(commandOfFormat7), LENGTH).map(withCalendar),
   ),
   replicas: tuple(replica, replica),
 });

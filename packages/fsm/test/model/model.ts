@@ -7,6 +7,7 @@ import { ModelSession, resultBytes } from "./session.js";
 import { Refusal, refuse } from "./refusal.js";
 import { ModelStreams, plainStream } from "./streams.js";
 import { ModelTxn, checkDeletion } from "./txn.js";
+import { ModelCalendar } from "./calendar.js";
 import { DUE, increment, isDue, put } from "./writes.js";
 import type { World } from "./writes.js";
 
@@ -37,6 +38,7 @@ export class Model {
   revision = 1;
   floor = 0;
   logTimeMs = 0;
+  readonly calendar = new ModelCalendar();
   keys = new ModelKeys();
   streams = new ModelStreams();
   alarms: readonly Alarm[] = [];
@@ -52,6 +54,7 @@ export class Model {
   apply(entry: ModelEntry): CommandResult | null {
     this.index += 1;
     if (entry.term !== this.term) this.#renew();
+    if (entry.term !== this.term) this.calendar.lapse();
     this.term = entry.term;
     const { command, envelope, stampMs } = entry;
     if (command === null) return null;
@@ -114,6 +117,7 @@ export class Model {
   }
 
   #outcome(command: Command, session: number): CommandResult {
+    if (this.settings.logFormat >= 7) this.calendar.carryingOut(command);
     const keys = this.keys;
     const { streams } = this;
     this.keys = keys.copy();
@@ -139,7 +143,7 @@ export class Model {
       streams,
       streamsBefore,
       settings,
-      logTimeMs,
+      elapsedMs: logTimeMs + this.calendar.skippedMs,
       floor,
       revision: this.revision + 1,
       streamsMax: settings.streamsMax ?? 100_000,
@@ -171,7 +175,8 @@ export class Model {
       case "streamUpkeep":
         return { kind: "upkeep", deleted: this.streams.upkeep(command, keys) };
       case "expire": {
-        const isOver = (lease = 0): boolean => isDue(lease) && lease - DUE <= this.logTimeMs;
+        const isOver = (lease = 0): boolean =>
+          isDue(lease) && lease - DUE <= this.logTimeMs + this.calendar.skippedMs;
         return {
           kind: "upkeep",
           deleted: command.keys.filter((key) => isOver(keys.get(key)?.lease) && keys.delete(key)).length,
@@ -181,6 +186,11 @@ export class Model {
         this.revision = Math.max(this.revision, command.revision);
         if (command.compact) this.floor = Math.max(this.floor, command.revision);
         return { kind: "revisionRaise", revision: this.revision };
+      case "calendar":
+        this.calendar.tell(command.originMs);
+        return { kind: "upkeep", deleted: 0 };
+      case "expiryResume":
+        return { kind: "upkeep", deleted: 0 };
       case "authChange":
         throw new Error("users have a model of their own, in auth/plain-model.ts");
       case "alarm": {

@@ -12,7 +12,7 @@ export const DUE = 2 ** 51;
 /** What an entry may look at and change. `keys` and `streams` are copies, which a refusal drops. */
 export interface World extends StreamWorld {
   readonly settings: Settings;
-  readonly logTimeMs: number;
+  readonly elapsedMs: number;
   readonly floor: number;
   readonly streams: ModelStreams;
   readonly streamsBefore: ModelStreams;
@@ -50,8 +50,8 @@ export function isDue(lease: number): boolean {
   return lease >= DUE && lease < 2 * DUE;
 }
 
-function markOf(ttlMs: number, { logTimeMs }: World): number {
-  return ttlMs === 0 ? 0 : DUE + logTimeMs + ttlMs;
+function markOf(ttlMs: number, { elapsedMs }: World): number {
+  return ttlMs === 0 ? 0 : DUE + elapsedMs + ttlMs;
 }
 
 function demandWritable(key: Uint8Array, anyKey: boolean, world: World): KeyValue | null {

@@ -244,7 +244,10 @@ export const MUTANTS: readonly Mutant[] = [
     "writer.varint(this.logTimeMs)",
     "writer.varint(0)",
   ]),
-  mutant("F5", "a new term renews nothing", "state-machine.ts", ["    this.#state.renewAll();\n", ""]),
+  mutant("F5", "a new term renews nothing", "state-machine.ts", [
+    "    this.#state.beginTerm(batch.revision);\n",
+    "",
+  ]),
   mutant("F5", "a new term renews no session", "state/machine-state.ts", [
     "    this.sessions.renewAll(this.logTimeMs);\n",
     "",
@@ -289,15 +292,15 @@ export const MUTANTS: readonly Mutant[] = [
     "apply/loading.ts",
     ["loaded[at] ?? []", "loaded[from + at] ?? []"],
   ),
-  mutant("F5", "the leader's log time goes back", "log-clock.ts", [
+  mutant("F5", "the leader's log time goes back", "time/log-clock.ts", [
     "Math.max(this.#lastMs, base.logTimeMs + elapsedMs)",
     "base.logTimeMs + elapsedMs",
   ]),
-  mutant("F5", "log time that is not in the log outlives a leadership", "log-clock.ts", [
+  mutant("F5", "log time that is not in the log outlives a leadership", "time/log-clock.ts", [
     "    this.#lastMs = 0;\n",
     "",
   ]),
-  mutant("F5", "the leader's log time runs on while it does not lead", "log-clock.ts", [
+  mutant("F5", "the leader's log time runs on while it does not lead", "time/log-clock.ts", [
     "    this.#base = null;\n",
     "",
   ]),

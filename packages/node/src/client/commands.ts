@@ -18,8 +18,6 @@ import type {
   SessionOpenRequest,
   SessionPlace,
   StreamChangeRequest,
-  TxnAppend,
-  TxnOp,
   TxnRequest,
 } from "@raftkv/protocol";
 
@@ -41,7 +39,10 @@ export type WriteRequest =
   | CompactRequest
   | CatalogChangeRequest;
 
-/** Keys and values stay views of the frame that they came in until the command is encoded into the log's entry (J): see `ClientProposal.keepBytes`. */
+/**
+ * Keys and values stay views of the frame that they came in until the command is encoded into the log's entry (J): see `ClientProposal.keepBytes`.
+ * The command gets its time from `CalendarGate`.
+ */
 export function commandOf(request: WriteRequest): Command {
   switch (request.op) {
     case Op.put: {
@@ -52,20 +53,15 @@ export function commandOf(request: WriteRequest): Command {
     case Op.increment:
       return request.increment;
     case Op.append:
-      return stampedAppend(request.append);
+      return request.append;
     case Op.streamChange:
-      return { kind: "streamChange", name: request.name, change: request.change, nowMs: Date.now() };
+      return { kind: "streamChange", name: request.name, change: request.change, nowMs: 0 };
     case Op.revisionRaise:
       return { kind: "revisionRaise", revision: request.revision, compact: request.compact };
     case Op.delete:
       return { kind: "delete", range: request.range, wantPrevious: request.wantPrevious };
     case Op.txn:
-      return {
-        kind: "txn",
-        compares: request.compares,
-        then: stamped(request.then),
-        else: stamped(request.else),
-      };
+      return { kind: "txn", compares: request.compares, then: request.then, else: request.else };
     case Op.leaseGrant: {
       const { id, ttlMs } = request;
       if (id === undefined) return { kind: "leaseGrant", ttlMs };
@@ -86,27 +82,6 @@ export function commandOf(request: WriteRequest): Command {
     case Op.catalogChange:
       return { kind: "catalogChange", expectedVersion: request.expectedVersion, routes: request.routes };
   }
-}
-
-/** The leader's wall clock travels in the command, so that all replicas give the same timestamp (F1). */
-function stampedAppend({ name, records, matchSeq, fence, timestampMs }: TxnAppend): TxnAppend {
-  const nowMs = Date.now();
-  return {
-    kind: "append",
-    name,
-    records,
-    matchSeq,
-    fence,
-    timestampMs: Math.min(timestampMs ?? nowMs, nowMs),
-  };
-}
-
-function stamped(ops: readonly TxnOp[]): readonly TxnOp[] {
-  if (ops.every(({ kind }) => kind !== "append" && kind !== "txn")) return ops;
-  return ops.map((op) => {
-    if (op.kind === "append") return stampedAppend(op);
-    return op.kind === "txn" ? { ...op, then: stamped(op.then), else: stamped(op.else) } : op;
-  });
 }
 
 /**

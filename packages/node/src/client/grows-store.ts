@@ -34,6 +34,8 @@ export function growsStore(command: Command, hasStream: (name: Uint8Array) => bo
     case "sessionClose":
     case "compact":
     case "clock":
+    case "calendar":
+    case "expiryResume":
     case "hashCheck":
     case "hashPart":
       return false;

@@ -11,6 +11,8 @@ export interface Requester extends WriteOrigin {
   readonly isBehind: boolean;
   /** `DeferredReads` keeps here when the last large answer left: null before any answer, -Infinity after small ones only. */
   largeAnswerAtMs: number | null;
+  /** Passes a warning on, if the client's protocol has a place for it. */
+  warn?(code: string, message: string): void;
   /** `bytes` is about the size of the keys and values in the reply. */
   answer(reply: WireReply, bytes: number): void;
 }

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { createReadStream, statSync } from "node:fs";
 import { readdir, rm, rmdir } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
+import { withExpiryHeld } from "@raftkv/fsm";
 import {
   SnapshotFileParser,
   Store,
@@ -35,6 +36,8 @@ export interface RestoreOptions {
   readonly bumpRevision: number;
   /** Reads and watches of older revisions are to fail: clients must not believe that they go on where they were. */
   readonly markCompacted: boolean;
+  /** Nothing expires, is trimmed or is compacted by its age until the operator resumes that. */
+  readonly holdExpiry?: boolean;
   /** Reads every new store again and compares its hash with what was restored. */
   readonly control: boolean;
   readonly onProgress: (bytes: number, total: number) => void;
@@ -173,7 +176,7 @@ async function restore(options: RestoreOptions, making: readonly Making[]): Prom
   }
   const stateHash = contents === null ? null : await controlled(making, changed, contents);
   const { index, term, revision, floor, keys } = changed;
-  const source = sourceOf(digest, changed);
+  const source = sourceOf(digest, changed, options.holdExpiry === true);
   for (const { name, dataDir } of making) {
     saveRecord(dataDir, newRecord(name, options.members, { restored: { index, term, source } }));
   }
@@ -203,7 +206,10 @@ async function readInto(options: RestoreOptions, making: readonly Making[]): Pro
  * renews them in full (F5). Sessions go: each is a conversation of a client with the old cluster, in which it may have received answers that
  * the snapshot knows nothing of; a client that comes here opens a new one.
  */
-function changedHead(head: Checkpoint, { bumpRevision, markCompacted }: RestoreOptions): Checkpoint {
+function changedHead(
+  head: Checkpoint,
+  { bumpRevision, holdExpiry, markCompacted }: RestoreOptions,
+): Checkpoint {
   const revision = head.revision + bumpRevision;
   if (revision > REVISION_MAX)
     throw new ConfigurationError(
@@ -211,15 +217,16 @@ function changedHead(head: Checkpoint, { bumpRevision, markCompacted }: RestoreO
       String(bumpRevision),
       `at most ${REVISION_MAX - head.revision}`,
     );
-  const state = new Map(head.state);
+  const state = new Map(holdExpiry === true ? withExpiryHeld(head.state) : head.state);
   state.delete("sessions");
   state.delete("session-owners");
   return { ...head, revision, state, floor: markCompacted ? revision : head.floor };
 }
 
 /** Members that were restored from one snapshot in different ways would be different replicas. */
-function sourceOf(digest: Buffer, { floor, revision }: Checkpoint): string {
-  return createHash("sha256").update(digest).update(`${revision} ${floor}`).digest("hex").slice(0, 32);
+function sourceOf(digest: Buffer, { floor, revision }: Checkpoint, isHeld: boolean): string {
+  const way = `${revision} ${floor}${isHeld ? " held" : ""}`;
+  return createHash("sha256").update(digest).update(way).digest("hex").slice(0, 32);
 }
 
 /** Opens each store as a node would, and reads all of it: it is what the file says. @returns its hash. */

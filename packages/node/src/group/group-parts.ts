@@ -1,5 +1,7 @@
+import { uptime } from "node:os";
 import { STREAMS_FORMAT } from "@raftkv/fsm";
-import { encodeSurveyMessage } from "@raftkv/protocol";
+import type { StateMachine } from "@raftkv/fsm";
+import { encodeClockMessage, encodeSurveyMessage } from "@raftkv/protocol";
 import type { PeerMessage } from "@raftkv/protocol";
 import { serverId, term } from "raft-ts";
 import type { LogIndex, Raft, RaftEvent, ReadGrant, StorageWrite } from "raft-ts";
@@ -28,12 +30,12 @@ import { PART_LIMITS } from "./replica/checked-part.js";
 import { Checkpointer } from "./replica/checkpointer.js";
 import { GroupData } from "./replica/group-data.js";
 import { HashChecks } from "./replica/hash-checks.js";
-import { HistoryRetention } from "./replica/history-retention.js";
 import { LogCompaction } from "./replica/log-compaction.js";
 import { durable } from "./replica/recovery.js";
 import type { Replica } from "./replica/replica.js";
 import { SnapshotTasks } from "./replica/snapshot-tasks.js";
 import { WitnessApplier } from "./replica/witness-applier.js";
+import { LeaderCalendar } from "./time/leader-calendar.js";
 import { ArrivingWrites } from "./writes/arriving-writes.js";
 import { EntryBodies } from "./writes/entry-bodies.js";
 import type { LogProposal } from "./writes/log-proposal.js";
@@ -71,6 +73,7 @@ export interface GroupParts {
   readonly pace: Pace;
   readonly leadership: Leadership;
   readonly duties: LeaderDuties;
+  readonly time: LeaderCalendar;
   readonly members: Members;
   readonly arriving: ArrivingWrites;
   readonly bodies: EntryBodies;
@@ -146,12 +149,29 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
 
   const leadership = new Leadership(host);
   const ofAll = (): number | null => formatOfAll(raft, host.logFormatOf);
+  const machine = (): StateMachine | null => (replica?.damage === null ? replica.machine : null);
+  const time = new LeaderCalendar({
+    group,
+    self: serverId(host.record.serverId),
+    machine,
+    logTimeMs: (): number | null => duties.leaderTimeMs,
+    configuration: () => raft.configuration,
+    logFormatOf: host.logFormatOf,
+    nameOf: (server) => host.hintOf(server, term(0))?.name ?? server,
+    send: (member, message) => host.send(member, "snapshot", encodeClockMessage(message)),
+    logger,
+    wallMs: () => Date.now(),
+    monotonicMs: () => performance.now(),
+    uptimeMs: () => 1000 * uptime(),
+  });
   const duties = new LeaderDuties({
-    machine: () => (replica?.damage === null ? replica.machine : null),
+    machine,
     settings: replicatedSettings(options),
     formatOfAll: ofAll,
     hashCheckDue: (nowMs) => data?.hashChecks.due(nowMs) ?? null,
-    compactionDue: (nowMs) => data?.retention.due(nowMs) ?? null,
+    time,
+    historyKeepMs: options.historyKeepMs,
+    floor: () => replica?.store?.compactionFloor ?? Infinity,
     nowMs: () => performance.now(),
   });
   const members = new Members({
@@ -169,6 +189,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
     pace,
     leadership,
     duties,
+    time,
     members,
     arriving,
     bodies,
@@ -256,8 +277,7 @@ function assembleData(
     onFailed: host.onFailed,
   });
   replica.onHashCheck = (point) => hashChecks.begin(point);
-  const retention = new HistoryRetention({ keepMs: options.historyKeepMs, store: () => replica.store });
-  return new GroupData({ replica, snapshots, hashChecks, retention });
+  return new GroupData({ replica, snapshots, hashChecks });
 }
 
 function assembleHealing(

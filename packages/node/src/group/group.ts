@@ -15,6 +15,7 @@ import { monotonicMicros } from "./monotonic-clock.js";
 import type { PendingReads, ReadRequest } from "./pending-reads.js";
 import type { Pace } from "./raft-options.js";
 import type { GroupData } from "./replica/group-data.js";
+import type { LeaderCalendar } from "./time/leader-calendar.js";
 import type { LogProposal } from "./writes/log-proposal.js";
 import { STOPPING, notLeader, rejected } from "./writes/refusals.js";
 
@@ -25,6 +26,7 @@ import { STOPPING, notLeader, rejected } from "./writes/refusals.js";
  */
 export class Group {
   readonly members: Members;
+  readonly time: LeaderCalendar;
   /** Null at a witness (R24). */
   readonly data: GroupData | null;
   /** Null at a witness. */
@@ -50,6 +52,7 @@ export class Group {
       onFailed: (error) => this.#fail(error),
     });
     this.members = this.#parts.members;
+    this.time = this.#parts.time;
     this.data = this.#parts.data;
     this.healing = this.#parts.healing;
   }
@@ -183,10 +186,11 @@ export class Group {
     this.#step(() => raft.step({ kind: "receive", message }, nowMicros));
   }
 
-  /** Takes a message about the data of a snapshot (R23), a replica's hash, or how far a member has applied (R29). */
+  /** Takes a message about the data of a snapshot (R23), a replica's hash, how far a member has applied (R29), or its clock (F11). */
   dataMessage(from: ServerId, message: DataMessage): void {
     if (message.kind === "stateHash") this.data?.hashChecks.received(from, message);
     else if (this.#stopped) return;
+    else if ("sentMs" in message) this.time.received(from, message);
     else if ("round" in message) this.#parts.reads.surveyed(from, message);
     else {
       this.data?.snapshots.message(from, message);
@@ -229,6 +233,7 @@ export class Group {
     this.data?.tick(nowMs);
     this.healing?.tick(nowMs);
     this.members.tick(nowMs);
+    this.time.tick(nowMs);
     this.#parts.writes.tick(nowMs);
     this.#parts.reads.tick(nowMs);
     this.#proposeOwn();

@@ -11,9 +11,13 @@ import {
 import type { Command, CommandResult, Envelope, Settings, StateMachine } from "@raftkv/fsm";
 import { logIndex, term } from "raft-ts";
 import type { LogIndex, Term } from "raft-ts";
+import type { LeaderCalendar } from "./time/leader-calendar.js";
 import { Upkeep } from "./upkeep/upkeep.js";
 import { entryBytes } from "./writes/entry-bodies.js";
 import type { LogProposal } from "./writes/log-proposal.js";
+
+/** History is compacted at most this often within the time for which it is kept. */
+const COMPACTIONS_PER_KEEP = 20;
 
 /** A command that no client asked for. It holds no permit of a client's (C2), and waits for as long as it takes. */
 class OwnProposal implements LogProposal {
@@ -51,8 +55,11 @@ export interface LeaderDutiesOptions {
   readonly formatOfAll: () => number | null;
   /** Where the keys begin in which the replicas are to be compared now; null: nowhere. */
   readonly hashCheckDue: (nowMs: number) => Uint8Array | null;
-  /** Up to which revision history is to be compacted; null: nowhere. */
-  readonly compactionDue: (nowMs: number) => number | null;
+  readonly time: LeaderCalendar;
+  /** For how long every revision stays; 0: until somebody has it compacted. */
+  readonly historyKeepMs: number;
+  /** The compaction floor of the live store. */
+  readonly floor: () => number;
   /** A monotonic clock. */
   readonly nowMs: () => number;
 }
@@ -75,6 +82,8 @@ export class LeaderDuties {
   /** It is one that raises the log's format. */
   #raises = false;
   #upkeep: Upkeep | null = null;
+  /** No compaction is proposed before this log time. */
+  #compactAtMs = 0;
 
   constructor(options: LeaderDutiesOptions) {
     this.#options = options;
@@ -88,6 +97,11 @@ export class LeaderDuties {
   /** Log time as this server knows it: the leader's own, or that of the last entry applied. */
   logTimeMs(): number {
     return Math.max(this.stampMs(), this.#options.machine()?.logTimeMs ?? 0);
+  }
+
+  /** Null until this leader has applied everything of former terms. */
+  get leaderTimeMs(): number | null {
+    return this.#elected ? this.stampMs() : null;
   }
 
   /**
@@ -108,13 +122,16 @@ export class LeaderDuties {
   began(index: LogIndex, inTerm: Term): void {
     this.ended();
     this.#opening = { index, term: inTerm };
+    this.#options.time.began();
   }
 
   ended(): void {
     this.#clock.deposed();
+    this.#options.time.ended();
     this.#opening = null;
     this.#elected = false;
     this.#upkeep = null;
+    this.#compactAtMs = 0;
     this.#proposed = null;
     this.#raises = false;
   }
@@ -150,12 +167,13 @@ export class LeaderDuties {
 
   #dueUpkeep(machine: StateMachine): Command | null {
     if (machine.settings.logFormat < STREAMS_FORMAT) return null;
-    if (this.#upkeep?.machine !== machine) this.#upkeep = new Upkeep(machine);
+    if (this.#upkeep?.machine !== machine)
+      this.#upkeep = new Upkeep(machine, () => this.#options.time.agreedMs());
     return this.#upkeep.next(this.stampMs());
   }
 
   #dueCommand(machine: StateMachine): Command | null {
-    const { compactionDue, formatOfAll, hashCheckDue, nowMs } = this.#options;
+    const { formatOfAll, hashCheckDue, nowMs, time } = this.#options;
     if (machine.settings !== this.#settled) {
       const settings = settingsOf(this.#options.settings, machine.settings);
       if (!isSame(machine.settings, settings)) return { kind: "settingsChange", settings };
@@ -165,15 +183,29 @@ export class LeaderDuties {
     const formatMax = logFormat < LOG_FORMAT ? formatOfAll() : null;
     if (formatMax !== null && formatMax > logFormat)
       return { kind: "settingsChange", settings: { logFormat: Math.min(formatMax, LOG_FORMAT) } };
+    const ofCalendar = time.due();
+    if (ofCalendar !== null) return ofCalendar;
     const { nextDueMs } = machine;
     if (nextDueMs !== null && this.#clock.untilMs(nextDueMs, nowMs()) === 0) return { kind: "clock" };
-    const revision = compactionDue(nowMs());
+    const revision = this.#compactionDue(machine);
     if (revision !== null) return { kind: "compact", revision };
     const whole: Command = { kind: "hashCheck" };
     const start = formatOf(whole) <= logFormat ? hashCheckDue(nowMs()) : null;
     if (start === null) return null;
     const part: Command = { kind: "hashPart", start };
     return formatOf(part) <= logFormat ? part : whole;
+  }
+
+  /** Returns the revision below which history is older than it has to be kept, as etcd's periodic compaction does; null if it is gone. */
+  #compactionDue(machine: StateMachine): number | null {
+    const { floor, historyKeepMs } = this.#options;
+    const { isHeld, skippedMs } = machine.calendar;
+    const nowMs = this.stampMs();
+    if (historyKeepMs === 0 || isHeld || nowMs < this.#compactAtMs) return null;
+    const revision = machine.revisionAt(nowMs + skippedMs - historyKeepMs);
+    if (revision <= floor()) return null;
+    this.#compactAtMs = nowMs + historyKeepMs / COMPACTIONS_PER_KEEP;
+    return revision;
   }
 }
 

@@ -18,6 +18,7 @@ const READY_MS = 1_000;
 /** Of those that are not asked for with GET and HEAD. */
 const METHODS: Readonly<Record<string, readonly string[]>> = {
   "/v1/admin/checkpoint": ["POST"],
+  "/v1/admin/resume-expiry": ["POST"],
   "/v1/snapshot": ["GET"],
 };
 
@@ -83,6 +84,9 @@ async function answer(
       return;
     case "/v1/admin/checkpoint":
       await checkpoint(options, request, response);
+      return;
+    case "/v1/admin/resume-expiry":
+      resumeExpiry(options, request, response);
       return;
     case "/v1/snapshot":
       await snapshot(options, request, response, url);
@@ -157,6 +161,18 @@ async function checkpoint(
   if (index === null)
     json(response, 503, { error: failureOf(options)?.reason ?? "this node does not serve" });
   else json(response, 200, { index, tookMs: Math.round(performance.now() - startMs) });
+}
+
+/** Has the leader end a restore's hold. The answer says whether it still holds, and the caller asks again until it does not. */
+function resumeExpiry(options: HttpRoutesOptions, request: IncomingMessage, response: ServerResponse): void {
+  if (refusesPage(request, response)) return;
+  const group = options.serving()?.group;
+  if (group?.leads !== true || !group.hasData || !group.time.isSettled) {
+    json(response, 503, { error: "this node does not lead" });
+    return;
+  }
+  group.time.resume();
+  json(response, 200, { expiryHeld: group.time.isHeld });
 }
 
 /** A page in somebody's browser can send a request here, but not without saying where it comes from. */

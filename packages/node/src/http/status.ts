@@ -42,6 +42,10 @@ export interface NodeStatus {
   readonly hashComparedIndex: number;
   /** Replicas differ: who, or that nobody can tell; null as long as none is known to. */
   readonly hashAlarm: string | null;
+  /** Names the members whose wall clocks are off. Only the leader knows; null if there is none (F11). */
+  readonly clockAlarm?: string | null;
+  /** A restore holds all expiry and trimming until the operator resumes them. */
+  readonly expiryHeld?: boolean;
   /** The format of the log that is in force, as far as it is applied here; null at a witness, and before the cluster has formed. */
   readonly logFormat: number | null;
   /** How leader leases are used, by the log as this node knows it; null: not at all (R19). */
@@ -118,6 +122,8 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     stateHashIndex: hashed?.appliedIndex ?? null,
     hashComparedIndex: checks?.comparedIndex ?? 0,
     hashAlarm: checks?.alarm ?? null,
+    clockAlarm: serving?.group.time.alarm ?? null,
+    expiryHeld: serving?.group.time.isHeld ?? false,
     logFormat: healing === null ? (serving?.data?.logFormat ?? null) : null,
     leaderLeases: leases?.settings ?? null,
     leaseRemainingMs: failure === null ? (leases?.remainingMs ?? 0) : 0,

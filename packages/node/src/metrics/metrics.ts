@@ -17,6 +17,7 @@ import type { AcceptedPeers } from "./peer-metrics.js";
 import { counter, gauge } from "./read-metric.js";
 import { registerStoreMetrics } from "./store-metrics.js";
 import { registerStreamMetrics } from "./stream-metrics.js";
+import { registerTimeMetrics } from "./time-metrics.js";
 import type { Timings } from "./timings.js";
 import { VERSION } from "../version.js";
 import type { LogWriter } from "raft-ts";
@@ -224,6 +225,7 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
   );
   gauge(registry, "raftkv_leases", "Leases that are granted", () => machine()?.leasesCount ?? 0);
   registerStreamMetrics(registry, machine);
+  registerTimeMetrics(registry, () => serving()?.group.time ?? null);
   const keepSeconds = (): number => source.historyKeepMs / 1000;
   gauge(registry, "raftkv_history_keep_seconds", "How long history is kept; 0: for ever", keepSeconds);
   const checked = (): HashChecksState | null => serving()?.data?.hashChecks.state ?? null;

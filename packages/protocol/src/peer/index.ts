@@ -39,6 +39,7 @@ export {
   type WirePeerMessage,
 } from "./messages.js";
 export { encodeStateHash, type StateHashMessage } from "./state-hash.js";
+export { encodeClockMessage, type ClockMessage } from "./clock.js";
 export { encodeSurveyMessage, type SurveyMessage, type SurveyResponse } from "./survey.js";
 export {
   decodeDataMessage,

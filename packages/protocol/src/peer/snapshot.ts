@@ -5,6 +5,8 @@ import type { PackedFrame } from "../wire/frame-writer.js";
 import { unpackArray } from "../wire/frame-reader.js";
 import { count, describe, tuple } from "../wire/values.js";
 import { baseFromWire, baseToWire } from "./base.js";
+import { clockFrom } from "./clock.js";
+import type { ClockMessage } from "./clock.js";
 import { STATE_HASH_CODE, stateHashFrom } from "./state-hash.js";
 import type { StateHashMessage } from "./state-hash.js";
 import { surveyFrom } from "./survey.js";
@@ -36,7 +38,7 @@ export type SnapshotBody =
   | { readonly kind: "done" };
 
 /** What comes over the lane for snapshots. */
-export type DataMessage = SnapshotMessage | StateHashMessage | SurveyMessage;
+export type DataMessage = SnapshotMessage | StateHashMessage | SurveyMessage | ClockMessage;
 
 const CODES = { fetch: 1, begin: 2, chunk: 3, ack: 4, done: 5 } as const;
 
@@ -66,7 +68,7 @@ function fieldsOf(message: SnapshotMessage): readonly unknown[] {
 export function decodeDataMessage(bytes: Buffer): DataMessage {
   const fields = unpackArray(bytes);
   if (fields[1] === STATE_HASH_CODE) return stateHashFrom(fields);
-  return surveyFrom(fields) ?? snapshotFrom(fields);
+  return surveyFrom(fields) ?? clockFrom(fields) ?? snapshotFrom(fields);
 }
 
 /** @throws {ProtocolError} it is none. */

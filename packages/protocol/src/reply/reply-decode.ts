@@ -15,6 +15,7 @@ import {
   NODE_FRAME_EVENTS,
   NODE_FRAME_LEADER,
   NODE_FRAME_MEMBERS,
+  NODE_FRAME_WARNING,
   NODE_FRAME_REPLIES,
   NODE_FRAME_WATCH_END,
   Op,
@@ -42,6 +43,7 @@ export type NodeFrame =
   /** Where the members are that serve clients, whenever that changes. */
   | { readonly kind: "members"; readonly members: readonly MemberAddress[] }
   | ({ readonly kind: "events" } & WatchEvents)
+  | { readonly kind: "warning"; readonly code: string; readonly message: string }
   /** The node ended a watch. */
   | { readonly kind: "watchEnd"; readonly watchId: number; readonly refusal: Refusal };
 
@@ -70,6 +72,9 @@ function toNotice(frame: readonly unknown[]): NodeFrame {
     case NODE_FRAME_MEMBERS:
       tuple(frame, 2, "a notice of the members");
       return { kind: "members", members: addressesFromWire(frame[1]) };
+    case NODE_FRAME_WARNING:
+      tuple(frame, 3, "a warning");
+      return { kind: "warning", code: text(frame[1], "the code"), message: text(frame[2], "the message") };
     case NODE_FRAME_EVENTS:
       return { kind: "events", ...watchEventsFromWire(frame) };
     case NODE_FRAME_WATCH_END: {
@@ -78,7 +83,7 @@ function toNotice(frame: readonly unknown[]): NodeFrame {
       return { kind: "watchEnd", watchId: count(frame[1], "the watch"), refusal };
     }
     default:
-      throw new ProtocolError(`a frame from a node begins with ${describe(frame[0])}: 1 to 5 are known`);
+      throw new ProtocolError(`a frame from a node begins with ${describe(frame[0])}: 1 to 6 are known`);
   }
 }
 

@@ -13,7 +13,14 @@ import type { MemberAddress } from "../cluster/members.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
 import { packedBytesMax } from "../wire/values.js";
-import { NODE_FRAME_LEADER, NODE_FRAME_MEMBERS, NODE_FRAME_REPLIES, Op, REPLY_ERROR } from "../op.js";
+import {
+  NODE_FRAME_LEADER,
+  NODE_FRAME_MEMBERS,
+  NODE_FRAME_REPLIES,
+  NODE_FRAME_WARNING,
+  Op,
+  REPLY_ERROR,
+} from "../op.js";
 import type { ExpiringKey, LeaseInfo, RangeFound, Route, TxnOpResult, TxnResult } from "./reply.js";
 
 /** A reply in the form that travels. Its fields are those of the interfaces in reply.ts, in docs/reference/protocol.md's order. */
@@ -223,6 +230,11 @@ export function replyBytes(reply: WireReply): number {
 /** Tells a client who leads now, unasked: sent on every connection when the node's view changes. */
 export function encodeLeaderNotice(leader: LeaderHint | null): PackedFrame {
   return pack([NODE_FRAME_LEADER, leaderToWire(leader)]);
+}
+
+/** Tells a client that a request which was carried out probably does not do what was meant. */
+export function encodeWarning(code: string, message: string): PackedFrame {
+  return pack([NODE_FRAME_WARNING, code, message]);
 }
 
 /** Tells a client where the members are that serve clients: sent on every connection when that changes. */

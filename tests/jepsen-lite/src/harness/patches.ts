@@ -86,7 +86,7 @@ export const CONTROLS = {
   /** A leader's log time runs twice as fast as its clock: the same on all replicas, and leases end before their time (F5). */
   "fast-log-time": [
     {
-      url: new URL("log-clock.js", import.meta.resolve("@raftkv/fsm")).href,
+      url: new URL("time/log-clock.js", import.meta.resolve("@raftkv/fsm")).href,
       original: "Math.floor(nowMs - base.nowMs)",
       replacement: "2 * Math.floor(nowMs - base.nowMs)",
     },

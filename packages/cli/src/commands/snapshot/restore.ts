@@ -29,6 +29,7 @@ export interface RestoreArguments {
   readonly initialCluster: string | undefined;
   readonly bumpRevision: string | undefined;
   readonly markCompacted: boolean;
+  readonly holdExpiry: boolean;
   readonly control: boolean;
   readonly json: boolean;
 }
@@ -142,6 +143,7 @@ async function run(context: Context, argv: RestoreArguments, where: Where): Prom
       bumpRevision:
         argv.bumpRevision === undefined ? 0 : wholeNumber("--bump-revision", argv.bumpRevision, 1),
       markCompacted: argv.markCompacted,
+      holdExpiry: argv.holdExpiry,
       control: argv.control,
       onProgress: (bytes, total) => progress.at(bytes, total),
     });
@@ -154,7 +156,7 @@ async function run(context: Context, argv: RestoreArguments, where: Where): Prom
 
 function tell(
   context: Context,
-  { json }: RestoreArguments,
+  { holdExpiry, json }: RestoreArguments,
   restored: Restored,
   directory: string,
   [done = "", next = ""]: readonly string[],
@@ -178,5 +180,6 @@ function tell(
   const controlled = hash === null ? "" : `; controlled, hash ${hash}`;
   say(context, `${done}: ${counted(keys, "key")} at revision ${revision}, index ${index}${controlled}`);
   say(context, `It is a new cluster: members and clients of ${about.clusterId} are strangers to it.`);
+  if (holdExpiry) say(context, "Nothing expires or is trimmed until: raftkv admin resume-expiry");
   say(context, next);
 }

@@ -17,6 +17,8 @@ import type { WriteAdmission } from "../admission.js";
 import type { Requester } from "../requester.js";
 import { commandOf, envelopeOf, needOfSession } from "../commands.js";
 import type { WriteRequest } from "../commands.js";
+import { CalendarGate } from "./calendar-gate.js";
+import { OldRecords } from "./old-records.js";
 import { FormatGate } from "./format-gate.js";
 import { StateReads } from "./state-reads.js";
 import { LeaderLeaseService } from "./leader-lease-service.js";
@@ -52,6 +54,8 @@ export class KeyValueService {
   readonly #stateReads: StateReads;
   readonly #auth: AuthService;
   readonly #gate: FormatGate;
+  readonly #calendarGate: CalendarGate;
+  readonly #oldRecords: OldRecords;
   readonly #members: MemberService;
   readonly #leaderLeases: LeaderLeaseService;
 
@@ -61,6 +65,8 @@ export class KeyValueService {
     this.#stateReads = new StateReads(options, this.#reads.deferred);
     this.#auth = new AuthService(options);
     this.#gate = new FormatGate(options.serving);
+    this.#calendarGate = new CalendarGate(options.serving, (proposal) => options.admission.admit(proposal));
+    this.#oldRecords = new OldRecords(options.serving);
     this.#members = new MemberService(options);
     this.#leaderLeases = new LeaderLeaseService(options);
   }
@@ -146,6 +152,7 @@ export class KeyValueService {
   tick(nowMs: number, hasSpare: boolean): void {
     this.#reads.tick(nowMs, hasSpare);
     this.#gate.tick(nowMs);
+    this.#calendarGate.tick(nowMs);
   }
 
   disconnected(requester: Requester & WatchOutlet): void {
@@ -154,12 +161,11 @@ export class KeyValueService {
     this.#reads.disconnected(requester);
   }
 
-  readonly #admit = (proposal: ClientProposal): void => this.#options.admission.admit(proposal);
-
   #write(request: WriteRequest, session: SessionPlace | null, requester: Requester): void {
     const command = commandOf(request);
     const refusal = this.#refusalOf(request, command, session);
-    if (refusal === null) this.#propose(request, command, session, requester, requester);
+    const origin = this.#oldRecords.originFor(command, requester);
+    if (refusal === null) this.#propose(request, command, session, requester, origin);
     else requester.refused(request.requestId, refusal);
   }
 
@@ -194,7 +200,7 @@ export class KeyValueService {
         beganMs,
         took: timings.write,
       }),
-      this.#admit,
+      this.#calendarGate.pass,
     );
   }
 

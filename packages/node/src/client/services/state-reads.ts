@@ -154,10 +154,10 @@ async function expiryPage(
     ({ key }, at) => at === PAGE_MAX || ((bytes += key.length) > PAGE_BYTES_MAX && at > 0),
   );
   const next = keys[end];
-  const { logTimeMs } = group;
+  const elapsedMs = group.logTimeMs + machine.calendar.skippedMs;
   const page = keys
     .slice(0, end === -1 ? keys.length : end)
-    .map(({ key, dueMs }) => ({ key, remainingMs: Math.max(0, dueMs - logTimeMs) }));
+    .map(({ key, dueMs }) => ({ key, remainingMs: Math.max(0, dueMs - elapsedMs) }));
   return expiryListReply(requestId, page, next === undefined ? null : pageName(next));
 }
 

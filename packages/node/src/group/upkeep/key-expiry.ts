@@ -25,7 +25,7 @@ export class KeyExpiry {
     this.#keys = keys;
   }
 
-  /** To be asked while none of its commands is under way. `nowMs` is the leader's log time, `appliedMs` that of the last entry. */
+  /** To be asked while none of its commands is under way. `nowMs` is the leader's elapsed time (F11), `appliedMs` that of the last entry. */
   next(nowMs: number, appliedMs: number): Command | null {
     if (this.#look.isRunning) return null;
     if (this.#due.length > 0) return { kind: "expire", keys: this.#takeDue() };

@@ -9,16 +9,22 @@ export class Upkeep {
   readonly #streams: StreamUpkeep;
   #streamsFirst = false;
 
-  constructor(machine: StateMachine, wallMs: () => number = Date.now) {
+  /** @param agreedMs the cluster's time; null while no majority agrees on one. */
+  constructor(machine: StateMachine, agreedMs: () => number | null) {
     this.machine = machine;
     this.#expiry = new KeyExpiry(machine.expiring);
-    this.#streams = new StreamUpkeep(machine.streams, wallMs);
+    // At the time 0 no record is old, while the limits on size and count still hold.
+    this.#streams = new StreamUpkeep(machine.streams, () => agreedMs() ?? 0);
   }
 
   /** To be asked while none of its commands is under way. `nowMs` is the leader's log time. */
   next(nowMs: number): Command | null {
+    const { calendar, logTimeMs } = this.machine;
+    if (calendar.isHeld) return null;
+    const { skippedMs } = calendar;
     const early = this.#streamsFirst ? this.#streams.next(nowMs) : null;
-    const command = early ?? this.#expiry.next(nowMs, this.machine.logTimeMs) ?? this.#streams.next(nowMs);
+    const command =
+      early ?? this.#expiry.next(nowMs + skippedMs, logTimeMs + skippedMs) ?? this.#streams.next(nowMs);
     if (command !== null) this.#streamsFirst = command.kind !== "streamUpkeep";
     return command;
   }

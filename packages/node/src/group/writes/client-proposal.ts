@@ -34,7 +34,7 @@ export interface ClientProposalOptions {
  * back before the client is told (C2, C3).
  */
 export class ClientProposal implements LogProposal, Permitted {
-  readonly bytes: number;
+  bytes: number;
   command: Command;
   readonly envelope: Envelope;
   readonly requestId: number;

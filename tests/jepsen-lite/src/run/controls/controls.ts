@@ -350,4 +350,23 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       caughtBy: byCheck("etcd"),
     },
   },
+  {
+    name: "own clock",
+    about: "a leader takes its own wall clock for the cluster's time, whatever the others say (F11)",
+    seed: 24,
+    run: {
+      kind: "jepsen",
+      patches: [
+        {
+          url: at("@raftkv/node", "group/time/clock-readings.js"),
+          original: "const offsets = ",
+          replacement: "return ownMs; const offsets = ",
+        },
+      ],
+      workload: "calendar",
+      nemesis: "clock",
+      seconds: 30,
+      caughtBy: byCheck("calendar"),
+    },
+  },
 ];

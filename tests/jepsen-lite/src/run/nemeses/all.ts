@@ -1,3 +1,4 @@
+import { clock } from "./clock.js";
 import { corrupt, replace } from "./corrupt.js";
 import { diskFull } from "./disk-full.js";
 import { flaky, partition, slow } from "./links.js";
@@ -24,4 +25,5 @@ export const NEMESES: readonly Nemesis[] = [
   replace,
   stall,
   leases,
+  clock,
 ];

@@ -19,7 +19,7 @@ export interface Fault {
   end(): Promise<boolean> | boolean;
 }
 
-export type Group = "processes" | "links" | "disk" | "commands" | "members" | "leases";
+export type Group = "processes" | "links" | "disk" | "commands" | "members" | "leases" | "clocks";
 
 export interface Nemesis {
   readonly name: string;

@@ -8,6 +8,7 @@ import { PowerLossDisk } from "../../power-loss/disk.js";
 import type { SmallFileSystem } from "../../harness/small-file-system.js";
 import type { Loss } from "../../power-loss/disk.js";
 import { MemberChanges } from "./member-changes.js";
+import { WallClocks } from "./wall-clocks.js";
 import { Network } from "../network/network.js";
 
 export interface TestbedOptions {
@@ -37,6 +38,7 @@ export class Testbed {
   readonly network = new Network((stranger) => this.find(stranger));
   readonly processes: NodeProcesses;
   readonly changes: MemberChanges;
+  readonly clocks: WallClocks;
   /** What the nodes must not do, and did: as to end by themselves. */
   readonly findings: string[] = [];
   #names: readonly string[];
@@ -53,7 +55,8 @@ export class Testbed {
   readonly #shim: string | null;
   readonly #small: SmallFileSystem | null;
 
-  private constructor({ disk, shim }: TestbedOptions, processes: NodeProcesses) {
+  private constructor({ dir, disk, shim }: TestbedOptions, processes: NodeProcesses) {
+    this.clocks = new WallClocks(dir);
     this.#shim = shim;
     this.#small = disk;
     this.processes = processes;
@@ -74,7 +77,7 @@ export class Testbed {
       nodes,
       dir: disk === null ? dir : join(disk.path, "nodes"),
       env,
-      envOf: (name) => its().#disks.get(name)?.env() ?? {},
+      envOf: (name) => ({ ...its().#disks.get(name)?.env(), ...its().clocks.env(name, env["NODE_OPTIONS"]) }),
       peerAddress: (name) => its().network.peerAddress(name),
       advertised: (name) => its().network.clientAddress(name),
       logOf: (name) => join(dir, `${name}.log`),

@@ -1,6 +1,7 @@
 import { append } from "./append.js";
 import { appender } from "./appender.js";
 import { bank } from "./bank.js";
+import { calendar } from "./calendar.js";
 import { counter } from "./counter.js";
 import { deletion } from "./deletion.js";
 import { etcd } from "./etcd.js";
@@ -27,4 +28,5 @@ export const WORKLOADS: readonly Workload[] = [
   increment,
   etcd,
   deletion,
+  calendar,
 ];

@@ -1,0 +1,58 @@
+import { setTimeout as pause } from "node:timers/promises";
+import type { Argv } from "yargs";
+import { httpRequest, probeReason } from "../../cluster/probe.js";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
+import { findEndpoints, namedCluster } from "../../connect/endpoints.js";
+import { findLogin } from "../../connect/login.js";
+import { findTls } from "../../connect/tls.js";
+import type { Chosen, Context } from "../../context.js";
+import { CliError } from "../../errors.js";
+import { EXIT } from "../../exit-codes.js";
+import type { ExitCode } from "../../exit-codes.js";
+import { parseDuration } from "../../input/duration.js";
+import { demandAccess, demandOneCluster, readNodeRows } from "../../output/node-table.js";
+import { say, sayJson } from "../../output/output.js";
+import { clusterOptions } from "../options.js";
+
+const ASK_AGAIN_MS = 100;
+
+/** Asks whichever node leads, until that one has applied the end of the hold. */
+async function resumeExpiry(context: Context, argv: ClusterOptions): Promise<ExitCode> {
+  const timeoutMs = parseDuration("--timeout", argv.timeout);
+  const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
+  const access = { timeoutMs, tls: findTls(argv, context), login: await findLogin(argv, context) };
+  let wasHeld = false;
+  let why = "no node leads";
+  for (const endMs = performance.now() + timeoutMs; performance.now() < endMs; await pause(ASK_AGAIN_MS)) {
+    const rows = await readNodeRows(endpoints, { ...access, hash: false });
+    demandAccess(rows);
+    demandOneCluster(rows, namedCluster(argv, context.env));
+    wasHeld ||= rows.some(({ status }) => status?.expiryHeld === true);
+    for (const { endpoint } of rows.filter(({ status }) => status?.role === "leader")) {
+      const answer = await httpRequest(endpoint, "/v1/admin/resume-expiry", { ...access, method: "POST" });
+      if (!answer.ok) demandAccess([answer]);
+      why = answer.ok ? (probeReason(answer.value.body) ?? "the leader has not committed it") : answer.reason;
+      if (!answer.ok || answer.value.status !== 200 || isStillHeld(answer.value.body)) continue;
+      if (argv.json) sayJson(context, { wasHeld });
+      else say(context, wasHeld ? "resumed: what is due expires or is trimmed now" : "nothing was held");
+      return EXIT.done;
+    }
+  }
+  throw new CliError("UNAVAILABLE", EXIT.unavailable, `expiry may still be held: ${why}`);
+}
+
+function isStillHeld(body: string): boolean {
+  return (JSON.parse(body) as { readonly expiryHeld: boolean }).expiryHeld;
+}
+
+export function resumeExpiryCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+  return parser.command(
+    "resume-expiry",
+    "let keys and leases expire and streams be trimmed again, after a restore with --hold-expiry",
+    (command) =>
+      clusterOptions(command).example("$0 admin resume-expiry", "everything that is overdue goes at once"),
+    (argv) => {
+      chosen.action = () => resumeExpiry(context, argv);
+    },
+  );
+}

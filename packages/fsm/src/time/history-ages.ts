@@ -1,0 +1,58 @@
+import type { ByteReader } from "../bytes/byte-reader.js";
+import type { ByteWriter } from "../bytes/byte-writer.js";
+
+/** The last revision of each such span of elapsed time is noted. */
+const SLOT_MS = 100;
+/** Neighbouring samples lie at most this part of their age apart. So a year takes a few hundred of them. */
+const SPACING = 1 / 10;
+
+interface Sample {
+  /** In elapsed time. */
+  readonly atMs: number;
+  readonly revision: number;
+}
+
+/** Tells which revision the store had at an earlier time, for any limit on the age of history that a leader may have. */
+export class HistoryAges {
+  /** Ascending in both fields. */
+  #samples: Sample[] = [];
+
+  advancing(fromMs: number, toMs: number, revision: number): void {
+    if (Math.floor(fromMs / SLOT_MS) !== Math.floor(toMs / SLOT_MS)) this.note(fromMs, revision);
+  }
+
+  note(atMs: number, revision: number): void {
+    const samples = this.#samples;
+    if (samples.at(-1)?.revision === revision) return;
+    samples.push({ atMs, revision });
+    // One sample goes for one that comes, once there are enough. The oldest stays.
+    const spare = samples.findLastIndex((_, at) => {
+      const [before, after] = [samples[at - 1], samples[at + 1]];
+      if (before === undefined || after === undefined) return false;
+      return after.atMs - before.atMs <= (atMs - after.atMs) * SPACING;
+    });
+    if (spare !== -1) samples.splice(spare, 1);
+  }
+
+  /** Returns a revision that the store had reached at `atMs`; 0 if none is known. */
+  revisionAt(atMs: number): number {
+    return this.#samples.findLast((sample) => sample.atMs <= atMs)?.revision ?? 0;
+  }
+
+  clear(): void {
+    this.#samples = [];
+  }
+
+  write(writer: ByteWriter): void {
+    writer.varint(this.#samples.length);
+    for (const { atMs, revision } of this.#samples) {
+      writer.varint(atMs);
+      writer.varint(revision);
+    }
+  }
+
+  read(reader: ByteReader): void {
+    for (let left = reader.varint(); left > 0; left--)
+      this.#samples.push({ atMs: reader.varint(), revision: reader.varint() });
+  }
+}

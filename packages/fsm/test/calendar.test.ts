@@ -1,0 +1,133 @@
+import { expect } from "chai";
+import { withExpiryHeld } from "@raftkv/fsm";
+import type { Put } from "@raftkv/fsm";
+import { PLAIN_PUT } from "@raftkv/protocol";
+import { MachineState } from "../dist/state/machine-state.js";
+import { HistoryAges } from "../dist/time/history-ages.js";
+import { TestLog } from "./support/log.js";
+import { bytes, delRange, put, removeDirectories, txn } from "./support/machine.js";
+
+const ORIGIN_MS = 1_800_000_000_000;
+const YEAR_MS = 365 * 86_400_000;
+const putFor = (key: string, ttlMs: number): Put => ({ ...put(key, "v"), extra: { ...PLAIN_PUT, ttlMs } });
+
+const pieces = async ({ store }: TestLog) => (await store.checkpoint(() => Promise.resolve())).state;
+
+describe("the calendar in the log (F11)", () => {
+  let log: TestLog;
+
+  beforeEach(async () => {
+    log = await TestLog.open();
+    await log.apply({ kind: "settingsChange", settings: { logFormat: 7 } });
+    await tell(0);
+  });
+  afterEach(async () => {
+    await log.close();
+    await removeDirectories();
+  });
+
+  /** The leader finds the calendar this far ahead of where log time alone would have it. */
+  const tell = (gapMs: number) => log.apply({ kind: "calendar", originMs: ORIGIN_MS + gapMs });
+
+  async function afterDowntime(gapMs: number): Promise<void> {
+    await log.restart();
+    await log.nextTerm();
+    await tell(gapMs);
+  }
+
+  /** Names all of the keys as due, and returns those that stay. */
+  async function surviving(...keys: string[]): Promise<string[]> {
+    await log.apply({ kind: "expire", keys: keys.map(bytes) });
+    return keys.filter((key) => log.store.get(bytes(key)) !== null);
+  }
+
+  it("counts a downtime against keys, less a second, and not against leases or later keys", async () => {
+    await log.grantLease(5_000);
+    await log.apply(txn([], [putFor("9 s", 9_000), putFor("more", 9_001)]));
+    await log.apply({ kind: "increment", key: bytes("n"), by: 1, ttlMs: 9_000 });
+    await afterDowntime(10_000);
+    await log.apply(putFor("later", 1));
+    await log.apply(txn([], [delRange("x", "y"), putFor("beside a range", 1)]));
+    await log.apply({ kind: "increment", key: bytes("m"), by: 1, ttlMs: 1 });
+    const later = ["later", "beside a range", "m"];
+    expect(await surviving("9 s", "more", "n", ...later)).to.deep.equal(["more", ...later]);
+    expect(await log.apply({ kind: "clock" }, { stampMs: 1 })).to.deep.include({ leases: [] });
+    expect(await surviving("more", ...later)).to.deep.equal([]);
+  });
+
+  it("does not shorten the life of a key that was put before the downtime was known", async () => {
+    await log.nextTerm();
+    await log.apply(putFor("blind", 60_000));
+    await afterDowntime(YEAR_MS);
+    expect(await surviving("blind")).to.deep.equal(["blind"]);
+    await afterDowntime(YEAR_MS + 61_000);
+    expect(await surviving("blind")).to.deep.equal([]);
+  });
+
+  it("does not count the return of clocks that were set back, but a downtime meanwhile", async () => {
+    await log.apply(txn([], [putFor("minute", 60_000), putFor("hour", 3_600_000)]));
+    await tell(-YEAR_MS);
+    await afterDowntime(-YEAR_MS + 61_000);
+    await tell(61_000);
+    expect(await surviving("minute", "hour")).to.deep.equal(["hour"]);
+  });
+
+  it("knows the age of history over restarts, and none while the voters disagree", async () => {
+    await log.apply(put("a", "1"), { stampMs: 1_000 });
+    await log.apply(put("a", "2"), { stampMs: 1_001 });
+    await log.apply(put("a", "3"), { stampMs: 2_000 });
+    await log.restart();
+    await log.nextTerm();
+    await log.apply(put("a", "4"));
+    expect(log.machine.revisionAt(Infinity)).to.equal(0);
+    await tell(11_000);
+    const times = [1_000, 1_001, 2_000, 11_999, 12_000];
+    expect(times.map((atMs) => log.machine.revisionAt(atMs))).to.deep.equal([1, 3, 4, 4, 5]);
+    await log.apply({ kind: "calendar", originMs: 0 });
+    expect(log.machine.revisionAt(Infinity)).to.equal(0);
+  });
+
+  it("F10: is no part of the state before its format, and the same afterwards on a replica that restarted", async () => {
+    const [steady, restarted] = [await TestLog.open(), await TestLog.open()];
+    try {
+      for (const each of [steady, restarted]) {
+        await each.apply({ kind: "settingsChange", settings: { logFormat: 6 } });
+        for (const stampMs of [200, 400, 600]) await each.apply(put("a", "1"), { stampMs });
+        expect(each.machine.revisionAt(400), "ages are known all the same").to.equal(3);
+        expect([...(await pieces(each)).keys()]).not.to.include("calendar");
+        if (each === restarted) await each.restart();
+        await each.apply({ kind: "settingsChange", settings: { logFormat: 7 } }, { stampMs: 800 });
+      }
+      expect(await pieces(restarted)).to.deep.equal(await pieces(steady));
+    } finally {
+      await Promise.all([steady.close(), restarted.close()]);
+    }
+  });
+
+  it("holds the leases of a restored state, which an older version then refuses", async () => {
+    await log.apply({ kind: "settingsChange", settings: { logFormat: 6 } });
+    await log.grantLease(1_000);
+    const held = withExpiryHeld(await pieces(log));
+    const piece = (name: string) => held.get(name) ?? null;
+    expect(new MachineState(1, piece).nextDueMs).to.equal(null);
+    expect(() => new MachineState(1, piece, 6)).to.throw("up to 6");
+  });
+});
+
+describe("the ages of history", () => {
+  it("are never too high, at most a tenth too low, and take a few hundred samples in a year", () => {
+    const ages = new HistoryAges();
+    let nowMs = 0;
+    // The revision is the time, and writes get rarer, so that a year passes.
+    for (let stepMs = 50; nowMs < YEAR_MS; stepMs = Math.min(1.001 * stepMs, 3_600_000)) {
+      const toMs = nowMs + Math.floor(stepMs);
+      ages.advancing(nowMs, toMs, nowMs);
+      nowMs = toMs;
+    }
+    for (const ageMs of [86_400_000, 7 * 86_400_000, YEAR_MS / 2, YEAR_MS - 1_000])
+      expect(nowMs - ages.revisionAt(nowMs - ageMs)).to.be.within(ageMs, 1.1 * ageMs);
+    let numbers = 0;
+    ages.write({ varint: () => (numbers += 1) } as never);
+    expect(numbers / 2).to.be.below(400);
+  });
+});

@@ -1,0 +1,47 @@
+import { CLOCK_TOLERANCE_MS } from "@raftkv/fsm";
+import type { Configuration, ServerId } from "raft-ts";
+
+/** A member's wall clock minus the leader's monotonic clock. The round trip of the question leaves it open between two bounds. */
+export interface ClockReading {
+  readonly lowMs: number;
+  readonly highMs: number;
+}
+
+export type ClockReadings = ReadonlyMap<ServerId, ClockReading>;
+export type Voters = Pick<Configuration, "voters" | "outgoing">;
+
+/** The offset on which a majority of the voters agree, of each half while the configuration is joint; null if there is none (F11). */
+export function agreedOffset(
+  readings: ClockReadings,
+  { outgoing, voters }: Voters,
+  ownMs: number,
+): number | null {
+  const offsets = [...voters, ...outgoing].flatMap((voter) => readings.get(voter)?.lowMs ?? []);
+  // The leader's own clock is known exactly. Among the others the earliest wins, since a time that is too early deletes nothing.
+  for (const offsetMs of [ownMs, ...offsets.sort((a, b) => a - b)]) {
+    const agrees = (voter: ServerId): boolean => {
+      const reading = readings.get(voter);
+      return reading !== undefined && Math.abs(errorOf(reading, offsetMs)) <= CLOCK_TOLERANCE_MS;
+    };
+    const isMajority = (half: readonly ServerId[]): boolean => 2 * half.filter(agrees).length > half.length;
+    if (isMajority(voters) && (outgoing.length === 0 || isMajority(outgoing))) return offsetMs;
+  }
+  return null;
+}
+
+/** By how much a clock is certainly ahead of `offsetMs`; negative if it is behind. */
+export function errorOf({ highMs, lowMs }: ClockReading, offsetMs: number): number {
+  return Math.max(0, lowMs - offsetMs) + Math.min(0, highMs - offsetMs);
+}
+
+/** Says "3 s ahead of" or "365 days behind". */
+export function describeError(errorMs: number): string {
+  const seconds = Math.abs(errorMs) / 1000;
+  const units = [
+    [86_400, "days"],
+    [3_600, "h"],
+    [60, "min"],
+  ] as const;
+  const [size, unit] = units.find(([each]) => seconds >= 2 * each) ?? [1, "s"];
+  return `${Math.round(seconds / size)} ${unit} ${errorMs > 0 ? "ahead of" : "behind"}`;
+}

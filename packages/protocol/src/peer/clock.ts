@@ -1,0 +1,39 @@
+import type { GroupId } from "raft-ts";
+import { pack } from "../wire/frame-writer.js";
+import type { PackedFrame } from "../wire/frame-writer.js";
+import { count, tuple } from "../wire/values.js";
+
+/** The leader asks the members for their wall clocks (F11). `sentMs` is of its own monotonic clock, and comes back with the answer. */
+export type ClockMessage = { readonly group: GroupId; readonly sentMs: number } & (
+  | { readonly kind: "clockRequest" }
+  | { readonly kind: "clockResponse"; readonly wallMs: number }
+);
+
+/** They share a lane, and so the numbering, with the messages about snapshots. */
+const REQUEST_CODE = 9;
+const RESPONSE_CODE = 10;
+
+/** On the wire `[group, 9, sentMs]` and `[group, 10, sentMs, wallMs]`. */
+export function encodeClockMessage(message: ClockMessage): PackedFrame {
+  const { group, sentMs } = message;
+  return message.kind === "clockRequest"
+    ? pack([group, REQUEST_CODE, sentMs])
+    : pack([group, RESPONSE_CODE, sentMs, message.wallMs]);
+}
+
+/**
+ * Returns null for the code of another message.
+ * @throws {ProtocolError} the connection must be cut (C6).
+ */
+export function clockFrom(fields: readonly unknown[]): ClockMessage | null {
+  if (fields[1] !== REQUEST_CODE && fields[1] !== RESPONSE_CODE) return null;
+  const isRequest = fields[1] === REQUEST_CODE;
+  const [groupField, , sentField, wallField] = tuple(fields, isRequest ? 3 : 4, "a message about a clock");
+  const head = {
+    group: count(groupField, "the group") as GroupId,
+    sentMs: count(sentField, "the time sent"),
+  };
+  return isRequest
+    ? { kind: "clockRequest", ...head }
+    : { kind: "clockResponse", ...head, wallMs: count(wallField, "the wall clock") };
+}
