@@ -12,7 +12,7 @@ export class WallClocks {
   }
 
   /** Returns the variables that a node must be started with. `nodeOptions` are the options that it is to have besides. */
-  env(name: string, nodeOptions = ""): NodeJS.ProcessEnv {
+  env(name: string, nodeOptions = process.env["NODE_OPTIONS"] ?? ""): NodeJS.ProcessEnv {
     if (!existsSync(this.#file(name))) this.set(name, 0);
     return { NODE_OPTIONS: `${nodeOptions} --import=${HOOK}`, RAFTKV_TEST_CLOCK_FILE: this.#file(name) };
   }
