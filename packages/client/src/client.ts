@@ -101,12 +101,14 @@ export class Client {
     this.#requests = namespace === null ? dispatcher : new NamespacedRequests(dispatcher, namespace);
     this.#ranges = new RangeReader(this.#requests, settings);
     const submit = (call: Call, given: RequestOptions): Promise<unknown> => this.#submit(call, given);
+    const { turns, closing } = this.#family;
+    const [closed, prefix] = [closing.signal, namespace?.prefix.toString("latin1") ?? ""];
     this.#streams = streamContext(channel, {
       requests: this.#requests,
       namespace,
-      closed: this.#family.closing.signal,
+      closed,
       submit,
-      stm: this.stm.bind(this),
+      stm: { client: this, turns, prefix, closed, requestTimeoutMs: settings.timeoutMs },
     });
     this.members = new Members(submit);
     this.leaderLeases = new LeaderLeases(submit);
@@ -235,12 +237,12 @@ export class Client {
    */
   async stm<Result>(body: StmBody<Result>, options: RequestOptions = NO_OPTIONS): Promise<Result> {
     REQUEST_OPTIONS.check("stm", options);
-    const requestTimeoutMs = this.#settings.timeoutMs;
-    const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, requestTimeoutMs);
-    const { closing, turns } = this.#family;
-    const prefix = this.#namespace?.prefix.toString("latin1") ?? "";
-    const context = { client: this, turns, prefix, closed: closing.signal, requestTimeoutMs };
-    return transact(context, body, { timeoutMs, signal: toSignal(options.signal) });
+    const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#settings.timeoutMs);
+    return transact(this.#streams.stm, body, {
+      timeoutMs,
+      requestMsMin: 0,
+      signal: toSignal(options.signal),
+    });
   }
 
   /** An ordered, pipelined stream of batches. */

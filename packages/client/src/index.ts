@@ -35,7 +35,8 @@ export { StreamWriter, type StreamWriterOptions, type WriterCallback } from "./s
 export { StreamRecord, recordsOfKey, streamOfKey } from "./stream/records.js";
 export type { NewRecord, RecordHeaders, StreamRecordJson } from "./stream/records.js";
 export type { AppendResult } from "./calls/append-call.js";
-export type { RecordHandler, StreamConsumeOptions } from "./stream/consumer.js";
+export type { StreamConsumeOptions } from "./consumer/consume.js";
+export type { RecordHandler } from "./consumer/consumer.js";
 export type { StreamPlace, StreamReadOptions, StreamStart } from "./stream/read-plan.js";
 export type { StreamInfo } from "./stream/stream-info.js";
 export type {
@@ -46,7 +47,7 @@ export type {
   StreamListOptions,
 } from "./stream/stream-options.js";
 export { Txn, txn, type TxnResult } from "./txn.js";
-export { Watch, type WatchOptions } from "./watch/watch.js";
+export { Watch, type WatchEndReason, type WatchOptions } from "./watch/watch.js";
 export type { WatchEvent } from "./watch/event-batch.js";
 export type { Bytes, KindOf } from "./bytes.js";
 export type { Range } from "./key-range.js";

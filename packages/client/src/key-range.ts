@@ -1,11 +1,11 @@
 import { RaftKvError, prefixRange, singleKey } from "@raftkv/protocol";
 import type { KeyRange } from "@raftkv/protocol";
+import { misspeltOption, nearestName } from "@raftkv/protocol/options";
 import { isBytes, toBytes } from "./bytes.js";
 import type { Bytes } from "./bytes.js";
-import { nearestName } from "./options/nearest-name.js";
 import { RANGE_FIELDS } from "./options/option-names.js";
 import type { OptionNames } from "./options/option-names.js";
-import { refuseOption } from "./options/refusal.js";
+import { doubtOption, passOver, refuseOption } from "./options/refusal.js";
 
 /**
  * Several keys: those that begin with `prefix`, or those in [start, end) in byte order; without an `end`, all from
@@ -61,39 +61,63 @@ export function checkKeysAndOptions<Options extends object>(
 ): void {
   names.check(call, options, keys);
   if (!hasFields(keys)) return;
+  const others: string[] = [];
   for (const field in keys) {
     const value: unknown = Reflect.get(keys, field);
-    if (!names.names.includes(field)) {
-      if (!names.passes(field)) checkField(keys, field);
-    } else if (value !== undefined && Reflect.get(Object(options), field) !== value) {
+    if (!names.passes(field)) others.push(field);
+    else if (
+      names.names.includes(field) &&
+      value !== undefined &&
+      Reflect.get(Object(options), field) !== value
+    ) {
       // An option in the range does nothing, unless one object describes the query and is given as both.
-      const message = `a range has no field "${field}": it belongs in the options of ${call}(), behind the range`;
-      refuseOption(message);
+      doubtOption(
+        `a range has no field "${field}": it belongs in the options of ${call}(), behind the range`,
+      );
     }
   }
+  checkFields(keys, others);
 }
 
 /** Checks the names in a range of a call without options. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function checkRangeFields(keys: Bytes | Range): void {
-  if (hasFields(keys)) for (const field in keys) checkField(keys, field);
-}
-
-function hasFields(keys: Bytes | Range): keys is Range {
-  return typeof keys === "object" && !isBytes(keys) && !Array.isArray(keys);
+  if (hasFields(keys)) checkFields(keys, Object.keys(keys));
 }
 
 /**
- * A whole range may have fields for other purposes, as a route of the catalog has. In a range without an end, an unknown
- * field is probably meant as its end, and the range would silently go on to the last key.
+ * Refuses a `limit` for the deletion of a range: whoever gives one expects fewer keys to go, and a warning would come too late.
+ * @throws {RaftKvError} INVALID_ARGUMENT.
  */
-function checkField(range: Range, field: string): void {
-  const value: unknown = Reflect.get(range, field);
-  if (RANGE_FIELDS.includes(field) || value === undefined || value === null) return;
+export function refuseLimitedDeletion(call: string, keys: Bytes | Range, options: object): void {
+  if (!hasFields(keys)) return;
+  const hasLimit = (given: object): boolean => typeof Reflect.get(Object(given), "limit") === "number";
+  // An object that holds the range is a plan of the program's own, as in `delete(plan.keys, plan)`.
+  if (hasLimit(keys) || (hasLimit(options) && !Object.values(options).includes(keys)))
+    refuseOption(`${call}() has no option "limit": it deletes all keys of the range`);
+}
+
+function hasFields(keys: Bytes | Range): keys is Range {
+  return typeof keys === "object" && keys !== null && !isBytes(keys) && !Array.isArray(keys);
+}
+
+/** A range may have fields for other purposes, as a route of the catalog has. With a misspelt end it would go on to the last key. */
+function checkFields(range: Range, fields: readonly string[]): void {
+  const has = (field: string): boolean => (Reflect.get(range, field) ?? null) !== null;
+  if (has("prefix") && (has("start") || has("end")))
+    doubtOption("a range is { prefix }, or { start, end }: beside a prefix, start and end are ignored");
   const isWhole = "prefix" in range || "end" in range;
-  if (isWhole && field !== "limit") return;
+  const own: string[] = [];
+  for (const field of fields) {
+    if (RANGE_FIELDS.includes(field) || !has(field)) continue;
+    if (isWhole || misspeltOption(range, field, RANGE_FIELDS) === null) own.push(field);
+    else refuseOption(`a range has no field "${field}": ${adviceOnRange(field)}`);
+  }
+  passOver("a range", own, adviceOnRange);
+}
+
+function adviceOnRange(field: string): string {
   const nearest = nearestName(field, RANGE_FIELDS);
-  const advice = nearest === null ? "it is { prefix }, or { start, end }" : `did you mean "${nearest}"?`;
-  refuseOption(`a range has no field "${field}": ${advice}`);
+  return nearest === null ? "it is { prefix }, or { start, end }" : `did you mean "${nearest}"?`;
 }
 
 /** Refuses a key where a range is wanted: `range("user/")` would find one key, not those below it. */

@@ -7,6 +7,7 @@ import { Lease, toMarginPercent } from "./lease.js";
 import type { AttachOptions, Granted, LeaseOptions } from "./lease.js";
 import { toCallback, toMilliseconds, toSignal, toTtlMs } from "./options/options.js";
 import type { RequestOptions } from "./options/options.js";
+import { noteHolderOptions } from "./options/shared-ttl.js";
 import { closedError, unknownOutcome } from "./requests/outcome.js";
 
 /** Fewer than a cluster takes in one request by default. */
@@ -34,6 +35,7 @@ export class LeaseKeeper {
   async grant(options: LeaseOptions): Promise<Lease> {
     // Nothing types a call from JavaScript: `lease()` arrives here as well.
     const ttlMs = toTtlMs((options as LeaseOptions | undefined)?.ttlSeconds ?? Number.NaN);
+    noteHolderOptions(options);
     toCallback("onLost", options.onLost);
     const marginPercent = toMarginPercent(options.marginPercent);
     const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);

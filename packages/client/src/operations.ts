@@ -10,14 +10,15 @@ import type {
 } from "@raftkv/protocol";
 import { toBytes } from "./bytes.js";
 import type { Bytes, KindOf } from "./bytes.js";
-import { checkKeysAndOptions, checkRangeFields, toKeyRange } from "./key-range.js";
+import { checkKeysAndOptions, checkRangeFields, refuseLimitedDeletion, toKeyRange } from "./key-range.js";
 import type { CheckedRange, Range } from "./key-range.js";
 import type { KeyValue } from "./key-value.js";
 import type { Lease } from "./lease.js";
 import { NO_OPTIONS, OptionNames } from "./options/option-names.js";
 import type { NamesOf } from "./options/option-names.js";
 import { OF_LISTINGS, OF_WRITES, toCount, toTtlMs } from "./options/options.js";
-import { refuseOption } from "./options/refusal.js";
+import { doubtOption } from "./options/refusal.js";
+import { warnIfOfHolder } from "./options/shared-ttl.js";
 import { toParts } from "./stream/records.js";
 import type { NewRecord } from "./stream/records.js";
 import { CONDITIONS, toFence, toMatchSeq, toStreamName } from "./stream/stream-options.js";
@@ -62,8 +63,8 @@ export type OperationResult<K extends Bytes = Bytes> =
 export interface PutFields {
   /** The lease that the key ends with. */
   readonly lease?: Lease | number;
-  /** The key ends by itself after this time, unless it is put again. Not beside `lease`. */
-  readonly ttlSeconds?: number;
+  /** The key ends by itself after this time, unless it is put again. Beside `lease` it is ignored. */
+  readonly ttlSeconds?: number | undefined;
   /** Whether the result shall have what was there before. */
   readonly previous?: boolean;
   /** Allows a key that looks like a chunk of a stream, as long as no stream has that name. */
@@ -186,6 +187,7 @@ export function del<K extends Bytes>(
   keys: K | Range<K>,
   fields: DeleteFields = NO_OPTIONS,
 ): Operation<KindOf<K>> {
+  refuseLimitedDeletion("del", keys, fields);
   checkKeysAndOptions("del", keys, DELETE_FIELDS, fields);
   const { range, asText } = toKeyRange(keys);
   return { op: { kind: "delete", range, wantPrevious: fields.previous === true }, asText, nested: null };
@@ -201,12 +203,15 @@ export function checkOperation(given: Operation): Operation {
 }
 
 /** Gives undefined for a plain put, which nodes of every version understand. @throws {RaftKvError} INVALID_ARGUMENT. */
-export function toPutExtra({ anyKey, lease, ttlSeconds }: PutFields): PutExtra | undefined {
+export function toPutExtra(fields: PutFields): PutExtra | undefined {
+  const { anyKey, lease, ttlSeconds } = fields;
   let ttlMs = ttlSeconds === undefined || ttlSeconds === null ? 0 : toTtlMs(ttlSeconds);
   if (ttlMs !== 0 && toLeaseId(lease) !== 0) {
-    refuseOption("a key ends with a lease or after ttlSeconds: give one of them");
+    // In 0.1.0 a put had no ttlSeconds, so a program may give it the options of the lease too.
+    doubtOption("a key with a lease ends with that, and its ttlSeconds is ignored: give one of them");
     ttlMs = 0;
   }
+  if (ttlMs !== 0) warnIfOfHolder(fields);
   return ttlMs === 0 && anyKey !== true ? undefined : { ...PLAIN_PUT, ttlMs, anyKey: anyKey === true };
 }
 

@@ -4,6 +4,7 @@ import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import type { FakeCluster } from "./support/fake-cluster.js";
 import { cleanUp, failure } from "./support/help.js";
+import { warningsOf } from "./support/warnings.js";
 
 /** Passes a value as JavaScript would, without types. */
 const js = (value: unknown): never => value as never;
@@ -19,12 +20,18 @@ describe("the names of options", () => {
     client = await cluster.connect();
     for (const key of ["user/1", "user/2", "z"]) cluster.state.put(key, "v");
   });
-  afterEach(cleanUp);
+  afterEach(async () => {
+    delete process.env["RAFTKV_UNKNOWN_OPTIONS"];
+    await cleanUp();
+  });
+
+  const refuseAll = (): void => void (process.env["RAFTKV_UNKNOWN_OPTIONS"] = "refuse");
 
   const refusal = async (call: () => unknown): Promise<string> =>
     (await failure((async () => call())(), "INVALID_ARGUMENT")).message;
 
-  it("an unknown one is refused by every call, which names itself and the option, and sends nothing", async () => {
+  it("with RAFTKV_UNKNOWN_OPTIONS=refuse every call refuses an unknown one, names both, and sends nothing", async () => {
+    refuseAll();
     const lock = await client.lock("held");
     const lease = await client.lease({ ttlSeconds: 60 });
     const election = client.election("e");
@@ -88,7 +95,7 @@ describe("the names of options", () => {
     expect(lock.remainingMs, "the lock is still held").to.be.above(0);
   });
 
-  it("the refusal has the nearest right name", async () => {
+  it("a misspelt one is refused, with the right name", async () => {
     const lease = await client.lease({ ttlSeconds: 60 });
     const endpoints = [cluster.leader.address];
     const cases: readonly (readonly [() => unknown, string])[] = [
@@ -100,9 +107,9 @@ describe("the names of options", () => {
       [() => client.lock("l", js({ ttlMs: 5 })), "ttlSeconds"],
       [() => client.get("k", js({ timeout: 5 })), "timeoutMs"],
       [() => client.get("k", js({ timeout_ms: 5 })), "timeoutMs"],
-      [() => client.get("k", js({ rev: 5 })), "revision"],
+      [() => client.get("k", js({ revison: 5 })), "revision"],
       [() => client.getRange(USERS, js({ limti: 5 })), "limit"],
-      [() => client.watch("k", js({ revision: 5 })), "fromRevision"],
+      [() => client.watch("k", js({ startRevision: 5 })), "fromRevision"],
       [() => client.delete("k", js({ prevKv: true })), "previous"],
       [() => connect(js({ endpoint: endpoints })), "endpoints"],
       [() => connect(js({ endpoints, clusterID: "x" })), "clusterId"],
@@ -117,20 +124,24 @@ describe("the names of options", () => {
   it("an option in the wrong place is refused where it would have changed the outcome", async () => {
     const cases: readonly (readonly [() => unknown, string])[] = [
       [() => client.delete(USERS, js({ limit: 1 })), 'no option "limit"'],
-      [() => client.delete(js({ ...USERS, limit: 1 })), 'no field "limit"'],
+      [() => del(js({ ...USERS, limit: 1 })), 'no option "limit"'],
+      [() => client.get("user/", js({ prefix: true })), "{ prefix } in the place of the key"],
+      [() => client.put("k", "v", js(60)), "are a number"],
+      [() => client.put("k", "v", js(null)), "are null"],
+    ];
+    for (const [call, words] of cases) expect(await refusal(call)).to.include(words);
+    refuseAll();
+    const doubtful: typeof cases = [
       [() => client.delete("z", js({ revision: 1 })), 'no option "revision"'],
       [() => client.count(USERS, js({ minModRevision: 2 })), 'no option "minModRevision"'],
       [() => client.getRange(js({ ...USERS, order: "descending" })), "belongs in the options of getRange()"],
-      [() => client.get("user/", js({ prefix: true })), "{ prefix } in the place of the key"],
       [() => client.watch("user/", js({ prefix: "user/" })), "{ prefix } in the place of the key"],
       [() => client.delete({ prefix: "" }, js(USERS)), "{ prefix } in the place of the key"],
       [() => client.delete({ start: "user/" }, js({ start: "user/", end: "user0" })), 'no option "end"'],
       [() => client.election("e").campaign("me", js({ ttlSeconds: 2 })), "election() takes it"],
-      [() => client.put("k", "v", js(60)), "are a number"],
-      [() => client.put("k", "v", js(null)), "are null"],
       [() => client.get("k", js(new AbortController().signal)), "get() has no option"],
     ];
-    for (const [call, words] of cases) expect(await refusal(call)).to.include(words);
+    for (const [call, words] of doubtful) expect(await refusal(call)).to.include(words);
     expect(cluster.leader.requests).to.deep.equal([]);
   });
 
@@ -149,6 +160,7 @@ describe("the names of options", () => {
   });
 
   it("one object may serve several calls", async () => {
+    refuseAll();
     const patience = { timeoutMs: 30_000, signal: new AbortController().signal };
     await client.watch("k", patience).started;
     await client
@@ -176,6 +188,7 @@ describe("the names of options", () => {
   });
 
   it("a switch of another call passes when it is off, and only then", async () => {
+    refuseAll();
     expect((await client.getRange(USERS, js({ countOnly: false }))).entries).to.have.length(2);
     await client.put("k", "v", js({ keysOnly: false, force: false }));
     await failure(client.getRange(USERS, js({ countOnly: true })), "INVALID_ARGUMENT");
@@ -183,53 +196,47 @@ describe("the names of options", () => {
   });
 
   it("RAFTKV_UNKNOWN_OPTIONS=warn lets the call go on, and warns once of each mistake", async () => {
-    const warnings: string[] = [];
-    const listeners = process.listeners("warning");
-    process.removeAllListeners("warning").on("warning", ({ message }) => warnings.push(message));
     process.env["RAFTKV_UNKNOWN_OPTIONS"] = "warn";
-    try {
-      await client.put("k", "1", js({ author: "me" }));
-      await client.put("k", "2", js({ author: "you" }));
+    const warnings = await warningsOf(async () => {
+      await client.put("k", "1", js({ ttl: 1 }));
+      await client.put("k", "2", js({ ttl: 2 }));
       expect((await client.getRange(js("k"))).entries.map((kv) => kv.text())).to.deep.equal(["2"]);
-    } finally {
-      delete process.env["RAFTKV_UNKNOWN_OPTIONS"];
-      process.removeAllListeners("warning");
-      for (const listener of listeners) process.on("warning", listener);
-    }
+    });
     expect(warnings).to.have.length(2);
-    expect(warnings[0]).to.include('put() has no option "author"');
+    expect(warnings[0]).to.include('put() has no option "ttl"');
     expect(warnings[1]).to.include("getRange() takes a range, not a key");
-    await failure(client.put("k", "3", js({ author: "me" })), "INVALID_ARGUMENT");
   });
 
   it("options without a value pass, and so do the index of map() and the fields of a record", async () => {
-    await client.put("k", "v", js({ ttl: undefined, colour: null }));
-    await client.put("k", "v", js(false));
-    const row = { key: "row", value: "v", previous: true, author: "me" };
-    expect(await client.put(row.key, row.value, row)).to.have.property("previous", null);
-    const plan = { op: "get", keys: USERS, limit: 1 };
-    expect(get(plan.keys, plan).op).to.include({ limit: 1 });
-    const query = { ...USERS, limit: 1 };
-    expect((await client.getRange(query, query)).entries).to.have.length(1);
-    expect(await client.count(query)).to.equal(2);
-    expect((await client.getRange({ prefix: query.prefix }, query)).entries).to.have.length(1);
-    const span = { start: Buffer.from("user/"), end: Buffer.from("user0"), limit: 1 };
-    expect(await client.count({ start: span.start, end: span.end }, js(span))).to.equal(2);
-    const feed = { ...USERS, fromRevision: 1 };
-    await client.watch({ prefix: feed.prefix }, feed).started;
-    const [route] = (await client.catalog()).routes;
-    expect(await client.count(js(route))).to.equal(5);
-    await client
-      .txn()
-      .then(...["k", "row"].map(js(del)).map(js))
-      .commit();
-    expect(cluster.state.keys.size).to.equal(3);
+    await warningsOf(async () => {
+      await client.put("k", "v", js({ ttl: undefined, colour: null }));
+      await client.put("k", "v", js(false));
+      const row = { key: "row", value: "v", previous: true, writer: "me" };
+      expect(await client.put(row.key, row.value, row)).to.have.property("previous", null);
+      const plan = { op: "get", keys: USERS, limit: 1 };
+      expect(get(plan.keys, plan).op).to.include({ limit: 1 });
+      const query = { ...USERS, limit: 1 };
+      expect((await client.getRange(query, query)).entries).to.have.length(1);
+      expect(await client.count(query)).to.equal(2);
+      expect((await client.getRange({ prefix: query.prefix }, query)).entries).to.have.length(1);
+      const span = { start: Buffer.from("user/"), end: Buffer.from("user0"), limit: 1 };
+      expect(await client.count({ start: span.start, end: span.end }, js(span))).to.equal(2);
+      const feed = { ...USERS, fromRevision: 1 };
+      await client.watch({ prefix: feed.prefix }, feed).started;
+      const [route] = (await client.catalog()).routes;
+      expect(await client.count(js(route))).to.equal(5);
+      await client
+        .txn()
+        .then(...["k", "row"].map(js(del)).map(js))
+        .commit();
+      expect(cluster.state.keys.size).to.equal(3);
 
-    class Deployment {
-      readonly endpoints = [cluster.leader.address];
-      readonly names = ["n1"];
-    }
-    await (await connect(new Deployment())).close();
-    expect((await client.get("z", await client.lock("l")))?.text()).to.equal("v");
+      class Deployment {
+        readonly endpoints = [cluster.leader.address];
+        readonly names = ["n1"];
+      }
+      await (await connect(new Deployment())).close();
+      expect((await client.get("z", await client.lock("l")))?.text()).to.equal("v");
+    });
   });
 });

@@ -23,7 +23,6 @@ export const GET_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, {
   mayBeCallback: true,
 });
 
-/** It ignores neither `limit` nor `revision`: whoever gives one of them expects fewer keys to be deleted. */
 export const DELETE_OPTIONS = new OptionNames<DeleteOptions>(
   { ...REQUEST_NAMES, previous: true },
   { ignores: [...OF_LISTINGS, ...OF_WRITES], mayBeCallback: true },

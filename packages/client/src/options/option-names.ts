@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { mistakenName, nearestName } from "./nearest-name.js";
-import { refuseOption } from "./refusal.js";
+import { mistakenName, misspeltOption } from "@raftkv/protocol/options";
+import { adviceOn, doubtOption, passOver, refuseOption } from "./refusal.js";
 
 /** The default of every `options` parameter. A call that has it skips the check. */
 export const NO_OPTIONS = {};
@@ -14,6 +14,12 @@ const SHARED_BY_ALL = ["timeoutMs", "signal", "consistency"];
 /** These switches of other calls are off by default. One that is given as `false` asks for what the call does anyway. */
 const SWITCHES = ["countOnly", "keysOnly", "previous", "noPut", "noDelete", "witness", "learner", "force"];
 
+/** These options are compared with true or false, so a text such as "true" from a variable would count for nothing. */
+const BOOLEANS = [...SWITCHES, "anyKey", "wait", "sessions"];
+
+/** Names may come from a program's data, so a call remembers only so many as the program's own. */
+const OWN_FIELDS_MAX = 100;
+
 /** The fields of a `Range`. */
 export const RANGE_FIELDS = ["prefix", "start", "end"];
 
@@ -25,15 +31,19 @@ interface Leniency {
   readonly mayBeCallback?: boolean;
 }
 
-/** Refuses the options that a call does not have. JavaScript has no types to do so, and a misspelt option would do nothing. */
+/** Refuses misspelt options of a call, and warns of other fields. JavaScript has no types to do so, and they would do nothing. */
 export class OptionNames<Options extends object> {
   readonly names: readonly string[];
-  readonly #passing: ReadonlySet<string>;
+  /** The names that pass, each with whether it is a boolean option of this call. */
+  readonly #passing: ReadonlyMap<string, boolean>;
+  /** These fields resemble no option. A program gives them with each call, and the search is too slow for that. */
+  readonly #ownFields = new Set<string>();
   readonly #mayBeCallback: boolean;
 
   constructor(names: NamesOf<Options>, { ignores = [], mayBeCallback = false }: Leniency = {}) {
     this.names = Object.keys(names);
-    this.#passing = new Set([...this.names, ...SHARED_BY_ALL, ...ignores]);
+    const passing = [...this.names, ...SHARED_BY_ALL, ...ignores];
+    this.#passing = new Map(passing.map((name) => [name, name in names && BOOLEANS.includes(name)]));
     this.#mayBeCallback = mayBeCallback;
   }
 
@@ -44,7 +54,7 @@ export class OptionNames<Options extends object> {
 
   /**
    * @param call names the call in the error.
-   * @param subject is the call's first argument, by which a record is recognised.
+   * @param subject is the call's first argument, which may have been taken from the options.
    * @throws {RaftKvError} INVALID_ARGUMENT, with the nearest right name.
    */
   check(call: string, options: Options, subject?: unknown): void {
@@ -53,9 +63,13 @@ export class OptionNames<Options extends object> {
       this.#checkNonObject(call, options);
       return;
     }
+    let unknown: string[] | null = null;
     for (const name in options) {
-      if (!this.#passing.has(name)) this.#checkUnknown(call, options, name, subject);
+      const isBoolean = this.#passing.get(name);
+      if (isBoolean === undefined) (unknown ??= []).push(name);
+      else if (isBoolean) checkBoolean(call, name, options[name]);
     }
+    if (unknown !== null) this.#checkUnknown(call, options, unknown, subject);
   }
 
   #checkNonObject(call: string, options: unknown): void {
@@ -68,38 +82,42 @@ export class OptionNames<Options extends object> {
     refuseOption(message);
   }
 
-  #checkUnknown(call: string, options: object, name: string, subject: unknown): void {
-    const value: unknown = Reflect.get(options, name);
-    if (value === undefined || value === null || name in Object.prototype) return;
-    if (value === false && SWITCHES.includes(name)) return;
-    // The range may have been taken from the options: `getRange({ prefix: query.prefix }, query)`.
-    if (RANGE_FIELDS.includes(name) && Reflect.get(Object(subject), name) === value) return;
-    // Users of etcdctl write `get("user/", { prefix: true })`.
-    const mayBeOwnField = name !== "prefix" && this.#isRecord(options, subject);
-    if (mayBeOwnField && mistakenName(name, this.names) === null) return;
-    refuseOption(`${call}() has no option "${name}": ${this.#advice(name, options)}`);
+  #checkUnknown(call: string, options: object, names: readonly string[], subject: unknown): void {
+    const advice = (name: string): string => this.#advice(name, options);
+    const own: string[] = [];
+    for (const name of names) {
+      if (asksForNothing(name, Reflect.get(options, name), subject)) continue;
+      if (this.#isMistake(options, name)) refuseOption(`${call}() has no option "${name}": ${advice(name)}`);
+      else own.push(name);
+    }
+    passOver(`${call}()`, own, advice);
   }
 
-  /**
-   * A record has a purpose of its own, and options among its fields: `put(row.key, row.value, row)`, `connect(cluster)`.
-   * It holds the call's first argument, or it is an instance of a class and has one of the options.
-   */
-  #isRecord(options: object, subject: unknown): boolean {
-    if (subject !== undefined && (options === subject || Object.values(options).includes(subject)))
-      return true;
-    // Each vm context has its own Object.prototype, so a plain object is known by the length of its chain.
-    const prototype = Object.getPrototypeOf(options) as object | null;
-    const isInstance = prototype !== null && Object.getPrototypeOf(prototype) !== null;
-    return (
-      isInstance && Object.hasOwn(prototype, "constructor") && this.names.some((name) => name in options)
-    );
+  #isMistake(options: object, name: string): boolean {
+    // Users of etcdctl write `get("user/", { prefix: true })`.
+    if (name === "prefix") return Reflect.get(options, name) === true;
+    if (this.#ownFields.has(name)) return false;
+    if (mistakenName(name, this.names) !== null) return misspeltOption(options, name, this.names) !== null;
+    if (this.#ownFields.size < OWN_FIELDS_MAX) this.#ownFields.add(name);
+    return false;
   }
 
   #advice(name: string, options: object): string {
     // In `put(key, value, lease)` the Lease itself stands in the place of the options.
     if ("revoke" in options && this.names.includes("lease")) return 'did you mean "lease"?';
     if (name === "prefix") return "calls that take a range take { prefix } in the place of the key";
-    const nearest = nearestName(name, this.names);
-    return nearest === null ? `it has ${this.names.join(", ")}` : `did you mean "${nearest}"?`;
+    return adviceOn(name, this.names);
   }
+}
+
+function asksForNothing(name: string, value: unknown, subject: unknown): boolean {
+  if (value === undefined || value === null || name in Object.prototype) return true;
+  if (value === false && SWITCHES.includes(name)) return true;
+  // The range may have been taken from the options: `getRange({ prefix: query.prefix }, query)`.
+  return RANGE_FIELDS.includes(name) && Reflect.get(Object(subject), name) === value;
+}
+
+function checkBoolean(call: string, name: string, value: unknown): void {
+  if (typeof value === "boolean" || value === undefined || value === null) return;
+  doubtOption(`the option "${name}" of ${call}() is of type ${typeof value}: true or false is wanted`);
 }

@@ -5,6 +5,7 @@ import type { Credentials, Password } from "../auth/credentials.js";
 import { toBytes } from "../bytes.js";
 import { OptionNames } from "./option-names.js";
 import type { NamesOf } from "./option-names.js";
+import { passOverOthers } from "./refusal.js";
 import { toDialSettings } from "../transport/dial-options.js";
 import type { SecureDial, TlsOptions } from "../transport/tls-options.js";
 
@@ -212,12 +213,17 @@ export function toText(name: string, value: string | undefined): string {
 /** @throws {RaftKvError} INVALID_ARGUMENT: a part of a route is of the wrong kind. The cluster checks its values. */
 export function toRoutes(routes: readonly RouteChange[]): readonly RouteChange[] {
   if (!Array.isArray(routes)) throw new RaftKvError("INVALID_ARGUMENT", "routes is no array");
-  return (routes as readonly (RouteChange | undefined)[]).map((route) => ({
-    routeId: toCount("routeId", route?.routeId ?? Number.NaN, 0),
-    start: toBytes("key", route?.start),
-    end: route?.end === null ? null : toBytes("key", route?.end),
-    groupId: toCount("groupId", route?.groupId ?? Number.NaN, 0),
-  }));
+  return (routes as readonly (RouteChange | undefined)[]).map((route) => {
+    const checked = {
+      routeId: toCount("routeId", route?.routeId ?? Number.NaN, 0),
+      start: toBytes("key", route?.start),
+      end: route?.end === null ? null : toBytes("key", route?.end),
+      groupId: toCount("groupId", route?.groupId ?? Number.NaN, 0),
+    };
+    // A program changes routes that `catalog()` gave it, and those have a version.
+    passOverOthers("a route", route ?? {}, [...Object.keys(checked), "version"]);
+    return checked;
+  });
 }
 
 /** Whether a read is linearizable. @throws {RaftKvError} INVALID_ARGUMENT. */

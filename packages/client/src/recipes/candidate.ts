@@ -8,6 +8,7 @@ import { toMilliseconds, toSignal } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import { giveUp, isGone, mayPass, pause } from "./queue.js";
 import type { Place, Queue } from "./queue.js";
+import { Setbacks } from "../requests/setbacks.js";
 import { whenAborted } from "../requests/when-aborted.js";
 
 const TTL_SECONDS = 10;
@@ -30,6 +31,7 @@ class Candidate {
   readonly #client: RecipeClient;
   readonly #candidacy: Candidacy;
   readonly #patience: AbortSignal;
+  readonly #setbacks: Setbacks;
   #lease: Lease | null = null;
   /** The reason why the queue cannot be read; null while it can. */
   trouble: RaftKvError | null = null;
@@ -38,6 +40,7 @@ class Candidate {
     this.#client = client;
     this.#candidacy = candidacy;
     this.#patience = patience;
+    this.#setbacks = new Setbacks(client, "a lock or an election");
   }
 
   /** Takes a place, and waits for all before it to leave. It keeps on while no node serves, and when it loses its place. */
@@ -52,6 +55,7 @@ class Candidate {
       } catch (error) {
         if (this.#patience.aborted || !mayPass(error)) throw error;
         this.trouble = error;
+        this.#setbacks.failed(error);
         if (isGone(error)) this.#lease?.stop();
       }
       await pause(tries, this.#patience);
@@ -73,7 +77,7 @@ class Candidate {
   /** Its place goes with its lease, as soon as a node hears of it, or when the lease expires. */
   async leave(): Promise<void> {
     if (this.#lease === null) return;
-    await Promise.race([revoke(this.#lease), delay(LEAVE_MS, { ref: false })]);
+    await Promise.race([revoke(this.#lease, this.#setbacks), delay(LEAVE_MS, { ref: false })]);
   }
 
   /** A lease that counts as lost may live on in the cluster, as after a time without a leader. It is then reused, with its place. */
@@ -119,6 +123,7 @@ class Candidate {
     for (;;) {
       const { before, revision } = await this.#look(place, signal);
       this.trouble = null;
+      this.#setbacks.passed();
       if (before === null) return;
       const watch = this.#client.watch(before, { fromRevision: revision + 1, noPut: true, signal });
       for await (const _gone of watch) break;
@@ -143,13 +148,14 @@ class Candidate {
 }
 
 /** Tries until a node has revoked the lease or the client closes. The lease is no longer renewed, so it ends in any case. */
-async function revoke(lease: Lease): Promise<void> {
+async function revoke(lease: Lease, setbacks: Setbacks): Promise<void> {
   for (let tries = 0; ; tries += 1) {
     try {
       await giveUp(lease, {});
       return;
     } catch (error) {
       if (!mayPass(error)) return;
+      setbacks.failed(error);
     }
     await pause(tries, null);
   }

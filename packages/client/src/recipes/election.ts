@@ -9,7 +9,10 @@ import { compare, put } from "../operations.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import { GET_NAMES, HOLDER_OPTIONS, OF_HOLDING, REQUEST_NAMES, toSignal } from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
+import { doubtOption } from "../options/refusal.js";
+import { noteHolderOptions } from "../options/shared-ttl.js";
 import { closedError } from "../requests/outcome.js";
+import { Setbacks } from "../requests/setbacks.js";
 import { Queue, giveUp, mayPass, pause, requestOptionsOf } from "./queue.js";
 import type { Place } from "./queue.js";
 
@@ -61,6 +64,7 @@ export class Election {
     closed: AbortSignal | null = null,
   ) {
     ELECTION_OPTIONS.check("election", options, name);
+    noteHolderOptions(options);
     this.#closed = closed;
     this.name = name;
     this.#client = client;
@@ -75,7 +79,7 @@ export class Election {
    */
   async campaign(value: Bytes = "", options: RequestOptions = NO_OPTIONS): Promise<Leadership> {
     CAMPAIGN_OPTIONS.check("campaign", options, value);
-    this.#refuseOtherTerms(options as ElectionOptions);
+    this.#doubtOtherTerms(options as ElectionOptions);
     if (this.#isWaiting || (this.#place !== null && this.#place.lease.remainingMs > 0)) {
       const message = `this candidate of ${this.#label} stands or leads already: client.election() makes another`;
       throw new RaftKvError("INVALID_ARGUMENT", message);
@@ -138,10 +142,11 @@ export class Election {
     OBSERVE_OPTIONS.check("observe", options);
     if (this.#isClosed()) throw closedError();
     const signal = toSignal(options.signal) ?? new AbortController().signal;
+    const setbacks = new Setbacks(this.#client, "a lock or an election");
     let told = 0;
     for (let tries = 0; ; tries += 1) {
       try {
-        for await (const leader of this.#leaders(signal)) {
+        for await (const leader of this.#leaders(signal, setbacks)) {
           tries = 0;
           if (leader.modRevision === told) continue;
           told = leader.modRevision;
@@ -149,6 +154,7 @@ export class Election {
         }
       } catch (error) {
         if (signal.aborted || !(mayPass(error) || this.#isClosed())) throw error;
+        if (mayPass(error)) setbacks.failed(error);
       }
       if (this.#isClosed()) return;
       await pause(tries, signal);
@@ -156,8 +162,12 @@ export class Election {
   }
 
   /** Gives the current leader, and the leader after each change of the queue. */
-  async *#leaders(signal: AbortSignal): AsyncGenerator<KeyValue<string>, void, undefined> {
+  async *#leaders(
+    signal: AbortSignal,
+    setbacks: Setbacks,
+  ): AsyncGenerator<KeyValue<string>, void, undefined> {
     const { places, revision } = await this.#queue.places({ signal });
+    setbacks.passed();
     // A Map keeps the order of insertion when a value changes, and that is the order of the queue.
     const queue = new Map(places.map((place) => [place.key, place] as const));
     const [first] = places;
@@ -178,12 +188,11 @@ export class Election {
   }
 
   /** One object may serve the election and its campaign. A value that only the campaign is given would do nothing. */
-  #refuseOtherTerms({ marginPercent, ttlSeconds }: ElectionOptions): void {
-    const refuse = (name: string): never => {
-      throw new RaftKvError("INVALID_ARGUMENT", `campaign() has no option "${name}": election() takes it`);
-    };
-    if ((ttlSeconds ?? this.#ttlSeconds) !== this.#ttlSeconds) refuse("ttlSeconds");
-    if ((marginPercent ?? this.#marginPercent) !== this.#marginPercent) refuse("marginPercent");
+  #doubtOtherTerms({ marginPercent, ttlSeconds }: ElectionOptions): void {
+    const doubt = (name: string): void =>
+      doubtOption(`campaign() has no option "${name}": election() takes it`);
+    if ((ttlSeconds ?? this.#ttlSeconds) !== this.#ttlSeconds) doubt("ttlSeconds");
+    if ((marginPercent ?? this.#marginPercent) !== this.#marginPercent) doubt("marginPercent");
   }
 
   get #label(): string {

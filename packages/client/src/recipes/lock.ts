@@ -6,6 +6,7 @@ import type { MarginOption } from "../lease.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import { HOLDER_OPTIONS, REQUEST_NAMES } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
+import { noteHolderOptions } from "../options/shared-ttl.js";
 import { Queue, giveUp } from "./queue.js";
 import type { Place } from "./queue.js";
 
@@ -94,8 +95,10 @@ async function waitForLock(client: RecipeClient, name: string, options: LockOpti
 function candidacyFor(
   client: RecipeClient,
   name: string,
-  { marginPercent, ttlSeconds }: LockOptions | TryLockOptions,
+  options: LockOptions | TryLockOptions,
 ): Omit<Candidacy, "late"> {
+  const { marginPercent, ttlSeconds } = options;
+  noteHolderOptions(options);
   return { queue: new Queue(client, "lock", name), value: "", ttlSeconds, marginPercent };
 }
 

@@ -2,12 +2,13 @@ import type { Bytes, KindOf } from "../bytes.js";
 import type { Range } from "../key-range.js";
 import type { KeyValue } from "../key-value.js";
 import type { AttachOptions, Lease, LeaseOptions } from "../lease.js";
-import type { GetOptions } from "../options/options.js";
+import type { GetOptions, RequestOptions } from "../options/options.js";
 import type { RangeOptions, RangeResult } from "../range-query.js";
+import type { LeaseStatus } from "../results.js";
 import type { Txn } from "../txn.js";
 import type { Watch, WatchOptions } from "../watch/watch.js";
 
-/** The calls on which locks, elections and `stm` are built. All are public calls of `Client`, which describes them. */
+/** The calls on which locks, elections, consumers and `stm` are built. All are public calls of `Client`, which describes them. */
 export interface RecipeClient {
   get<K extends Bytes>(key: K, options?: GetOptions): Promise<KeyValue<KindOf<K>> | null>;
   getRange<K extends Bytes>(keys: Range<K>, options?: RangeOptions): Promise<RangeResult<KindOf<K>>>;
@@ -15,4 +16,5 @@ export interface RecipeClient {
   watch<K extends Bytes>(keys: K | Range<K>, options?: WatchOptions): Watch<KindOf<K>>;
   lease(options: LeaseOptions): Promise<Lease>;
   attachLease(lease: number, options?: AttachOptions): Promise<Lease>;
+  leaseStatus(lease: number, options?: RequestOptions): Promise<LeaseStatus>;
 }

@@ -1,4 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
+import type { Compare } from "@raftkv/protocol";
 import { toBytes } from "../bytes.js";
 import type { Bytes, KindOf } from "../bytes.js";
 import type { RecipeClient } from "./recipe-client.js";
@@ -8,9 +9,9 @@ import { append, compare, del, get, put, toLeaseId } from "../operations.js";
 import type { Operation } from "../operations.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import type { RequestOptions } from "../options/options.js";
+import { warnIfOfHolder } from "../options/shared-ttl.js";
 import type { NewRecord } from "../stream/records.js";
 import type { AppendConditions } from "../stream/stream-options.js";
-import type { TxnResult } from "../txn.js";
 
 type StmPutFields = NonNullable<Parameters<Stm["put"]>[2]>;
 
@@ -30,7 +31,7 @@ export interface Stm {
   put(
     key: Bytes,
     value: Bytes,
-    fields?: { readonly lease?: Lease | number; readonly ttlSeconds?: number },
+    fields?: { readonly lease?: Lease | number; readonly ttlSeconds?: number | undefined },
   ): void;
   /** Takes effect at the commit. */
   delete(key: Bytes): void;
@@ -40,14 +41,22 @@ export interface Stm {
 
 export type StmBody<Result> = (tx: Stm) => Promise<Result> | Result;
 
+/** The library's own bodies may use all that a run has. */
+export type AttemptBody<Result> = (tx: Attempt) => Promise<Result> | Result;
+
+/** A read gives up when the revision of its transaction was compacted so many times under it. */
+const RENEWALS_MAX = 3;
+
 /** One run of a body. */
 export class Attempt implements Stm {
   readonly #client: RecipeClient;
   readonly #options: () => RequestOptions;
-  /** The first read fixes the revision of all others. */
-  #first: Promise<TxnResult> | null = null;
+  /** The revision of all reads. The first read fixes it, and it moves on only to one at which all reads are the same. */
+  #snapshot: Promise<{ readonly revision: number }> | null = null;
   /** What was read, by the keys' names. Names are copies, since the caller may reuse its arrays before the commit. */
   readonly #reads = new Map<string, KeyValue | null>();
+  /** These compares stand for "the key is unchanged", by the keys' names. */
+  readonly #reliedOn = new Map<string, readonly Compare[]>();
   /** The last write of each key; without a value it is deleted. */
   readonly #writes = new Map<string, { readonly operation: Operation; readonly kv: KeyValue | null }>();
   readonly #appends: Operation[] = [];
@@ -61,14 +70,14 @@ export class Attempt implements Stm {
   }
 
   /** Runs the body, and writes nothing yet. Resolves with null when the run must be repeated. */
-  async run<Result>(body: StmBody<Result>): Promise<{ readonly result: Awaited<Result> } | null> {
+  async run<Result>(body: AttemptBody<Result>): Promise<{ readonly result: Awaited<Result> } | null> {
     let result: Awaited<Result>;
     try {
       result = await body(this);
       if (this.#failure !== null) throw this.#failure;
     } catch (error) {
-      // The revision that it reads is gone: the next run reads a later one.
-      if (this.#failure instanceof RaftKvError && this.#failure.code === "COMPACTED") return null;
+      // The revision that it reads is gone, and a key has changed since: the next run reads a later one.
+      if (isCompacted(this.#failure)) return null;
       throw error;
     } finally {
       this.#isOver = true;
@@ -78,6 +87,16 @@ export class Attempt implements Stm {
 
   get hasRead(): boolean {
     return this.#reads.size > 0;
+  }
+
+  /** Whether `error` is that of a read, and not the body's own. */
+  hasFailedWith(error: unknown): boolean {
+    return this.#failure !== null && this.#failure === error;
+  }
+
+  /** Lets a key that was read change before the commit, as long as `compares` hold. */
+  relyOn(key: Bytes, compares: readonly Compare[]): void {
+    this.#reliedOn.set(this.#nameOf(key), compares);
   }
 
   /** Gives the names of all keys that were touched, behind `prefix`, each with whether it is written. */
@@ -97,8 +116,7 @@ export class Attempt implements Stm {
     let kv = written?.kv ?? null;
     if (written === undefined) {
       const known = this.#reads.get(name);
-      kv = known === undefined ? await this.#read(key) : known;
-      this.#reads.set(name, kv);
+      kv = known === undefined ? await this.#read(name) : known;
     }
     return kv === null ? null : new KeyValue(key as unknown as KindOf<K>, new Uint8Array(kv.value), kv);
   }
@@ -109,7 +127,8 @@ export class Attempt implements Stm {
     const bytes = new Uint8Array(toBytes("value", value));
     const lease = toLeaseId(fields.lease);
     const { ttlSeconds } = fields;
-    const operation = put(keyOf(name), bytes, ttlSeconds === undefined ? { lease } : { lease, ttlSeconds });
+    if (ttlSeconds !== undefined && lease === 0) warnIfOfHolder(fields);
+    const operation = put(keyOf(name), bytes, { lease, ttlSeconds });
     const facts = { createRevision: 0, modRevision: 0, version: 0, lease };
     this.#writes.set(name, { operation, kv: new KeyValue(key, bytes, facts) });
   }
@@ -128,28 +147,60 @@ export class Attempt implements Stm {
   async commit(options: RequestOptions): Promise<boolean> {
     // All reads were of one revision, so without writes there is nothing to check.
     if (this.#writes.size === 0 && this.#appends.length === 0) return true;
-    const unchanged = [...this.#reads].map(([name, found]) =>
-      compare(keyOf(name)).modRevision.equals(found?.modRevision ?? 0),
-    );
     const operations = [...this.#writes.values()].map(({ operation }) => operation);
-    const txn = this.#client.txn().if(...unchanged);
+    const txn = this.#client.txn().if(...this.#unchanged());
     const { succeeded } = await txn.then(...operations, ...this.#appends).commit(options);
     return succeeded;
   }
 
-  async #read(key: Bytes): Promise<KeyValue | null> {
+  #unchanged(): Compare[] {
+    return [...this.#reads].flatMap(
+      ([name, found]) =>
+        this.#reliedOn.get(name) ?? [compare(keyOf(name)).modRevision.equals(found?.modRevision ?? 0)],
+    );
+  }
+
+  async #read(name: string): Promise<KeyValue | null> {
     try {
-      if (this.#first !== null) {
-        const { revision } = await this.#first;
-        return await this.#client.get(key, { ...this.#options(), revision });
-      }
-      this.#first = this.#client.txn().then(get(key)).commit(this.#options());
-      const [result] = (await this.#first).results;
-      return result?.kind === "get" ? result.kv : null;
+      if (this.#snapshot !== null) return await this.#readLater(name, this.#snapshot);
+      const first = this.#client
+        .txn()
+        .then(get(keyOf(name)))
+        .commit(this.#options());
+      this.#snapshot = first;
+      const [result] = (await first).results;
+      const kv = result?.kind === "get" ? result.kv : null;
+      this.#reads.set(name, kv);
+      return kv;
     } catch (error) {
       this.#failure ??= error as Error;
       throw error;
     }
+  }
+
+  /** Reads at the transaction's revision. A body that is slower than history is kept would never end without a new one. */
+  async #readLater(name: string, from: Promise<{ readonly revision: number }>): Promise<KeyValue | null> {
+    for (let snapshot = from, renewals = 0; ; snapshot = this.#snapshot ?? from, renewals += 1) {
+      const { revision } = await snapshot;
+      try {
+        const kv = await this.#client.get(keyOf(name), { ...this.#options(), revision });
+        // Another read has moved the revision meanwhile, without comparing this key.
+        if (snapshot !== this.#snapshot) continue;
+        this.#reads.set(name, kv);
+        return kv;
+      } catch (error) {
+        if (!isCompacted(error) || renewals >= RENEWALS_MAX) throw error;
+        if (snapshot === this.#snapshot) this.#snapshot = this.#renew(error);
+      }
+    }
+  }
+
+  /** Gives the present revision if nothing that was read has changed, and throws `compacted` otherwise. */
+  async #renew(compacted: RaftKvError): Promise<{ readonly revision: number }> {
+    const check = this.#client.txn().if(...this.#unchanged());
+    const found = await check.commit(this.#options()).catch(() => null);
+    if (found?.succeeded !== true) throw compacted;
+    return found;
   }
 
   /** A key has the same name whether it is given as text or as bytes. */
@@ -163,6 +214,10 @@ export class Attempt implements Stm {
     const message = "the transaction is over: its body has to wait for everything that it begins";
     throw new RaftKvError("INVALID_ARGUMENT", message);
   }
+}
+
+function isCompacted(error: unknown): error is RaftKvError {
+  return error instanceof RaftKvError && error.code === "COMPACTED";
 }
 
 function keyOf(name: string): Uint8Array {

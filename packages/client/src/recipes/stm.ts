@@ -6,7 +6,7 @@ import { whenAborted } from "../requests/when-aborted.js";
 import type { KeyTurns, Turn } from "./key-turns.js";
 import type { RecipeClient } from "./recipe-client.js";
 import { Attempt } from "./stm-attempt.js";
-import type { StmBody } from "./stm-attempt.js";
+import type { AttemptBody } from "./stm-attempt.js";
 
 /** A read has this long even when the deadline is nearer, since the deadline interrupts no run. */
 const READ_MS_MIN = 100;
@@ -43,8 +43,13 @@ export interface StmContext {
 
 interface Patience {
   readonly timeoutMs: number;
+  /** Each read and the commit have at least this long, however late they begin. */
+  readonly requestMsMin: number;
   readonly signal: AbortSignal | null;
 }
+
+/** This TIMEOUT comes from conflicts with other writers, and not from an outage. */
+export class LostTransactionError extends RaftKvError {}
 
 /**
  * Runs `body`, and commits its writes if all that it has read is unchanged. Otherwise it runs it again, until the time is up.
@@ -54,7 +59,7 @@ interface Patience {
  */
 export async function transact<Result>(
   context: StmContext,
-  body: StmBody<Result>,
+  body: AttemptBody<Result>,
   patience: Patience,
 ): Promise<Result> {
   if (typeof body !== "function") {
@@ -67,6 +72,7 @@ export async function transact<Result>(
 class Contender {
   readonly #context: StmContext;
   readonly #timeoutMs: number;
+  readonly #requestMsMin: number;
   readonly #signal: AbortSignal | null;
   readonly #endMs: number;
   #turn: Turn | null = null;
@@ -75,14 +81,15 @@ class Contender {
   /** How long the last run took, with its commit. */
   #runMs = 0;
 
-  constructor(context: StmContext, { signal, timeoutMs }: Patience) {
+  constructor(context: StmContext, { requestMsMin, signal, timeoutMs }: Patience) {
     this.#context = context;
     this.#timeoutMs = timeoutMs;
+    this.#requestMsMin = requestMsMin;
     this.#signal = signal;
     this.#endMs = performance.now() + timeoutMs;
   }
 
-  async run<Result>(body: StmBody<Result>): Promise<Result> {
+  async run<Result>(body: AttemptBody<Result>): Promise<Result> {
     const { client, prefix } = this.#context;
     const readMsMin = Math.min(this.#timeoutMs, READ_MS_MIN);
     try {
@@ -117,7 +124,7 @@ class Contender {
   }
 
   #requestOptions(msMin: number): RequestOptions {
-    const timeoutMs = Math.max(this.#leftMs, msMin);
+    const timeoutMs = Math.max(this.#leftMs, msMin, this.#requestMsMin);
     return this.#signal === null ? { timeoutMs } : { timeoutMs, signal: this.#signal };
   }
 
@@ -158,7 +165,7 @@ class Contender {
     if (mayRun && this.#leftMs > 0) return;
     const lost = this.#losses === 1 ? "once" : `${this.#losses} times`;
     const message = `the transaction lost its keys to others ${lost}, and its ${this.#timeoutMs} ms allow no further run: nothing was written`;
-    throw new RaftKvError("TIMEOUT", message);
+    throw new LostTransactionError("TIMEOUT", message);
   }
 
   async #pause(): Promise<void> {

@@ -7,6 +7,7 @@ import type { FoundPage } from "../calls/range-call.js";
 import { streamInfoCall } from "../calls/stream-calls.js";
 import type { KeyValue } from "../key-value.js";
 import { backoffMs } from "../requests/backoff.js";
+import { Setbacks } from "../requests/setbacks.js";
 import type { ReadPlan } from "./read-plan.js";
 import type { StreamContext } from "./stream-context.js";
 
@@ -26,6 +27,7 @@ export class ChunkSource {
   readonly plan: ReadPlan;
   /** Aborted when the reading ends. */
   readonly signal: AbortSignal;
+  readonly setbacks: Setbacks;
   #id: number | null;
   #revision = 0;
   /** Counts the tries since the last chunk was read, and has the time of the first. */
@@ -36,6 +38,7 @@ export class ChunkSource {
     this.name = name;
     this.plan = plan;
     this.signal = signal;
+    this.setbacks = new Setbacks(context.watches, "a follower of a stream");
     this.#id = plan.id;
   }
 
@@ -87,7 +90,15 @@ export class ChunkSource {
     }
   }
 
+  /** @throws {RaftKvError} STREAM_TRIMMED: a reading from the number `at` up to `endSeq` would miss records below `first`. */
+  demandKept(at: number, first: number, endSeq: number): void {
+    if (at >= Math.min(first, endSeq) || this.plan.skipTrimmed) return;
+    const message = `the records ${at} to ${first - 1} of ${this.shownName} were trimmed before they were read`;
+    throw new RaftKvError("STREAM_TRIMMED", message, { nextSeq: first });
+  }
+
   progressed(): void {
+    this.setbacks.passed();
     this.#stalled = null;
   }
 

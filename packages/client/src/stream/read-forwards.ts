@@ -50,6 +50,7 @@ export class ForwardReader {
       } catch (error) {
         const isPassing = error instanceof RaftKvError && (error.retryable || error.code === "COMPACTED");
         if (!follow || !isPassing) throw error;
+        source.setbacks.failed(error);
       }
       if (!this.#isAtEnd) await source.pause();
     }
@@ -67,10 +68,7 @@ export class ForwardReader {
     if (by === "last") at = Math.max(0, (await source.look(null)).stream.next - at);
     const view = await source.look({ by: by === "timestampMs" ? "time" : "seq", at });
     const { first } = view.stream;
-    if (by === "seq" && at < Math.min(first, this.#endSeq) && !source.plan.skipTrimmed) {
-      const message = `the records ${at} to ${first - 1} of ${source.shownName} were trimmed before they were read`;
-      throw new RaftKvError("STREAM_TRIMMED", message, { nextSeq: first });
-    }
+    if (by === "seq") source.demandKept(at, first, this.#endSeq);
     this.#wanted = Math.max(first, by === "timestampMs" ? view.chunk : at);
     this.#due = view.chunk;
     // The place is fixed from here on, or an outage would move the start with the tail.
@@ -106,6 +104,7 @@ export class ForwardReader {
 
   async *#follow({ revision, stream }: View): Pages {
     const watch = new ChunkWatch(this.#source, revision + 1);
+    this.#source.setbacks.passed();
     // Every record that comes from now on is owed to the reader, even if none was given yet.
     this.#from = { by: "seq", at: this.#wanted };
     // While the stream has a chunk, that chunk's deletion tells of the stream's. Without one, only asking does.

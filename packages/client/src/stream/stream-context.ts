@@ -1,7 +1,7 @@
 import type { Limits, Namespace } from "@raftkv/protocol";
 import type { Call } from "../calls/call.js";
 import type { RequestOptions } from "../options/options.js";
-import type { StmBody } from "../recipes/stm-attempt.js";
+import type { StmContext } from "../recipes/stm.js";
 import type { Requests } from "../requests/requests.js";
 import type { Channel } from "../transport/channel.js";
 import type { WatchSet } from "../watch/watch-set.js";
@@ -18,7 +18,7 @@ export interface StreamContext {
   /** Gives what the cluster takes; null before the first welcome. */
   readonly limits: () => Limits | null;
   readonly submit: (call: Call, options: RequestOptions) => Promise<unknown>;
-  readonly stm: <Result>(body: StmBody<Result>, options: RequestOptions) => Promise<Result>;
+  readonly stm: StmContext;
 }
 
 /** Completes what a client has of its own with what its channel has. */

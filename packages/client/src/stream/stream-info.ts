@@ -1,10 +1,12 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { StreamInfo as WireInfo, StreamListReply } from "@raftkv/protocol";
+import { unknownFields } from "@raftkv/protocol/options";
 import { toBytes } from "../bytes.js";
 import type { Bytes } from "../bytes.js";
 import { streamListCall } from "../calls/stream-calls.js";
 import { keyFromReply } from "../key-value.js";
 import { isLinearizable, toCount } from "../options/options.js";
+import { passOver } from "../options/refusal.js";
 import type { StreamContext } from "./stream-context.js";
 import { LIST_OPTIONS } from "./stream-options.js";
 import type { StreamListOptions } from "./stream-options.js";
@@ -29,9 +31,14 @@ export async function* listStreams(
 ): AsyncGenerator<StreamInfo, void, undefined> {
   // JavaScript can pass anything here.
   const given = selection as Partial<typeof selection> | null;
-  if (given?.prefix === undefined || Object.keys(given).length > 1)
+  if (given?.prefix === undefined)
     throw new RaftKvError("INVALID_ARGUMENT", "streams() takes { prefix }, and its options behind that");
-  LIST_OPTIONS.check("streams", options);
+  passOver(
+    "the first argument of streams()",
+    unknownFields(given, ["prefix"]),
+    () => "options stand behind it",
+  );
+  LIST_OPTIONS.check("streams", options, given);
   const prefix = new Uint8Array(toBytes("key", given.prefix));
   const linearizable = isLinearizable(options.consistency);
   const pageSize = toCount("pageSize", options.pageSize, 0) || Infinity;

@@ -24,7 +24,7 @@ export interface StreamCreateOptions extends RequestOptions {
   /** The oldest appends are trimmed until the records take no more. A text may have a unit: "1GiB". */
   readonly keepBytes?: number | string;
   readonly keepRecords?: number;
-  /** The stream deletes itself once it has been empty for this long. */
+  /** The stream deletes itself once it has been empty for this long. Its settings and fence go with it: an append then makes one without any. */
   readonly deleteEmptyMs?: number;
   /** While a fence is set, appends that carry none are refused too. */
   readonly requireFence?: boolean;

@@ -5,11 +5,12 @@ import { appendCall } from "../calls/append-call.js";
 import type { AppendResult } from "../calls/append-call.js";
 import type { Call } from "../calls/call.js";
 import { streamChangeCall, streamInfoCall } from "../calls/stream-calls.js";
+import { consume } from "../consumer/consume.js";
+import type { StreamConsumeOptions } from "../consumer/consume.js";
+import type { RecordHandler } from "../consumer/consumer.js";
 import { NO_OPTIONS } from "../options/option-names.js";
 import { REQUEST_OPTIONS, isLinearizable, toCount } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import { consume } from "./consumer.js";
-import type { RecordHandler, StreamConsumeOptions } from "./consumer.js";
 import { toReadPlan } from "./read-plan.js";
 import type { StreamReadOptions } from "./read-plan.js";
 import { StreamReading } from "./reading.js";
@@ -91,14 +92,16 @@ export class Stream<K extends Bytes = Bytes> {
   /**
    * Hands each record to `handler` in an `stm` that also moves the position in the key `position`. What the handler writes
    * through that transaction is written exactly once for each record, however many consumers run or crash (C12).
-   * @throws what the handler throws, or as `read`; {RaftKvError} NOT_A_NUMBER: the key holds no position.
+   * Of the consumers with one position, one works and the others stand by.
+   * @throws what the handler throws, with the record's number as `recordSeq`; as `read`; {RaftKvError} NOT_A_NUMBER: the key
+   *   holds no position; TIMEOUT: a record's transaction keeps losing to other writers.
    */
   consume(
     position: Bytes,
     handler: RecordHandler,
     options: StreamConsumeOptions = NO_OPTIONS,
   ): Promise<void> {
-    return consume({ context: this.#context, name: this.#name, position, handler }, options);
+    return consume({ context: this.#context, name: this.#name }, position, handler, options);
   }
 
   /** Resolves with null when there is no such stream. */

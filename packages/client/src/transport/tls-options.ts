@@ -5,6 +5,7 @@ import { isUint8Array } from "node:util/types";
 import { RaftKvError } from "@raftkv/protocol";
 import { wholeCertificates } from "@raftkv/protocol/pem";
 import type { Bytes } from "../bytes.js";
+import { passOverOthers } from "../options/refusal.js";
 
 /** The certificates with which a client talks to the nodes, each as PEM. */
 export interface TlsOptions {
@@ -59,6 +60,7 @@ export function toSecureDial(tls: TlsOptions | (() => TlsOptions)): () => Secure
 function readTls(tls: TlsOptions): SecureDial {
   if (typeof tls !== "object" || tls === null || "then" in tls)
     throw invalid("an object with ca, cert and key is wanted, or a function that returns one");
+  passOverOthers("tls", tls, ["ca", "cert", "key", "serverName", "rejectUnauthorized"]);
   const { rejectUnauthorized = true, serverName } = tls;
   const ca = certificatesOf("ca", tls.ca);
   const cert = certificatesOf("cert", tls.cert);

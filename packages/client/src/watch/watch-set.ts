@@ -11,6 +11,7 @@ import type { Dispatcher } from "../requests/dispatcher.js";
 import { closedError } from "../requests/outcome.js";
 import { refusalError } from "../requests/pending-request.js";
 import { wantedWaitMs } from "../requests/retry.js";
+import { Setbacks } from "../requests/setbacks.js";
 import type { WatchFeed } from "./watch-feed.js";
 import { listenForOutages } from "./watch-outage.js";
 import type { OutageListener } from "./watch-outage.js";
@@ -28,6 +29,7 @@ interface Place {
   isPaused: boolean;
   /** Counts the tries in a row at which no node took it. */
   failures: number;
+  readonly setbacks: Setbacks;
   timer: Timer | null;
   readonly owner: WatchOwner;
   readonly stopListening: () => void;
@@ -73,6 +75,7 @@ export class WatchSet implements WatchPlaces {
       connection: null,
       isPaused: false,
       failures: 0,
+      setbacks: new Setbacks(this, "a watch"),
       timer: null,
       owner,
       stopListening: listenForOutages(
@@ -127,6 +130,7 @@ export class WatchSet implements WatchPlaces {
     }
     place.connection = connection;
     place.failures = 0;
+    place.setbacks.passed();
     feed.placed(placed.revision);
     place.owner.placed(placed.revision);
   }
@@ -190,6 +194,7 @@ export class WatchSet implements WatchPlaces {
       this.end(place.feed, error);
       return;
     }
+    if (place.owner.outages.onDisconnected === null) place.setbacks.failed(ours);
     const delayMs = wantedWaitMs(ours) ?? backoffMs(place.failures, PLACE_AGAIN_MS);
     place.failures += 1;
     place.timer = setTimeout(() => {

@@ -30,12 +30,15 @@ export interface WatchOptions {
   readonly onConnected?: () => void;
 }
 
+/** The program closed the watch or left its loop, closed the client, or aborted the signal; or the watch met an error. */
+export type WatchEndReason = "closed" | "clientClosed" | "aborted" | "failed";
+
 /**
  * The changes in a range of keys, in their order, none missing and none twice (F6), over reconnects and changes of the
  * leader. To be iterated once, over its events or over its transactions; leaving the loop ends it.
  *
- * When the client is closed, the loop gets the events that have arrived and then ends without an error. It throws COMPACTED,
- * with the floor, if its consumer was so slow or away so long that events it has not seen were compacted.
+ * When the client is closed, the loop gets the events that have arrived and then ends without an error: see `endReason`. It throws
+ * COMPACTED, with the floor, if its consumer was so slow or away so long that events it has not seen were compacted.
  */
 export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<K>> {
   /** Resolves with the store's revision as the watch began; rejects with what it ended with before. */
@@ -43,6 +46,7 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
   readonly #feed: WatchFeed;
   readonly #set: WatchSet;
   readonly #forgetSignal: () => void;
+  #endReason: WatchEndReason | null = null;
 
   /** Use `client.watch`. */
   constructor(
@@ -67,6 +71,9 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
         placed: resolve,
         ended: (error) => {
           this.#forgetSignal();
+          if (set.isClosed) this.#endReason = "clientClosed";
+          else if (signal?.aborted === true) this.#endReason = "aborted";
+          else this.#endReason = error === null ? "closed" : "failed";
           reject(error ?? (set.isClosed ? closedError() : new RaftKvError("CLOSED", "the watch was closed")));
         },
       });
@@ -82,6 +89,11 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
    */
   get nextRevision(): number {
     return this.#feed.firstNotGiven;
+  }
+
+  /** Why the watch has ended; null while it goes on. Code behind a loop asks this, since a loop ends quietly at a shutdown too. */
+  get endReason(): WatchEndReason | null {
+    return this.#endReason;
   }
 
   [Symbol.asyncIterator](): AsyncIterableIterator<WatchEvent<K>, void, undefined> {

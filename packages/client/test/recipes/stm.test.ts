@@ -94,7 +94,7 @@ describe("client.stm", () => {
     expect(requests.slice(1).map((request) => (request as GetRequest).revision)).to.deep.equal([2, 2]);
   });
 
-  it("runs anew when the revision that it reads is compacted away", async () => {
+  it("goes on at a later revision when the one that it reads is compacted away", async () => {
     const serve = cluster.state.script();
     cluster.leader.script = (request, node, origin) => {
       if (request.op !== Op.get) return serve(request, node, origin);
@@ -106,7 +106,7 @@ describe("client.stm", () => {
       runs += 1;
       return [await textOf(tx, "a"), await textOf(tx, "b")];
     });
-    expect([both, runs]).to.deep.equal([["1", "2"], 2]);
+    expect([both, runs]).to.deep.equal([["1", "2"], 1]);
   });
 
   it("writes nothing when something could not be read, whatever its body makes of that", async () => {

@@ -136,14 +136,13 @@ describe("against a real node", function () {
         [() => stream.read({ from: js(12) }), "from is one of"],
         [() => stream.read({ from: { seq: 1, last: 2 } }), "from is one of"],
         [() => stream.read({ follow: true, order: "descending" }), "cannot be descending"],
-        [() => stream.consume("p", () => {}, js({ limit: 1 })), 'no option "limit"'],
+        [() => stream.consume("p", () => {}, js({ batchsize: 1 })), 'did you mean "batchSize"'],
         [() => all(real.client.streams(js("a"))), "takes { prefix }"],
         [() => append("s", [{ body: "", timestampMs: 1 }, { body: "" }]), "one timestampMs"],
         [() => real.client.increment("n", 0.5), "a safe integer"],
         [() => real.client.increment("n", js("5")), "by is a string"],
         [() => real.client.increment("n", js({ ttl: 5 })), 'did you mean "ttlSeconds"'],
         [() => real.client.put("k", "v", { ttlSeconds: 0 }), "ttlSeconds is 0"],
-        [() => put("k", "v", { ttlSeconds: 1, lease: 7 }), "give one of them"],
       ];
       for (const [call, says] of cases)
         expect((await failure(Promise.resolve().then(call), "INVALID_ARGUMENT")).message).to.include(says);

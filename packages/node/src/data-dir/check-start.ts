@@ -16,6 +16,7 @@ import { readQuarantine } from "./quarantine.js";
 import { SETTINGS } from "../settings/setting-table.js";
 import { Settings, environmentNameOf } from "../settings/settings.js";
 import type { Environment, RawNodeOptions } from "../settings/settings.js";
+import { SETTING_NAMES, warnOfUnknown } from "../settings/unknown-settings.js";
 import { readCertificates, remarksOn } from "../tls/certificates.js";
 import type { CertificateFiles } from "../tls/certificates.js";
 import { tryAddress } from "../door/try-addresses.js";
@@ -53,6 +54,7 @@ export async function checkStart(
   environment: Environment,
   statfsOf: Statfs = fileSystemSpace,
 ): Promise<StartReport> {
+  warnOfUnknown("checkStart()", raw, SETTING_NAMES);
   const settings = new Settings(raw, environment, openConfigFile(raw.config, environment["RAFTKV_CONFIG"]));
   const options = readNodeOptions(settings);
   demandMounted(options.dataDir);

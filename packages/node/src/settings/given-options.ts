@@ -5,6 +5,7 @@ import { KNOBS } from "./knobs.js";
 import type { KnobName, KnobValues } from "./knobs.js";
 import type { NodeOptions } from "./options.js";
 import type { STREAM_KNOBS } from "./stream-knobs.js";
+import { SETTING_NAMES, warnOfUnknown } from "./unknown-settings.js";
 
 /** The knobs that came after the first release. */
 type LaterKnob =
@@ -18,8 +19,18 @@ type LaterKnob =
 export interface GivenNodeOptions
   extends Omit<NodeOptions, LaterKnob>, Partial<Pick<KnobValues, LaterKnob>> {}
 
-/** Gives each knob that is missing its default. */
+/** `parseNodeOptions` turns these settings into `start` and the certificates, so a node does not read them itself. */
+const PARSED_AWAY = /^(?:config|init|join|clientCertAuth|.+File)$/;
+const OPTION_NAMES = [
+  ...SETTING_NAMES.filter((name) => !PARSED_AWAY.test(name)),
+  "start",
+  "clientCertificates",
+  "peerCertificates",
+];
+
+/** Gives each knob that is missing its default, and warns of fields that are no options. */
 export function withDefaults(given: GivenNodeOptions): NodeOptions {
+  warnOfUnknown("startNode()", given, OPTION_NAMES);
   const names = Object.keys(KNOBS) as KnobName[];
   const knobs = Object.fromEntries(names.map((name) => [name, given[name] ?? KNOBS[name].default]));
   return { ...given, ...(knobs as KnobValues) };

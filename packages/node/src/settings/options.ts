@@ -11,6 +11,7 @@ import { LOG_LEVELS, LOG_STYLES } from "./log-levels.js";
 import type { LogLevel, LogStyle } from "./log-levels.js";
 import { ConfigurationError, Settings, flagOf } from "./settings.js";
 import type { Environment, RawNodeOptions } from "./settings.js";
+import { SETTING_NAMES, warnOfUnknown } from "./unknown-settings.js";
 import { readTlsOptions } from "../tls/options.js";
 import type { TlsOptions } from "../tls/options.js";
 
@@ -248,6 +249,7 @@ function checkWitness(
  * @throws {BadFsmSyncModeError} `FSM_SYNC_MODE` is neither `sync` nor `nosync`.
  */
 export function parseNodeOptions(raw: RawNodeOptions, environment: Environment): NodeOptions {
+  warnOfUnknown("parseNodeOptions()", raw, SETTING_NAMES);
   const file = openConfigFile(raw.config, environment["RAFTKV_CONFIG"]);
   return readNodeOptions(new Settings(raw, environment, file));
 }

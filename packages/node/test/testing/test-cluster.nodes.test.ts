@@ -88,9 +88,8 @@ describe("startTestCluster() refuses what it cannot do, and leaves nothing behin
     [{ settings: { tickMs: "x" } }, ConfigurationError, '--tick-ms is "x"'],
     [{ node: 1 }, ConfigurationError, 'is "node", but must be one of nodes, settings, timeoutMs'],
     [{ timeout: 5 }, ConfigurationError, 'is "timeout"'],
-    [{ logLevel: "info" }, ConfigurationError, "is given as { settings: { logLevel: … } }"],
     [{ settings: { "tick-ms": 5 } }, ConfigurationError, 'is "tick-ms", but must be tickMs'],
-    [{ settings: { ttl: 5 } }, ConfigurationError, 'is "ttl", but must be one of advertiseClient, '],
+    [{ settings: { logLevle: "info" } }, ConfigurationError, 'is "logLevle", but must be logLevel'],
     [{ timeoutMs: "8s" }, ConfigurationError, 'timeoutMs is "8s"'],
     [1, ConfigurationError, "must be an object, as in { nodes: 3 }"],
   ];

@@ -1,40 +1,36 @@
 /** Names that other libraries use, in lower case, and the options that mean the same here. */
-const SYNONYMS: ReadonlyMap<string, readonly string[]> = new Map([
-  ["ttl", ["ttlSeconds", "lease"]],
-  ["ttlms", ["ttlSeconds", "lease"]],
-  ["ttlseconds", ["lease"]],
-  ["leaseid", ["lease"]],
-  ["timeout", ["timeoutMs"]],
-  ["deadline", ["timeoutMs"]],
-  ["abortsignal", ["signal"]],
-  ["prevkv", ["previous"]],
-  ["revision", ["fromRevision"]],
-  ["startrevision", ["fromRevision"]],
-  ["reverse", ["order"]],
-  ["hosts", ["endpoints"]],
-  ["servers", ["endpoints"]],
-  ["ssl", ["tls"]],
-  ["from", ["start"]],
-  ["to", ["end"]],
-  ["rangeend", ["end"]],
+const SYNONYMS: ReadonlyMap<string, string> = new Map([
+  ["ttl", "ttlSeconds"],
+  ["ttlms", "ttlSeconds"],
+  ["leaseid", "lease"],
+  ["timeout", "timeoutMs"],
+  ["linger", "lingerMs"],
+  ["abortsignal", "signal"],
+  ["prevkv", "previous"],
+  ["startrevision", "fromRevision"],
+  ["reverse", "order"],
+  ["hosts", "endpoints"],
+  ["servers", "endpoints"],
+  ["ssl", "tls"],
+  ["from", "start"],
+  ["to", "end"],
+  ["rangeend", "end"],
 ]);
 
 /** A shorter name is the beginning or the end of too many others. */
 const PART_LENGTH_MIN = 3;
-/** A name of this length or more may have two slips in it, a shorter one only one. */
-const TWO_SLIPS_LENGTH = 8;
+/** One slip turns a shorter name into another word, as `end` into `env`. */
+const ONE_SLIP_LENGTH = 5;
+const TWO_SLIPS_LENGTH = 10;
 
-/** Finds the name of which `wrong` is a synonym or a misspelling; null when there is none. */
+/** Finds the name of which `wrong` is plainly a synonym or a misspelling; null when there is none. */
 export function mistakenName(wrong: string, names: readonly string[]): string | null {
   const given = plain(wrong);
-  const synonym = SYNONYMS.get(given)?.find((name) => names.includes(name));
-  if (synonym !== undefined) return synonym;
-  const slipsMax = given.length < TWO_SLIPS_LENGTH ? 1 : 2;
-  for (let slips = 0; slips <= slipsMax; slips += 1) {
-    const found = names.find((name) => isWithin(given, plain(name), slips));
-    if (found !== undefined) return found;
-  }
-  return null;
+  const synonym = SYNONYMS.get(given);
+  if (synonym !== undefined && names.includes(synonym)) return synonym;
+  return (
+    names.find((name) => plain(name) === given) ?? names.find((name) => isSlipOf(given, plain(name))) ?? null
+  );
 }
 
 /** As `mistakenName`, but it also takes a name that `wrong` abbreviates or extends. */
@@ -48,6 +44,14 @@ export function nearestName(wrong: string, names: readonly string[]): string | n
 
 function plain(name: string): string {
   return name.toLowerCase().replaceAll(/[-_ ]/g, "");
+}
+
+function isSlipOf(given: string, name: string): boolean {
+  const letters = (text: string): string => text.split("").toSorted().join("");
+  if (letters(given) === letters(name)) return isWithin(given, name, 1);
+  // Another first letter or a plural makes a word of its own: `border` and `orders` are no slips of `order`.
+  if (given[0] !== name[0] || given === `${name}s` || name.length < ONE_SLIP_LENGTH) return false;
+  return isWithin(given, name, given.length < TWO_SLIPS_LENGTH ? 1 : 2);
 }
 
 /** Whether so many slips turn one text into the other. A slip adds, drops or changes a letter, or swaps two neighbours. */

@@ -1,0 +1,288 @@
+import { RaftKvError } from "@raftkv/client";
+import type { Client, RecordHandler, Stream, StreamConsumeOptions } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { expect } from "chai";
+import { failure } from "../support/help.js";
+import { all, fill, numbered, numbers, realCluster, recreate } from "../support/real-cluster.js";
+import { warningsOf } from "../support/warnings.js";
+
+type Named = Stream<string>;
+
+const keyOf = ({ name }: Named): string => `${name}/position`;
+const thrownBy = (running: Promise<unknown>): Promise<unknown> => running.catch((error: unknown) => error);
+
+function consume(stream: Named, handler: RecordHandler, options: StreamConsumeOptions = {}): Promise<void> {
+  return stream.consume(keyOf(stream), handler, { follow: false, ...options });
+}
+
+/** Consumes up to the tail, and gives the bodies. */
+async function drain(stream: Named, options: StreamConsumeOptions = {}): Promise<string> {
+  const got: string[] = [];
+  await consume(stream, (record) => got.push(record.text()), options);
+  return got.join();
+}
+
+function gate(): { readonly opened: Promise<void>; readonly open: () => void } {
+  let open = (): void => {};
+  const opened = new Promise<void>((resolve) => (open = resolve));
+  return { opened, open };
+}
+
+describe("a consumer (C12)", () => {
+  const real = realCluster({ nodes: 1, settings: { maxTxnOperations: 32 } });
+
+  const filled = async (count: number): Promise<Named> => {
+    const stream = real.fresh();
+    await fill(stream, 0, count, 1);
+    return stream;
+  };
+  const textAt = async (key: string): Promise<string> => (await real.client.get(key))?.text() ?? "";
+
+  /** Does what an export and an import do, where the clock is behind by `earlierMs`: the copy has other ids and versions. */
+  async function imported(stream: Named, earlierMs: number): Promise<Named> {
+    const copy = real.fresh();
+    await copy.create({ startSeq: (await stream.info())?.first ?? 0 });
+    for (const record of await all(stream.read()))
+      await copy.append([{ body: record.body, timestampMs: record.timestampMs - earlierMs }]);
+    await real.client.put(keyOf(copy), await textAt(keyOf(stream)));
+    return copy;
+  }
+
+  describe("knows its stream", () => {
+    it("from a new one with the very same records and times", async () => {
+      const stream = await filled(2);
+      await drain(stream);
+      await recreate(stream);
+      await fill(stream, 0, 3, 1);
+      expect(await drain(stream)).to.equal("0,1,2");
+    });
+
+    for (const trimmed of [0, 2, 3]) {
+      it(`after an import that lowers the times, with ${trimmed} of 3 consumed records trimmed`, async () => {
+        const stream = await filled(5);
+        await drain(stream, { end: { seq: 3 } });
+        await stream.trim(trimmed);
+        const copy = await imported(await imported(stream, 100), 100);
+        expect(await drain(copy, { end: { seq: 3 } })).to.equal("");
+        expect(await drain(await imported(copy, 0))).to.equal("3,4");
+        await recreate(copy);
+        await fill(copy, 0, 4, 1);
+        expect(await drain(copy)).to.equal("0,1,2,3");
+      });
+    }
+
+    it("from another one that an imported position meets", async () => {
+      const [stream, other] = [await filled(2), real.fresh()];
+      await drain(stream);
+      await fill(other, 0, 3, 1, "new");
+      await real.client.put(keyOf(other), await textAt(keyOf(stream)));
+      expect(await drain(other)).to.equal("new0,new1,new2");
+    });
+
+    it("by a position of 0.2.0, also after an import, and writes one that 0.2.0 reads", async () => {
+      const stream = await filled(4);
+      const ofRelease = (next: number, timestampMs: number): Promise<unknown> =>
+        real.client.put(keyOf(stream), JSON.stringify({ next, timestampMs }));
+      await ofRelease(1, 1000);
+      await ofRelease(2, 1001);
+      expect(await drain(await imported(stream, 500))).to.equal("2,3");
+      expect(await drain(stream)).to.equal("2,3");
+      expect(JSON.parse(await textAt(keyOf(stream)))).to.include({ next: 4, timestampMs: 1003 });
+      for (const ofEarlierStream of [900, 2000]) {
+        await ofRelease(2, ofEarlierStream);
+        expect(await drain(stream)).to.equal("0,1,2,3");
+      }
+    });
+  });
+
+  describe("stores where it begins", () => {
+    const starts = [{ last: 0 }, { timestampMs: 1003 }, { seq: 3 }] as const;
+    for (const from of starts) {
+      it(`for ${JSON.stringify(from)}, although no record has come`, async () => {
+        const stream = await filled(3);
+        expect(await drain(stream, { from })).to.equal("");
+        await fill(stream, 3, 5, 1);
+        expect(await drain(await imported(stream, 0), { from: "first" })).to.equal("3,4");
+        expect(await drain(stream, { from: { last: 0 } })).to.equal("3,4");
+      });
+    }
+
+    it("for a stream that is not there yet", async () => {
+      const stream = real.fresh();
+      await failure(drain(stream, { from: { last: 0 } }), "STREAM_NOT_FOUND");
+      await stream.create({ startSeq: 7 });
+      await fill(stream, 7, 9, 1);
+      expect(await drain(stream, { from: { last: 0 } })).to.equal("7,8");
+    });
+
+    it("unless that record is trimmed", async () => {
+      const stream = await filled(3);
+      await stream.trim(2);
+      await failure(drain(stream, { from: { seq: 1 } }), "STREAM_TRIMMED");
+      expect(await drain(stream)).to.equal("2");
+    });
+  });
+
+  describe("splits a batch", () => {
+    it("that has too many operations, and names a record that is too large alone", async () => {
+      const stream = real.fresh();
+      await stream.append(numbered(0, 40));
+      const handler: RecordHandler = ({ seq }, tx) => {
+        for (const key of numbers(0, seq === 39 ? 40 : 3)) tx.put(`${stream.name}/index/${seq}/${key}`, "");
+      };
+      const error = await thrownBy(consume(stream, handler, { batchSize: 500 }));
+      expect(error).to.include({ code: "TOO_LARGE", recordSeq: 39 });
+      expect(await real.client.count({ prefix: `${stream.name}/index/` })).to.equal(3 * 39);
+    });
+
+    it("that has too many bytes", async () => {
+      const stream = real.fresh();
+      await stream.append(numbered(0, 12));
+      const value = new Uint8Array(1024 * 1024);
+      await consume(stream, ({ seq }, tx) => tx.put(`${stream.name}/big/${seq}`, value), { batchSize: 12 });
+      expect(await real.client.count({ prefix: `${stream.name}/big/` })).to.equal(12);
+    });
+  });
+
+  describe("ends with what its handler throws", () => {
+    for (const code of ["TIMEOUT", "OUTCOME_UNKNOWN", "TOO_LARGE", "COMPACTED", "CLOSED"] as const) {
+      it(`also with ${code}, and tells the record`, async () => {
+        const stream = await filled(3);
+        const error = new RaftKvError(code, "the handler's own");
+        let runs = 0;
+        const handler: RecordHandler = ({ seq }) => {
+          runs += 1;
+          if (seq === 1) throw error;
+        };
+        expect(await thrownBy(consume(stream, handler, { follow: true, batchSize: 3 }))).to.equal(error);
+        expect([runs, Reflect.get(error, "recordSeq")]).to.deep.equal([2, 1]);
+      });
+    }
+
+    it("also with what cannot carry a number", async () => {
+      const stream = await filled(1);
+      const warnings = await warningsOf(async () => {
+        for (const thrown of ["text", undefined, Object.freeze(new Error("frozen"))])
+          expect(await thrownBy(consume(stream, () => Promise.reject(thrown as Error)))).to.equal(thrown);
+      });
+      expect(warnings).to.have.length(3);
+      expect(warnings[0]).to.include("the record 0 has failed");
+    });
+  });
+
+  describe("with a slow handler", () => {
+    it("handles a record once although history is compacted meanwhile", async () => {
+      const stream = await filled(1);
+      let runs = 0;
+      const handler: RecordHandler = async (_record, tx) => {
+        runs += 1;
+        await real.client.compact((await real.client.put("other", "")).revision);
+        await Promise.all([tx.get("one"), tx.get("two")]);
+        tx.put(`${stream.name}/done`, "yes");
+      };
+      await consume(stream, handler);
+      expect([runs, await textAt(`${stream.name}/done`)]).to.deep.equal([1, "yes"]);
+    });
+
+    it("never shows it the keys of two revisions", async () => {
+      const seen: string[] = [];
+      await real.client.stm(async (tx) => {
+        const left = (await tx.get("left"))?.text();
+        if (left === undefined) {
+          await real.client.put("left", "1");
+          await real.client.compact((await real.client.put("right", "1")).revision);
+        }
+        seen.push(`${left},${(await tx.get("right"))?.text()}`);
+      });
+      expect(seen).to.deep.equal(["1,1"]);
+    });
+
+    it("ends when other writers always come first", async () => {
+      const [stream, hot] = [await filled(1), "hot"];
+      const handler: RecordHandler = async (_record, tx) => {
+        await tx.get(hot);
+        await real.client.put(hot, "");
+        await new Promise((resolve) => setTimeout(resolve, 300));
+      };
+      const error = await thrownBy(consume(stream, handler, { follow: true, timeoutMs: 1_000 }));
+      expect(error).to.include({ code: "TIMEOUT", recordSeq: 0 });
+    });
+  });
+
+  describe("in several copies", () => {
+    const on = (client: Client, { name }: Named): Named => client.stream(name);
+    const count: RecordHandler = (_record, tx) => tx.append("counted", [{ body: "" }]);
+    const counted = async (): Promise<number> => (await real.client.stream("counted").tail()).next;
+
+    it("runs the handler once for each record, and leaves no key or lease beside the position", async () => {
+      const stream = real.fresh();
+      const clients = [real.client, await real.connect(), await real.connect()];
+      const runs: number[] = [];
+      const handler: RecordHandler = async ({ seq }, tx) => void (await tx.get(`${runs.push(seq)}`));
+      const copies = clients.map((client) =>
+        consume(on(client, stream), handler, { follow: true, end: { seq: 6 } }),
+      );
+      for (const seq of numbers(0, 6)) {
+        await stream.append(numbered(seq, seq + 1));
+        await until("the record is handled", () => runs.includes(seq));
+      }
+      await Promise.all(copies);
+      expect(runs).to.deep.equal(numbers(0, 6));
+      expect(await real.client.count({ prefix: `${stream.name}/` })).to.equal(1);
+      await until("the leases are gone", async () => (await real.client.leases()).length === 0);
+    });
+
+    it("takes over from a copy that has died", async () => {
+      const [stream, dying, working] = [await filled(2), await real.connect(), gate()];
+      const died = consume(on(dying, stream), () => dying.close().then(working.open), { follow: true });
+      await working.opened;
+      expect(await drain(stream)).to.equal("0,1");
+      await died;
+    });
+
+    it("takes over from a copy that hangs, whose late commit does nothing", async () => {
+      const [stream, before, begun, hanging] = [await filled(2), await counted(), gate(), gate()];
+      const hang: RecordHandler = async (record, tx) => {
+        begun.open();
+        await hanging.opened;
+        count(record, tx);
+      };
+      const warnings = await warningsOf(async () => {
+        const hung = consume(stream, hang, { takeOverMs: 50 });
+        await begun.opened;
+        await consume(stream, count);
+        hanging.open();
+        await hung;
+      });
+      expect((await counted()) - before).to.equal(2);
+      expect(warnings.join()).to.include("for the record 0, so another copy may take over");
+    });
+
+    it("lets a slow copy commit although another has taken over, so that slow copies do not undo each other", async () => {
+      const [stream, first, second, done] = [await filled(1), gate(), gate(), gate()];
+      const writing =
+        (who: string, begun: () => void, waited: Promise<void>): RecordHandler =>
+        async (_record, tx) => {
+          begun();
+          await waited;
+          tx.put(`${stream.name}/by`, who);
+        };
+      await warningsOf(async () => {
+        const slow = consume(stream, writing("slow", first.open, second.opened), { takeOverMs: 50 });
+        await first.opened;
+        const other = consume(stream, writing("other", second.open, done.opened));
+        await until("one has committed", async () => (await textAt(`${stream.name}/by`)) !== "").finally(
+          done.open,
+        );
+        await Promise.all([slow, other]);
+      });
+      expect(await textAt(`${stream.name}/by`)).to.equal("slow");
+    });
+  });
+
+  it("takes no field of the program's own for an option of its reading", async () => {
+    const stream = await filled(3);
+    const options = { limit: 1, order: "descending" } as StreamConsumeOptions;
+    await warningsOf(async () => expect(await drain(stream, options)).to.equal("0,1,2"));
+  });
+});

@@ -1,0 +1,40 @@
+import { setImmediate } from "node:timers/promises";
+import { parseNodeOptions, startTestCluster } from "@raftkv/node";
+import { expect } from "chai";
+import { withDefaults } from "../../dist/settings/given-options.js";
+
+describe("a program's own fields among the options of a node", () => {
+  let warnings: string[];
+  let listeners: NodeJS.WarningListener[];
+
+  beforeEach(() => {
+    warnings = [];
+    listeners = process.listeners("warning");
+    process.removeAllListeners("warning").on("warning", ({ message }) => warnings.push(message));
+  });
+  afterEach(() => {
+    process.removeAllListeners("warning");
+    for (const listener of listeners) process.on("warning", listener);
+  });
+
+  it("pass in startTestCluster and in its settings, with a warning", async () => {
+    const options = { nodes: 1, fixture: "shop", tickMs: 5, settings: { owner: "qa", dataDir: "/nowhere" } };
+    const cluster = await startTestCluster(options);
+    await cluster.close();
+    expect(cluster.names).to.deep.equal(["n1"]);
+    for (const words of ['ignores "fixture", "tickMs"', 'ignores "owner"', 'ignores "dataDir"'])
+      expect(warnings.join()).to.include(words);
+  });
+
+  it("are warned of by parseNodeOptions and startNode, which know all of their own", async () => {
+    const raw = { name: "n1", dataDir: "/nowhere", listenClient: "127.0.0.1:7401", listenPeer: "127.0.0.1:7501" };
+    const options = withDefaults(parseNodeOptions(raw, {}));
+    await setImmediate();
+    expect(warnings).to.deep.equal([]);
+    parseNodeOptions({ ...raw, tickMS: 5 } as typeof raw, {});
+    withDefaults({ ...options, certFile: "node.pem" } as typeof options);
+    await setImmediate();
+    expect(warnings[0]).to.equal('parseNodeOptions() ignores "tickMS": did you mean "tickMs"?');
+    expect(warnings[1]).to.include('startNode() ignores "certFile"');
+  });
+});
