@@ -55,11 +55,13 @@ export function authRoutes(member: LocalMember): Route[] {
     answering(member, Auth.Authenticate, async ({ name, password }, caller, call) => {
       if (Buffer.byteLength(name) > AUTH_NAME_BYTES_MAX) refuse(AUTH_FAILED);
       const { own } = member.identitiesOf(call);
+      const attempt = attemptOf(password);
       const result = await member.node.auth.login(
         own.login,
         name,
-        attemptOf(password),
+        attempt.password,
         () => !caller.isCanceled,
+        attempt.legacyForm,
       );
       const { enabled, ticket } = answerOf(member, result);
       if (!enabled) refuse(AUTH_NOT_ENABLED);

@@ -17,7 +17,6 @@ import { Login, OwnLogin, loginOfSocket } from "./login.js";
 import { shownName, storedName } from "./names.js";
 import type { Standing } from "./needs.js";
 import { Passwords } from "./passwords/passwords.js";
-import type { Attempt } from "./passwords/passwords.js";
 import { BEHIND, NOT_CURRENT, WRONG_PASSWORD } from "./refusals.js";
 import { claimedNumber, issueTicket, userOfTicket } from "./tickets.js";
 import { TokensInUse } from "./tokens-in-use.js";
@@ -114,10 +113,11 @@ export class Authority implements LentAuth {
   async login(
     base: Login,
     name: string,
-    attempt: Attempt,
+    password: Uint8Array,
     isWanted: () => boolean,
+    legacyForm: Uint8Array | null = null,
   ): Promise<LoginResult | RequestRefusal> {
-    const login = await this.ofPassword(base, name, attempt.password, isWanted, attempt.legacyForm);
+    const login = await this.ofPassword(base, name, password, isWanted, legacyForm);
     return login instanceof Login ? this.resultOf(login) : login;
   }
 

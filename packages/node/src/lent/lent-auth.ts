@@ -2,7 +2,6 @@ import type { Socket } from "node:net";
 import type { LoginResult } from "@raftkv/protocol";
 import type { Login } from "../auth/login.js";
 import type { Standing } from "../auth/needs.js";
-import type { Attempt } from "../auth/passwords/passwords.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 
 /** How another protocol finds out who its clients are. */
@@ -15,12 +14,17 @@ export interface LentAuth {
   ofSocket(socket: Socket): Login;
   /** Null when the token is not valid. A token is a ticket whose time begins anew at this member with each use. `base` is the connection's login. */
   ofToken(base: Login, token: string): Login | null | Promise<Login | null>;
-  /** Checks a password in its turn. While authentication is off it does not fail. */
+  /** Does the same for a ticket, whose time is fixed. */
+  ofTicket(base: Login, ticket: string): Login | null | Promise<Login | null>;
+  /** Whether the user of a ticket was deleted since, or has another password. */
+  isVoid(login: Login): boolean;
+  /** Checks a password in its turn. While authentication is off it does not fail. See `Attempt` for `legacyForm`. */
   login(
     base: Login,
     name: string,
-    attempt: Attempt,
+    password: Uint8Array,
     isWanted: () => boolean,
+    legacyForm?: Uint8Array | null,
   ): Promise<LoginResult | RequestRefusal>;
   /** Judges by this member's state, and writes the audit line. */
   refusalOf(login: Login, need: Standing): RequestRefusal | null;
