@@ -10,9 +10,6 @@ import type * as Protocol from "@raftkv/protocol";
 /** The root of this checkout. */
 export const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
 
-/** What the released commit left behind for these tests. It lies among the sources, since the compiler copies nothing. */
-export const CARRIED = join(ROOT, "tests", "jepsen-lite", "src", "released", "carried");
-
 export interface Manifest {
   readonly name: string;
   readonly exports: Readonly<Record<string, string | { readonly types: string; readonly default: string }>>;
@@ -37,10 +34,11 @@ export interface Answer {
   readonly stderr: string;
 }
 
-/** Today's types stand for both builds: the tests use only what the released one had. */
+/** Today's types stand for every build: the tests use only what a release had. */
 interface Modules {
   "@raftkv/cli": typeof Cli;
   "@raftkv/client": typeof Client;
+  "@raftkv/etcd/node": typeof Node;
   "@raftkv/node": typeof Node;
   "@raftkv/protocol": typeof Protocol;
 }
@@ -56,7 +54,7 @@ export function packagesIn(root: string): Package[] {
   });
 }
 
-/** A compiled raftkv: today's, or the released one. Everything is found through the manifests, so files may move. */
+/** A compiled raftkv: today's, or a release. Everything is found through the manifests, so files may move. */
 export class Build {
   readonly packages: readonly Package[];
   readonly entryPoints: readonly EntryPoint[];
@@ -88,6 +86,11 @@ export class Build {
     const entry = this.entryPoints.find((one) => one.specifier === specifier);
     if (entry === undefined) throw new Error(`no package exports ${specifier}`);
     return (await import(pathToFileURL(entry.code).href)) as Modules[Name];
+  }
+
+  /** Streams, keys that expire, users and etcd's API came together, with the package of the last. */
+  get hasStreams(): boolean {
+    return this.packages.some(({ name }) => name === "@raftkv/etcd");
   }
 
   /** Every compiled file of a package, with its text. */

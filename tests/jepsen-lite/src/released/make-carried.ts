@@ -1,42 +1,45 @@
-// Writes what lies in `carried/`, with the released commit as git's history has it. README.md says when to run it.
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { CARRIED } from "./build.js";
-import type { Build } from "./build.js";
+// Writes what lies in `carried/`, with a release as git's history has it. README.md says when to run it.
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { temporaryDirectory } from "@raftkv/kit";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
+import { RELEASES, carried } from "./releases.js";
+import type { Release } from "./releases.js";
 import { runTool } from "./run-tool.js";
 import { ARCHIVE } from "./stored/carried.js";
 import { writeStored } from "./stored/write.js";
 import { PARTS } from "./surface/parts.js";
 
-async function makeSurface(build: Build): Promise<void> {
+async function makeSurface(release: Release): Promise<void> {
+  const build = await releasedBuild(release);
   for (const { file, read } of PARTS) {
     const facts = await read(build);
-    writeFileSync(file, facts.toString());
-    console.log(`${file}: ${facts.size} facts`);
+    writeFileSync(carried(release, file), facts.toString());
+    console.log(`${carried(release, file)}: ${facts.size} facts`);
   }
 }
 
-async function makeStored(build: Build): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), "raftkv-carried-"));
+async function makeStored(release: Release): Promise<void> {
+  const folder = temporaryDirectory();
+  const archive = carried(release, ARCHIVE);
   try {
-    await writeStored(build, folder);
-    const files = ["n1", "saved.snap", "expected.json"];
-    await runTool("tar", ["--owner=0", "--group=0", "--numeric-owner", "-czf", ARCHIVE, ...files], folder);
-    console.log(ARCHIVE);
+    await writeStored(await releasedBuild(release), release, folder);
+    const owners = ["--owner=0", "--group=0", "--numeric-owner"];
+    await runTool("tar", [...owners, "-czf", archive, ...readdirSync(folder)], folder);
+    console.log(archive);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-const [what, ...more] = process.argv.slice(2);
+const [version, what, ...more] = process.argv.slice(2);
+const release = RELEASES.find((one) => one.version === version);
 const make = what === "surface" ? makeSurface : what === "stored" ? makeStored : null;
-const obstacle = whyNoReleasedBuild();
-if (make === null || more.length > 0 || obstacle !== null) {
-  console.error(`error: ${obstacle ?? "say what to make: surface or stored"}`);
+const obstacle = release === undefined ? null : whyNoReleasedBuild(release);
+if (release === undefined || make === null || more.length > 0 || obstacle !== null) {
+  const versions = RELEASES.map((one) => one.version).join("|");
+  console.error(`error: ${obstacle ?? `say what to make: ${versions} surface|stored`}`);
   process.exitCode = 2;
 } else {
-  mkdirSync(CARRIED, { recursive: true });
-  await make(await releasedBuild());
+  mkdirSync(carried(release, ""), { recursive: true });
+  await make(release);
 }

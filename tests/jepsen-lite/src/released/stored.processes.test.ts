@@ -1,23 +1,33 @@
-import { mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import { startNode } from "@raftkv/etcd/node";
+import { LOG_FORMAT } from "@raftkv/fsm";
+import { temporaryDirectory, until } from "@raftkv/kit";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
-import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
+import { freePorts, parseNodeOptions } from "@raftkv/node";
 import { decodeNodeFrame } from "@raftkv/protocol";
 import { expect } from "chai";
+import { ROOT_LOGIN, statusOf } from "./asking.js";
 import { TODAY } from "./build.js";
+import { RELEASES, carried } from "./releases.js";
+import type { Release } from "./releases.js";
 import { complaintOf, runTool } from "./run-tool.js";
 import { ARCHIVE } from "./stored/carried.js";
-import type { Expected } from "./stored/carried.js";
-import { readContents, statusOf } from "./stored/contents.js";
+import type { Expected, Shown } from "./stored/carried.js";
+import { readContents } from "./stored/contents.js";
 import type { Contents } from "./stored/contents.js";
+import { withImported } from "./stored/imported.js";
+import type { Imported } from "./stored/imported.js";
 import { exchange } from "./stored/raw-frames.js";
 import { prepareSingleNode, serving } from "./stored/single-node.js";
+import { ORDERS, POSITION, readStreamsAndUsers, tryLogins } from "./stored/streams-and-users.js";
 
-async function withClient<T>(endpoint: string, use: (client: Client) => Promise<T>): Promise<T> {
-  const client = await connect({ endpoints: [endpoint], timeoutMs: 60_000 });
+const HOUR_MS = 3_600_000;
+
+async function withClient<T>(endpoint: string, use: (client: Client) => Promise<T>, login = {}): Promise<T> {
+  const client = await connect({ endpoints: [endpoint], timeoutMs: 60_000, ...login });
   try {
     return await use(client);
   } finally {
@@ -34,19 +44,62 @@ async function expectContents(endpoint: string, expected: Contents): Promise<voi
   }
 }
 
-describe("what the released commit stored", function () {
-  this.timeout(180_000);
+/** Tries the logins, and then turns authentication off, so that all else is read as for a release without users. */
+async function expectLogins(endpoint: string, { logins }: Shown): Promise<void> {
+  await until("today's format is in force", async () => (await statusOf(endpoint)).logFormat === LOG_FORMAT);
+  if (logins === null) return;
+  expect(await tryLogins(TODAY, endpoint)).to.deep.equal(logins);
+  await withClient(endpoint, (client) => client.auth.disable(), ROOT_LOGIN);
+}
+
+function expectStreams(found: Imported["more"], expected: NonNullable<Imported["more"]>): void {
+  expect(found?.streams).to.have.length(expected.streams.length);
+  for (const [at, { info, records }] of expected.streams.entries()) {
+    expect(found?.streams[at]?.info).to.deep.include(info);
+    expect(found?.streams[at]?.records).to.deep.equal(records);
+  }
+  expect(found?.expiring).to.have.all.keys(Object.keys(expected.expiring));
+  for (const [key, leftMs] of Object.entries(expected.expiring))
+    expect(found?.expiring[key], key).to.be.within(leftMs - HOUR_MS, leftMs + HOUR_MS);
+}
+
+async function expectShown(endpoint: string, { contents, more }: Shown): Promise<void> {
+  await expectContents(endpoint, contents);
+  if (more === null) return;
+  const found = await withClient(endpoint, (client) => readStreamsAndUsers(client, endpoint));
+  expectStreams(found, more);
+  expect(found).to.deep.include({ users: more.users, roles: more.roles, etcdLease: more.etcdLease });
+}
+
+/** The release's consumer has taken the records below `next`, and today's must take each of the others once (C12). */
+async function expectConsumerGoesOn(
+  client: Client,
+  { next, end }: { next: number; end: number },
+): Promise<void> {
+  const taken: number[] = [];
+  await client.stream(ORDERS).consume(POSITION, ({ seq }) => taken.push(seq), { follow: false });
+  expect(taken).to.deep.equal(Array.from({ length: end - next }, (_, at) => next + at));
+}
+
+for (const release of RELEASES) {
+  describe(`what ${release.version} stored`, function () {
+    this.timeout(180_000);
+    storedTests(release);
+  });
+}
+
+function storedTests(release: Release): void {
   let folder = "";
   let expected: Expected;
 
   before(async function () {
-    folder = mkdtempSync(join(tmpdir(), "raftkv-stored-"));
+    folder = temporaryDirectory();
     const complaint = complaintOf("tar", ["--version"], folder);
     if (complaint !== null) {
       process.stderr.write(`skipped: tar is needed to unpack ${ARCHIVE} (${complaint})\n`);
       this.skip();
     }
-    await runTool("tar", ["-xzf", ARCHIVE], folder);
+    await runTool("tar", ["-xzf", carried(release, ARCHIVE)], folder);
     expected = JSON.parse(readFileSync(join(folder, "expected.json"), "utf8")) as Expected;
   });
   after(() => rmSync(folder, { recursive: true, force: true }));
@@ -54,10 +107,10 @@ describe("what the released commit stored", function () {
   it("is of the released formats, with sorted tables, compacted history, and a log behind the checkpoint", () => {
     const group = join(folder, "n1", "groups", "1");
     const [first = "", second = ""] = readFileSync(join(group, "checkpoint"), "latin1").split("\n");
-    expect(first).to.match(/^raftkv-checkpoint 5 /);
+    expect(first).to.match(new RegExp(`^raftkv-checkpoint ${release.storeFormat} `));
     const checkpoint = JSON.parse(second) as Record<"revision" | "floor" | "generation", number>;
     const { revision, floor, logFormat } = expected.directory.contents;
-    expect(logFormat).to.equal(5);
+    expect(logFormat).to.equal(release.logFormat);
     expect(checkpoint.revision).to.be.below(revision - 50);
     expect(checkpoint.floor).to.be.within(2, floor - 1);
     const tables = readdirSync(join(group, `store-${checkpoint.generation}`, "tables"));
@@ -70,13 +123,14 @@ describe("what the released commit stored", function () {
     const start = (): Promise<string> => serving(nodes, TODAY);
     before(async () => {
       nodes = await prepareSingleNode(folder, { init: false });
+      await expectLogins(await start(), expected.directory);
     });
     after(() => nodes.close());
 
-    it("opens as the same member, with every key, change, lease and route (S3)", async () => {
+    it("opens as the same member, with all that it showed (S3)", async () => {
       const endpoint = await start();
-      const { clusterId, serverId, contents } = expected.directory;
-      await expectContents(endpoint, contents);
+      const { clusterId, serverId } = expected.directory;
+      await expectShown(endpoint, expected.directory);
       const status = await statusOf(endpoint);
       expect(status).to.include({ clusterId, serverId });
       expect(status.leaderLeases, "leader leases were on").not.to.equal(null);
@@ -118,6 +172,8 @@ describe("what the released commit stored", function () {
       await expectContents(restarted, written);
       const old = await statusOf(restarted, `?hash=true&revision=${revision}`);
       expect(old.hash).to.equal(hashes[revision]);
+      if (expected.directory.more !== null)
+        await withClient(restarted, (client) => expectConsumerGoesOn(client, { next: 26, end: 40 }));
     });
   });
 
@@ -128,7 +184,7 @@ describe("what the released commit stored", function () {
       expect(JSON.parse(answer.stdout)).to.deep.include(expected.snapshot.inspection);
     });
 
-    it("is restored with every key, change, lease and route (S10)", async () => {
+    it("is restored with all that its node showed (S10)", async () => {
       const [listenClient = "", listenPeer = ""] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
       const dataDir = join(folder, "restored");
       const member = ["--name", "r1", "--data-dir", dataDir, "--initial-cluster", `r1=${listenPeer}`];
@@ -150,10 +206,21 @@ describe("what the released commit stored", function () {
       };
       const node = await startNode(parseNodeOptions(settings, {}));
       try {
-        await expectContents(node.endpoint, expected.snapshot.contents);
+        await expectLogins(node.endpoint, expected.snapshot);
+        await expectShown(node.endpoint, expected.snapshot);
+        if (expected.snapshot.more !== null)
+          await withClient(node.endpoint, (client) => expectConsumerGoesOn(client, { next: 13, end: 20 }));
       } finally {
         await node.close();
       }
     });
   });
-});
+
+  it("is imported from an export as that release imports it", () =>
+    withImported(TODAY, join(folder, "export.jsonl"), async ({ keys, more }, client) => {
+      expect(keys).to.deep.equal(expected.imported.keys);
+      if (expected.imported.more === null) return;
+      expectStreams(more, expected.imported.more);
+      await expectConsumerGoesOn(client, { next: 26, end: 40 });
+    }));
+}

@@ -1,18 +1,28 @@
 import { readFileSync } from "node:fs";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
+import { RELEASES, carried } from "./releases.js";
 import { Facts } from "./surface/facts.js";
 import { PARTS } from "./surface/parts.js";
 
-describe("today's build still has what a program written against the released commit uses", function () {
+describe("today's build still has what a program written against a release uses", function () {
   this.timeout(180_000);
 
   for (const { what, file, read } of PARTS) {
-    it(what, async () => {
-      const released = Facts.parse(readFileSync(file, "utf8"));
-      expect(released.size, `facts in ${file}`).to.be.greaterThan(100);
-      const missing = released.missingIn(await read(TODAY));
-      expect(missing, `gone since the release:\n${missing.join("\n")}\n`).to.have.length(0);
+    describe(what, () => {
+      let today: Facts;
+      before(async () => {
+        today = await read(TODAY);
+      });
+
+      for (const release of RELEASES) {
+        it(`of ${release.version}`, () => {
+          const released = Facts.parse(readFileSync(carried(release, file), "utf8"));
+          expect(released.size, `facts in ${file}`).to.be.greaterThan(100);
+          const missing = released.missingIn(today);
+          expect(missing, `gone since ${release.version}:\n${missing.join("\n")}\n`).to.have.length(0);
+        });
+      }
     });
   }
 });

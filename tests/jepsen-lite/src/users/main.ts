@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { ROOT } from "../released/build.js";
 import { whyNoReleasedBuild } from "../released/from-history.js";
+import { RELEASES } from "../released/releases.js";
 import { checkRevoke } from "./revoke.js";
 import { checkSecrets } from "./secrets.js";
 import { checkUpgrade } from "./upgrade.js";
@@ -37,7 +38,7 @@ const PARTS: Readonly<Record<string, () => Promise<void>>> = {
   revoke: () => checkRevoke(log),
   secrets: () => checkSecrets(log),
   async upgrade() {
-    const obstacle = whyNoReleasedBuild();
+    const obstacle = whyNoReleasedBuild(RELEASES[0]);
     if (obstacle === null) await checkUpgrade(log);
     else log(`skipped: ${obstacle}`);
   },

@@ -4,6 +4,7 @@ import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
 import { releasedBuild } from "../released/from-history.js";
+import { RELEASES } from "../released/releases.js";
 import { Writer } from "../released/mixed/writer.js";
 import { APP, APP_KEYS, ROOT, TIMEOUT_MS, codeOf, enableAuth } from "./accounts.js";
 
@@ -11,7 +12,7 @@ const WRITERS = 8;
 
 /** Clients with a login connect to released nodes, which are then upgraded one by one and have authentication turned on. */
 export async function checkUpgrade(log: (line: string) => void): Promise<void> {
-  const released = await releasedBuild();
+  const released = await releasedBuild(RELEASES[0]);
   const nodes = await planCluster({ ...AS_DEPLOYED, nodes: 3, env: LIGHT_NODES });
   const clients: Client[] = [];
   const writers: Writer[] = [];

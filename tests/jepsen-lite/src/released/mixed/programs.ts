@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type * as Library from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
+import { codeOf } from "../asking.js";
 import type { Build } from "../build.js";
 
 const TIMEOUT_MS = 60_000;
@@ -19,13 +20,6 @@ export async function useLibrary(build: Build, endpoint: string): Promise<void> 
   } finally {
     await client.close();
   }
-}
-
-function codeOf(request: Promise<unknown>): Promise<unknown> {
-  return request.then(
-    () => "no error",
-    (error: unknown) => (error as { code?: unknown }).code,
-  );
 }
 
 async function useKeys({ compare, del, get, put }: typeof Library, client: Client): Promise<void> {

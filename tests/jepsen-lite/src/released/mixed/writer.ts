@@ -1,9 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
-import type { Build } from "../build.js";
 
-const TIMEOUT_MS = 120_000;
 /** The writers go on while a node starts, but leave the processors to it. */
 export const PAUSE_MS = { usual: 25, whileStarting: 400 };
 
@@ -30,11 +28,6 @@ export class Writer {
     };
     this.#writing = this.#write().catch(fail);
     this.#watch().catch(fail);
-  }
-
-  static async start(build: Build, endpoints: string[], prefix: string): Promise<Writer> {
-    const { connect } = await build.load("@raftkv/client");
-    return new Writer(await connect({ endpoints, timeoutMs: TIMEOUT_MS }), prefix);
   }
 
   get puts(): number {

@@ -1,9 +1,9 @@
-import { join } from "node:path";
-import { CARRIED } from "../build.js";
 import type { Contents } from "./contents.js";
+import type { Imported } from "./imported.js";
+import type { StreamsAndUsers } from "./streams-and-users.js";
 
-/** Holds `n1/`, the data directory; `saved.snap`; and `expected.json`. */
-export const ARCHIVE = join(CARRIED, "stored.tar.gz");
+/** It holds `n1/`, the data directory, and `saved.snap`, `export.jsonl` and `expected.json`. */
+export const ARCHIVE = "stored.tar.gz";
 
 /** The node wrote with these flags, and is started with them again. Small segments keep the archive small. */
 export const NODE_FLAGS = [
@@ -20,17 +20,24 @@ export interface UnconfirmedWrite {
   readonly answer: string;
 }
 
-/** What the released build said of its own data, before it was killed. */
+/** What a node showed. The last two are null for a release without streams and users. */
+export interface Shown {
+  readonly contents: Contents;
+  readonly more: StreamsAndUsers | null;
+  /** See `tryLogins`. */
+  readonly logins: Readonly<Record<string, unknown>> | null;
+}
+
+/** What a release said of its own data, before it was killed. */
 export interface Expected {
-  readonly directory: {
+  readonly directory: Shown & {
     readonly clusterId: string | null;
     readonly serverId: string;
-    readonly contents: Contents;
     readonly unconfirmed: { readonly inCheckpoint: UnconfirmedWrite; readonly inLog: UnconfirmedWrite };
   };
-  readonly snapshot: {
+  readonly snapshot: Shown & {
     /** What `raftkv snapshot inspect --json` printed. */
     readonly inspection: Readonly<Record<string, unknown>>;
-    readonly contents: Contents;
   };
+  readonly imported: Imported;
 }

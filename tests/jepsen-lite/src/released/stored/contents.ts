@@ -1,6 +1,5 @@
 import type { Client, KeyValue } from "@raftkv/client";
-import { httpGet } from "@raftkv/kit";
-import type { NodeStatus } from "@raftkv/node";
+import { statusOf } from "../asking.js";
 
 const ANSWER_MS_MAX = 60_000;
 const EVERYTHING = { prefix: new Uint8Array() };
@@ -25,11 +24,6 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 
 function lineOf(kv: KeyValue<Uint8Array>): string {
   return `${hex(kv.key)} ${hex(kv.value)} ${kv.createRevision} ${kv.modRevision} ${kv.version} ${kv.lease}`;
-}
-
-export async function statusOf(endpoint: string, query = ""): Promise<NodeStatus> {
-  const { body } = await httpGet(endpoint, `/v1/status${query}`, ANSWER_MS_MAX);
-  return JSON.parse(body) as NodeStatus;
 }
 
 /** Reads all of it. Nobody may write meanwhile, and the newest revision must have changed a key. */

@@ -4,11 +4,20 @@ import { join } from "node:path";
 import type * as Library from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { until } from "@raftkv/kit";
+import { ROOT_LOGIN, statusOf } from "../asking.js";
 import type { Build } from "../build.js";
-import type { Expected, UnconfirmedWrite } from "./carried.js";
-import { readContents, statusOf } from "./contents.js";
+import type { Release } from "../releases.js";
+import type { Expected, Shown, UnconfirmedWrite } from "./carried.js";
+import { readContents } from "./contents.js";
+import { withImported } from "./imported.js";
 import { exchange } from "./raw-frames.js";
 import { prepareSingleNode, serving } from "./single-node.js";
+import {
+  readStreamsAndUsers,
+  tryLogins,
+  writeBeforeCheckpoint,
+  writeBehindCheckpoint,
+} from "./streams-and-users.js";
 
 const YEAR_SECONDS = 365 * 24 * 3600;
 const KEYS = 200;
@@ -17,23 +26,33 @@ const ROUNDS = 10;
 const ODD_KEYS = ["", "00", "61", "6100", "61ff", "ff", "ffff", "c328", "80", "81", "f09f9880"];
 
 /**
- * Has a build write `n1/`, `saved.snap` and `expected.json` into `folder`. The node is killed with SIGKILL, so the last
- * writes stand in its log alone.
+ * Has a release write the files of its archive into `folder`. The node is killed with SIGKILL, so the last writes stand in its log
+ * alone. Where there are users, authentication is on in the directory and in the snapshot.
  */
-export async function writeStored(build: Build, folder: string): Promise<void> {
+export async function writeStored(build: Build, release: Release, folder: string): Promise<void> {
   const library = await build.load("@raftkv/client");
   const nodes = await prepareSingleNode(folder, { init: true });
   const endpoint = await serving(nodes, build);
+  const login = build.hasStreams ? ["--user", ROOT_LOGIN.user, "--password-file", "-"] : [];
   const command = async (...args: string[]): Promise<string> => {
-    const { exitCode, stdout, stderr } = await build.command(args, { env: { RAFTKV_ENDPOINTS: endpoint } });
+    const given = { env: { RAFTKV_ENDPOINTS: endpoint }, input: ROOT_LOGIN.password };
+    const { exitCode, stdout, stderr } = await build.command(args, given);
     if (exitCode !== 0) throw new Error(`raftkv ${args.join(" ")} ended with ${exitCode}: ${stderr}`);
     return stdout;
   };
   const client = await library.connect({ endpoints: [endpoint], timeoutMs: 60_000 });
+  /** It leaves authentication on. */
+  const show = async (): Promise<Shown> => {
+    const contents = await readContents(client, endpoint);
+    if (!build.hasStreams) return { contents, more: null, logins: null };
+    const more = await readStreamsAndUsers(client, endpoint);
+    await client.auth.enable();
+    return { contents, more, logins: await tryLogins(build, endpoint) };
+  };
   try {
-    await until("the newest format of the log is in force", async () =>
-      (await statusOf(endpoint)).logFormat === 5 ? true : null,
-    );
+    await until("the newest format of the log is in force", async () => {
+      return (await statusOf(endpoint)).logFormat === release.logFormat;
+    });
     const revisions: number[] = [];
     for (let round = 0; round < ROUNDS; round += 1) {
       revisions.push(await writeRound(library, client, round));
@@ -41,27 +60,32 @@ export async function writeStored(build: Build, folder: string): Promise<void> {
       await command("admin", "checkpoint");
     }
     await splitCatalog(client, "m");
+    if (build.hasStreams) await writeBeforeCheckpoint(client, endpoint);
     const inCheckpoint = await writeUnconfirmed(build, endpoint, "in the checkpoint");
+    const saved = await show();
     const file = join(folder, "saved.snap");
-    await command("snapshot", "save", file);
+    await command("snapshot", "save", file, ...login);
     const inspection = JSON.parse(await command("snapshot", "inspect", file, "--json")) as Record<
       string,
       unknown
     >;
     delete inspection["file"];
-    const snapshot = { inspection, contents: await readContents(client, endpoint) };
+    if (build.hasStreams) await command("auth", "disable", ...login);
     await command("admin", "checkpoint");
 
     await writeRound(library, client, ROUNDS);
     await client.compact(revisions[5] ?? 0);
     await client.revokeLease((await client.leases())[0]?.lease ?? 0);
     await splitCatalog(client, "t");
+    if (build.hasStreams) await writeBehindCheckpoint(client);
     await command("admin", "leases", "on");
     const inLog = await writeUnconfirmed(build, endpoint, "in the log");
+    const exported = join(folder, "export.jsonl");
+    writeFileSync(exported, await command("export"));
+    const imported = await withImported(build, exported, async (found) => found);
     const { clusterId, serverId } = await statusOf(endpoint);
-    const contents = await readContents(client, endpoint);
-    const directory = { clusterId, serverId, contents, unconfirmed: { inCheckpoint, inLog } };
-    const expected: Expected = { directory, snapshot };
+    const directory = { clusterId, serverId, ...(await show()), unconfirmed: { inCheckpoint, inLog } };
+    const expected: Expected = { directory, snapshot: { ...saved, inspection }, imported };
     writeFileSync(join(folder, "expected.json"), JSON.stringify(expected, null, 1));
   } finally {
     await nodes.close();

@@ -55,17 +55,64 @@ const COMMANDS = [
   "snapshot save FILE",
   "snapshot inspect FILE",
 ];
+/** These came with streams, users and etcd's API. */
+const LATER_COMMANDS = [
+  "kv put brief 1 --ttl 1h",
+  "kv incr n 2",
+  "stream create s --keep-records 100",
+  "stream append s",
+  "stream append s --match-seq 0",
+  "stream fence s token",
+  "stream info s",
+  "stream info missing",
+  "stream list",
+  "stream read s --limit 1",
+  "stream trim s 1",
+  "stream delete s",
+  "user add ann --no-password",
+  "role add shop",
+  "role allow shop read shop/ --prefix",
+  "user grant ann shop",
+  "user show ann",
+  "user list",
+  "role show shop",
+  "role list",
+  "role deny shop shop/ --prefix",
+  "user revoke ann shop",
+  "role delete shop",
+  "user delete ann",
+  "auth status",
+  "auth enable",
+];
+/** "YQ==" is the key `a`. */
+const LATER_ROUTES = [
+  "GET /version",
+  "GET /livez",
+  "GET /readyz",
+  'POST /v3/kv/put {"key":"YQ==","value":"YQ==","prev_kv":true}',
+  'POST /v3/kv/range {"key":"YQ=="}',
+  'POST /v3/kv/range {"key":"YQ==","revision":1000}',
+  'POST /v3/kv/txn {"success":[{"request_delete_range":{"key":"YQ=="}}]}',
+  'POST /v3/lease/grant {"ID":7,"TTL":600}',
+  'POST /v3/lease/timetolive {"ID":7}',
+  'POST /v3/lease/revoke {"ID":7}',
+  "POST /v3/cluster/member/list {}",
+  "POST /v3/maintenance/status {}",
+  "POST /v3/auth/status {}",
+];
 const TRANSACTION = 'version("a") = "0"\n\nput a 3\n\nget a\nput b 1\ndel c\n';
 
 /** What a running node answers: status and fields of routes, exit codes and fields of commands, and its metrics. */
 export async function answerFacts(build: Build): Promise<Facts> {
   const facts = new Facts();
-  const node = await (await build.load("@raftkv/node")).startNode();
+  const node = await (await build.load(build.hasStreams ? "@raftkv/etcd/node" : "@raftkv/node")).startNode();
   const folder = mkdtempSync(join(tmpdir(), "raftkv-answers-"));
   try {
-    await askCommands(facts, build, { endpoint: node.endpoint, file: join(folder, "saved.snap") });
+    const commands = build.hasStreams ? [...COMMANDS, ...LATER_COMMANDS] : COMMANDS;
+    await askCommands(facts, build, { commands, endpoint: node.endpoint, file: join(folder, "saved.snap") });
     await askVariables(facts, build, { endpoint: node.endpoint, folder });
-    for (const route of ROUTES) await askRoute(facts, node.endpoint, route);
+    for (const route of build.hasStreams ? [...ROUTES, ...LATER_ROUTES] : ROUTES)
+      await askRoute(facts, node.endpoint, route);
     return facts;
   } finally {
     await node.close();
@@ -76,10 +123,14 @@ export async function answerFacts(build: Build): Promise<Facts> {
 async function askCommands(
   facts: Facts,
   build: Build,
-  { endpoint, file }: { readonly endpoint: string; readonly file: string },
+  {
+    commands,
+    endpoint,
+    file,
+  }: { readonly commands: readonly string[]; readonly endpoint: string; readonly file: string },
 ): Promise<void> {
   const values: Record<string, string> = { FILE: file };
-  for (const command of COMMANDS) {
+  for (const command of commands) {
     const args = command.split(" ").map((word) => values[word] ?? word);
     if (command !== "snapshot inspect FILE") args.push("--timeout", `${ANSWER_MS_MAX}ms`);
     const { exitCode, stdout, stderr } = await build.command([...args, "--json"], {
@@ -116,9 +167,9 @@ async function askVariables(
 }
 
 async function askRoute(facts: Facts, endpoint: string, route: string): Promise<void> {
-  const [method = "", path = ""] = route.split(" ");
+  const [method = "", path = "", request = null] = route.split(" ");
   const signal = AbortSignal.timeout(ANSWER_MS_MAX);
-  const response = await fetch(`http://${endpoint}${path}`, { method, signal });
+  const response = await fetch(`http://${endpoint}${path}`, { method, body: request, signal });
   const body = await response.text();
   const type = response.headers.get("content-type")?.split(";")[0] ?? "none";
   const fields = type === "application/json" && body !== "" ? fieldsOf(JSON.parse(body)) : [];

@@ -4,9 +4,19 @@ import { Facts } from "./facts.js";
 
 const COMMENT = /\/\*[^]*?\*\/|^\s*\/\/.*$/gm;
 const CAPITALS = /(?<=")[A-Z][A-Z_]{3,}(?=")/g;
-/** Words in capitals that are not our error codes: those of the system and of libraries, magic numbers, placeholders. */
-const NO_CODE =
-  /^(?:E[A-Z]+|SIG[A-Z]+|(?:ERR|WS|LEVEL|RAFTKV|FSM|DEMO)_.*|RAFTWAL|RKVS|RKVT|RWAB|CERTIFICATE|CURRENT|DOWN|LOCK|HEAD|POST|NAME|OPERAND|REVISION|VALUE|SUCCESS|FAILURE)$/;
+/** These words in capitals are not our error codes. */
+const NO_CODE = new RegExp(
+  `^(?:${[
+    // The system, libraries and variables.
+    "E[A-Z]+|SIG[A-Z]+|(?:ERR|WS|HPE|LEVEL|RAFTKV|FSM|DEMO)_.*|MODULE_NOT_FOUND|HOME|NO_COLOR",
+    // Magic numbers, and the words of other formats.
+    "RAFTWAL|RKVS|RKVT|RWAB|BEGIN|CERTIFICATE|CURRENT|LOCK|HEAD|POST|CORRUPT|NOSPACE",
+    // The frames of HTTP/2.
+    "CONTINUATION|DATA|GOAWAY|HEADERS|PING|PRIORITY|PUSH_PROMISE|RST_STREAM|SETTINGS|WINDOW_UPDATE",
+    // Placeholders and headings.
+    "DOWN|NAME|OPERAND|PREFIX|REVISION|ROLE|TOKEN|USER|VALUE|SUCCESS|FAILURE",
+  ].join("|")})$`,
+);
 
 /** What each entry point gives to a program that imports it, when it runs. */
 export async function exportFacts(build: Build): Promise<Facts> {

@@ -1,5 +1,3 @@
-import { join } from "node:path";
-import { CARRIED } from "../build.js";
 import type { Build } from "../build.js";
 import { answerFacts } from "./answers.js";
 import { commandFacts } from "./commands.js";
@@ -9,16 +7,16 @@ import { typeFacts } from "./types.js";
 
 export interface Part {
   readonly what: string;
-  /** Where the facts of the released commit stand. */
+  /** The facts of each release stand in a file of this name. */
   readonly file: string;
   readonly read: (build: Build) => Facts | Promise<Facts>;
 }
 
 function part(name: string, what: string, read: Part["read"]): Part {
-  return { what, file: join(CARRIED, `${name}.txt`), read };
+  return { what, file: `${name}.txt`, read };
 }
 
-/** All that a program can be written against. The same code reads it from the released build and from today's. */
+/** All that a program can be written against. The same code reads it from each release and from today's. */
 export const PARTS: readonly Part[] = [
   part("exports", "packages, their paths and their exports", exportFacts),
   part("types", "types, methods, arguments and options", typeFacts),

@@ -1,0 +1,25 @@
+import type { NodeStatus } from "@raftkv/node";
+import { PATIENCE_MS } from "@raftkv/kit";
+
+/** While authentication is off a login does no harm, and 0.1.0 takes no notice of it. */
+export const ROOT_LOGIN = { user: "root", password: "root's pässword" } as const;
+
+const AUTHORIZATION = `Basic ${Buffer.from(`${ROOT_LOGIN.user}:${ROOT_LOGIN.password}`).toString("base64")}`;
+
+/** Asks as root, since nobody else is shown hashes once authentication is on. @throws the node refuses, or does not answer. */
+export async function statusOf(endpoint: string, query = ""): Promise<NodeStatus> {
+  const response = await fetch(`http://${endpoint}/v1/status${query}`, {
+    headers: { authorization: AUTHORIZATION, connection: "close" },
+    signal: AbortSignal.timeout(PATIENCE_MS),
+  });
+  if (!response.ok) throw new Error(`${endpoint} answers ${response.status}: ${await response.text()}`);
+  return (await response.json()) as NodeStatus;
+}
+
+/** Gives the code that a request fails with. */
+export function codeOf(request: Promise<unknown>): Promise<unknown> {
+  return request.then(
+    () => "no error",
+    (error: unknown) => (error as { code?: unknown }).code,
+  );
+}

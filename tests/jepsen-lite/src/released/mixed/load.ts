@@ -1,0 +1,186 @@
+import { setTimeout as pause } from "node:timers/promises";
+import type { Client } from "@raftkv/client";
+import { Auth, GrpcClient, KV, STATUS, StatusError } from "@raftkv/etcd";
+import { until } from "@raftkv/kit";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
+import { expect } from "chai";
+import { ROOT_LOGIN } from "../asking.js";
+import type { Build } from "../build.js";
+
+const DAY_SECONDS = 24 * 3600;
+const AGE_MS = 2_000;
+/** These take turns with the writers of puts, and there are many of them. */
+const PAUSE_FACTOR = 4;
+
+/** One kind of requests. */
+export interface Workload {
+  /** Makes the next few requests. It resolves with false if they may fail, and have. */
+  step(at: number): Promise<boolean>;
+  /** Checks what `steps` acknowledged steps have left. */
+  expectKept(steps: number): Promise<void>;
+}
+
+/** Repeats the step of a workload until it is stopped or fails. */
+export class Load {
+  readonly #workload: Workload;
+  readonly #running: Promise<void>;
+  #stopped = false;
+  steps = 0;
+  failure: unknown = null;
+  pauseMs = 0;
+
+  constructor(name: string, workload: Workload) {
+    this.#workload = workload;
+    this.#running = this.#run().catch((cause: unknown) => {
+      this.failure = new Error(`${name} failed in step ${this.steps}`, { cause });
+    });
+  }
+
+  stop(): Promise<void> {
+    this.#stopped = true;
+    return this.#running;
+  }
+
+  expectKept(): Promise<void> {
+    return this.#workload.expectKept(this.steps);
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#stopped) {
+      if (await this.#workload.step(this.steps)) this.steps += 1;
+      await pause(PAUSE_FACTOR * this.pauseMs);
+    }
+  }
+}
+
+const numbersBelow = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
+
+/** Keys for a second must go, and keys for a day must stay and keep their time (F9). */
+export function expiringKeys(client: Client, prefix: string): Workload {
+  return {
+    async step(at) {
+      await client.put(`${prefix}short/${at}`, "", { ttlSeconds: 1 });
+      await client.put(`${prefix}long/${at}`, "", { ttlSeconds: DAY_SECONDS });
+      return true;
+    },
+    async expectKept(steps) {
+      await until(
+        "the short keys are gone",
+        async () => (await client.count({ prefix: `${prefix}short/` })) === 0,
+      );
+      const left: number[] = [];
+      for await (const { key, remainingMs } of client.expiringKeys())
+        if (Buffer.from(key).toString().startsWith(prefix)) left.push(remainingMs / 1_000);
+      expect(left, "the long keys").to.have.length(steps);
+      for (const seconds of left) expect(seconds).to.be.within(DAY_SECONDS - 3600, DAY_SECONDS + 3600);
+    },
+  };
+}
+
+/** Each record goes to a stream that keeps it for a day, and to one that must trim it after its age and no sooner (F7). */
+export async function streams(client: Client, prefix: string): Promise<Workload> {
+  const [kept, aged] = [client.stream(`${prefix}kept`), client.stream(`${prefix}aged`)];
+  await kept.create({ keepMs: DAY_SECONDS * 1_000 });
+  await aged.create({ keepMs: AGE_MS });
+  const acknowledged: string[] = [];
+  const timestampsMs: number[] = [];
+  return {
+    async step(at) {
+      const { first, timestampMs } = await kept.append([{ body: String(at) }]);
+      acknowledged.push(`${at} is ${first} of ${timestampMs}`);
+      timestampsMs.push((await aged.append([{ body: String(at) }], { matchSeq: at })).timestampMs);
+      const lastTrimmedMs = timestampsMs[((await aged.info())?.first ?? 0) - 1] ?? 0;
+      expect(Date.now() - lastTrimmedMs, "the age of a trimmed record").to.be.at.least(AGE_MS);
+      return true;
+    },
+    async expectKept(steps) {
+      const found: string[] = [];
+      for await (const record of kept.read())
+        found.push(`${record.text()} is ${record.seq} of ${record.timestampMs}`);
+      expect(found, "the acknowledged records").to.deep.equal(acknowledged);
+      await until("the old records are trimmed", async () => (await aged.info())?.first === steps);
+    },
+  };
+}
+
+/** One lease lives on its renewals throughout. Of the others, every second one is revoked (F5). */
+export async function leases(client: Client, prefix: string): Promise<Workload> {
+  const held = await client.lease({ ttlSeconds: 30 });
+  await client.put(`${prefix}held`, "", { lease: held });
+  return {
+    async step(at) {
+      const lease = await client.lease({ ttlSeconds: DAY_SECONDS });
+      await client.put(`${prefix}${at}`, "", { lease });
+      if (at % 2 === 1) await lease.revoke();
+      return true;
+    },
+    async expectKept(steps) {
+      const wanted = [...numbersBelow(steps).filter((at) => at % 2 === 0), "held"];
+      const { entries } = await client.getRange({ prefix });
+      expect(entries.map(({ key }) => key)).to.have.members(wanted.map((name) => `${prefix}${name}`));
+      expect(held.signal.aborted, "the held lease is lost").to.equal(false);
+    },
+  };
+}
+
+/** Each step adds a user, and logs in as that one and as an early one, whose password another build may have hashed (A5). */
+export function logins(root: Client, prefix: string, connect: (login: object) => Promise<Client>): Workload {
+  const logIn = async (at: number): Promise<void> => {
+    const client = await connect({ user: `${prefix}${at}`, password: `password ${at}` });
+    try {
+      expect(await client.auth.whoami()).to.equal(`${prefix}${at}`);
+    } finally {
+      await client.close();
+    }
+  };
+  return {
+    async step(at) {
+      await root.auth.addUser(`${prefix}${at}`, `password ${at}`);
+      for (const user of [at, at % 3]) await logIn(user);
+      return true;
+    },
+    async expectKept(steps) {
+      for (const at of numbersBelow(steps)) await logIn(at);
+    },
+  };
+}
+
+/** Puts go through each member in turn, which passes them to a leader of either build and then shows them (C10). */
+export function etcdPuts(cluster: NodeProcesses, root: Client): Workload {
+  const revisions: number[] = [];
+  const mayHappen: readonly number[] = [STATUS.unavailable, STATUS.deadlineExceeded, STATUS.canceled];
+  return {
+    async step(at) {
+      const names = cluster.runningNames;
+      const member = new GrpcClient(`http://${cluster.endpoint(names[at % names.length] ?? "")}`);
+      try {
+        const { user: name, password } = ROOT_LOGIN;
+        const as = { metadata: { token: (await member.call(Auth.Authenticate, { name, password })).token } };
+        const key = Buffer.from(`etcd/${at}`);
+        const { header } = await member.call(KV.Put, { key }, as);
+        const { kvs } = await member.call(KV.Range, { key }, as);
+        // A put of an earlier try, whose outcome was unknown, may still come.
+        expect(kvs[0]?.mod_revision).to.be.at.least(header?.revision ?? Infinity);
+        revisions[at] = header?.revision ?? Infinity;
+        return true;
+      } catch (error) {
+        if (error instanceof StatusError && mayHappen.includes(error.code)) return false;
+        throw error;
+      } finally {
+        member.close();
+      }
+    },
+    async expectKept() {
+      for (const [at, revision] of revisions.entries())
+        expect(await root.get(`etcd/${at}`, { revision }), `etcd/${at}`).to.include({
+          modRevision: revision,
+        });
+    },
+  };
+}
+
+/** Connects with the client library of `build`. */
+export async function connectWith(build: Build, cluster: NodeProcesses, login: object): Promise<Client> {
+  const { connect } = await build.load("@raftkv/client");
+  return connect({ endpoints: cluster.endpoints, timeoutMs: 120_000, ...login });
+}

@@ -1,0 +1,194 @@
+import type { Client } from "@raftkv/client";
+import { metricOf } from "@raftkv/kit";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
+import type { NodeStatus } from "@raftkv/node";
+import { expect } from "chai";
+import { ROOT_LOGIN, statusOf } from "../asking.js";
+import type { Build } from "../build.js";
+import { Load, connectWith } from "./load.js";
+import type { Workload } from "./load.js";
+import { PAUSE_MS, Writer } from "./writer.js";
+
+/** The log is cut early, so that a member that is away for a moment needs a snapshot; replicas are compared all the time. */
+const SETTINGS = {
+  walSegmentBytes: "16KiB",
+  checkpointEntries: 100,
+  logKeepEntries: 20,
+  hashCheckIntervalMs: 1_000,
+  hashCheckPercent: 100,
+};
+
+/** Three nodes of any builds under load. Every build gets the same settings, as from a unit file that nobody touches. */
+export class MixedCluster {
+  readonly nodes: NodeProcesses;
+  readonly #clients: Client[] = [];
+  readonly #writers: Writer[] = [];
+  readonly #loads: Load[] = [];
+  /** The nodes that must run: one that ends by itself fails the test. */
+  readonly #up = new Set<string>();
+
+  private constructor(nodes: NodeProcesses) {
+    this.nodes = nodes;
+  }
+
+  static async start(build: Build): Promise<MixedCluster> {
+    const cluster = new MixedCluster(await planCluster({ processes: true, settings: SETTINGS }));
+    await Promise.all(cluster.nodes.names.map((name) => cluster.start(name, build)));
+    return cluster;
+  }
+
+  async close(): Promise<void> {
+    for (const load of this.#loads) void load.stop();
+    for (const one of [...this.#writers, ...this.#clients]) await one.close();
+    await this.nodes.close();
+  }
+
+  /** Gives root's client of a build. */
+  async connect(build: Build): Promise<Client> {
+    const client = await connectWith(build, this.nodes, build.hasStreams ? ROOT_LOGIN : {});
+    this.#clients.push(client);
+    return client;
+  }
+
+  /** Begins to put keys and to watch them. */
+  write(client: Client, prefix: string): void {
+    this.#writers.push(new Writer(client, prefix));
+  }
+
+  run(name: string, workload: Workload): void {
+    this.#loads.push(new Load(name, workload));
+    this.#pace(PAUSE_MS.usual);
+  }
+
+  async start(name: string, build: Build): Promise<void> {
+    this.nodes.spawn(name, build.executable);
+    this.#up.add(name);
+    this.#pace(PAUSE_MS.whileStarting);
+    await this.nodes.ready(name);
+    this.#pace(PAUSE_MS.usual);
+  }
+
+  async kill(name: string): Promise<void> {
+    this.#up.delete(name);
+    await this.nodes.kill(name);
+  }
+
+  async stop(name: string): Promise<void> {
+    this.#up.delete(name);
+    const { code, stderr } = await this.nodes.stop(name);
+    expect(code, stderr).to.equal(0);
+  }
+
+  async lead(name: string): Promise<void> {
+    await this.#reach(`${name} leads`, async () => {
+      if ((await this.nodes.status(name)).role === "leader") return true;
+      await this.#clients[0]?.members.transferLeadership({ to: name, timeoutMs: 5_000 });
+      return false;
+    });
+  }
+
+  /** Starts a node when no log reaches back to it any more. */
+  async returnBySnapshot(name: string, build: Build): Promise<void> {
+    const { nodes } = this;
+    const lastIndex = await this.#highest("lastIndex");
+    await this.#reach(`the logs begin behind ${lastIndex}`, async () => {
+      const firsts = nodes.runningNames.map((other) =>
+        metricOf(nodes.endpoint(other), "raftkv_raft_first_index"),
+      );
+      return Math.min(...(await Promise.all(firsts))) > lastIndex + 1;
+    });
+    await this.start(name, build);
+    await this.#reach(`${name} has installed a snapshot`, async () => {
+      return (await metricOf(nodes.endpoint(name), "raftkv_snapshots_received_total")) > 0;
+    });
+  }
+
+  /** Waits until every running node has this format of the log in force, or a later one. */
+  async reachFormat(format: number): Promise<void> {
+    await this.#reach(`log format ${format} is in force`, async () =>
+      (await this.nodes.statuses()).every(({ logFormat }) => (logFormat ?? 0) >= format),
+    );
+  }
+
+  /** Every client gets further, and then all running nodes have the same keys and this format of the log. */
+  async expectServing(format: number): Promise<void> {
+    const progress = (): number[] => [
+      ...this.#writers.map(({ puts }) => puts / 10),
+      ...this.#loads.map(({ steps }) => steps / 3),
+    ];
+    const before = progress();
+    await this.#reach("all clients get further", async () =>
+      progress().every((now, at) => now > (before[at] ?? 0) + 1),
+    );
+    const revision = await this.#highest("revision");
+    let all: NodeStatus[] = [];
+    await this.#reach(`all have revision ${revision}`, async () => {
+      all = await this.#hashed(`&revision=${revision}`);
+      return all.every(({ hash }) => hash !== null);
+    });
+    expect(new Set(all.map(({ hash }) => hash)), `hashes at revision ${revision}`).to.have.length(1);
+    for (const { logFormat, name } of all) expect(logFormat, `the log format of ${name}`).to.equal(format);
+  }
+
+  /** The leader has its replicas hash themselves, and each finds its own hash to be that of a majority. */
+  async expectCompared(): Promise<void> {
+    const from = await this.#highest("lastIndex");
+    await this.#reach("the replicas are compared", async () =>
+      (await this.nodes.statuses()).every(({ hashComparedIndex }) => hashComparedIndex > from),
+    );
+  }
+
+  /** Ends the load. All that was acknowledged is there, and the replicas are equal in all of their state. */
+  async expectKept(): Promise<void> {
+    const all = [...this.#writers, ...this.#loads];
+    await Promise.all(all.map((one) => one.stop()));
+    await this.#reach("the watches have seen all", async () =>
+      this.#writers.every(({ hasSeenAll }) => hasSeenAll),
+    );
+    for (const one of all) await one.expectKept();
+    await this.expectSameState();
+  }
+
+  /** Members of different versions do not compare themselves, so this catches them all at one index, while the load is light. */
+  async expectSameState(): Promise<void> {
+    let hashes: (string | null)[] = [];
+    this.#pace(PAUSE_MS.whileStarting);
+    await this.#reach("all hash their state at one index", async () => {
+      const hashed = await this.#hashed("");
+      hashes = hashed.map(({ stateHash }) => stateHash);
+      return new Set(hashed.map(({ stateHashIndex }) => stateHashIndex)).size === 1 && !hashes.includes(null);
+    });
+    this.#pace(PAUSE_MS.usual);
+    expect(new Set(hashes), "hashes of keys, sessions, leases and settings").to.have.length(1);
+  }
+
+  #pace(pauseMs: number): void {
+    for (const one of [...this.#writers, ...this.#loads]) one.pauseMs = pauseMs;
+  }
+
+  #hashed(query: string): Promise<NodeStatus[]> {
+    const { nodes } = this;
+    return Promise.all(
+      nodes.runningNames.map((name) => statusOf(nodes.endpoint(name), `?hash=true${query}`)),
+    );
+  }
+
+  async #highest(field: "lastIndex" | "revision"): Promise<number> {
+    return Math.max(...(await this.nodes.statuses()).map((status) => status[field]));
+  }
+
+  /** Waits for a condition, but gives up at once when a client or a node has failed. */
+  async #reach(what: string, holds: () => Promise<boolean>): Promise<void> {
+    const look = async (): Promise<{ failure: unknown } | null> => {
+      const ofNodes = (await this.nodes.statuses()).map(
+        (status) => status.failure?.message ?? status.hashAlarm,
+      );
+      const ofClients = [...this.#writers, ...this.#loads].map((one) => one.failure);
+      const failure = [...ofClients, ...ofNodes].find((one) => one !== null);
+      return failure !== undefined || (await holds()) ? { failure } : null;
+    };
+    const { failure } = await this.nodes.reach(what, look, [...this.#up]);
+    if (failure !== undefined) throw new Error(`a failure, before ${what}`, { cause: failure });
+  }
+}

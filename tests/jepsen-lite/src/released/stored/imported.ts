@@ -1,0 +1,40 @@
+import type { Client } from "@raftkv/client";
+import type { Build } from "../build.js";
+import { readStreams } from "./streams-and-users.js";
+import type { StreamsAndUsers } from "./streams-and-users.js";
+
+/** What an empty cluster holds once it has imported an export. Revisions and the ids of leases and streams are its own. */
+export interface Imported {
+  /** Key and value in hex digits, and whether there is a lease. The batches of streams are left out. */
+  readonly keys: readonly string[];
+  readonly more: Pick<StreamsAndUsers, "streams" | "expiring"> | null;
+}
+
+/** Has `build` import a file into a new node, and calls `use` with what that holds then. */
+export async function withImported<T>(
+  build: Build,
+  file: string,
+  use: (imported: Imported, client: Client) => Promise<T>,
+): Promise<T> {
+  const node = await (await build.load("@raftkv/node")).startNode();
+  const { connect } = await build.load("@raftkv/client");
+  const client = await connect({ endpoints: [node.endpoint], timeoutMs: 60_000 });
+  try {
+    const answer = await build.command(["import", file, "--endpoints", node.endpoint, "--timeout=60s"]);
+    if (answer.exitCode !== 0) throw new Error(`the import ended with ${answer.exitCode}: ${answer.stderr}`);
+    const more = build.hasStreams ? await readStreams(client) : null;
+    const batches = (more?.streams ?? []).map(({ info }) => `${String(info["name"])}\0`);
+    const keys = (await client.getRange({ prefix: new Uint8Array() })).entries
+      .map(({ key, lease, value }) => ({ key: Buffer.from(key), value: Buffer.from(value), lease }))
+      .filter(({ key }) => !batches.some((prefix) => key.toString().startsWith(prefix)))
+      .map(({ key, lease, value }) => `${key.toString("hex")} ${value.toString("hex")} ${lease !== 0}`);
+    const streams = (more?.streams ?? []).map(({ info: { id: _id, ...info }, records }) => ({
+      info,
+      records,
+    }));
+    return await use({ keys, more: more === null ? null : { ...more, streams } }, client);
+  } finally {
+    await client.close();
+    await node.close();
+  }
+}
