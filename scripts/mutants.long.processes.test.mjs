@@ -51,9 +51,7 @@ describe("The known killer of a mutant", () => {
   });
 });
 
-describe("The tests of the state machine", function () {
-  this.timeout(180_000);
-
+describe("The tests of the state machine", () => {
   it("notice a rule that is broken, and so do the histories", async () => {
     const chosen = (await mutantsOf("fsm")).filter(({ says }) => SHORT_LIST.includes(says));
     const verdicts = await judge("fsm", chosen, { jobs: 1, allHistories: true });

@@ -4,6 +4,7 @@ import { availableParallelism } from "node:os";
 import { run } from "./child.mjs";
 import { MOCHA } from "./suite/batch.mjs";
 import { engineFlags } from "./suite/engine-flags.mjs";
+import { marksOf } from "./suite/marks.mjs";
 import {
   batchesOf,
   compiledPath,
@@ -16,10 +17,10 @@ import {
 import { runPool } from "./suite/pool.mjs";
 
 /** Half of the tests wait for nodes and timers, so a processor has room for more than one process. */
-const WORKERS_PER_PROCESSOR = 2.5;
+const WORKERS_PER_PROCESSOR = 2;
 /** Each process, and some that it starts, takes one of the 24 blocks of ports that `freePorts` has. */
 const WORKERS_MAX = 8;
-/** Above the longest time that mocha gives one of our tests. */
+/** This is above the longest time that mocha gives one of our tests. */
 const SILENCE_SECONDS = 660;
 
 /** Options of mocha behind which a value stands as an argument of its own: that is no file of ours. */
@@ -62,26 +63,34 @@ function wholeNumber(env, name, otherwise) {
 
 /** How all tests are run, by the variables that docs/testing.md lists. */
 export function poolSettings(env) {
-  const workers = Math.min(WORKERS_MAX, Math.ceil(availableParallelism() * WORKERS_PER_PROCESSOR));
+  const usual = Math.min(WORKERS_MAX, availableParallelism() * WORKERS_PER_PROCESSOR);
+  const workers = wholeNumber(env, "RAFTKV_TEST_WORKERS", usual);
   return {
-    workers: wholeNumber(env, "RAFTKV_TEST_WORKERS", workers),
+    workers,
+    processWorkers: Math.ceil(workers / WORKERS_PER_PROCESSOR),
     silenceMs: 1000 * wholeNumber(env, "RAFTKV_TEST_SILENCE_SECONDS", SILENCE_SECONDS),
   };
 }
 
 /** Runs test files side by side, and resolves with the totals of `runPool`. */
-export async function runFiles(files, settings = poolSettings(process.env)) {
+export async function runFiles(files, settings = poolSettings(process.env), isQuick = false) {
   console.log(`${files.length} test files, in ${settings.workers} processes at a time`);
   const totals = await runPool(batchesOf(files, recordedTimes()), {
     ...settings,
     nodeArgs: engineFlags(),
     args: ["--forbid-only"],
     // Node.js 20 reads that file at each start, for 0.1 s, and no test goes to a registry.
-    env: { ...process.env, NODE_EXTRA_CA_CERTS: "" },
+    env: { ...process.env, NODE_EXTRA_CA_CERTS: "", RAFTKV_TEST_QUICK: isQuick ? "1" : "" },
     say: console.log,
   });
-  if (process.env.RAFTKV_TEST_RECORD_TIMES === "1" && totals.failed.length === 0) recordTimes(totals.seconds);
+  if (process.env.RAFTKV_TEST_RECORD_TIMES === "1" && totals.failed.length === 0)
+    recordTimes(isQuick ? totals.seconds : onlyLong(totals.seconds));
   return totals;
+}
+
+/** A file that runs in both tiers keeps its quick time, since people wait for that one. */
+function onlyLong(secondsByFile) {
+  return Object.fromEntries(Object.entries(secondsByFile).filter(([file]) => marksOf(file).isLong));
 }
 
 /** What failed stands at the end once more, since some logs keep only the last lines. Returns the exit code. */
@@ -96,7 +105,7 @@ export function sumUp({ passed, skipped, failed }) {
  * Runs the everyday tests, or those that the arguments choose of all: test files (source or compiled), mocha's own options.
  * Resolves with 0 when all passed, and with 2 when an argument or a variable is wrong.
  */
-export async function test(args, files = everydayFiles()) {
+export async function test(args, files = everydayFiles(), isQuick = true) {
   let given, settings;
   try {
     given = mochaArguments(args);
@@ -106,11 +115,11 @@ export async function test(args, files = everydayFiles()) {
     return 2;
   }
   return args.length === 0
-    ? sumUp(await runFiles(files, settings))
+    ? sumUp(await runFiles(files, settings, isQuick))
     : run(process.execPath, [MOCHA, ...given]);
 }
 
 /** `npm run test:tools`. */
 export function testTools(args) {
-  return test(args, longFiles());
+  return test(args, longFiles(), false);
 }

@@ -9,6 +9,8 @@ const TIMES = new URL("times.json", import.meta.url);
 const USUAL_SECONDS = 1;
 /** A process spends about a second on loading the packages, and more on warming up. So files share one, up to this much time together. */
 const BATCH_SECONDS = 36;
+/** These come from tests/kit/src/tier.ts. */
+const HAS_TIERS = /\b(?:byTier|itLong)\b/;
 
 /** `packages/raft/test/core/election.test.ts` -> the file that mocha can run. */
 export function compiledPath(source) {
@@ -37,9 +39,9 @@ export function everydayFiles() {
   return testFiles().filter((file) => !marksOf(file).isLong);
 }
 
-/** What `npm run test:tools` runs. */
+/** What `npm run test:tools` runs: the long files, and those of which `npm test` ran only a part. */
 export function longFiles() {
-  return testFiles().filter((file) => marksOf(file).isLong);
+  return testFiles().filter((file) => marksOf(file).isLong || HAS_TIERS.test(readFileSync(file, "utf8")));
 }
 
 export const TOOL_RUNS = longFiles();
@@ -63,14 +65,14 @@ export function recordTimes(secondsByFile) {
 export function batchesOf(files, times) {
   const batches = [];
   let open = null;
-  for (const file of files) {
+  for (const file of files.toSorted((left, right) => kindOf(left).localeCompare(kindOf(right)))) {
     const seconds = times[file] ?? USUAL_SECONDS;
     if (seconds >= BATCH_SECONDS / 2) {
       batches.push({ files: [file], seconds });
       continue;
     }
     const fits = open !== null && open.seconds + seconds <= BATCH_SECONDS;
-    if (!fits || packageOf(open.files[0]) !== packageOf(file)) {
+    if (!fits || kindOf(open.files[0]) !== kindOf(file)) {
       open = { files: [], seconds: 0 };
       batches.push(open);
     }
@@ -80,6 +82,7 @@ export function batchesOf(files, times) {
   return batches.sort((left, right) => right.seconds - left.seconds).map((batch) => batch.files);
 }
 
-function packageOf(file) {
-  return file.replace(/\/(?:dist(?:-test)?\/.*|[^/]*)$/, "");
+/** Files share a process only if they are of one package, and start the same. */
+function kindOf(file) {
+  return `${file.replace(/\/(?:dist(?:-test)?\/.*|[^/]*)$/, "")} ${marksOf(file).starts}`;
 }

@@ -1,13 +1,15 @@
 // Runs batches of test files side by side, tells of each as it ends, and sums them up.
 import { runBatch } from "./batch.mjs";
+import { marksOf } from "./marks.mjs";
 
 const STOPPING = ["SIGINT", "SIGTERM", "SIGHUP"];
 
 /**
  * Resolves with `{ passed, skipped, failed: [{ title, error }], seconds: { file: n } }`. Of a batch that passed one line is
  * said, and why it skipped what it did; of one that failed, everything that it printed.
+ * Only `processWorkers` of the workers take batches that start processes, and they take those first.
  */
-export async function runPool(batches, { workers, say, ...options }) {
+export async function runPool(batches, { workers, processWorkers = workers, say, ...options }) {
   const totals = { passed: 0, skipped: 0, failed: [], seconds: {} };
   const filesTotal = batches.flat().length;
   const waiting = [...batches];
@@ -15,9 +17,10 @@ export async function runPool(batches, { workers, say, ...options }) {
   // The batches have process groups of their own, which Ctrl-C does not reach.
   const interrupted = new AbortController();
   const stop = () => interrupted.abort();
-  const work = async () => {
-    while (waiting.length > 0 && !interrupted.signal.aborted) {
-      const files = waiting.shift();
+  const work = async (_, worker) => {
+    while (!interrupted.signal.aborted) {
+      const files = takeBatch(waiting, worker < processWorkers);
+      if (files === undefined) return;
       const result = await runBatch(files, { ...options, signal: interrupted.signal });
       totals.passed += result.passed;
       totals.skipped += result.skipped.length;
@@ -39,10 +42,18 @@ export async function runPool(batches, { workers, say, ...options }) {
   return totals;
 }
 
+function takeBatch(waiting, mayStartProcesses) {
+  const at = waiting.findIndex(([file]) => (marksOf(file).starts === "processes") === mayStartProcesses);
+  if (at >= 0) return waiting.splice(at, 1)[0];
+  return mayStartProcesses ? waiting.shift() : undefined;
+}
+
 function describe(files, { passed, skipped, failed, output }) {
   const which = files.length === 1 ? files[0] : `${files[0]} and ${files.length - 1} more`;
   if (failed.length > 0) return `FAILED ${which}\n${output}\nagain: npm test -- ${files.join(" ")}\n`;
-  const notes = output.split("\n").filter((line) => /^\s*skipped\b|\bseeds?[ =:]+\d/i.test(line));
+  const notes = output
+    .split("\n")
+    .filter((line) => /^\s*skipped\b|\bseeds?[ =:]+\d|RAFTKV_SEED=/i.test(line));
   const lines = [...new Set(notes.map((line) => line.trim())), ...skipped.map((title) => `- ${title}`)];
   return [`ok ${which}: ${passed} passed`, ...lines].join("\n    ");
 }

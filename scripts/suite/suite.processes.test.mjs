@@ -2,8 +2,8 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "chai";
+import { PATIENCE_MS, until } from "../../tests/kit/dist/index.js";
 import { batchesOf, compiledPath, everydayFiles, longFiles, testFiles } from "./plan.mjs";
 import { runPool } from "./pool.mjs";
 
@@ -14,14 +14,23 @@ describe("the plan of a test run", () => {
       this.skip();
     }
     const patterns = ["*.test.ts", "*.test.mjs", ":!examples"];
-    const known = execFileSync("git", ["ls-files", ...patterns], { encoding: "utf8", timeout: 15_000 });
+    const known = execFileSync("git", ["ls-files", ...patterns], { encoding: "utf8" });
     const sources = known.split("\n").filter((path) => existsSync(path));
     expect(sources.length).to.be.above(100);
     expect(testFiles()).to.include.members(sources.map(compiledPath));
   });
 
-  it("gives each file either to npm test or to npm run test:tools", () => {
-    expect([...everydayFiles(), ...longFiles()]).to.have.members(testFiles());
+  it("runs each file in full in one of the two tiers", () => {
+    const [quick, full] = [everydayFiles(), longFiles()];
+    expect([...new Set([...quick, ...full])]).to.have.members(testFiles());
+    expect(quick.filter((file) => file.includes(".long."))).to.deep.equal([]);
+    expect(full).to.include("packages/fsm/dist-test/histories.test.js");
+    expect(full).not.to.include("packages/raft/dist-test/core/election.test.js");
+  });
+
+  it("keeps files that start nodes or processes apart from the others", () => {
+    const [a, b, c, d] = ["a", "b.nodes", "c.processes", "d"].map((name) => `p/dist/${name}.test.js`);
+    expect(batchesOf([a, b, c, d], {})).to.have.deep.members([[a, d], [b], [c]]);
   });
 
   it("has each file once: the longest first and alone, the short ones of a package together", () => {
@@ -38,8 +47,7 @@ describe("the plan of a test run", () => {
   });
 });
 
-describe("a test run", function () {
-  this.timeout(120_000);
+describe("a test run", () => {
   let folder = "";
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), "raftkv-suite-test-"));
@@ -47,7 +55,7 @@ describe("a test run", function () {
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
   /** Each source is a batch of its own. */
-  async function runAll(sources, silenceMs = 100_000) {
+  async function runAll(sources, silenceMs = PATIENCE_MS) {
     const batches = sources.map((source, at) => {
       const path = join(folder, `${at}.test.mjs`);
       writeFileSync(path, source);
@@ -74,6 +82,16 @@ describe("a test run", function () {
     expect(said.join("\n")).to.contain("skipped: no moon").and.to.contain("again: npm test -- ");
   });
 
+  it("runs no more files with processes at once than it is told", async () => {
+    const busy = JSON.stringify(join(folder, "busy"));
+    const source = `import { mkdirSync, rmdirSync } from "node:fs";
+      mkdirSync(${busy}); process.on("exit", () => rmdirSync(${busy})); it("is alone", (done) => setTimeout(done, 200));`;
+    const batches = ["a", "b"].map((name) => [join(folder, `${name}.processes.test.mjs`)]);
+    for (const [path] of batches) writeFileSync(path, source);
+    const options = { workers: 2, processWorkers: 1, silenceMs: PATIENCE_MS, say: () => undefined };
+    expect(await runPool(batches, options)).to.deep.include({ passed: 2, failed: [] });
+  });
+
   it("ends a test that blocks the event loop, with the process that it waits for, and names it", async () => {
     const pidFile = join(folder, "pid");
     const source = `import { spawnSync } from "node:child_process";
@@ -85,18 +103,14 @@ describe("a test run", function () {
     expect(failed).to.have.length(1);
     expect(failed[0]).to.contain("waits for ever: it hangs");
     const pid = readFileSync(pidFile, "utf8").trim();
-    const isGone = () => /^Z?$/.test(stateOf(pid));
-    for (let looks = 0; looks < 1_000 && !isGone(); looks += 1) await sleep(20);
-    expect(isGone(), `process ${pid} is gone`).to.equal(true);
+    await until(`process ${pid} is gone`, () => /^Z?$/.test(stateOf(pid)));
   });
 });
 
 /** The first letter of what `ps` says of a process; empty when there is none. */
 function stateOf(pid) {
   try {
-    return execFileSync("ps", ["-o", "stat=", "-p", pid], { encoding: "utf8", timeout: 15_000 })
-      .trim()
-      .slice(0, 1);
+    return execFileSync("ps", ["-o", "stat=", "-p", pid], { encoding: "utf8" }).trim().slice(0, 1);
   } catch (error) {
     if (error.status !== 1) throw error;
     return "";

@@ -1,6 +1,11 @@
 // Loaded by .mocharc.json into every test run. mocha lets go of a promise that nobody awaited: the run exits 0 (J).
 // Here such a rejection fails the test that it came out of; one that belongs to no test fails the run.
 import { getActiveResourcesInfo } from "node:process";
+import { config } from "chai";
+import { misnamed } from "./started.mjs";
+
+// chai's proxies catch misspelt assertions, as the compiler does, and they make each assertion several times as dear.
+config.useProxy = false;
 
 /** A run whose tests are done but whose process stays alive holds a handle that a test forgot to close. */
 const EXIT_GRACE_MS = Number(process.env.RAFTKV_TEST_EXIT_GRACE_MS ?? 15_000);
@@ -9,6 +14,7 @@ const EXIT_GRACE_MS = Number(process.env.RAFTKV_TEST_EXIT_GRACE_MS ?? 15_000);
 const strays = new Map();
 const watched = new WeakSet();
 let keptAlive = false;
+let files = [];
 
 process.on("unhandledRejection", (reason, promise) => strays.set(promise, reason));
 process.on("exit", () => {
@@ -36,7 +42,7 @@ function strayError(where) {
 function watch(test) {
   if (test.fn === undefined || watched.has(test.fn)) return;
   const body = test.fn;
-  const found = () => (strays.size > 0 ? strayError("in this test") : undefined);
+  const found = () => (strays.size > 0 ? strayError("in this test") : misnamed(files));
   const checked =
     body.length > 0
       ? function (done) {
@@ -53,6 +59,11 @@ function watch(test) {
 }
 
 export const mochaHooks = {
+  beforeAll() {
+    const { suites, tests } = this.test.parent;
+    files = [...suites, ...tests].map(({ file }) => file);
+  },
+
   beforeEach() {
     watch(this.currentTest);
   },

@@ -37,9 +37,7 @@ function load(job: Partial<Job>, count = 1) {
   );
 }
 
-describe("A loader on the bare echo", function () {
-  this.timeout(120_000);
-
+describe("A loader on the bare echo", () => {
   it("counts each answer once, with its latency", async () => {
     const result = await load({});
     expect(result.operations).to.be.greaterThan(0);

@@ -1,10 +1,11 @@
 import { assert } from "chai";
 import { checkLinearizability, formatHistory, kvModel, registerModel, stringModel } from "@raftkv/checker";
 import type { KvOperation, Operation, RegisterOperation, StringOperation } from "@raftkv/checker";
+import { seed as firstSeed } from "@raftkv/kit";
 import { isLinearizableKv, isLinearizableRegister, isLinearizableString } from "./support/brute-force.js";
 import { generate, kvReference, registerReference, stringReference } from "./support/generate.js";
 import type { Reference, Shape } from "./support/generate.js";
-import { Random, firstSeed, replayLine } from "./support/random.js";
+import { Random, replayLine } from "./support/random.js";
 
 const HISTORIES = Number(process.env["RAFTKV_HISTORIES"] ?? 1_000);
 
@@ -114,8 +115,7 @@ const cases: readonly Case[] = [
 describe("the linearizability checker against one that tries every order", () => {
   const begin = firstSeed();
   for (const { name, make, change, expected, verdict } of cases) {
-    it(`agrees on ${HISTORIES} random histories: ${name} (seeds from ${begin})`, function () {
-      this.timeout(120_000);
+    it(`agrees on ${HISTORIES} random histories: ${name} (seeds from ${begin})`, () => {
       const verdicts = { good: 0, bad: 0 };
       for (let seed = begin; seed < begin + HISTORIES; seed += 1) {
         const random = new Random(seed);

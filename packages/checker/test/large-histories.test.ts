@@ -7,8 +7,9 @@ import {
   registerModel,
 } from "@raftkv/checker";
 import type { KvOperation, LinearizabilityResult, Operation, RegisterOperation } from "@raftkv/checker";
+import { itLong, seed as firstSeed } from "@raftkv/kit";
 import { generate, kvReference, registerReference } from "./support/generate.js";
-import { Random, firstSeed, replayLine } from "./support/random.js";
+import { Random, replayLine } from "./support/random.js";
 
 const shape = { operations: 100_000, processes: 10, keys: 100, unknown: 0.05, fail: 0.02 };
 /** Steps of the model for each operation. A bound on work, not on time: it holds on any machine. */
@@ -18,11 +19,10 @@ function message(result: LinearizabilityResult): string {
   return result.verdict === "not linearizable" ? describeViolation(result.violation) : result.verdict;
 }
 
-describe("histories of 100,000 operations over 100 keys, 5 % unknown outcomes", function () {
-  this.timeout(120_000);
+describe("histories of 100,000 operations over 100 keys, 5 % unknown outcomes", () => {
   const seed = firstSeed();
 
-  it(`accepts a register's, in few steps (seed ${seed})`, () => {
+  itLong(`accepts a register's, in few steps (seed ${seed})`, () => {
     const history = generate(new Random(seed), shape, registerReference(5)) as RegisterOperation[];
     const result = checkLinearizability(history, registerModel);
     assert.isTrue(result.ok, `${message(result)}\n${replayLine(seed, "register's")}`);
@@ -31,7 +31,7 @@ describe("histories of 100,000 operations over 100 keys, 5 % unknown outcomes", 
     assert.equal(result.keys, 100);
   });
 
-  it(`accepts a store's with all facts, in few steps (seed ${seed})`, () => {
+  itLong(`accepts a store's with all facts, in few steps (seed ${seed})`, () => {
     const history = generate(new Random(seed), shape, kvReference(null, true)) as KvOperation[];
     const result = checkLinearizability(history, kvModel);
     assert.isTrue(result.ok, `${message(result)}\n${replayLine(seed, "store's")}`);
@@ -106,8 +106,7 @@ const injections: Record<string, Injection> = {
   },
 };
 
-describe("histories with one injected error", function () {
-  this.timeout(120_000);
+describe("histories with one injected error", () => {
   const begin = firstSeed();
   for (const [name, inject] of Object.entries(injections)) {
     it(`refuses each of 40 with ${name} (seeds from ${begin})`, () => {

@@ -1,6 +1,7 @@
 import { assert } from "chai";
 import { checkListAppend, formatHistory } from "@raftkv/checker";
-import { Random, firstSeed, replayLine } from "./support/random.js";
+import { byTier, seed as firstSeed } from "@raftkv/kit";
+import { Random, replayLine } from "./support/random.js";
 import { generateTransactions, isStrictSerializable, tamperWithRead } from "./support/transactions.js";
 
 const HISTORIES = Number(process.env["RAFTKV_HISTORIES"] ?? 1_000);
@@ -14,8 +15,7 @@ describe("the checker of list-append transactions against one that runs every or
     { name: "torn transactions over four lists", keys: 4, stepsMax: 5, torn: 0.5 },
   ];
   for (const { name, ...kind } of cases) {
-    it(`agrees on ${HISTORIES} random histories: ${name} (seeds from ${begin})`, function () {
-      this.timeout(120_000);
+    it(`agrees on ${HISTORIES} random histories: ${name} (seeds from ${begin})`, () => {
       const verdicts = { good: 0, bad: 0 };
       for (let seed = begin; seed < begin + HISTORIES; seed += 1) {
         const random = new Random(seed);
@@ -40,11 +40,10 @@ describe("the checker of list-append transactions against one that runs every or
   }
 });
 
-describe("large histories of list-append transactions", function () {
-  this.timeout(120_000);
+describe("large histories of list-append transactions", () => {
   const seed = firstSeed();
   const shape = {
-    transactions: 20_000,
+    transactions: byTier(4_000, 20_000),
     processes: 20,
     keys: 200,
     stepsMax: 4,

@@ -1,14 +1,15 @@
 import { assert } from "chai";
 import { describeOperation, kvModel, registerModel, stringModel } from "@raftkv/checker";
 import type { Model, Operation } from "@raftkv/checker";
+import { byTier, seed as firstSeed } from "@raftkv/kit";
 import { searchPart } from "../dist/decide.js";
 import { cutAt, cutBefore } from "../dist/weaken.js";
 import { windows } from "../dist/windows.js";
 import { generate, kvReference, registerReference, stringReference } from "./support/generate.js";
 import type { Reference } from "./support/generate.js";
-import { Random, firstSeed, replayLine } from "./support/random.js";
+import { Random, replayLine } from "./support/random.js";
 
-const HISTORIES = Number(process.env["RAFTKV_HISTORIES"] ?? 500);
+const HISTORIES = Number(process.env["RAFTKV_HISTORIES"] ?? byTier(100, 500));
 const LIMIT = { steps: 200_000, configurations: 100_000 };
 
 /** Parts of a possible history that begin in the middle, in a state of which nothing is known. */
@@ -40,8 +41,7 @@ function check<O extends Operation, State>(
   }
 }
 
-describe("a part of a possible history, whatever went before", function () {
-  this.timeout(120_000);
+describe("a part of a possible history, whatever went before", () => {
   const begin = firstSeed();
   const cases: Record<string, (name: string) => void> = {
     "register, few values": (name) => check(registerModel, () => registerReference(3), begin, name),

@@ -18,8 +18,7 @@ const KEYS = 10_000;
 const LARGE = 1_001;
 const name = (i: number): string => `k${100_000 + i}`;
 
-describe("An entry that deletes many keys", function () {
-  this.timeout(60_000);
+describe("An entry that deletes many keys", () => {
   let log: TestLog;
 
   beforeEach(async () => {

@@ -11,6 +11,7 @@ import {
   hashSmallState,
   hashWhole,
 } from "@raftkv/store";
+import { byTier } from "@raftkv/kit";
 import { bytes, del, entries, entry, makeDirectory, put, removeDirectories } from "./support/machine.js";
 
 const durableNow = (): Promise<void> => Promise.resolve();
@@ -181,7 +182,7 @@ describe("The state machine", () => {
     const straight = await machine.apply(entries(1, commands));
     const { hash } = await store.hash();
 
-    for (const step of [1, 7, 50]) {
+    for (const step of byTier([7, 50], [1, 7, 50])) {
       const otherDirectory = await makeDirectory();
       let other = await Store.open(otherDirectory);
       await bootstrapCatalog(other);

@@ -1,10 +1,11 @@
 import { expect } from "chai";
 import { FrameError, encodeFrame, groupId, logIndex, readFrame, readFrames, term } from "raft-ts";
 import type { Frame } from "raft-ts";
+import { seed } from "@raftkv/kit";
 import { random } from "./wal/support.js";
 
 const INDEXES = [1, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 32 + 1, 2 ** 48 - 1, 2 ** 53 - 1];
-const SEED = Number(process.env["FRAME_SEED"] ?? Date.now() % 1_000_000);
+const SEED = seed();
 
 function encoded(index: number, body: Buffer): Buffer {
   return encodeFrame({ group: groupId(1), term: term(index), index: logIndex(index), kind: "command" }, body)
@@ -45,7 +46,7 @@ describe("Frames behind one another (W2)", () => {
     );
   });
 
-  it(`are read at once as each by itself, and one flipped bit is told as there; again: FRAME_SEED=${SEED}`, () => {
+  it(`are read at once as each by itself, and one flipped bit is told as there; again: RAFTKV_SEED=${SEED}`, () => {
     const below = random(SEED);
     for (let run = 0; run < 300; run += 1) {
       const size = below(4) * below(400);

@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { Store, StoreError, StoreOpenError } from "@raftkv/store";
+import { byTier } from "@raftkv/kit";
 import { isPack } from "../dist/disk/change-packs.js";
 import { PACK_REVISIONS } from "../dist/record/change-place.js";
 import { isNote } from "../dist/disk/pack-notes.js";
@@ -12,12 +13,11 @@ import { applyInSplits, applyTo, durableNow, modelOf, openWithGroup, randomLog }
 import { Random, withSeeds } from "./support/random.js";
 import { RecordingDisk, dumpRecords } from "./support/recording-disk.js";
 
-describe("The contents", function () {
-  this.timeout(180_000);
+describe("The contents", () => {
   afterEach(removeDirectories);
 
   it("S3: are the model's after any mixture of batches, reads, checkpoints and openings", async () => {
-    await withSeeds(6, async (random) => {
+    await withSeeds(byTier(1, 6), async (random) => {
       const directory = await makeDirectory();
       const operations = randomLog(random, 400);
       const model = modelOf(operations);
@@ -132,14 +132,14 @@ describe("The contents", function () {
   });
 
   it("S3: survive kill -9 at any moment, from the checkpoint on", async () => {
-    const directory = await makeDirectory();
+    const directory = await makeDirectory({ disk: true });
     const seed = 5;
     const operations = randomLog(new Random(seed), 4_000);
     const model = modelOf(operations);
     const random = new Random(99);
     let undone = 0;
     // A kill may come when there is nothing to undo, so the rounds go on until one has undone something.
-    for (let round = 0; round < 6 || (undone === 0 && round < 60); round++) {
+    for (let round = 0; round < byTier(2, 6) || (undone === 0 && round < 60); round++) {
       const child = fork(new URL("support/victim.js", import.meta.url), [directory, `${seed}`, `${round}`], {
         stdio: "inherit",
       });

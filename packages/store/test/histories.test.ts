@@ -14,6 +14,7 @@ import {
 import type { Arbitrary } from "fast-check";
 import { join } from "node:path";
 import type { Store } from "@raftkv/store";
+import { byTier, seed } from "@raftkv/kit";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 import { expectContents } from "./support/expect-contents.js";
 import { collectAndClose, expectRecords, whenCollected } from "./support/expect-records.js";
@@ -22,9 +23,8 @@ import type { KeyOperation, Model, Operation } from "./support/model.js";
 import { Random } from "./support/random.js";
 import { RecordingDisk, dumpRecords, layOut } from "./support/recording-disk.js";
 
-/** More of them: RAFTKV_TEST_HISTORIES=3000 npm test -- packages/store/test/histories.test.ts */
-const HISTORIES = Number(process.env["RAFTKV_TEST_HISTORIES"] ?? 15);
-const SECONDS_EACH = 5;
+/** More of them: RAFTKV_TEST_HISTORIES=3000 npm test -- packages/store/test/histories.test.ts --timeout 0 */
+const HISTORIES = Number(process.env["RAFTKV_TEST_HISTORIES"] ?? byTier(4, 15));
 
 type Step =
   /** So many entries of the log as one batch. */
@@ -95,8 +95,7 @@ const history = record({
 });
 type History = typeof history extends Arbitrary<infer Value> ? Value : never;
 
-describe("Any history of a store", function () {
-  this.timeout(HISTORIES * SECONDS_EACH * 1_000);
+describe("Any history of a store", () => {
   afterEach(removeDirectories);
 
   it("S3: has the model's contents at every step, and the same hash when it is opened at D and given (D, N] again", async () => {
@@ -105,16 +104,10 @@ describe("Any history of a store", function () {
         await new Life(lived, await makeDirectory()).run();
         await removeDirectories();
       }),
-      { numRuns: HISTORIES, ...replay() },
+      { numRuns: HISTORIES, seed: seed() },
     );
   });
 });
-
-/** What fast-check prints for a failure, "seed:path", runs that one again. */
-function replay(): { seed?: number; path?: string } {
-  const [seed, ...path] = (process.env["RAFTKV_TEST_HISTORY"] ?? "").split(":");
-  return seed === undefined || seed === "" ? {} : { seed: Number(seed), path: path.join(":") };
-}
 
 /** A store's way through a history, from one directory to the next at each power loss. */
 class Life {

@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { join } from "node:path";
 import type { Store } from "@raftkv/store";
+import { byTier } from "@raftkv/kit";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 import { expectEqual } from "./support/equal.js";
 import { expectContents } from "./support/expect-contents.js";
@@ -22,8 +23,7 @@ import type { Remains } from "./support/recording-disk.js";
 const LOG_LENGTH = 300;
 const LIVES = 4;
 
-describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", function () {
-  this.timeout(300_000);
+describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", () => {
   afterEach(removeDirectories);
 
   it("S1: of three versions after D only the last is there: it alone tells what the key was", async () => {
@@ -107,7 +107,7 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", fun
       "more than 40 changes undone": undone > 40,
       "more than 8 openings at a checkpoint": returnedTo > 8,
     });
-    await withSeedsUntil(8, reached, async (random) => {
+    await withSeedsUntil(byTier(2, 8), reached, async (random) => {
       const root = await makeDirectory();
       const operations = randomLog(random, LOG_LENGTH);
       const model = modelOf(operations);
@@ -138,7 +138,7 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", fun
   });
 
   it("S3: after a return nothing is left of what was undone", async () => {
-    await withSeeds(5, async (random) => {
+    await withSeeds(byTier(1, 5), async (random) => {
       const directory = join(await makeDirectory(), "1");
       const operations = randomLog(random, LOG_LENGTH);
       let store = await openWithGroup(directory);
@@ -160,7 +160,7 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", fun
   });
 
   it("S3: a return that is broken off again and again comes to the same end", async () => {
-    await withSeeds(4, async (random) => {
+    await withSeeds(byTier(1, 4), async (random) => {
       const root = await makeDirectory();
       const operations = randomLog(random, LOG_LENGTH);
       const model = modelOf(operations);

@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import type { Change, KeyRange, MutationBatch, Store } from "@raftkv/store";
+import { byTier } from "@raftkv/kit";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 import { expectContents } from "./support/expect-contents.js";
 import {
@@ -53,12 +54,11 @@ async function expectBefore(store: Store, model: Model, index: number): Promise<
   expect(copied(all.changes)).to.deep.equal(expected);
 }
 
-describe("An entry that is written ahead", function () {
-  this.timeout(60_000);
+describe("An entry that is written ahead", () => {
   afterEach(removeDirectories);
 
   it("S5: is seen by nobody before it takes effect, and whole from then on, whatever is flushed meanwhile", async () => {
-    await withSeeds(6, async (random) => {
+    await withSeeds(byTier(1, 6), async (random) => {
       const before: Operation[] = [
         ...randomLog(random, 200),
         { kind: "put", key: KEYS[1] as Buffer, value: Buffer.from("v") },

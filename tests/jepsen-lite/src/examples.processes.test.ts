@@ -1,9 +1,10 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { startTestCluster } from "@raftkv/node";
-import type { TestCluster } from "@raftkv/node";
 import { expect } from "chai";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { startCluster } from "@raftkv/kit/cluster";
+import { itLong } from "@raftkv/kit";
 
 const run = promisify(execFile);
 
@@ -12,13 +13,11 @@ function programOf(name: string): string {
 }
 
 describe("the examples", () => {
-  let cluster: TestCluster;
+  let cluster: LocalNodes;
 
-  before(async function () {
-    this.timeout(60_000);
-    cluster = await startTestCluster({ settings: { walSegmentBytes: "256KiB" } });
+  before(async () => {
+    cluster = await startCluster();
   });
-  after(() => cluster.close());
 
   const examples: readonly (readonly [string, RegExp])[] = [
     ["hello", /put at revision \d+/],
@@ -30,15 +29,14 @@ describe("the examples", () => {
     ["outbox", /crashes behind mail 4\nmail 4 was sent before\n10 orders paid, 10 mails sent, 10 counted\n$/],
   ];
   for (const [name, said] of examples) {
-    it(`${name} runs against a cluster and does what it says`, async function () {
-      this.timeout(60_000);
+    const itOfExample = name === "hello" ? it : itLong;
+    itOfExample(`${name} runs against a cluster and does what it says`, async () => {
       const { stdout } = await run(process.execPath, [programOf(name), cluster.endpoints.join(",")]);
       expect(stdout).to.match(said);
     });
   }
 
-  it("counter.test passes without a cluster that runs", async function () {
-    this.timeout(60_000);
+  it("counter.test passes without a cluster that runs", async () => {
     // A test runner that finds itself within another one reports in another way.
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
     const { stdout } = await run(process.execPath, ["--test", programOf("counter.test")], { env });

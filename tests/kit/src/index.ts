@@ -6,5 +6,6 @@ export { metricOf } from "./metric.js";
 export { closeWithTest } from "./open-things.js";
 export { Random } from "./random.js";
 export { givenSeed, seed, seeds } from "./seed.js";
+export { byTier, itLong } from "./tier.js";
 export { PATIENCE_MS, PATIENT } from "./timings.js";
 export { until } from "./until.js";

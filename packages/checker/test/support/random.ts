@@ -22,12 +22,6 @@ export class Random {
   }
 }
 
-/** The seed to begin with: `RAFTKV_SEED`, or one that differs from run to run. */
-export function firstSeed(): number {
-  const given = process.env["RAFTKV_SEED"];
-  return given === undefined ? Math.floor(Math.random() * 1_000_000_000) : Number(given);
-}
-
 /** What to paste to see one failure again. */
 export function replayLine(seed: number, grep: string): string {
   return `RAFTKV_SEED=${seed} npx mocha 'packages/checker/dist-test/**/*.test.js' -g '${grep}'`;

@@ -1,6 +1,7 @@
 import { appendFileSync, mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { expect } from "chai";
+import { PATIENCE_MS } from "@raftkv/kit";
 import { nodeLogPath, readCluster, writeCluster } from "../../dist/cluster/directory.js";
 import type { StartedNode } from "../../dist/cluster/spawn.js";
 import { waitUntilServing } from "../../dist/cluster/start.js";
@@ -123,7 +124,7 @@ describe("nodes that recover as their cluster starts", () => {
       const cluster = clusterOf([staying, await leaving("n2"), await leaving("n3")], (name) =>
         (looksLeft.get(name) ?? 1) > 0 ? null : { code: 77, signal: null },
       );
-      expect(await waitUntilServing(cluster, { limitMs: 15_000, signal })).to.equal(null);
+      expect(await waitUntilServing(cluster, { limitMs: PATIENCE_MS, signal })).to.equal(null);
       expect(cluster.started.map((node) => node.ended()?.code ?? null)).to.deep.equal([null, 77, 77]);
     });
   }
@@ -141,7 +142,7 @@ describe("nodes that recover as their cluster starts", () => {
     const serving = await answering(statusOf, () => true);
     const cluster = clusterOf([serving, serving, await deadEndpoint()]);
     says("n3", 5);
-    expect(await waitUntilServing(cluster, { limitMs: 20_000, signal })).to.equal(
+    expect(await waitUntilServing(cluster, { limitMs: PATIENCE_MS, signal })).to.equal(
       "still starting: n3 read 5 of 20 segments of the log",
     );
     expect(readCluster(directory())?.nodes.map(({ created }) => created)).to.deep.equal([true, true, true]);

@@ -1,16 +1,16 @@
 import { closeSync, mkdirSync, openSync, renameSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
+import { itLong } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
 import { writeCluster } from "../../dist/cluster/directory.js";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
-import { TestNodes } from "../support/test-nodes.js";
 
 /** Leaves what `cluster start`, a put and `cluster stop` leave, without the three processes that this would take. */
 async function makeStoppedCluster(here: ClusterFolder): Promise<void> {
-  const made = await TestNodes.create(3);
+  const made = await startCluster();
   try {
-    await made.startAll();
-    await here.must(`kv put greeting hello --timeout 30s --endpoints ${made.endpoints.join()}`);
+    await here.must(`kv put greeting hello --endpoints ${made.endpoints.join()}`);
     for (const { name } of made.options) await made.stop(name);
     mkdirSync(here.directory);
     const nodes = made.options.map(({ dataDir, listenPeer, name }) => {
@@ -25,8 +25,7 @@ async function makeStoppedCluster(here: ClusterFolder): Promise<void> {
 }
 
 // Each test goes on with the cluster as the one before has left it.
-describe("a cluster of real processes that was stopped", function () {
-  this.timeout(120_000);
+describe("a cluster of real processes that was stopped", () => {
   let here: ClusterFolder;
   before(() => makeStoppedCluster((here = new ClusterFolder())));
   after(() => here.close());
@@ -41,7 +40,7 @@ describe("a cluster of real processes that was stopped", function () {
     expect((await here.rows()).map(({ mode }) => mode)).to.deep.equal(["sync", "sync", "sync"]);
   });
 
-  it("does not make a wiped node anew (R25)", async () => {
+  itLong("does not make a wiped node anew (R25)", async () => {
     await here.must("cluster kill n3");
     rmSync(join(here.directory, "n3"), { recursive: true });
     const { code, err } = await here.run("cluster start-node n3");
@@ -49,10 +48,10 @@ describe("a cluster of real processes that was stopped", function () {
       /^error: n3 does not listen: n3's data directory is empty: what it promised is gone; .*`raftkv member remove n3`.*`raftkv member add n3 --peer \S+`.* \(START_FAILED\)\n$/,
     );
     expect(code).to.equal(2);
-    expect((await here.must("kv get greeting --timeout 20s")).out.toString()).to.equal("hello");
+    expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
   });
 
-  it("resumes without a member that is lost, says so, and does not list it as running", async () => {
+  itLong("resumes without a member that is lost, says so, and does not list it as running", async () => {
     await here.must("cluster stop");
     const down = await here.run("kv get greeting --timeout 1s");
     expect(down.err).to.match(/within 1s .*`raftkv cluster start` resumes it \(UNAVAILABLE\)\n$/);
@@ -68,39 +67,41 @@ describe("a cluster of real processes that was stopped", function () {
       ["n3", false],
     ]);
     expect(listed[2]?.pid).to.equal(null);
-    expect((await here.must("kv get greeting --timeout 20s")).out.toString()).to.equal("hello");
+    expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
   });
 
-  it("has its nodes log JSON where it was started with --json, which is how a program starts it", () => {
+  itLong("has its nodes log JSON where it was started with --json, which is how a program starts it", () => {
     for (const node of ["n1", "n2"])
       expect(JSON.parse(here.logLines(node).at(-1) ?? "")).to.include({ node, group: 1 });
   });
 
-  it("gives the exit code of a node whose log is damaged, in one line without what it wrote before (76)", async () => {
-    await here.must("cluster kill n2");
-    const dump = (await here.must(`wal dump ${join(here.directory, "n2")} --json`)).out.toString();
-    const record = JSON.parse(dump.split("\n", 1)[0] ?? "") as { file: string; offset: number };
-    const file = openSync(record.file, "r+");
-    writeSync(file, Buffer.alloc(8, 0xa5), 0, 8, record.offset);
-    closeSync(file);
-    const { code, err } = await here.run("cluster start-node n2");
-    expect(err).to.match(
-      /^error: n2 does not listen: exit code 76: .*; its log is .*node\.log \(START_FAILED\)\n$/,
-    );
-    expect(err).to.contain(record.file).and.not.to.contain("listening");
-    expect(code).to.equal(76);
-  });
+  itLong(
+    "gives the exit code of a node whose log is damaged, in one line without what it wrote before (76)",
+    async () => {
+      await here.must("cluster kill n2");
+      const dump = (await here.must(`wal dump ${join(here.directory, "n2")} --json`)).out.toString();
+      const record = JSON.parse(dump.split("\n", 1)[0] ?? "") as { file: string; offset: number };
+      const file = openSync(record.file, "r+");
+      writeSync(file, Buffer.alloc(8, 0xa5), 0, 8, record.offset);
+      closeSync(file);
+      const { code, err } = await here.run("cluster start-node n2");
+      expect(err).to.match(
+        /^error: n2 does not listen: exit code 76: .*; its log is .*node\.log \(START_FAILED\)\n$/,
+      );
+      expect(err).to.contain(record.file).and.not.to.contain("listening");
+      expect(code).to.equal(76);
+    },
+  );
 });
 
-describe("a cluster of real processes that has removed all members but one", function () {
-  this.timeout(120_000);
+describe("a cluster of real processes that has removed all members but one", () => {
   let here: ClusterFolder;
   before(() => {
     here = new ClusterFolder();
   });
   after(() => here.close());
 
-  it("resumes with that one, although it is no majority of those that it began with", async () => {
+  itLong("resumes with that one, although it is no majority of those that it began with", async () => {
     await here.must(`cluster start --detach --nodes 2 ${FREE_PORTS}`);
     await here.must("kv put k v");
     await here.must("member remove n2");

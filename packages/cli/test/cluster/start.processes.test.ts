@@ -2,12 +2,11 @@ import { mkdirSync, symlinkSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect } from "chai";
-import { waitUntil } from "../../dist/cluster/wait.js";
-import { ClusterFolder, FREE_PORTS, LIMIT_MS } from "../support/cluster-folder.js";
+import { itLong, until } from "@raftkv/kit";
+import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
 
 // Each test goes on with the cluster as the one before has left it.
-describe("a new cluster of real processes", function () {
-  this.timeout(120_000);
+describe("a new cluster of real processes", () => {
   let here: ClusterFolder;
   before(() => {
     here = new ClusterFolder();
@@ -89,8 +88,8 @@ describe("a new cluster of real processes", function () {
     const leader = (await here.rows()).find((row) => row.role === "leader")?.name ?? "";
     const killed = await here.must(`cluster kill ${leader}`);
     expect(killed.out.toString()).to.match(new RegExp(`^sent SIGKILL to ${leader}, pid \\d+\n$`));
-    expect((await here.must("kv get greeting --timeout 20s")).out.toString()).to.equal("hello");
-    await here.must("kv put after kill --timeout 20s");
+    expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
+    await here.must("kv put after kill");
     const down = await here.run("status");
     expect(down.out.toString()).to.match(new RegExp(`^${leader} .*unreachable`, "m"));
     expect((await here.run(`cluster kill ${leader}`)).code).to.equal(5);
@@ -100,19 +99,22 @@ describe("a new cluster of real processes", function () {
     expect((await here.run(`cluster start-node ${leader}`)).code).to.equal(2);
   });
 
-  it("starts a node again in the moment in which it was killed: its ports may be open a little longer", async () => {
-    for (let round = 0; round < 5; round++) {
-      process.kill(here.nodes().find(({ name }) => name === "n2")?.pid ?? Number.NaN, "SIGKILL");
-      // The kernel may take a moment to see the signal: until then the node is running, and that is the answer.
-      const isStarted = async (): Promise<boolean> => {
-        const { code, err } = await here.run("cluster start-node n2");
-        if (err.includes("ALREADY_RUNNING")) return false;
-        expect(code, err).to.equal(0);
-        return true;
-      };
-      expect(await waitUntil(isStarted, { limitMs: LIMIT_MS, everyMs: 1 })).to.equal(true);
-    }
-  });
+  itLong(
+    "starts a node again in the moment in which it was killed: its ports may be open a little longer",
+    async () => {
+      for (let round = 0; round < 5; round++) {
+        process.kill(here.nodes().find(({ name }) => name === "n2")?.pid ?? Number.NaN, "SIGKILL");
+        // The kernel may take a moment to see the signal: until then the node is running, and that is the answer.
+        const isStarted = async (): Promise<boolean> => {
+          const { code, err } = await here.run("cluster start-node n2");
+          if (err.includes("ALREADY_RUNNING")) return false;
+          expect(code, err).to.equal(0);
+          return true;
+        };
+        await until("n2 is started", isStarted);
+      }
+    },
+  );
 
   it("lets a node listen without a quorum, and then says that it is not available", async () => {
     for (const { name } of here.nodes()) await here.must(`cluster kill ${name}`);
@@ -121,7 +123,7 @@ describe("a new cluster of real processes", function () {
     expect(err).to.match(/^error: /);
     expect(code).to.equal(3);
     await here.must("cluster start-node n1");
-    expect((await here.must("kv get greeting --timeout 20s")).out.toString()).to.equal("hello");
+    expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
   });
 
   it("says which nodes run when it is only half there", async () => {

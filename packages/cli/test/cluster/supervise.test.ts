@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { PATIENCE_MS } from "@raftkv/kit";
 import { writeCluster } from "../../dist/cluster/directory.js";
 import type { StartedNode } from "../../dist/cluster/spawn.js";
 import { watchNodes } from "../../dist/cluster/supervise.js";
@@ -30,7 +31,7 @@ describe("the nodes of a cluster in the foreground", () => {
     const told: string[] = [];
     const enough = new AbortController();
     const cluster = { directory: directory(), state, resumed: false, started, tls: null, servesEtcd: true };
-    const limit = setTimeout(() => enough.abort(), 15_000);
+    const limit = setTimeout(() => enough.abort(), PATIENCE_MS);
     await watchNodes(cluster, new Set(), enough.signal, (line) => {
       if (told.push(line.split(",")[0] ?? "") === endings.length) enough.abort();
     });

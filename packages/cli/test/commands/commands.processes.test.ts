@@ -6,8 +6,7 @@ import { startCommand } from "../support/process.js";
 
 const BYTES = Buffer.from("00ff0a80", "hex");
 
-describe("the commands on a cluster", function () {
-  this.timeout(60_000);
+describe("the commands on a cluster", () => {
   const { cwd, env, json, must, run } = commandsOnOneNode();
 
   it("lease: granted, listed, kept alive, asked about and revoked, with its keys", async () => {

@@ -6,8 +6,7 @@ import { oneNode } from "../support/one-node.js";
 /** Several pages, and many times what is printed at one time. */
 const KEYS = 3_500;
 
-describe("an export that takes long", function () {
-  this.timeout(60_000);
+describe("an export that takes long", () => {
   const node = oneNode();
 
   const run = async (args: readonly string[], world: World = {}): Promise<string> => {

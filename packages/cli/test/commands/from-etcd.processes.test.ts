@@ -2,22 +2,19 @@ import { expect } from "chai";
 import { spawn, spawnSync } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { rmSync } from "node:fs";
 import { Auth, GrpcClient, KV, Lease, Watch, etcdApi } from "@raftkv/etcd";
 import type { Id } from "@raftkv/etcd";
-import { freePorts, startTestCluster } from "@raftkv/node";
-import type { TestCluster } from "@raftkv/node";
-import { raftkv } from "../support/captured.js";
-import { eventually } from "../support/eventually.js";
+import { freePorts } from "@raftkv/node";
+import { itLong, temporaryDirectory, until } from "@raftkv/kit";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { startCluster } from "@raftkv/kit/cluster";
+import { RAFTKV } from "../support/process.js";
+import { PATIENTLY, raftkv } from "../support/captured.js";
 
-const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
 const ALL = { key: Buffer.of(0), range_end: Buffer.of(0) };
 const LARGE_ID = 7_587_869_000_000_000_001n;
 const TTL = 600;
-const SETTINGS = { walSegmentBytes: "256KiB", tickMs: 20, requestTimeoutMs: 50_000 } as const;
 
 /** One address that speaks etcd's API. Each call has its own connection, since the tests restart servers. */
 class Side {
@@ -47,30 +44,28 @@ class Side {
   }
 }
 
-describe("import --from-etcd", function () {
-  this.timeout(120_000);
+describe("import --from-etcd", () => {
   const [source, target] = [new Side(), new Side()];
-  const clusters: TestCluster[] = [];
+  const clusters: LocalNodes[] = [];
   const children: ChildProcess[] = [];
 
   before(async () => {
     for (const side of [source, target]) {
-      const cluster = await startTestCluster({ nodes: 1, settings: SETTINGS }, { lendTo: etcdApi });
+      const cluster = await startCluster({ nodes: 1, parts: { lendTo: etcdApi } });
       clusters.push(cluster);
       side.endpoint = cluster.endpoint("n1");
     }
   });
   beforeEach(() => Promise.all([source.clear(), target.clear()]));
   afterEach(() => children.splice(0).forEach((child) => child.kill("SIGKILL")));
-  after(() => Promise.all(clusters.map((cluster) => cluster.close())));
 
   const argumentsFor = (from: string, ...more: string[]): string[] => [
-    ...`import --endpoints ${target.endpoint} --timeout 50s --from-etcd ${from}`.split(" "),
+    ...`import --endpoints ${target.endpoint} ${PATIENTLY} --from-etcd ${from}`.split(" "),
     ...more,
   ];
 
   const isEqual = (what: string): Promise<true> =>
-    eventually(what, async () => String(await source.contents()) === String(await target.contents()) || null);
+    until(what, async () => String(await source.contents()) === String(await target.contents()));
 
   async function floorOfTarget(): Promise<number> {
     const client = new GrpcClient(`http://${target.endpoint}`);
@@ -82,12 +77,12 @@ describe("import --from-etcd", function () {
   }
 
   async function follow(...more: string[]) {
-    const child = spawn(process.execPath, [BIN, ...argumentsFor(source.endpoint, "--follow", ...more)]);
+    const child = spawn(process.execPath, [...RAFTKV, ...argumentsFor(source.endpoint, "--follow", ...more)]);
     children.push(child);
     const run = { child, said: "", ended: once(child, "close") };
     for (const output of [child.stdout, child.stderr])
       output.on("data", (data) => (run.said += String(data)));
-    await eventually("it follows", async () => run.said.includes("following") || child.exitCode);
+    await until("it follows", async () => run.said.includes("following") || child.exitCode);
     expect(child.exitCode, run.said).to.equal(null);
     return run;
   }
@@ -107,9 +102,7 @@ describe("import --from-etcd", function () {
     expect(run.said).not.to.include("copying again");
 
     run.child.kill("SIGSTOP");
-    await clusters[0]?.stop("n1");
     await clusters[0]?.restart("n1");
-    await clusters[0]?.leader();
     await source.call(KV.DeleteRange, { key: Buffer.from("goes") });
     await source.put("new", "1");
     await source.call(KV.Compact, { revision: await source.put("new", "2") });
@@ -131,7 +124,7 @@ describe("import --from-etcd", function () {
     expect(await floorOfTarget()).to.be.above(last + 1);
   });
 
-  it("stops following when somebody else writes to the cluster", async () => {
+  itLong("stops following when somebody else writes to the cluster", async () => {
     const run = await follow();
     await target.put("switched");
     expect(await run.ended, run.said).to.deep.equal([5, null]);
@@ -201,7 +194,7 @@ describe("import --from-etcd", function () {
       this.skip();
     }
     const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
-    const dir = mkdtempSync(join(tmpdir(), "raftkv-etcd-"));
+    const dir = temporaryDirectory();
     const flags = [
       `--listen-client-urls=${client} --advertise-client-urls=${client} --listen-peer-urls=${peer}`,
       `--initial-advertise-peer-urls=${peer} --initial-cluster=default=${peer} --bcrypt-cost=4`,
@@ -210,7 +203,7 @@ describe("import --from-etcd", function () {
     const ended = once(child, "close");
     try {
       const etcd = Object.assign(new Side(), { endpoint: new URL(client ?? "").host });
-      await eventually("etcd serves", () => etcd.put("plain", "1").catch(() => null));
+      await until("etcd serves", () => etcd.put("plain", "1").catch(() => null));
       await etcd.put("leased", "2", (await etcd.call(Lease.LeaseGrant, { TTL })).ID);
       const contents = await etcd.contents();
       await etcd.call(Auth.UserAdd, { name: "root", password: "a:b" });

@@ -1,14 +1,12 @@
 import { expect } from "chai";
-import { waitUntil } from "../../dist/cluster/wait.js";
+import { until } from "@raftkv/kit";
 import { deadEndpoint } from "../support/fake-node.js";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 import { startCommand } from "../support/process.js";
 
-const LIMIT_MS = 20_000;
 const BYTES = Buffer.from("00ff0a80", "hex");
 
-describe("raftkv kv", function () {
-  this.timeout(60_000);
+describe("raftkv kv", () => {
   const { cwd, env, json, must, node, run } = commandsOnOneNode();
 
   const values = ["007", "1e3", "-5", "-0x1f", "", "true", "help", " a  b ", "ä\n", '"q"', "a=b", "null"];
@@ -213,14 +211,10 @@ describe("raftkv kv", function () {
       const watching = startCommand(["kv", "watch", "live", "--json"], cwd(), env());
       let count = 0;
       // Nothing says when a watch without a terminal has begun: put until it has seen one.
-      const seen = await waitUntil(
-        async () => {
-          await must(`kv put live ${(count += 1)}`);
-          return watching.output() !== "";
-        },
-        { limitMs: LIMIT_MS },
-      );
-      expect(seen, watching.output()).to.equal(true);
+      await until("the watch prints", async () => {
+        await must(`kv put live ${(count += 1)}`);
+        return watching.output() !== "";
+      });
       watching.child.kill("SIGINT");
       expect(await watching.ended()).to.equal(null);
       expect(watching.child.signalCode).to.equal("SIGINT");

@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { expect } from "chai";
 import type { MemberInfo } from "@raftkv/client";
 import { freePorts } from "@raftkv/node";
+import { until } from "@raftkv/kit";
 import { kindOf } from "../../dist/input/member-kind.js";
 import { startLine } from "../../dist/output/member-start.js";
-import { raftkv } from "../support/captured.js";
-import { eventually } from "../support/eventually.js";
+import { PATIENTLY, raftkv } from "../support/captured.js";
 import { oneNode } from "../support/one-node.js";
 import { startCommand } from "../support/process.js";
 import type { CommandProcess } from "../support/process.js";
@@ -61,8 +61,7 @@ describe("raftkv member add", () => {
   });
 });
 
-describe("raftkv member add --witness, with processes (R21, R24)", function () {
-  this.timeout(120_000);
+describe("raftkv member add --witness, with processes (R21, R24)", () => {
   const n1 = oneNode();
   const started = new Map<string, CommandProcess>();
 
@@ -75,7 +74,7 @@ describe("raftkv member add --witness, with processes (R21, R24)", function () {
   });
   const directory = temporaryDirectory();
 
-  const command = (...args: string[]) => raftkv([...args, "--endpoints", n1.endpoint, "--timeout", "20s"]);
+  const command = (...args: string[]) => raftkv([...args, "--endpoints", n1.endpoint, PATIENTLY]);
 
   /** Adds a member and starts it just as the command says. */
   async function added(name: string, ...more: string[]): Promise<string> {
@@ -96,20 +95,16 @@ describe("raftkv member add --witness, with processes (R21, R24)", function () {
   /** The row of a member, once it is of this kind and matches `more`. */
   async function row(name: string, kind: string, more = /^/): Promise<string> {
     let last = "";
-    return eventually(
-      `${name} is ${kind}`,
-      async () => {
-        const { out } = await command("member", "list");
-        const found =
-          out
-            .toString()
-            .split("\n")
-            .find((line) => line.startsWith(`${name} `)) ?? "";
-        last = out.toString();
-        return found.includes(` ${kind} `) && more.test(found) ? found : null;
-      },
-      60_000,
-    ).catch((error: unknown) => {
+    return until(`${name} is ${kind}`, async () => {
+      const { out } = await command("member", "list");
+      const found =
+        out
+          .toString()
+          .split("\n")
+          .find((line) => line.startsWith(`${name} `)) ?? "";
+      last = out.toString();
+      return found.includes(` ${kind} `) && more.test(found) ? found : null;
+    }).catch((error: unknown) => {
       const said = [...started].map(([member, { output }]) => `${member} printed:\n${output()}`);
       throw new Error([`${name} is no ${kind}`, last, ...said].join("\n"), { cause: error });
     });

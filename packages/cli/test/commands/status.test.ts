@@ -4,7 +4,7 @@ import { expect } from "chai";
 import { writeCluster } from "../../dist/cluster/directory.js";
 import { answerJson, deadEndpoint, fakeNode, statusOf } from "../support/fake-node.js";
 import type { FakeNode } from "../support/fake-node.js";
-import { raftkv } from "../support/captured.js";
+import { PATIENTLY, raftkv } from "../support/captured.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
 describe("raftkv status", () => {
@@ -187,7 +187,7 @@ describe("raftkv status", () => {
     expect(status.err).to.contain(`${removed} cannot be reached: ${why}\n`);
     expect(status.err).to.contain("n2 cannot be reached: nothing listens there\n");
     expect(status.code).to.equal(0);
-    const top = await raftkv(["top", "--once", "--interval", "10ms", "--timeout", "15s", ...named]);
+    const top = await raftkv(["top", "--once", "--interval", "10ms", PATIENTLY, ...named]);
     expect(top.out.toString()).to.contain(`${removed} is down: ${why}\n`).and.to.contain("1 of 3 nodes up");
     expect(top.code).to.equal(0);
   });

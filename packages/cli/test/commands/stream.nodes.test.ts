@@ -2,10 +2,11 @@ import { PassThrough, Readable } from "node:stream";
 import { connect, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
+import { PATIENCE_MS, until } from "@raftkv/kit";
+import { PATIENTLY } from "../support/captured.js";
 import { runCommandLine } from "../../dist/command-line.js";
 import { parseMoment } from "../../dist/commands/stream/moment.js";
 import { recordLines } from "../../dist/commands/stream/record-lines.js";
-import { eventually } from "../support/eventually.js";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 
 const piped = (text: string | Buffer) => ({ input: Buffer.from(text) });
@@ -72,13 +73,12 @@ describe("a moment on the command line", () => {
   });
 });
 
-describe("on one node", function () {
-  this.timeout(60_000);
+describe("on one node", () => {
   const { env, json, must, node, run } = commandsOnOneNode();
   let client: Client;
 
   before(async () => {
-    client = await connect({ endpoints: [node.endpoint], timeoutMs: 30_000 });
+    client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
   });
   after(() => client.close());
 
@@ -110,12 +110,9 @@ describe("on one node", function () {
     it("appends the lines of a slow pipe as they come, and ends at a refusal although the pipe stays open", async () => {
       const [input, out] = [new PassThrough(), new PassThrough()];
       const context = { input, out, err: out, env: env(), cwd: "/", commandName: null };
-      const ended = runCommandLine(
-        ["stream", "append", "slow", "--fence", "old", "--timeout", "30s"],
-        context,
-      );
+      const ended = runCommandLine(["stream", "append", "slow", "--fence", "old", PATIENTLY], context);
       input.write("1\n");
-      await eventually("the first line is there", () => client.stream("slow").info());
+      await until("the first line is there", () => client.stream("slow").info());
       await must("stream fence slow new");
       input.write("2\n");
       expect(await ended).to.equal(5);
@@ -208,10 +205,7 @@ describe("on one node", function () {
       expect(await must("kv range m/ --prefix --count-only --chunks")).to.equal("1103\n");
       expect(await refused("kv del m/ --prefix")).to.include({ code: "RESERVED_KEY" });
       await client.stream("m/b").delete();
-      await eventually(
-        "the chunks are gone",
-        async () => (await client.count({ prefix: "m/b" })) === 0 || null,
-      );
+      await until("the chunks are gone", async () => (await client.count({ prefix: "m/b" })) === 0 || null);
       await client.delete(old);
       const watched = await must(`kv watch m/ --prefix --from-revision ${revision + 1} --count 2`);
       expect(watched.replaceAll(/\t\d+\t/g, " ")).to.equal(`put m/c\t3\ndelete ${old}\n`);

@@ -1,9 +1,9 @@
 import { EventEmitter } from "node:events";
 import { expect } from "chai";
-import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { startTestCluster } from "@raftkv/node";
-import type { TestCluster } from "@raftkv/node";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { startCluster } from "@raftkv/kit/cluster";
+import { until } from "@raftkv/kit";
 import { parseEndpoints } from "../../dist/connect/endpoints.js";
 import { figuresOf } from "../../dist/top/figures.js";
 import type { ClusterFigures } from "../../dist/top/figures.js";
@@ -13,8 +13,7 @@ import type { NodeSample } from "../../dist/top/sample.js";
 import { Screen } from "../../dist/top/screen.js";
 import type { ScreenInput, ScreenOutput } from "../../dist/top/screen.js";
 import { viewLines } from "../../dist/top/view.js";
-import { raftkv } from "../support/captured.js";
-import { eventually } from "../support/eventually.js";
+import { PATIENTLY, raftkv } from "../support/captured.js";
 import { answerJson, fakeNode, statusOf } from "../support/fake-node.js";
 
 function sample(name: string, atMs: number, metrics: string | null, status: object = {}): NodeSample {
@@ -218,46 +217,28 @@ describe("the screen of raftkv top", () => {
   }
 });
 
-describe("raftkv top", function () {
-  this.timeout(60_000);
-  let cluster: TestCluster;
+describe("raftkv top", () => {
+  let cluster: LocalNodes;
   let client: Client;
   before(async () => {
-    cluster = await startTestCluster();
-    client = await connect({ endpoints: [...cluster.endpoints] });
-  });
-  after(async () => {
-    await client.close();
-    await cluster.close();
+    cluster = await startCluster();
+    client = await cluster.connect();
   });
 
   async function top(...args: string[]) {
     const [endpoint = ""] = cluster.endpoints;
-    return raftkv([
-      "top",
-      "--endpoints",
-      endpoint,
-      "--interval",
-      "200ms",
-      "--timeout",
-      "20s",
-      "--once",
-      ...args,
-    ]);
+    return raftkv(["top", "--endpoints", endpoint, "--interval", "200ms", PATIENTLY, "--once", ...args]);
   }
 
   it("--once --json is one object: what the clients do, every node, through one endpoint", async () => {
-    await client.put("k", "v", { timeoutMs: 20_000 });
-    await eventually("every node has the key", async () => {
-      const statuses = await Promise.all(cluster.names.map(async (name) => cluster.node(name)?.status()));
-      return statuses.every((status) => status?.keys === 1) ? true : null;
-    });
+    await client.put("k", "v");
+    await cluster.settled();
     const going = new AbortController();
     const load = (async () => {
-      while (!going.signal.aborted) await client.put("k", "v", { timeoutMs: 20_000 });
+      while (!going.signal.aborted) await client.put("k", "v");
     })();
     // One sync can take longer than the interval.
-    const figures = await eventually("a put is answered within an interval", async () => {
+    const figures = await until("a put is answered within an interval", async () => {
       const { code, out } = await top("--json");
       expect(code).to.equal(0);
       const shown = JSON.parse(out.toString()) as ClusterFigures;
@@ -267,7 +248,7 @@ describe("raftkv top", function () {
     expect(figures).to.include({
       nodesReached: 3,
       nodesKnown: 3,
-      leader: await cluster.leader(),
+      leader: (await cluster.leader()).name,
       readsPerSecond: 0,
     });
     expect(figures.writesPerSecond).to.be.greaterThan(0);
@@ -282,7 +263,7 @@ describe("raftkv top", function () {
   });
 
   it("shows a node that is down, with its lag; in a pipe it ends by itself", async () => {
-    const leader = await cluster.leader();
+    const { name: leader } = await cluster.settled();
     // The endpoint that is asked stays.
     const victim = leader === "n3" ? "n2" : "n3";
     await cluster.kill(victim);
@@ -290,6 +271,6 @@ describe("raftkv top", function () {
     expect(code).to.equal(0);
     expect(out.toString()).to.match(new RegExp(`^${victim} +DOWN +- +[\\d,]+ `, "m"));
     expect(out.toString()).to.contain("2 of 3 nodes up");
-    await cluster.restart(victim);
+    await cluster.start(victim);
   });
 });

@@ -1,33 +1,32 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
-import { startTestCluster } from "@raftkv/node";
-import type { TestCluster } from "@raftkv/node";
 import { expect } from "chai";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { startCluster } from "@raftkv/kit/cluster";
 import { runCommandLine } from "../../dist/command-line.js";
-import { raftkv } from "../support/captured.js";
+import { PATIENTLY, raftkv } from "../support/captured.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
 const PASSWORDS: Readonly<Record<string, string>> = { root: "rööt secret", ann: "secret of ann " };
 
-describe("raftkv auth, user and role", function () {
-  this.timeout(60_000);
+describe("raftkv auth, user and role", () => {
   const cwd = temporaryDirectory();
-  let cluster: TestCluster;
+  let cluster: LocalNodes;
 
   /** Returns the exit code with the code of the error, or what was printed. */
   async function run(user: string | null, line: string, input: string | Buffer = ""): Promise<string> {
     writeFileSync(join(cwd(), "password"), `${PASSWORDS[user ?? ""] ?? "wrong secret"}\n`);
     const login = user === null ? {} : { RAFTKV_USER: user, RAFTKV_PASSWORD_FILE: "password" };
     const env = { RAFTKV_ENDPOINTS: cluster.endpoint("n1"), ...login };
-    const args = [...line.split(" "), "--timeout=30s"];
+    const args = [...line.split(" "), PATIENTLY];
     const { code, err, out } = await raftkv(args, { env, cwd: cwd(), input: Buffer.from(input) });
     expect(err + out.toString(), line).not.to.contain("secret");
     return code === 0 ? out.toString() : `${code} ${/\((\w+)\)$/m.exec(err)?.[1] ?? err}`;
   }
 
   before(async () => {
-    cluster = await startTestCluster({ nodes: 1, settings: { passwordCost: 4, statusAccess: "login" } });
+    cluster = await startCluster({ nodes: 1, settings: { statusAccess: "login" } });
     const env = { RAFTKV_ENDPOINTS: cluster.endpoint("n1") };
     const steps = [
       ...Object.entries(PASSWORDS).map(([name, password]) => [
@@ -39,14 +38,13 @@ describe("raftkv auth, user and role", function () {
       ["auth enable"],
     ];
     for (const [line = "", input = ""] of steps) {
-      const { code, err } = await raftkv([...line.split(" "), "--timeout=30s"], {
+      const { code, err } = await raftkv([...line.split(" "), PATIENTLY], {
         env,
         input: Buffer.from(input),
       });
       expect(code, err).to.equal(0);
     }
   });
-  after(() => cluster.close());
 
   it("change and show users and roles", async () => {
     for (const line of [
@@ -142,7 +140,7 @@ describe("raftkv auth, user and role", function () {
       "ann",
       "--user",
       "root",
-      "--timeout=30s",
+      PATIENTLY,
       "--endpoints",
       cluster.endpoint("n1"),
     ];

@@ -4,13 +4,13 @@ import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { RunningNode } from "@raftkv/node";
 import { expect } from "chai";
+import { PATIENCE_MS, itLong } from "@raftkv/kit";
 import { raftkv } from "../support/captured.js";
 import { oneNodeArguments } from "../support/one-node.js";
 import { RAFTKV, startCommand } from "../support/process.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
-describe("raftkv wal", function () {
-  this.timeout(60_000);
+describe("raftkv wal", () => {
   let endpoint = "";
   /** Ends the node of the test. */
   let stop = (): Promise<unknown> => Promise.resolve();
@@ -40,7 +40,7 @@ describe("raftkv wal", function () {
 
   /** One put after the other, so that each is a batch of its own; `between` runs once in a while. */
   async function put(count: number, between: () => Promise<void> = () => Promise.resolve()): Promise<void> {
-    const client = await connect({ endpoints: [endpoint], sessions: false });
+    const client = await connect({ endpoints: [endpoint], sessions: false, timeoutMs: PATIENCE_MS });
     for (let i = 0; i < count; i += 1) {
       await client.put(`k${i}`, "v".repeat(900));
       if (i % 25 === 24) await between();
@@ -155,7 +155,7 @@ describe("raftkv wal", function () {
     expect(JSON.parse(json.err)).to.have.nested.include({ "error.code": "WAL_CORRUPT", "error.exitCode": 1 });
   });
 
-  it("stays right while another process writes and cuts its log", async () => {
+  itLong("stays right while another process writes and cuts its log", async () => {
     await startProcess("--checkpoint-entries", "20", "--log-keep-entries", "5");
     let looks = 0;
     const verify = async (): Promise<void> => {

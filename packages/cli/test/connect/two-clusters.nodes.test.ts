@@ -2,23 +2,22 @@ import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import type { AddressInfo } from "node:net";
-import { startTestCluster } from "@raftkv/node";
-import type { TestCluster } from "@raftkv/node";
 import { expect } from "chai";
-import { waitUntil } from "../../dist/cluster/wait.js";
-import { raftkv } from "../support/captured.js";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { startCluster } from "@raftkv/kit/cluster";
+import { until } from "@raftkv/kit";
+import { PATIENTLY, raftkv } from "../support/captured.js";
 import type { Captured } from "../support/captured.js";
 import { metricsOf } from "../support/metrics.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
 interface Lone {
-  readonly cluster: TestCluster;
+  readonly cluster: LocalNodes;
   readonly endpoint: string;
   readonly id: string;
 }
 
-describe("commands and two clusters (R25)", function () {
-  this.timeout(60_000);
+describe("commands and two clusters (R25)", () => {
   const cwd = temporaryDirectory();
   let one: Lone;
   let two: Lone;
@@ -32,7 +31,7 @@ describe("commands and two clusters (R25)", function () {
   const both = (): string => `${one.endpoint},${two.endpoint}`;
 
   async function lone(name: string): Promise<Lone> {
-    const cluster = await startTestCluster({ nodes: 1 });
+    const cluster = await startCluster({ nodes: 1 });
     const endpoint = cluster.endpoint("n1");
     await run(`kv put who ${name}`, endpoint);
     const [row] = JSON.parse((await run("status --json", endpoint)).out.toString()) as {
@@ -44,7 +43,6 @@ describe("commands and two clusters (R25)", function () {
   before(async () => {
     [one, two] = await Promise.all([lone("one"), lone("two")]);
   });
-  after(() => Promise.all([one.cluster.close(), two.cluster.close()]));
 
   async function expectMixed(line: string): Promise<void> {
     const { code, err } = await run(line, both());
@@ -94,7 +92,7 @@ describe("commands and two clusters (R25)", function () {
 
   it("save no snapshot of a cluster that may not be meant, nor look after it", async () => {
     await expectMixed("snapshot save a.snap");
-    for (const line of ["snapshot save a.snap", "admin hash", "top --once --timeout 20s"])
+    for (const line of ["snapshot save a.snap", "admin hash", `top --once ${PATIENTLY}`])
       await expectWrong(line, two.endpoint);
     expect(readdirSync(cwd())).to.deep.equal([]);
     expect((await run(`snapshot save a.snap --cluster-id ${two.id}`, both())).code).to.equal(0);
@@ -121,7 +119,7 @@ describe("commands and two clusters (R25)", function () {
         const metrics = await metricsOf(one.endpoint);
         return Number(/^raftkv_watches\{.*\} (\d+)$/m.exec(metrics)?.[1]) === lines.length;
       };
-      expect(await waitUntil(allWait, { limitMs: 30_000 })).to.equal(true);
+      await until("all commands wait", allWait);
       target = two.endpoint;
       await one.cluster.kill("n1");
       for (const { code, err } of await ended) {

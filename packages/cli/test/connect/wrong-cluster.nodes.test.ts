@@ -7,8 +7,7 @@ import type { Captured } from "../support/captured.js";
 import { oneNode } from "../support/one-node.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
-describe("a cluster of this folder that is stopped, while another one has its ports", function () {
-  this.timeout(60_000);
+describe("a cluster of this folder that is stopped, while another one has its ports", () => {
   const other = oneNode();
   const cwd = temporaryDirectory();
 

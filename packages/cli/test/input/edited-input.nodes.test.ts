@@ -1,10 +1,11 @@
 import { Readable } from "node:stream";
 import { expect } from "chai";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { startCluster } from "@raftkv/kit/cluster";
 import { repeatedField } from "../../dist/input/repeated-field.js";
 import { SeenKeys } from "../../dist/input/seen-keys.js";
 import { linesOf } from "../../dist/input/json-lines.js";
-import { raftkv } from "../support/captured.js";
-import { TestNodes } from "../support/test-nodes.js";
+import { PATIENTLY, raftkv } from "../support/captured.js";
 
 const head = (keys: number): string => `{"format":"raftkv-export","version":1,"revision":3,"keys":${keys}}`;
 const end = (keys: number): string => `{"end":true,"keys":${keys}}`;
@@ -37,19 +38,15 @@ const ENTRIES = [
   '{"keyBase64":"/g==","valueBase64":"gAA="}',
 ];
 
-describe("input that somebody edited or saved on Windows", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
+describe("input that somebody edited or saved on Windows", () => {
+  let nodes: LocalNodes;
   before(async () => {
-    nodes = await TestNodes.create(1);
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ nodes: 1 });
   });
-  after(() => nodes.close());
 
   const run = async (args: readonly string[], input: string | Buffer = "") => {
     const env = { RAFTKV_ENDPOINTS: nodes.endpoint("n1") };
-    const { code, err, out } = await raftkv([...args, "--timeout", "30s"], {
+    const { code, err, out } = await raftkv([...args, PATIENTLY], {
       env,
       input: Buffer.from(input),
     });

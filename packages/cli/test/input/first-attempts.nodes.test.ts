@@ -1,9 +1,9 @@
 import { etcdApi } from "@raftkv/etcd";
-import { startTestCluster } from "@raftkv/node";
-import type { TestCluster } from "@raftkv/node";
 import { expect } from "chai";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { startCluster } from "@raftkv/kit/cluster";
 import { longDurationOf, parseDuration } from "../../dist/input/duration.js";
-import { raftkv } from "../support/captured.js";
+import { PATIENTLY, raftkv } from "../support/captured.js";
 
 describe("a time of several units", () => {
   it("is their sum, as in Go", () => {
@@ -20,20 +20,18 @@ describe("a time of several units", () => {
   });
 });
 
-describe("a first attempt that goes wrong", function () {
-  this.timeout(120_000);
-  const clusters: TestCluster[] = [];
+describe("a first attempt that goes wrong", () => {
+  const clusters: LocalNodes[] = [];
 
   async function start(): Promise<string> {
-    const settings = { passwordCost: 4, walSegmentBytes: "256KiB" };
-    const cluster = await startTestCluster({ nodes: 1, settings }, { lendTo: etcdApi });
+    const cluster = await startCluster({ nodes: 1, parts: { lendTo: etcdApi } });
     clusters.push(cluster);
     return cluster.endpoint("n1");
   }
 
   /** Gives the exit code, and all that was printed. */
   async function run(line: string, input = ""): Promise<string> {
-    const { code, err, out } = await raftkv([...line.split(" "), "--timeout=50s"], {
+    const { code, err, out } = await raftkv([...line.split(" "), PATIENTLY], {
       env: { RAFTKV_ENDPOINTS: clusters[0]?.endpoint("n1") ?? "" },
       input: Buffer.from(input),
     });
@@ -41,7 +39,6 @@ describe("a first attempt that goes wrong", function () {
   }
 
   before(start);
-  after(() => Promise.all(clusters.map((cluster) => cluster.close())));
 
   it("changes nothing when --replace meets a stream", async () => {
     await run("kv put a 1");

@@ -33,9 +33,7 @@ async function runOn(args: readonly string[], input: string, output: string): Pr
   return { code, err };
 }
 
-describe("a value on standard input", function () {
-  this.timeout(20_000);
-
+describe("a value on standard input", () => {
   it("that cannot be read is an error, and nothing is put", async () => {
     const args = ["kv", "put", "k", "-", "--endpoints", "127.0.0.1:1"];
     const { code, err } = await runOn(args, tmpdir(), "/dev/null");
@@ -107,9 +105,7 @@ describe("a folder that was removed under the shell", () => {
   });
 });
 
-describe("standard output that takes nothing more", function () {
-  this.timeout(20_000);
-
+describe("standard output that takes nothing more", () => {
   it("is an error in one line, and exit code 5", async function () {
     if (process.platform !== "linux") this.skip();
     const { code, err } = await runOn(["--help"], "/dev/null", "/dev/full");

@@ -27,16 +27,14 @@ describe("what cli-errors.md and command-lines.md say of wrong command lines:", 
   }
 });
 
-describe("what cli-errors.md and command-lines.md say of refusals of a cluster:", function () {
-  this.timeout(60_000);
+describe("what cli-errors.md and command-lines.md say of refusals of a cluster:", () => {
   const node = oneNode();
   for (const line of wrongLines("Refusals of a running cluster")) {
     it(line.typed, () => check(line, { env: { RAFTKV_ENDPOINTS: node.endpoint } }));
   }
 });
 
-describe("what cli-errors.md and command-lines.md say of a cluster that is down:", function () {
-  this.timeout(60_000);
+describe("what cli-errors.md and command-lines.md say of a cluster that is down:", () => {
   const cwd = temporaryDirectory();
   for (const line of wrongLines("With the cluster down")) {
     it(line.typed, async () => check(line, { cwd: cwd(), env: { RAFTKV_ENDPOINTS: await deadEndpoint() } }));

@@ -2,14 +2,16 @@ import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { constants, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { startCluster } from "@raftkv/kit/cluster";
+import { PATIENCE_MS, itLong } from "@raftkv/kit";
+import { PATIENTLY } from "../support/captured.js";
 import { tableFromPs } from "../../dist/lock/process-table.js";
 import { findByMark } from "../../dist/lock/work.js";
 import { LockRun, isRunning } from "../support/lock-runs.js";
 import { RAFTKV } from "../support/process.js";
-import { TestNodes } from "../support/test-nodes.js";
 
 /** Stands for pg_dump or rsync. */
 const WORK = "sh -c 'echo work=$$; exec sleep 300'";
@@ -17,7 +19,7 @@ const STUBBORN = `sh -c 'trap "" TERM INT HUP; echo work=$$; exec sleep 300'`;
 const UNTIL_GO = "until [ -e go ]; do sleep 0.05; done";
 
 function works(program: string, ...args: string[]): boolean {
-  return spawnSync(program, args, { timeout: 30_000, stdio: "ignore" }).status === 0;
+  return spawnSync(program, args, { timeout: PATIENCE_MS, stdio: "ignore" }).status === 0;
 }
 
 function skipUnless(test: Mocha.Context, isThere: boolean, what: string): void {
@@ -26,27 +28,21 @@ function skipUnless(test: Mocha.Context, isThere: boolean, what: string): void {
   test.skip();
 }
 
-describe("raftkv lock and what its command starts", function () {
-  this.timeout(120_000);
-  let nodes: TestNodes;
+describe("raftkv lock and what its command starts", () => {
+  let nodes: LocalNodes;
   let client: Client;
   let name = "";
   let count = 0;
   const runs: LockRun[] = [];
 
   before(async () => {
-    nodes = await TestNodes.create(1);
-    await nodes.startAll();
-    client = await connect({ endpoints: nodes.endpoints, timeoutMs: 30_000 });
+    nodes = await startCluster({ nodes: 1 });
+    client = await nodes.connect();
   });
   beforeEach(() => {
     name = `job${(count += 1)}`;
   });
   afterEach(() => Promise.all(runs.splice(0).map((run) => run.close())));
-  after(async () => {
-    await client.close();
-    await nodes.close();
-  });
 
   function start(command: readonly string[], files: Readonly<Record<string, string>>): LockRun {
     const run = new LockRun(command, { below: nodes.dir, endpoint: nodes.endpoint("n1") }, files);
@@ -58,8 +54,7 @@ describe("raftkv lock and what its command starts", function () {
     ...RAFTKV,
     "lock",
     name,
-    "--timeout",
-    "30s",
+    PATIENTLY,
     ...options,
     "--",
     "sh",
@@ -80,7 +75,8 @@ describe("raftkv lock and what its command starts", function () {
     ["SIGHUP", 129],
     ["SIGQUIT", 131],
   ] as const) {
-    it(`${signal} reaches all of it, and the lock is free when that has ended`, async () => {
+    const itOfSignal = signal === "SIGTERM" ? it : itLong;
+    itOfSignal(`${signal} reaches all of it, and the lock is free when that has ended`, async () => {
       // Bash ignores SIGQUIT unless it is told what to do.
       const run = lock(`trap 'exit 131' QUIT; ${WORK}; echo went on`, "--grace", "1h");
       const work = await run.pid("work");
@@ -91,7 +87,7 @@ describe("raftkv lock and what its command starts", function () {
     });
   }
 
-  it("holds the lock while a child tidies up behind the script", async () => {
+  itLong("holds the lock while a child tidies up behind the script", async () => {
     const run = lock(
       `sh -c 'trap "echo tidying; ${UNTIL_GO}; exit" TERM; echo work=$$; while :; do sleep 0.05; done'; true`,
       "--grace",
@@ -119,7 +115,7 @@ describe("raftkv lock and what its command starts", function () {
     ["SIGTERM", `trap "" TERM; ${STUBBORN}; true`, 137],
     ["SIGHUP", `${STUBBORN}; true`, 129],
   ] as const) {
-    it(`kills what ignores ${signal} when the grace is over`, async () => {
+    itLong(`kills what ignores ${signal} when the grace is over`, async () => {
       const run = lock(script, "--grace", "100ms");
       const work = await run.pid("work");
       run.child.kill(signal);
@@ -127,7 +123,7 @@ describe("raftkv lock and what its command starts", function () {
     });
   }
 
-  it("does not kill a command that takes SIGHUP for something else", async () => {
+  itLong("does not kill a command that takes SIGHUP for something else", async () => {
     const run = lock(`trap "sleep 0.3; echo reloaded" HUP; echo work=$$; ${UNTIL_GO}`, "--grace", "1ms");
     await run.pid("work");
     run.child.kill("SIGHUP");
@@ -136,7 +132,7 @@ describe("raftkv lock and what its command starts", function () {
     expect(await run.ended()).to.equal(0);
   });
 
-  it("ends all of it when the lock is lost", async () => {
+  itLong("ends all of it when the lock is lost", async () => {
     const run = lock(`${STUBBORN}; true`, "--ttl", "5s", "--grace", "100ms");
     const work = await run.pid("work");
     await revoke();
@@ -144,13 +140,20 @@ describe("raftkv lock and what its command starts", function () {
     await run.printed(/LOCK_LOST/);
   });
 
-  it("reaches a group that the script made, as timeout does, and leaves a daemon alone", async function () {
-    skipUnless(this, works("timeout", "30", "setsid", "true"), "there is no timeout or no setsid");
-    const run = lock(`setsid ${WORK.replace("work", "daemon")} & timeout 300 ${WORK}; true`, "--grace", "1h");
-    const [daemon, work] = [await run.pid("daemon"), await run.pid("work")];
-    run.child.kill("SIGTERM");
-    expect([await run.ended(), isRunning(work), isRunning(daemon)]).to.deep.equal([143, false, true]);
-  });
+  itLong(
+    "reaches a group that the script made, as timeout does, and leaves a daemon alone",
+    async function () {
+      skipUnless(this, works("timeout", "30", "setsid", "true"), "there is no timeout or no setsid");
+      const run = lock(
+        `setsid ${WORK.replace("work", "daemon")} & timeout 300 ${WORK}; true`,
+        "--grace",
+        "1h",
+      );
+      const [daemon, work] = [await run.pid("daemon"), await run.pid("work")];
+      run.child.kill("SIGTERM");
+      expect([await run.ended(), isRunning(work), isRunning(daemon)]).to.deep.equal([143, false, true]);
+    },
+  );
 
   it("kill -9 of its whole group: the work is told at once", async () => {
     const run = lock(`${WORK}; true`, "--ttl", "1h", "--grace", "1h");
@@ -160,15 +163,18 @@ describe("raftkv lock and what its command starts", function () {
     expect(await isHeld()).to.equal(true);
   });
 
-  it("kill -9: work that does not hear is killed with the lock's time, however long the grace", async () => {
-    const run = lock(`${STUBBORN}; true`, "--ttl", "4s", "--margin", "50", "--grace", "1h");
-    const work = await run.pid("work");
-    run.child.kill("SIGKILL");
-    await run.until("the work ends", () => !isRunning(work));
-    await run.printed(/raftkv lock is gone/);
-  });
+  itLong(
+    "kill -9: work that does not hear is killed with the lock's time, however long the grace",
+    async () => {
+      const run = lock(`${STUBBORN}; true`, "--ttl", "4s", "--margin", "50", "--grace", "1h");
+      const work = await run.pid("work");
+      run.child.kill("SIGKILL");
+      await run.until("the work ends", () => !isRunning(work));
+      await run.printed(/raftkv lock is gone/);
+    },
+  );
 
-  it("kill -STOP: the work does not go on without the lock", async () => {
+  itLong("kill -STOP: the work does not go on without the lock", async () => {
     const run = lock(`${WORK}; true`, "--ttl", "3s");
     const work = await run.pid("work");
     run.child.kill("SIGSTOP");
@@ -177,7 +183,7 @@ describe("raftkv lock and what its command starts", function () {
     expect(await run.ended()).to.equal(5);
   });
 
-  it("the guard leaves standard error blocking, which the command shares with it", async function () {
+  itLong("the guard leaves standard error blocking, which the command shares with it", async function () {
     skipUnless(this, process.platform === "linux", "there is no /proc");
     // When the guard has spoken it has done with that file all that it ever does.
     const run = lock(STUBBORN, "--ttl", "1h", "--grace", "1h");
@@ -230,7 +236,7 @@ describe("raftkv lock and what its command starts", function () {
       await run.printed(/ended with 0\./);
     });
 
-    it("kill reaches children and orphans, and nobody else in the group", async () => {
+    itLong("kill reaches children and orphans, and nobody else in the group", async () => {
       const run = atTerminal(`(${WORK.replace("work", "orphan")} &); env -i PATH="$PATH" ${WORK}; true`);
       const pids = [await run.pid("orphan"), await run.pid("work"), await run.pid("bystander")];
       process.kill(await run.pid("raftkv"), "SIGTERM");
@@ -238,7 +244,7 @@ describe("raftkv lock and what its command starts", function () {
       expect(pids.map(isRunning)).to.deep.equal([false, false, true]);
     });
 
-    it("kill -9 ends the work, and nobody else in the group", async () => {
+    itLong("kill -9 ends the work, and nobody else in the group", async () => {
       const run = atTerminal(`${WORK}; true`);
       const [work, bystander] = [await run.pid("work"), await run.pid("bystander")];
       process.kill(await run.pid("raftkv"), "SIGKILL");
@@ -246,7 +252,7 @@ describe("raftkv lock and what its command starts", function () {
       expect(isRunning(bystander)).to.equal(true);
     });
 
-    it("Ctrl-C is heard once, and so is kill -INT", async () => {
+    itLong("Ctrl-C is heard once, and so is kill -INT", async () => {
       const counter = `let heard = 0;
         process.on("SIGINT", () => console.log("heard " + ++heard));
         process.on("SIGTERM", () => setImmediate(() => process.exit(heard)));

@@ -3,18 +3,17 @@ import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 import { startCommand } from "../support/process.js";
-import { until } from "../support/test-nodes.js";
 
-describe("raftkv lock", function () {
-  this.timeout(60_000);
+describe("raftkv lock", () => {
   let client: Client;
   // Before its node stops.
   after(() => client.close());
   const { cwd, env, node, run } = commandsOnOneNode();
   before(async () => {
-    client = await connect({ endpoints: [node.endpoint], timeoutMs: 30_000 });
+    client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
   });
 
   /** Runs in this process, so what its command prints is not captured: the scripts write files. */
@@ -55,19 +54,19 @@ describe("raftkv lock", function () {
     const places = (): Promise<number> => client.count({ prefix: "queue/" });
     const held = await client.lock("queue", { ttlSeconds: 600 });
     const waiting = lockProcess("queue", "--ttl", "1h", "--", "true");
-    await until("it waits", async () => ((await places()) === 2 ? true : null), 40_000);
+    await until("it waits", async () => ((await places()) === 2 ? true : null));
     waiting.child.kill("SIGINT");
     await waiting.ended();
     expect(waiting.child.signalCode).to.equal("SIGINT");
     // It waits only half a second for the answer to its goodbye, and a sync can take longer.
-    await until("its place is gone", async () => ((await places()) === 1 ? true : null), 40_000);
+    await until("its place is gone", async () => ((await places()) === 1 ? true : null));
     await held.release();
   });
 
   it("tells the command when the lock is lost, and ends with 5", async () => {
     const script = 'trap ": >told; exit 0" TERM; : >held; while :; do sleep 0.05; done';
     const holder = lock("lost", "--ttl", "5s", "--", "sh", "-c", script);
-    await until("it is held", () => (existsSync(join(cwd(), "held")) ? true : null), 40_000);
+    await until("it is held", () => (existsSync(join(cwd(), "held")) ? true : null));
     const { entries } = await client.getRange({ prefix: "lost/" });
     await client.revokeLease(entries[0]?.lease ?? 0);
     const { code, err } = await holder;

@@ -1,18 +1,16 @@
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, statfsSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync, statfsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
+import { PATIENCE_MS, itLong, temporaryDirectory, until } from "@raftkv/kit";
 import { probeReady } from "../../dist/cluster/probe.js";
-import { waitUntil } from "../../dist/cluster/wait.js";
 import { oneNodeArguments } from "../support/one-node.js";
 
 const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
 const SHIM_SOURCE = fileURLToPath(new URL("../../test/support/fake-statfs.c", import.meta.url));
 const STORE_FILES = new URL("../../../store/dist/disk/file-system.js", import.meta.url).href;
-const LIMIT_MS = 60_000;
 const MIB = 2 ** 20;
 const [FUSE, OVERLAY, ZFS] = [0x65735546, 0x794c7630, 0x2fc12fc1];
 
@@ -25,14 +23,14 @@ interface Disk {
 const DOCKER_DESKTOP: Disk = { type: FUSE, bsize: MIB, frsize: 4096 };
 const LARGE_BLOCKS: Disk = { type: ZFS, bsize: 131_072, frsize: 131_072 };
 
-describe("the room on a disk whose blocks are not counted in f_bsize (W12)", function () {
-  this.timeout(2 * LIMIT_MS);
+describe("the room on a disk whose blocks are not counted in f_bsize (W12)", () => {
   let dir = "";
 
   before(function () {
-    dir = mkdtempSync(join(tmpdir(), "raftkv-block-size-"));
+    dir = temporaryDirectory({ disk: true });
     const compile = ["-shared", "-fPIC", "-o", join(dir, "shim.so"), SHIM_SOURCE];
-    if (process.platform === "linux" && spawnSync("cc", compile, { timeout: LIMIT_MS }).status === 0) return;
+    if (process.platform === "linux" && spawnSync("cc", compile, { timeout: PATIENCE_MS }).status === 0)
+      return;
     console.log("      skipped: it needs Linux and a C compiler (Debian: apt-get install gcc libc6-dev)");
     this.skip();
   });
@@ -47,7 +45,7 @@ describe("the room on a disk whose blocks are not counted in f_bsize (W12)", fun
 
   function freeBytesOfStore(env: NodeJS.ProcessEnv): number {
     const program = `console.log(await (await import(${JSON.stringify(STORE_FILES)})).nodeFileSystem.freeBytes("."))`;
-    const options = { cwd: dir, env, encoding: "utf8", timeout: LIMIT_MS } as const;
+    const options = { cwd: dir, env, encoding: "utf8", timeout: PATIENCE_MS } as const;
     const { stderr, stdout } = spawnSync(
       process.execPath,
       ["--input-type=module", "--eval", program],
@@ -78,7 +76,7 @@ describe("the room on a disk whose blocks are not counted in f_bsize (W12)", fun
       expect(freeBytesOfStore({ ...on(disk), PATH: dir }), JSON.stringify(disk)).to.equal(8 * MIB);
   });
 
-  it("makes a node refuse writes in time", async () => {
+  itLong("makes a node refuse writes in time", async () => {
     const { endpoint, start } = await oneNodeArguments();
     const node = spawn(process.execPath, [BIN, ...start], {
       cwd: dir,
@@ -87,8 +85,8 @@ describe("the room on a disk whose blocks are not counted in f_bsize (W12)", fun
     });
     const exited = once(node, "exit");
     try {
-      const serves = async (): Promise<boolean> => (await probeReady(endpoint, 5_000)).ok;
-      expect(await waitUntil(serves, { limitMs: LIMIT_MS })).to.equal(true);
+      const serves = async (): Promise<boolean> => (await probeReady(endpoint, PATIENCE_MS)).ok;
+      await until("the node serves", serves);
       const status: unknown = await (await fetch(`http://${endpoint}/v1/status`)).json();
       expect(status).to.include({ diskFreeBytes: 8 * MIB, diskFull: true });
     } finally {

@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { spawn } from "node:child_process";
 import { expect } from "chai";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import { probeReady } from "../../dist/cluster/probe.js";
-import { waitUntil } from "../../dist/cluster/wait.js";
 import { hasTerminals, onTerminal } from "../support/log-readers.js";
 import { oneNodeArguments } from "../support/one-node.js";
 import { RAFTKV } from "../support/process.js";
@@ -10,8 +10,7 @@ import { temporaryDirectory } from "../support/temporary.js";
 
 const LOGGER = new URL("../../../node/dist/log-lines/logger.js", import.meta.url).href;
 
-describe("every log line of a node", function () {
-  this.timeout(60_000);
+describe("every log line of a node", () => {
   const cwd = temporaryDirectory();
 
   it("is one JSON object with node, group and term, from the first to the last, over a restart", async () => {
@@ -22,8 +21,8 @@ describe("every log line of a node", function () {
       let out = "";
       child.stdout.setEncoding("utf8").on("data", (chunk: string) => (out += chunk));
       const closed = once(child, "close");
-      const serves = async () => (await probeReady(endpoint, 1_000)).ok;
-      expect(await waitUntil(serves, { limitMs: 40_000 }), out).to.equal(true);
+      const serves = async () => (await probeReady(endpoint, PATIENCE_MS)).ok;
+      await until("the node serves", serves);
       child.kill("SIGTERM");
       expect(await closed).to.deep.equal([0, null]);
       const lines = out.trimEnd().split("\n");
@@ -45,8 +44,7 @@ describe("every log line of a node", function () {
   });
 });
 
-describe("log lines on a terminal", function () {
-  this.timeout(60_000);
+describe("log lines on a terminal", () => {
   const cwd = temporaryDirectory();
 
   it("have colours until NO_COLOR is in the environment of the process", async function () {
@@ -63,7 +61,7 @@ describe("log lines on a terminal", function () {
     const writer = onTerminal([process.execPath, "--input-type=module", "--eval", program], cwd());
     try {
       const isThrough = (): boolean => writer.exitCode() !== null && /with '1'.*\r\n/.test(writer.text());
-      expect(await waitUntil(isThrough, { limitMs: 40_000 }), writer.text()).to.equal(true);
+      await until("both lines are written", isThrough);
       const [coloured, plain] = writer.text().split("\r\n");
       expect(coloured).to.contain("\u001b[").and.to.contain("with ''");
       expect(plain).to.match(/^\[[\d:.]+\] INFO: n1 group 1 term 2: with '1'$/);

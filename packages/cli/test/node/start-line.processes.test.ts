@@ -4,8 +4,7 @@ import { oneNodeArguments } from "../support/one-node.js";
 import { startCommand } from "../support/process.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
-describe("the command line of a node", function () {
-  this.timeout(60_000);
+describe("the command line of a node", () => {
   const cwd = temporaryDirectory();
   let start: string[] = [];
   before(async () => {

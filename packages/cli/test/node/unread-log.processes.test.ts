@@ -1,7 +1,7 @@
 import { get } from "node:http";
 import { expect } from "chai";
+import { PATIENCE_MS, itLong, until } from "@raftkv/kit";
 import { probeHealth, probeReady } from "../../dist/cluster/probe.js";
-import { waitUntil } from "../../dist/cluster/wait.js";
 import { behindPipe, behindSocket, hasTerminals, onTerminal } from "../support/log-readers.js";
 import type { ReadProcess } from "../support/log-readers.js";
 import { metricsOf } from "../support/metrics.js";
@@ -10,17 +10,12 @@ import { RAFTKV } from "../support/process.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
 const STREAMS = new URL("../../../node/dist/log-lines/standard-streams.js", import.meta.url).href;
-const LIMIT_MS = 40_000;
-
-async function comes(what: string, look: () => Promise<boolean> | boolean): Promise<void> {
-  expect(await waitUntil(async () => look(), { limitMs: LIMIT_MS, everyMs: 50 }), what).to.equal(true);
-}
 
 /** A web page is refused with a line in the log that names it: here one of 8 KB. */
 function causeLine(endpoint: string): Promise<void> {
   const headers = { connection: "upgrade", upgrade: "websocket", origin: "o".repeat(8_000) };
   return new Promise((resolve, reject) => {
-    const options = { agent: false, headers, signal: AbortSignal.timeout(LIMIT_MS) };
+    const options = { agent: false, headers, signal: AbortSignal.timeout(PATIENCE_MS) };
     get(`http://${endpoint}/`, options, (response) => response.resume().once("end", resolve)).on(
       "error",
       reject,
@@ -39,8 +34,7 @@ function toldAsDropped(text: string): number {
   );
 }
 
-describe("a node whose log is not read", function () {
-  this.timeout(180_000);
+describe("a node whose log is not read", () => {
   let running: ReadProcess | null = null;
   // Before its directory is removed.
   afterEach(async () => {
@@ -61,16 +55,16 @@ describe("a node whose log is not read", function () {
     ];
     const node = behind([process.execPath, ...RAFTKV, ...start, ...knobs], cwd());
     running = node;
-    const serves = async (): Promise<boolean> => (await probeReady(endpoint, 5_000)).ok;
-    await comes("it serves", serves);
+    const serves = async (): Promise<boolean> => (await probeReady(endpoint, PATIENCE_MS)).ok;
+    await until("it serves", serves);
     const overflow = async (): Promise<void> => {
       const before = await dropped(endpoint);
       node.stopReading();
-      await comes("lines are dropped", async () => {
+      await until("lines are dropped", async () => {
         for (let i = 0; i < 16; i += 1) await causeLine(endpoint);
         return (await dropped(endpoint)) > before;
       });
-      await comes("it serves on", serves);
+      await until("it serves on", serves);
     };
     return { endpoint, node, overflow };
   }
@@ -86,26 +80,31 @@ describe("a node whose log is not read", function () {
       test.skip();
     };
 
-    it(`serves on behind ${reader}, tells how many lines it dropped, and ends when it is told to`, async function () {
-      skipWithoutReader(this);
-      const { endpoint, node, overflow } = await started(behind, 100);
-      await overflow();
-      node.readOn();
-      await comes(
-        "all dropped lines are told of",
-        async () => toldAsDropped(node.text()) === (await dropped(endpoint)),
-      );
-      if (behind !== onTerminal) {
-        const lines = node.text().split("\n").slice(0, -1);
-        for (const line of lines) expect(JSON.parse(line)).to.include({ node: "n1", group: 1 });
-      }
-      await overflow();
-      node.signal("SIGTERM");
-      await comes("it ends", () => node.exitCode() !== null);
-      expect(node.exitCode()).to.equal(0);
-    });
+    const itOfReader: typeof itLong = behind === behindPipe ? it : itLong;
 
-    it(`does not wait to write to standard error behind ${reader}, nor to end`, async function () {
+    itOfReader(
+      `serves on behind ${reader}, tells how many lines it dropped, and ends when it is told to`,
+      async function () {
+        skipWithoutReader(this);
+        const { endpoint, node, overflow } = await started(behind, 100);
+        await overflow();
+        node.readOn();
+        await until(
+          "all dropped lines are told of",
+          async () => toldAsDropped(node.text()) === (await dropped(endpoint)),
+        );
+        if (behind !== onTerminal) {
+          const lines = node.text().split("\n").slice(0, -1);
+          for (const line of lines) expect(JSON.parse(line)).to.include({ node: "n1", group: 1 });
+        }
+        await overflow();
+        node.signal("SIGTERM");
+        await until("it ends", () => node.exitCode() !== null);
+        expect(node.exitCode()).to.equal(0);
+      },
+    );
+
+    itOfReader(`does not wait to write to standard error behind ${reader}, nor to end`, async function () {
       skipWithoutReader(this);
       const program = `
         const streams = await import(${JSON.stringify(STREAMS)});
@@ -119,21 +118,21 @@ describe("a node whose log is not read", function () {
         }, 1);`;
       const writer = behind([process.execPath, "--input-type=module", "--eval", program], cwd());
       running = writer;
-      await comes("it writes", () => writer.text().includes("eee"));
+      await until("it writes", () => writer.text().includes("eee"));
       writer.stopReading();
-      await comes("it ends", () => writer.exitCode() !== null);
+      await until("it ends", () => writer.exitCode() !== null);
       expect(writer.exitCode()).to.equal(74);
     });
   }
 
-  it("gives its last line to a reader that comes back while it ends", async () => {
+  itLong("gives its last line to a reader that comes back while it ends", async () => {
     const { endpoint, node, overflow } = await started(behindPipe, 60_000);
     await overflow();
     node.signal("SIGTERM");
-    await comes("it has stopped listening", async () => !(await probeHealth(endpoint, 5_000)).ok);
+    await until("it has stopped listening", async () => !(await probeHealth(endpoint, PATIENCE_MS)).ok);
     node.readOn();
-    await comes("the last line comes", () => node.text().endsWith('"msg":"stopped"}\n'));
-    await comes("it ends", () => node.exitCode() !== null);
+    await until("the last line comes", () => node.text().endsWith('"msg":"stopped"}\n'));
+    await until("it ends", () => node.exitCode() !== null);
     expect(node.exitCode()).to.equal(0);
   });
 });

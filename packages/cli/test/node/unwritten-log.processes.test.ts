@@ -2,17 +2,13 @@ import { spawn } from "node:child_process";
 import { closeSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
+import { PATIENCE_MS, itLong, until } from "@raftkv/kit";
 import { probeHealth, probeReady } from "../../dist/cluster/probe.js";
-import { waitUntil } from "../../dist/cluster/wait.js";
 import { oneNodeArguments } from "../support/one-node.js";
 import { RAFTKV } from "../support/process.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
-const LIMIT_MS = 40_000;
-const PROBE_MS = 1_000;
-
-describe("a node whose log lines cannot be written", function () {
-  this.timeout(120_000);
+describe("a node whose log lines cannot be written", () => {
   let kill = (): Promise<void> => Promise.resolve();
   // Before its directory is removed.
   afterEach(() => kill());
@@ -37,8 +33,8 @@ describe("a node whose log lines cannot be written", function () {
       child.kill("SIGKILL");
       return ended;
     };
-    const comes = (look: () => Promise<boolean>): Promise<boolean> =>
-      waitUntil(async () => code !== null || (await look()), { limitMs: LIMIT_MS });
+    const comes = (what: string, look: () => Promise<boolean>): Promise<boolean> =>
+      until(what, async () => code !== null || (await look()));
     return { child, comes, ended, code: () => code };
   };
 
@@ -46,24 +42,27 @@ describe("a node whose log lines cannot be written", function () {
     if (process.platform !== "linux") this.skip();
     const { endpoint, start: args } = await oneNodeArguments();
     const node = start(args);
-    expect(await node.comes(async () => (await probeReady(endpoint, PROBE_MS)).ok)).to.equal(true);
+    await node.comes("it serves", async () => (await probeReady(endpoint, PATIENCE_MS)).ok);
     expect(node.code(), "it runs").to.equal(null);
     node.child.kill("SIGTERM");
     await node.ended;
     expect(node.code()).to.equal(0);
   });
 
-  it("tells whoever asks that it must not serve, and does not stand still over its fatal line", async function () {
-    if (process.platform !== "linux") this.skip();
-    const { endpoint, start: args, startHere } = await oneNodeArguments();
-    await (await startHere(cwd())).close();
-    writeFileSync(join(cwd(), "d", "quarantine.json"), "{}");
-    const node = start(args);
-    const says = async (): Promise<boolean> => {
-      const health = await probeHealth(endpoint, PROBE_MS);
-      return !health.ok && health.reason.includes("it must be replaced");
-    };
-    expect(await node.comes(says)).to.equal(true);
-    expect(node.code(), "it runs").to.equal(null);
-  });
+  itLong(
+    "tells whoever asks that it must not serve, and does not stand still over its fatal line",
+    async function () {
+      if (process.platform !== "linux") this.skip();
+      const { endpoint, start: args, startHere } = await oneNodeArguments();
+      await (await startHere(cwd())).close();
+      writeFileSync(join(cwd(), "d", "quarantine.json"), "{}");
+      const node = start(args);
+      const says = async (): Promise<boolean> => {
+        const health = await probeHealth(endpoint, PATIENCE_MS);
+        return !health.ok && health.reason.includes("it must be replaced");
+      };
+      await node.comes("it says so", says);
+      expect(node.code(), "it runs").to.equal(null);
+    },
+  );
 });

@@ -5,12 +5,13 @@ import { expect } from "chai";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import type { SnapshotInspection } from "@raftkv/node";
+import { formatHostPort } from "@raftkv/node";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { planCluster, startCluster } from "@raftkv/kit/cluster";
+import { PATIENCE_MS, metricOf, until } from "@raftkv/kit";
 import { probeStatus } from "../../dist/cluster/probe.js";
 import { raftkv } from "../support/captured.js";
-import { eventually } from "../support/eventually.js";
-import { metricsOf } from "../support/metrics.js";
 import { temporaryDirectory } from "../support/temporary.js";
-import { TestNodes, until } from "../support/test-nodes.js";
 
 async function json<T>(args: readonly string[]): Promise<T> {
   const done = await raftkv([...args, "--json"]);
@@ -19,20 +20,23 @@ async function json<T>(args: readonly string[]): Promise<T> {
 }
 
 async function hashAt(address: string, revision: number): Promise<string | null> {
-  const status = await probeStatus(address, { timeoutMs: 30_000, hash: revision });
+  const status = await probeStatus(address, { timeoutMs: PATIENCE_MS, hash: revision });
   return status.ok ? status.value.hash : null;
 }
 
-async function metricOf(address: string, name: string): Promise<number> {
-  const text = await metricsOf(address);
-  return Number(new RegExp(`^${name}\\{[^}]*\\} (\\S+)$`, "m").exec(text)?.[1]);
+function membersOf({ options }: LocalNodes): string {
+  const members = options.map(
+    ({ advertisePeer, name, witness }) =>
+      `${name}=${formatHostPort(advertisePeer)}${witness ? "/witness" : ""}`,
+  );
+  return members.join();
 }
 
 /** Each member by itself, as on a machine of its own. */
-async function restoreAll(nodes: TestNodes, file: string, ...more: readonly string[]) {
+async function restoreAll(nodes: LocalNodes, file: string, ...more: readonly string[]) {
   const restored: { readonly source: string; readonly stateHash: string }[] = [];
   for (const { dataDir, name } of nodes.options) {
-    const member = ["--name", name, "--data-dir", dataDir, "--initial-cluster", nodes.members];
+    const member = ["--name", name, "--data-dir", dataDir, "--initial-cluster", membersOf(nodes)];
     restored.push(await json(["snapshot", "restore", file, ...member, "--control", ...more]));
   }
   return restored;
@@ -47,35 +51,16 @@ async function codeOf(promise: Promise<unknown>): Promise<unknown> {
   }
 }
 
-describe("a backup of a cluster (R23, S10)", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
+describe("a backup of a cluster (R23, S10)", () => {
+  let nodes: LocalNodes;
   let client: Client;
-  let others: TestNodes[] = [];
 
   before(async () => {
-    nodes = await TestNodes.create(3);
-    await nodes.startAll();
-    client = await connect({ endpoints: nodes.endpoints });
+    nodes = await startCluster();
+    client = await nodes.connect();
   });
 
-  after(async () => {
-    await client.close();
-    await nodes.close();
-  });
-
-  afterEach(async () => {
-    for (const other of others) await other.close();
-    others = [];
-  });
-  // Behind it: hooks run in their order, and a node that runs writes on.
   const directory = temporaryDirectory();
-
-  async function another(count: number, witnesses = 0): Promise<TestNodes> {
-    const made = await TestNodes.create(count, {}, witnesses);
-    others.push(made);
-    return made;
-  }
 
   /** Saved from n1. */
   async function saved(from = "n1"): Promise<string> {
@@ -106,7 +91,7 @@ describe("a backup of a cluster (R23, S10)", function () {
     const found = await json<SnapshotInspection>(["snapshot", "inspect", file]);
     expect(found).to.include({ node: follower, clusterId: leader.clusterId, attached: 1 });
     for (const { name } of nodes.options) {
-      const hash = await eventually("it has applied that revision", () =>
+      const hash = await until("it has applied that revision", () =>
         hashAt(nodes.endpoint(name), found.revision),
       );
       expect(hash, `${name} at revision ${found.revision}, under load`).to.equal(found.hash);
@@ -114,23 +99,20 @@ describe("a backup of a cluster (R23, S10)", function () {
     stop.abort();
     await load;
 
-    const made = await another(3);
+    const made = await planCluster();
     const restored = await restoreAll(made, file);
     expect(new Set(restored.map(({ source, stateHash }) => `${source} ${stateHash}`)).size).to.equal(1);
     const checkpoints = made.options.map(({ dataDir }) =>
       readFileSync(join(dataDir, "groups", "1", "checkpoint"), "hex"),
     );
     expect(new Set(checkpoints).size, "the same bytes").to.equal(1);
-    await made.startAll();
-    const statuses = await eventually("all have applied the same", async () => {
-      const all = await made.statuses();
-      return all.every(({ appliedIndex }) => appliedIndex > found.index) ? all : null;
-    });
+    await made.start();
+    const statuses = await made.converged();
     for (const status of statuses) {
       expect(status.clusterId).to.equal(statuses[0]?.clusterId).and.not.equal(found.clusterId);
       expect(status).to.include({ revision: found.revision, hash: found.hash });
     }
-    const there = await connect({ endpoints: made.endpoints });
+    const there = await made.connect();
     await Promise.all(
       [...expected].map(async ([key, at]) => {
         expect(Number.parseInt((await there.get(key))?.text() ?? "", 10), key).to.be.at.least(at);
@@ -148,29 +130,26 @@ describe("a backup of a cluster (R23, S10)", function () {
     await client.delete("gone");
     const file = await saved();
     const { index } = await json<SnapshotInspection>(["snapshot", "inspect", file]);
-    const made = await another(1);
+    const made = await planCluster({ nodes: 1 });
     await restoreAll(made, file);
-    await made.startAll();
-    const there = await connect({ endpoints: made.endpoints });
+    await made.start();
+    const there = await made.connect();
     await there.put("behind", "it");
-    const options = await made.prepare("n2");
+    const options = await made.prepareToJoin("n2");
     await there.members.add("n2", { peer: `127.0.0.1:${options.listenPeer.port}` });
     await made.start("n2");
-    await eventually("n2 votes", async () => {
+    await until("n2 votes", async () => {
       const members = await there.members.list();
       return members.find(({ name }) => name === "n2")?.role === "voter" ? true : null;
     });
     await there.put("last", "of it");
-    const [n1, n2] = await eventually("both have applied the same", async () => {
-      const all = await made.statuses();
-      return new Set(all.map(({ stateHashIndex }) => stateHashIndex)).size === 1 ? all : null;
-    });
+    const [n1, n2] = await made.converged();
     expect(n2?.stateHash).to.be.a("string").and.equal(n1?.stateHash);
     expect(n2).to.include({ hash: n1?.hash, clusterId: n1?.clusterId });
     // Its log begins behind what was restored: the log of the first member never had that.
     expect(await metricOf(made.endpoint("n2"), "raftkv_snapshots_received_total")).to.equal(1);
     expect(await metricOf(made.endpoint("n2"), "raftkv_raft_first_index")).to.be.greaterThan(index);
-    const own = await connect({ endpoints: [made.endpoint("n2")] });
+    const own = await made.connect({ endpoints: [made.endpoint("n2")] });
     expect(await own.get("restored", { consistency: "serializable" })).to.include({ modRevision: revision });
     expect(
       (await own.get("gone", { revision: revision + 1, consistency: "serializable" }))?.text(),
@@ -182,20 +161,19 @@ describe("a backup of a cluster (R23, S10)", function () {
 
   it("makes a cluster that old members and clients of the old one cannot mistake for theirs (R25)", async () => {
     const file = await saved();
-    const made = await another(3);
+    const made = await planCluster();
     await restoreAll(made, file);
     await nodes.stop("n3");
-    await made.start("n1");
-    await made.start("n2");
+    await made.launch("n1");
+    await made.launch("n2");
     // The old member n3 at the place of the new one: two new members still wait for the third.
     const { advertiseClient, advertisePeer, initialCluster, listenClient, listenPeer } = made.option("n3");
     const place = { advertiseClient, advertisePeer, initialCluster, listenClient, listenPeer };
-    await made.start("n3", { ...nodes.option("n3"), ...place });
+    await made.launch("n3", { ...nodes.option("n3"), ...place });
     const [n1] = await made.statuses();
     expect(n1).to.include({ role: "forming", clusterId: null });
     await made.stop("n3");
     await made.start("n3");
-    await made.leader({ knownBy: 3 });
     expect((await made.statuses())[0]?.clusterId).to.be.a("string");
     const { clusterId } = await nodes.leader();
     const stranger = connect({ endpoints: made.endpoints, clusterId: clusterId ?? "" });
@@ -205,41 +183,36 @@ describe("a backup of a cluster (R23, S10)", function () {
 
   it("is restored at all members in the same way, or they refuse each other and say why", async () => {
     const file = await saved();
-    const made = await TestNodes.create(2, { logLevel: "silent" });
-    others.push(made);
+    const made = await planCluster({ nodes: 2 });
     const member = (name: string): string[] => {
       const { dataDir } = made.option(name);
-      const where = ["--name", name, "--data-dir", dataDir, "--initial-cluster", made.members];
+      const where = ["--name", name, "--data-dir", dataDir, "--initial-cluster", membersOf(made)];
       return ["snapshot", "restore", file, ...where];
     };
     const first = await json<{ readonly source: string }>(member("n1"));
     const second = await json<{ readonly source: string }>([...member("n2"), "--bump-revision", "10"]);
     expect(first.source).to.not.equal(second.source);
-    await made.startAll();
+    await Promise.all(made.names.map((name) => made.launch(name)));
     for (const { role } of await made.statuses()) expect(role).to.equal("forming");
   });
 
   it("begins further on, with older revisions gone, when it is told to; a witness among the members (R24)", async () => {
     const { revision } = await client.put("before", "it");
-    const made = await another(3, 1);
+    const made = await planCluster({ witnesses: 1 });
     await restoreAll(made, await saved(), "--bump-revision", "1000000", "--mark-compacted");
     expect(readdirSync(made.option("n3").dataDir), "a witness has no data").to.deep.equal(["node.json"]);
-    await made.startAll();
-    const there = await connect({ endpoints: made.endpoints });
+    await made.start();
+    const there = await made.connect();
     expect(await there.get("before")).to.include({ modRevision: revision });
     expect(await codeOf(there.get("before", { revision }))).to.equal("COMPACTED");
     expect((await there.put("behind", "it")).revision).to.be.greaterThan(revision + 1_000_000);
     await there.close();
     // It resumes as any cluster does.
-    for (const { name } of made.options) await made.stop(name);
-    await made.startAll();
-    await made.leader();
+    await made.restart();
   });
 
   it("is refused by a witness, to web pages, and without a majority unless a node's own state is asked for", async () => {
-    const made = await another(3, 1);
-    await made.startAll();
-    await made.leader();
+    const made = await startCluster({ witnesses: 1, settings: { requestTimeoutMs: undefined } });
     const save = (name: string, ...more: readonly string[]) => {
       const file = join(directory(), `of-${name}`);
       return raftkv(["snapshot", "save", file, "--endpoints", made.endpoint(name), ...more]);

@@ -12,14 +12,14 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { restoreSnapshot } from "@raftkv/node";
 import type { RestoreOptions } from "@raftkv/node";
-import { raftkv } from "../support/captured.js";
+import { PATIENCE_MS, itLong } from "@raftkv/kit";
+import { PATIENTLY, raftkv } from "../support/captured.js";
 import { answerJson, fakeNode } from "../support/fake-node.js";
 import { oneNode } from "../support/one-node.js";
-import { SMALL_SEGMENTS } from "../support/process.js";
+import { PATIENT_NODES } from "../support/process.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
-describe("raftkv snapshot", function () {
-  this.timeout(60_000);
+describe("raftkv snapshot", () => {
   const directory = temporaryDirectory();
   const node = oneNode();
   before(() => raftkv(["kv", "put", "k", "v", "--endpoints", node.endpoint]));
@@ -134,29 +134,32 @@ describe("raftkv snapshot", function () {
     expect(readdirSync(dataDir)).to.deep.equal(["of somebody else"]);
   });
 
-  it("restores a whole cluster for cluster start, with members that R25 knows; never into a place that is used", async () => {
-    await run("save", "file");
-    const ports = ["--client-port", "0", "--peer-port", "0"];
-    const done = await run("restore", "file", "--dir", "made", "--nodes", "2", ...ports, "--control");
-    expect(done, done.err).to.include({ code: 0 });
-    expect(done.out.toString()).to.contain("cluster start --dir made").and.to.contain("controlled");
-    const one = await run("restore", "file", "--dir", "one", "--nodes", "1", ...ports);
-    expect(one.out.toString()).to.match(/^restored 1 node in /);
-    for (const place of ["made", "."]) {
-      const again = await run("restore", "file", "--dir", place, ...ports);
-      expect(again).to.include({ code: 2 });
-      expect(again.err).to.contain("NOT_EMPTY");
-    }
-    const cluster = (...args: readonly string[]) =>
-      raftkv(["cluster", ...args], { cwd: directory(), env: SMALL_SEGMENTS });
-    const started = await cluster("start", "--dir", "made", "--detach", "--timeout", "40s");
-    expect(started, started.err).to.include({ code: 0 });
-    expect(await cluster("stop", "--dir", "made")).to.include({ code: 0 });
-    const member = ["--name", "n1", "--data-dir", "made/n1", "--initial-cluster", "n1=127.0.0.1:7501"];
-    const inUse = await run("restore", "file", ...member);
-    expect(inUse).to.include({ code: 2 });
-    expect(inUse.err).to.contain("FOREIGN_DATA");
-  });
+  itLong(
+    "restores a whole cluster for cluster start, with members that R25 knows; never into a place that is used",
+    async () => {
+      await run("save", "file");
+      const ports = ["--client-port", "0", "--peer-port", "0"];
+      const done = await run("restore", "file", "--dir", "made", "--nodes", "2", ...ports, "--control");
+      expect(done, done.err).to.include({ code: 0 });
+      expect(done.out.toString()).to.contain("cluster start --dir made").and.to.contain("controlled");
+      const one = await run("restore", "file", "--dir", "one", "--nodes", "1", ...ports);
+      expect(one.out.toString()).to.match(/^restored 1 node in /);
+      for (const place of ["made", "."]) {
+        const again = await run("restore", "file", "--dir", place, ...ports);
+        expect(again).to.include({ code: 2 });
+        expect(again.err).to.contain("NOT_EMPTY");
+      }
+      const cluster = (...args: readonly string[]) =>
+        raftkv(["cluster", ...args], { cwd: directory(), env: PATIENT_NODES });
+      const started = await cluster("start", "--dir", "made", "--detach", PATIENTLY);
+      expect(started, started.err).to.include({ code: 0 });
+      expect(await cluster("stop", "--dir", "made")).to.include({ code: 0 });
+      const member = ["--name", "n1", "--data-dir", "made/n1", "--initial-cluster", "n1=127.0.0.1:7501"];
+      const inUse = await run("restore", "file", ...member);
+      expect(inUse).to.include({ code: 2 });
+      expect(inUse.err).to.contain("FOREIGN_DATA");
+    },
+  );
 
   it("names the hash that inspect names of the file, however it is restored", async () => {
     await run("save", "file");
@@ -206,7 +209,7 @@ describe("raftkv snapshot", function () {
       const [, typed = ""] = /cluster start --dir (.*)/.exec(out.toString()) ?? [];
       const read = execFileSync("sh", ["-c", `printf '[%s]' ${typed}`], {
         encoding: "utf8",
-        timeout: 20_000,
+        timeout: PATIENCE_MS,
       });
       expect(read).to.equal(`[${name}]`);
     }

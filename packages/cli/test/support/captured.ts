@@ -1,5 +1,16 @@
 import { Readable, Writable } from "node:stream";
+import { PATIENCE_MS } from "@raftkv/kit";
 import { runCommandLine } from "../../dist/command-line.js";
+
+/** A command waits 5 s by default, which a busy machine can take. */
+export const PATIENTLY = `--timeout=${PATIENCE_MS}ms`;
+const ASKS_THE_CLUSTER = new Set(["kv", "lease", "stream", "member", "lock", "elect", "export", "import"]);
+
+/** Adds `PATIENTLY` to a command that asks the cluster, unless the test names a time. */
+export function patient(args: readonly string[]): readonly string[] {
+  if (!ASKS_THE_CLUSTER.has(args[0] ?? "") || args.some((arg) => arg.startsWith("--timeout"))) return args;
+  return args.toSpliced(args.includes("--") ? args.indexOf("--") : args.length, 0, PATIENTLY);
+}
 
 /** What a command line ended with and printed. */
 export interface Captured {

@@ -1,16 +1,14 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
+import { temporaryDirectory, until } from "@raftkv/kit";
 import { nodeLogPath, readCluster } from "../../dist/cluster/directory.js";
 import type { ClusterNode } from "../../dist/cluster/directory.js";
-import { waitUntil } from "../../dist/cluster/wait.js";
-import { raftkv } from "./captured.js";
+import { patient, raftkv } from "./captured.js";
 import type { Captured, World } from "./captured.js";
-import { SMALL_SEGMENTS } from "./process.js";
+import { PATIENT_NODES } from "./process.js";
 
 export const FREE_PORTS = "--client-port 0 --peer-port 0";
-export const LIMIT_MS = 30_000;
 
 interface StatusRow {
   readonly name: string;
@@ -22,11 +20,15 @@ interface StatusRow {
 
 /** A folder in which `raftkv cluster` is typed. The commands run in this process, and the nodes are processes. */
 export class ClusterFolder {
-  readonly cwd = mkdtempSync(join(tmpdir(), "raftkv-cluster-test-"));
+  readonly cwd = temporaryDirectory();
   readonly directory = join(this.cwd, ".raftkv");
 
   run(line: string, world: World = {}): Promise<Captured> {
-    return raftkv(line.split(" "), { cwd: this.cwd, ...world, env: { ...SMALL_SEGMENTS, ...world.env } });
+    return raftkv(patient(line.split(" ")), {
+      cwd: this.cwd,
+      ...world,
+      env: { ...PATIENT_NODES, ...world.env },
+    });
   }
 
   async must(line: string, world: World = {}): Promise<Captured> {
@@ -66,8 +68,7 @@ export class ClusterFolder {
       const states = rows.map(({ applied, hash }) => (hash === null ? null : `${applied} ${hash}`));
       return !states.includes(null) && new Set(states).size === 1;
     };
-    const isEqual = await waitUntil(areEqual, { limitMs: LIMIT_MS, everyMs: 100 });
-    expect(isEqual, "the replicas become equal").to.equal(true);
+    await until("the replicas become equal", areEqual);
   }
 
   async close(): Promise<void> {

@@ -2,10 +2,8 @@ import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { until } from "@raftkv/kit";
 import { processRow } from "../../dist/lock/process-table.js";
-import { until } from "./test-nodes.js";
-
-const LIMIT_MS = 40_000;
 
 export function isRunning(pid: number): boolean {
   return (processRow(pid)?.state ?? "ended") !== "ended";
@@ -33,7 +31,7 @@ export class LockRun {
   }
 
   async until(what: string, holds: () => boolean): Promise<void> {
-    await until(what, () => (holds() ? true : null), LIMIT_MS).catch((error: unknown) => {
+    await until(what, holds).catch((error: unknown) => {
       throw new Error(`${(error as Error).message}\n${this.output}`);
     });
   }

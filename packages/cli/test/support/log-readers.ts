@@ -4,6 +4,7 @@ import { closeSync, constants, openSync, readFileSync, unlinkSync } from "node:f
 import { Socket } from "node:net";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
+import { PATIENCE_MS } from "@raftkv/kit";
 
 /** A process whose standard output and standard error go to one reader, which can stop reading. */
 export interface ReadProcess {
@@ -58,7 +59,7 @@ export function behindPipe(command: readonly string[], cwd: string): ReadProcess
     ...read,
     stopReading() {
       read.stopReading();
-      spawnSync("true", { stdio: ["ignore", to, "ignore"], timeout: 30_000 });
+      spawnSync("true", { stdio: ["ignore", to, "ignore"], timeout: PATIENCE_MS });
     },
     close: () => read.close().finally(() => closeSync(to)),
   };
@@ -76,7 +77,7 @@ export function behindSocket(command: readonly string[], cwd: string): ReadProce
 /** Whether script(1) of util-linux is there, which makes terminals. */
 export function hasTerminals(): boolean {
   return (
-    spawnSync("script", ["--version"], { encoding: "utf8", timeout: 30_000 }).stdout?.includes(
+    spawnSync("script", ["--version"], { encoding: "utf8", timeout: PATIENCE_MS }).stdout?.includes(
       "util-linux",
     ) ?? false
   );

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { raftkv } from "./captured.js";
+import { patient, raftkv } from "./captured.js";
 import type { Captured, World } from "./captured.js";
 import { oneNode } from "./one-node.js";
 import { temporaryDirectory } from "./temporary.js";
@@ -10,7 +10,7 @@ export function commandsOnOneNode() {
   const cwd = temporaryDirectory();
   const env = (): Record<string, string> => ({ RAFTKV_ENDPOINTS: node.endpoint });
   const run = (args: readonly string[], world: World = {}): Promise<Captured> =>
-    raftkv(args, { env: env(), cwd: cwd(), ...world });
+    raftkv(patient(args), { env: env(), cwd: cwd(), ...world });
   const must = async (line: string, world: World = {}): Promise<string> => {
     const { code, err, out } = await run(line.split(" "), world);
     expect(code, `${line}: ${err}`).to.equal(0);

@@ -1,10 +1,9 @@
 import { join } from "node:path";
-import { freePorts, parseNodeOptions, startNode, startTestCluster } from "@raftkv/node";
-import type { RunningNode, TestCluster } from "@raftkv/node";
+import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
+import type { RunningNode } from "@raftkv/node";
+import { PATIENCE_MS, PATIENT, closeWithTest, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
 import { probeReady } from "../../dist/cluster/probe.js";
-import { waitUntil } from "../../dist/cluster/wait.js";
-
-const START_LIMIT_MS = 40_000;
 
 /** How to start a cluster of one node in the folder `d`. */
 export interface OneNodePlan {
@@ -24,12 +23,11 @@ export async function oneNodeArguments(walSegmentBytes = "1MiB"): Promise<OneNod
   start.push("--wal-segment-bytes", walSegmentBytes);
   const startHere = async (cwd: string): Promise<RunningNode> => {
     const place = { dataDir: join(cwd, "d"), listenClient: endpoint, listenPeer: peer, initialCluster };
-    const raw = { name: "n1", init: true, ...place, walSegmentBytes, logLevel: "silent" };
+    const raw = { ...PATIENT, name: "n1", init: true, ...place, walSegmentBytes, logLevel: "silent" };
     const node = await startNode(parseNodeOptions(raw, {}));
-    const serves = async (): Promise<boolean> => (await probeReady(endpoint, 5_000)).ok;
-    if (await waitUntil(serves, { limitMs: START_LIMIT_MS, everyMs: 100 })) return node;
-    await node.close();
-    throw new Error(`the node does not serve within ${START_LIMIT_MS} ms`);
+    closeWithTest(node);
+    await until("the node serves", async () => (await probeReady(endpoint, PATIENCE_MS)).ok);
+    return node;
   };
   return { start, endpoint, startHere };
 }
@@ -37,11 +35,8 @@ export async function oneNodeArguments(walSegmentBytes = "1MiB"): Promise<OneNod
 /** A cluster of one node in this process, for all tests of the surrounding suite. */
 export function oneNode(): { readonly endpoint: string } {
   const node = { endpoint: "" };
-  let cluster: TestCluster | null = null;
   before(async () => {
-    cluster = await startTestCluster({ nodes: 1, timeoutMs: START_LIMIT_MS });
-    node.endpoint = cluster.endpoint("n1");
+    node.endpoint = (await startCluster({ nodes: 1 })).endpoint("n1");
   });
-  after(() => cluster?.close());
   return node;
 }

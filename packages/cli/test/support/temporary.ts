@@ -1,13 +1,11 @@
-import { mkdtempSync, realpathSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { rmSync } from "node:fs";
+import { temporaryDirectory as makeDirectory } from "@raftkv/kit";
 
 /** A directory for each test of the surrounding suite, gone afterwards. */
 export function temporaryDirectory(): () => string {
   let directory = "";
   beforeEach(() => {
-    // On macOS the temporary directory lies behind a symbolic link.
-    directory = realpathSync(mkdtempSync(join(tmpdir(), "raftkv-cli-test-")));
+    directory = makeDirectory();
   });
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
   return () => directory;

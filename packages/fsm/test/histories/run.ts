@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { assert, asyncProperty } from "fast-check";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { temporaryDirectory } from "@raftkv/kit";
 import { history } from "./history.js";
 import { Replica } from "./replica.js";
 import { resolve } from "./resolve.js";
@@ -24,7 +24,7 @@ export interface RunOptions {
 export async function runHistories({ runs, seed, path, shrink, onRun }: RunOptions): Promise<void> {
   const property = asyncProperty(history, async ({ entries, replicas }) => {
     const told = resolve(entries);
-    const root = await mkdtemp(join(tmpdir(), "raftkv-fsm-"));
+    const root = temporaryDirectory();
     try {
       const hashes: string[] = [];
       for (const [i, spec] of replicas.entries()) {

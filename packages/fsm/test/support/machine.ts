@@ -1,8 +1,7 @@
 import { NO_SESSION, encodeInto, encodedSize, rangeOfKey } from "@raftkv/fsm";
 import type { Command, CommittedEntry, Compare, Delete, Get, Op, Put, Txn } from "@raftkv/fsm";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { rm } from "node:fs/promises";
+import { temporaryDirectory } from "@raftkv/kit";
 
 type TxnOp = Txn & { readonly kind: "txn" };
 
@@ -10,7 +9,7 @@ const made: string[] = [];
 
 /** A new directory, removed by `removeDirectories`. */
 export async function makeDirectory(): Promise<string> {
-  const path = await mkdtemp(join(tmpdir(), "raftkv-fsm-"));
+  const path = temporaryDirectory();
   made.push(path);
   return path;
 }

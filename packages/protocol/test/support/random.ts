@@ -1,3 +1,5 @@
+import { seed as drawnSeed } from "@raftkv/kit";
+
 /** A small seeded generator, so that a failing run can be run again. */
 export class Random {
   #state: number;
@@ -21,15 +23,9 @@ export class Random {
   }
 }
 
-/** The seed of a random test: `RAFTKV_SEED`, or a new one. */
-export function seedOf(): number {
-  const given = process.env["RAFTKV_SEED"];
-  return given === undefined ? Math.floor(Math.random() * 2 ** 32) : Number(given);
-}
-
 /** Runs a random test; when it fails, the error says how to run it again. */
 export function withSeed(run: (random: Random) => void): void {
-  const seed = seedOf();
+  const seed = drawnSeed();
   try {
     run(new Random(seed));
   } catch (error) {

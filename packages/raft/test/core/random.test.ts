@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { seeds } from "@raftkv/kit";
 import { logIndex, serverId } from "../../dist/core/index.js";
 import type { MemberChange, RaftStatus } from "../../dist/core/index.js";
 import { createRandom } from "../../dist/core/random.js";
@@ -6,8 +7,7 @@ import { Cluster, ELECTION_TICKS, configurationOf } from "./support/cluster.js";
 import type { Server } from "./support/server.js";
 import { TICK_MICROS } from "./support/server.js";
 
-const SEEDS = Number(process.env["RAFT_RANDOM_SEEDS"] ?? 30);
-const FIRST_SEED = Number(process.env["RAFT_RANDOM_SEED"] ?? 1);
+const SEEDS = seeds(Number(process.env["RAFT_RANDOM_SEEDS"] ?? 30), 1);
 const STEPS = Number(process.env["RAFT_RANDOM_STEPS"] ?? 1500);
 const LEASE = { electionTimeoutMicros: ELECTION_TICKS * TICK_MICROS, marginPercent: 25 };
 const NAMES = ["a", "b", "c", "d", "e"];
@@ -199,16 +199,15 @@ class Run {
 }
 
 describe("random runs", () => {
-  it(`nothing that can happen breaks an invariant, and a healed group works again (${SEEDS} seeds)`, function random() {
-    this.timeout(Math.max(20_000, SEEDS * 1000));
-    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {
+  it(`nothing that can happen breaks an invariant, and a healed group works again (${SEEDS.length} seeds)`, () => {
+    for (const seed of SEEDS) {
       try {
         new Run(seed).go();
       } catch (error) {
-        const replay = `RAFT_RANDOM_STEPS=${STEPS} RAFT_RANDOM_SEED=${seed} RAFT_RANDOM_SEEDS=1 npx mocha packages/raft/dist-test/core/random.test.js`;
+        const replay = `RAFT_RANDOM_STEPS=${STEPS} RAFTKV_SEED=${seed} npx mocha packages/raft/dist-test/core/random.test.js`;
         throw new Error(`seed ${seed}: ${(error as Error).message}\nreplay: ${replay}`, { cause: error });
       }
     }
-    expect(SEEDS).to.be.above(0);
+    expect(SEEDS.length).to.be.above(0);
   });
 });

@@ -8,6 +8,7 @@ import {
   WalPoisonedError,
 } from "raft-ts";
 import type { LogWriter, WalEvent } from "raft-ts";
+import { until } from "@raftkv/kit";
 import { KEEP_ALL, LOSE_ALL, SimulatedDisk, systemError } from "./simulated-disk.js";
 import type { CrashPlan } from "./simulated-disk.js";
 import {
@@ -27,7 +28,6 @@ import {
   readAll,
   settle,
   sizesOf,
-  until,
 } from "./support.js";
 
 const OTHER = groupId(2);
@@ -201,7 +201,7 @@ describe("compaction (W5)", () => {
       return null;
     };
     void log.compact(GROUP, base(60, 1));
-    await until(() => unlinks === 3, "the third segment is about to go");
+    await until("the third segment is about to go", () => unlinks === 3);
     const again = await open(disk);
     expect(segmentsOf(disk)[0]).to.match(/0*3\.wal$/);
     await again.compact(GROUP, base(60, 1));
@@ -219,12 +219,12 @@ describe("compaction (W5)", () => {
       else queueMicrotask(done);
     };
     const compacted = log.compact(GROUP, base(60, 1));
-    await until(() => segmentsOf(disk)[0]?.endsWith("2.wal") === true, "the first segment is deleted");
+    await until("the first segment is deleted", () => segmentsOf(disk)[0]?.endsWith("2.wal") === true);
     // The next segment begins with an append that does not reach the disk.
     const { segments } = log.stats();
     disk.holdSyncs = true;
     log.append(batch([entry(61, 2, SEGMENT_BYTES / 2)]));
-    await until(() => log.stats().segments > segments && disk.heldSyncs === 1, "a new segment is begun");
+    await until("a new segment is begun", () => log.stats().segments > segments && disk.heldSyncs === 1);
     goOn();
     await compacted;
     expect(log.stats().segments, "the one with the base, and the new one").to.equal(2);
@@ -256,8 +256,8 @@ describe("compaction (W5)", () => {
       disk.fault = (asked) => (asked === operation ? systemError("EIO", "the disk") : null);
       const compacting = failure(log.compact(GROUP, base(60, 1)));
       await until(
-        () => disk.operations.at(-1)?.startsWith(operation) === true,
         `the failing ${operation} is asked for`,
+        () => disk.operations.at(-1)?.startsWith(operation) === true,
       );
       const error = await compacting;
       expect(error).to.be.instanceOf(WalPoisonedError);

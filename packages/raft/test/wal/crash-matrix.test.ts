@@ -1,8 +1,9 @@
 import { expect } from "chai";
 import { encodeFrame, logIndex, term, WalCorruptError } from "raft-ts";
 import type { Frame, LogWriter } from "raft-ts";
+import { itLong, until } from "@raftkv/kit";
 import { LOSE_ALL, SimulatedDisk } from "./simulated-disk.js";
-import { base, batch, commit, entries, entry, GROUP, hardState, openLog, readAll, until } from "./support.js";
+import { base, batch, commit, entries, entry, GROUP, hardState, openLog, readAll } from "./support.js";
 
 const SEGMENT_BYTES = 16_384;
 const ENTRIES = 200;
@@ -51,7 +52,7 @@ async function crashed(count = LAST_ENTRIES): Promise<SimulatedDisk> {
   const log = await written(disk);
   disk.holdSyncs = true;
   log.append(batch(lastEntries(count), { hardState: hardState(7, "a") }));
-  await until(() => disk.heldSyncs === 1, "the last batch is being synced");
+  await until("the last batch is being synced", () => disk.heldSyncs === 1);
   return disk;
 }
 
@@ -86,63 +87,67 @@ function say(text: string): void {
   process.stdout.write(`      crash matrix: ${text}\n`);
 }
 
-describe("the crash matrix: 200 records over 3 segments of 16 KiB (W2, W3)", function () {
-  this.timeout(400_000);
-
-  it("torn at every byte of the last batch, it opens with all that was acknowledged and nothing of that batch; a file that ends there is refused (W4)", async () => {
-    const disk = await crashed(FEW_ENTRIES);
-    const path = disk.pending()[0]?.path ?? "";
-    const { from, to } = lastBatch(disk, path);
-    const bytes = disk.contents(path);
-    let cases = 0;
-    for (let cut = from; cut < to; cut += 1) {
-      // The file ends there, or goes on with zeros as when it was reserved.
-      for (const ends of [true, false]) {
-        const left = Buffer.from(ends ? bytes.subarray(0, cut) : bytes);
-        left.fill(0, cut);
-        const after = disk.clone();
-        after.powerLoss(LOSE_ALL);
-        after.put(path, left);
-        // Where only padding is missing, zeros bring it back.
-        const isWhole = !ends && bytes.subarray(cut, to).every((byte) => byte === 0);
-        const expected = isWhole ? "whole" : ends && cut > from ? "refused" : "none";
-        const found = await outcome(after, FEW_ENTRIES).catch((error: unknown) => {
-          if (error instanceof WalCorruptError) return "refused";
-          throw new Error(`cut at ${cut} of [${from}, ${to})`, { cause: error });
-        });
-        if (found !== expected) throw new Error(`cut at ${cut} of [${from}, ${to}): ${found}`);
-        cases += 1;
+describe("the crash matrix: 200 records over 3 segments of 16 KiB (W2, W3)", () => {
+  itLong(
+    "torn at every byte of the last batch, it opens with all that was acknowledged and nothing of that batch; a file that ends there is refused (W4)",
+    async () => {
+      const disk = await crashed(FEW_ENTRIES);
+      const path = disk.pending()[0]?.path ?? "";
+      const { from, to } = lastBatch(disk, path);
+      const bytes = disk.contents(path);
+      let cases = 0;
+      for (let cut = from; cut < to; cut += 1) {
+        // The file ends there, or goes on with zeros as when it was reserved.
+        for (const ends of [true, false]) {
+          const left = Buffer.from(ends ? bytes.subarray(0, cut) : bytes);
+          left.fill(0, cut);
+          const after = disk.clone();
+          after.powerLoss(LOSE_ALL);
+          after.put(path, left);
+          // Where only padding is missing, zeros bring it back.
+          const isWhole = !ends && bytes.subarray(cut, to).every((byte) => byte === 0);
+          const expected = isWhole ? "whole" : ends && cut > from ? "refused" : "none";
+          const found = await outcome(after, FEW_ENTRIES).catch((error: unknown) => {
+            if (error instanceof WalCorruptError) return "refused";
+            throw new Error(`cut at ${cut} of [${from}, ${to})`, { cause: error });
+          });
+          if (found !== expected) throw new Error(`cut at ${cut} of [${from}, ${to}): ${found}`);
+          cases += 1;
+        }
       }
-    }
-    say(`${cases} cuts, at each of the ${to - from} bytes of the last batch, none lost anything`);
-    expect(cases).to.equal(2 * (to - from));
-  });
+      say(`${cases} cuts, at each of the ${to - from} bytes of the last batch, none lost anything`);
+      expect(cases).to.equal(2 * (to - from));
+    },
+  );
 
-  it("with every subset of the last batch's sectors missing, it opens with that batch whole or not at all", async () => {
-    const disk = await crashed();
-    const sectors = disk.pending();
-    expect(sectors.length).to.be.within(8, 12);
-    const found = { whole: 0, none: 0 };
-    for (let kept = 0; kept < 2 ** sectors.length; kept += 1) {
-      const after = disk.clone();
-      after.powerLoss({
-        ...LOSE_ALL,
-        sector: (path, sector) => {
-          const bit = sectors.findIndex((pending) => pending.path === path && pending.sector === sector);
-          return (kept & (2 ** bit)) !== 0;
-        },
-      });
-      const result = await outcome(after).catch((error: unknown) => {
-        throw new Error(`sectors ${kept.toString(2)} kept`, { cause: error });
-      });
-      found[result] += 1;
-    }
-    say(
-      `${found.whole + found.none} subsets of ${sectors.length} sectors: ${found.none} without the last batch, ${found.whole} with it`,
-    );
-    expect(found.whole, "all of them there").to.equal(1);
-    expect(found.none).to.equal(2 ** sectors.length - 1);
-  });
+  itLong(
+    "with every subset of the last batch's sectors missing, it opens with that batch whole or not at all",
+    async () => {
+      const disk = await crashed();
+      const sectors = disk.pending();
+      expect(sectors.length).to.be.within(8, 12);
+      const found = { whole: 0, none: 0 };
+      for (let kept = 0; kept < 2 ** sectors.length; kept += 1) {
+        const after = disk.clone();
+        after.powerLoss({
+          ...LOSE_ALL,
+          sector: (path, sector) => {
+            const bit = sectors.findIndex((pending) => pending.path === path && pending.sector === sector);
+            return (kept & (2 ** bit)) !== 0;
+          },
+        });
+        const result = await outcome(after).catch((error: unknown) => {
+          throw new Error(`sectors ${kept.toString(2)} kept`, { cause: error });
+        });
+        found[result] += 1;
+      }
+      say(
+        `${found.whole + found.none} subsets of ${sectors.length} sectors: ${found.none} without the last batch, ${found.whole} with it`,
+      );
+      expect(found.whole, "all of them there").to.equal(1);
+      expect(found.none).to.equal(2 ** sectors.length - 1);
+    },
+  );
 
   it("with one bit flipped anywhere, the sealed last batch included, it is refused, never shorter", async () => {
     const disk = new SimulatedDisk();

@@ -1,20 +1,9 @@
 import { expect } from "chai";
 import { WalCorruptError } from "raft-ts";
 import type { WalEvent } from "raft-ts";
+import { until } from "@raftkv/kit";
 import { LOSE_ALL, SECTOR_BYTES, SimulatedDisk, systemError } from "./simulated-disk.js";
-import {
-  batch,
-  commit,
-  DIR,
-  durable,
-  entries,
-  entry,
-  failure,
-  names,
-  openLog,
-  readAll,
-  until,
-} from "./support.js";
+import { batch, commit, DIR, durable, entries, entry, failure, names, openLog, readAll } from "./support.js";
 
 const SEGMENT_BYTES = 4096;
 
@@ -30,7 +19,7 @@ async function withBatchInFlight(
   disk.holdSyncs = true;
   const count = Math.ceil(lastBytes / 100);
   log.append(batch(entries(acknowledged + 1, acknowledged + 1 + count, 2, 68)));
-  await until(() => disk.heldSyncs === 1, "the last batch is being synced");
+  await until("the last batch is being synced", () => disk.heldSyncs === 1);
   return { disk, acknowledged, all: acknowledged + count };
 }
 
@@ -78,7 +67,7 @@ describe("an opening that is killed between its cut and the sync of it (W3, W11)
       // The first batch of the second segment is torn: nothing in that segment is ever whole.
       disk.holdSyncs = log.stats().bytes > SEGMENT_BYTES - 600;
       const seq = log.append(batch([entry(index, 1, 600)]));
-      await until(() => disk.heldSyncs === 1 || log.durability.durableSeq === seq, "it is on its way");
+      await until("it is on its way", () => disk.heldSyncs === 1 || log.durability.durableSeq === seq);
     }
     const torn = disk.pending()[0]?.path ?? "";
     const [first] = disk.pending().map(({ sector }) => sector);
@@ -130,15 +119,13 @@ describe("an opening that is killed between its cut and the sync of it (W3, W11)
   });
 });
 
-describe("a bit that flips (W2, W3)", function () {
-  this.timeout(60_000);
-
+describe("a bit that flips (W2, W3)", () => {
   it("is told from a torn tail in the last acknowledged batch too, once that is sealed", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount(), sealAfterMs: 1 });
     await commit(log, batch(entries(1, 4)));
     const batches = log.stats().batches;
-    await until(() => log.stats().batches === batches + 1, "the seal is written, without another append");
+    await until("the seal is written, without another append", () => log.stats().batches === batches + 1);
     const path = disk.files()[0] ?? "";
     const bytes = disk.contents(path);
     disk.killProcess();

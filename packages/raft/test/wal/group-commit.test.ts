@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { logIndex, WalClosedError, WalPoisonedError } from "raft-ts";
 import type { WalEvent } from "raft-ts";
+import { until } from "@raftkv/kit";
 import { SimulatedDisk, systemError } from "./simulated-disk.js";
 import {
   batch,
@@ -14,7 +15,6 @@ import {
   openLog,
   readAll,
   settle,
-  until,
 } from "./support.js";
 
 describe("group commit", () => {
@@ -24,7 +24,7 @@ describe("group commit", () => {
     const before = log.stats();
     disk.holdSyncs = true;
     const first = log.append(batch([entry(1)]));
-    await until(() => disk.heldSyncs === 1, "the first batch is being synced");
+    await until("the first batch is being synced", () => disk.heldSyncs === 1);
     for (let index = 2; index <= 65; index += 1) log.append(batch([entry(index)]));
     expect(log.stats().queuedAppends).to.equal(65);
     await settle();
@@ -67,7 +67,7 @@ describe("group commit", () => {
     let acknowledged = false;
     const seq = log.append(batch([entry(1)]));
     log.durability.wait(seq, () => (acknowledged = true));
-    await until(() => disk.heldSyncs === 1, "the batch is being synced");
+    await until("the batch is being synced", () => disk.heldSyncs === 1);
     await settle();
     expect(acknowledged).to.equal(false);
     expect(log.durability.durableSeq).to.equal(seq - 1);
@@ -75,7 +75,7 @@ describe("group commit", () => {
     expect(disk.operations.at(-1)).to.match(/^datasync /);
     expect(disk.operations.at(-2), "written, then synced").to.match(/^writev /);
     disk.releaseSyncs();
-    await until(() => acknowledged, "it is acknowledged");
+    await until("it is acknowledged", () => acknowledged);
     expect(log.stats().groups[0]?.durableIndex).to.equal(1);
     await log.close();
   });
@@ -136,14 +136,14 @@ describe("group commit", () => {
     const log = await openLog({ fileSystem: disk.mount() });
     disk.holdSyncs = true;
     log.append(batch([entry(1)]));
-    await until(() => disk.heldSyncs === 1, "the entry is being synced");
+    await until("the entry is being synced", () => disk.heldSyncs === 1);
     const barrier = log.append(batch([]));
     let passed = false;
     log.durability.wait(barrier, () => (passed = true));
     await settle();
     expect(passed).to.equal(false);
     disk.releaseSyncs();
-    await until(() => passed, "the barrier is passed");
+    await until("the barrier is passed", () => passed);
     await commit(log, batch([]));
     await log.close();
   });
@@ -158,7 +158,7 @@ describe("a failed write or sync (W1)", () => {
       await commit(log, batch([entry(1)]));
       disk.holdSyncs = true;
       const before = log.append(batch([entry(2)]));
-      await until(() => disk.heldSyncs === 1, "a good batch is being synced");
+      await until("a good batch is being synced", () => disk.heldSyncs === 1);
       const failing = [3, 4].map((index) => durable(log, log.append(batch([entry(index)]))));
       disk.fault = (at) => (at === operation ? systemError("EIO", "the disk") : null);
       const results = Promise.all(failing.map(failure));
@@ -246,7 +246,7 @@ describe("closing", () => {
     const log = await openLog({ fileSystem: disk.mount() });
     disk.holdSyncs = true;
     const seq = log.append(batch([entry(1)]));
-    await until(() => disk.heldSyncs === 1, "the batch is being synced");
+    await until("the batch is being synced", () => disk.heldSyncs === 1);
     const waiting = durable(log, seq);
     const closing = log.close();
     disk.releaseSyncs();

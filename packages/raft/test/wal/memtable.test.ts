@@ -1,13 +1,12 @@
 import { expect } from "chai";
 import { groupId, logIndex, term } from "raft-ts";
 import type { Frame } from "raft-ts";
+import { byTier, seeds } from "@raftkv/kit";
 import { FRAME_HEADER_BYTES, sealFrame } from "../../dist/frame.js";
 import { GroupMemtable } from "../../dist/wal/memtable.js";
 import { random } from "./support.js";
 
-/** MEMTABLE_SEED=n runs that one. */
-const SEED = Number(process.env["MEMTABLE_SEED"] ?? 0);
-const SEEDS = SEED === 0 ? Array.from({ length: 200 }, (_, at) => at + 1) : [SEED];
+const SEEDS = seeds(byTier(40, 200), 1);
 const BYTES_MAX = 2_000;
 
 /** Frames as a leader encodes them, all in one piece, or as two messages bring them. */
@@ -61,7 +60,7 @@ describe("entries in memory", () => {
           const kept = model.filter(({ index }) => index >= memtable.firstIndex);
           expect(
             model.slice(0, model.length - kept.length).every(({ index }) => index < stable),
-            `MEMTABLE_SEED=${seed}: nothing goes that is not stable`,
+            `RAFTKV_SEED=${seed}: nothing goes that is not stable`,
           ).to.equal(true);
           if (stable === next) expect(memtable.bytes).to.be.lessThanOrEqual(BYTES_MAX);
           model = kept;
@@ -71,7 +70,7 @@ describe("entries in memory", () => {
           model = model.filter(({ index }) => index >= before);
           next = Math.max(next, before);
         }
-        const why = `MEMTABLE_SEED=${seed} npx mocha packages/raft/dist-test/wal/memtable.test.js, step ${step}`;
+        const why = `RAFTKV_SEED=${seed} npx mocha packages/raft/dist-test/wal/memtable.test.js, step ${step}`;
         expect(memtable.nextIndex, why).to.equal(next);
         expect(memtable.bytes, why).to.equal(model.reduce((sum, { size }) => sum + size, 0));
         const from = memtable.firstIndex + below(10);
@@ -88,7 +87,7 @@ describe("entries in memory", () => {
           expect(cut, why).to.deep.equal(expected.slice(0, cut?.length)).and.not.to.deep.equal([]);
       }
       for (const { frame, name } of handedOut)
-        expect(nameOf(frame), `MEMTABLE_SEED=${seed}: what was handed out stays as it was`).to.equal(name);
+        expect(nameOf(frame), `RAFTKV_SEED=${seed}: what was handed out stays as it was`).to.equal(name);
     }
   });
 

@@ -1,9 +1,9 @@
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { nodeFileSystem } from "raft-ts";
+import { temporaryDirectory } from "@raftkv/kit";
 
 /** Writes two pieces, of which the second goes beyond what the process may write; tells what came of it. */
 const WRITE_BEYOND_LIMIT = `
@@ -18,7 +18,7 @@ describe("the real file system", () => {
   let path: string;
 
   beforeEach(() => {
-    dir = mkdtempSync(join(tmpdir(), "raft-file-"));
+    dir = temporaryDirectory({ disk: true });
     path = join(dir, "file");
     writeFileSync(path, "");
   });

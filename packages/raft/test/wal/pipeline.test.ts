@@ -1,13 +1,11 @@
 import { expect } from "chai";
 import { logIndex, WalPoisonedError } from "raft-ts";
 import type { LogWriter } from "raft-ts";
+import { byTier, givenSeed, seeds } from "@raftkv/kit";
 import { LOSE_ALL, SimulatedDisk, systemError } from "./simulated-disk.js";
 import { batch, entries, GROUP, openLog, random, readAll, settle } from "./support.js";
 
-/** WAL_SEED=n runs that one, WAL_SEEDS=n the first n. */
-const SEED = Number(process.env["WAL_SEED"] ?? 0);
-const SEED_COUNT = Number(process.env["WAL_SEEDS"] ?? 80);
-const SEEDS = SEED === 0 ? Array.from({ length: SEED_COUNT }, (_, at) => at + 1) : [SEED];
+const SEEDS = seeds(Number(process.env["WAL_SEEDS"] ?? byTier(20, 80)), 1);
 const IN_FLIGHT = 32;
 const APPENDS = 150;
 
@@ -160,9 +158,7 @@ function sequence(from: number, count: number): number[] {
   return Array.from({ length: count }, (_, at) => from + at);
 }
 
-describe("32 appends in flight, with syncs that return at random (W1, C8)", function () {
-  this.timeout(120_000);
-
+describe("32 appends in flight, with syncs that return at random (W1, C8)", () => {
   it(`keeps acks, tail and reads in order, in ${SEEDS.length} runs, and a failure releases none wrongly`, async () => {
     let jumps = 0;
     let failures = 0;
@@ -173,11 +169,11 @@ describe("32 appends in flight, with syncs that return at random (W1, C8)", func
         jumps += run.jumps;
         failures += run.failures;
       } catch (error) {
-        const replay = `WAL_SEED=${seed} npx mocha packages/raft/dist-test/wal/pipeline.test.js`;
+        const replay = `RAFTKV_SEED=${seed} npx mocha packages/raft/dist-test/wal/pipeline.test.js`;
         throw new Error(`seed ${seed} failed; again: ${replay}`, { cause: error });
       }
     }
-    if (SEED !== 0) return;
+    if (givenSeed() !== null) return;
     process.stdout.write(
       `      ${SEEDS.length * APPENDS} appends: ${jumps} jumps over several, ${failures} failures\n`,
     );

@@ -1,15 +1,13 @@
 import { expect } from "chai";
 import { groupId, LogWriter, logIndex } from "raft-ts";
 import type { GroupId, LogBatch } from "raft-ts";
+import { byTier, seeds } from "@raftkv/kit";
 import { Model } from "./model.js";
 import { SimulatedDisk } from "./simulated-disk.js";
 import type { CrashPlan, Mount } from "./simulated-disk.js";
 import { base, batch, DIR, durable, entries, hardState, random, readAll, sizesOf } from "./support.js";
 
-/** WAL_SEED=n runs that one, WAL_SEEDS=n the first n. */
-const SEED = Number(process.env["WAL_SEED"] ?? 0);
-const SEED_COUNT = Number(process.env["WAL_SEEDS"] ?? 30);
-const SEEDS = SEED === 0 ? Array.from({ length: SEED_COUNT }, (_, at) => at + 1) : [SEED];
+const SEEDS = seeds(Number(process.env["WAL_SEEDS"] ?? byTier(8, 30)), 1);
 const STEPS = 120;
 
 /** One run: a log on a disk that crashes at random, beside a model that does not. */
@@ -193,9 +191,7 @@ class Run {
   }
 }
 
-describe("the log against a model, with crashes at random (W1 to W11)", function () {
-  this.timeout(60_000 + 2_000 * SEEDS.length);
-
+describe("the log against a model, with crashes at random (W1 to W11)", () => {
   it(`recovers what was acknowledged, whole batches only, in ${SEEDS.length} runs`, async () => {
     let crashes = 0;
     let compacted = 0;
@@ -204,7 +200,7 @@ describe("the log against a model, with crashes at random (W1 to W11)", function
       try {
         await run.steps();
       } catch (error) {
-        const replay = `WAL_SEED=${seed} npx mocha packages/raft/dist-test/wal/property.test.js`;
+        const replay = `RAFTKV_SEED=${seed} npx mocha packages/raft/dist-test/wal/property.test.js`;
         throw new Error(`seed ${seed} failed; again: ${replay}`, { cause: error });
       }
       crashes += run.crashes;

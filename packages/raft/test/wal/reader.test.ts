@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { LogCompactedError, LogCorruptError, logIndex, LogRangeError, MemtableDisabledError } from "raft-ts";
 import type { LogWriter } from "raft-ts";
+import { until } from "@raftkv/kit";
 import { SimulatedDisk } from "./simulated-disk.js";
 import {
   base,
@@ -14,7 +15,6 @@ import {
   openLog,
   readAll,
   settle,
-  until,
 } from "./support.js";
 
 function read(log: LogWriter, from: number, to: number, maxBytes = 1_000_000): ReturnType<LogWriter["read"]> {
@@ -94,7 +94,7 @@ for (const enableMemtable of [true, false]) {
       await commit(log, batch(entries(1, 11, 1)));
       disk.holdSyncs = true;
       log.append(batch(entries(6, 9, 2)));
-      await until(() => disk.heldSyncs === 1, "the new suffix is being synced");
+      await until("the new suffix is being synced", () => disk.heldSyncs === 1);
       const stable = log.stats().groups[0]?.durableIndex;
       expect(stable).to.equal(5);
       const old = await read(log, 4, 9);
@@ -198,14 +198,14 @@ describe("the memtable", () => {
     disk.holdSyncs = true;
     log.append(batch(entries(1, 30)));
     expect(log.cached(GROUP, logIndex(1), logIndex(30), 1_000_000)).to.have.length(29);
-    await until(() => disk.heldSyncs === 1, "it is being synced");
+    await until("it is being synced", () => disk.heldSyncs === 1);
     log.append(batch(entries(30, 33)));
     disk.held.shift()?.();
-    await until(() => log.stats().queuedAppends === 1, "the first of them is durable");
+    await until("the first of them is durable", () => log.stats().queuedAppends === 1);
     expect(log.cached(GROUP, logIndex(29), logIndex(30), 1_000_000)).to.equal(null);
     expect(log.cached(GROUP, logIndex(30), logIndex(33), 1_000_000)).to.have.length(3);
     disk.releaseSyncs();
-    await until(() => log.stats().queuedAppends === 0, "the second is durable");
+    await until("the second is durable", () => log.stats().queuedAppends === 0);
     expect(log.cached(GROUP, logIndex(32), logIndex(33), 1_000_000)).to.equal(null);
     await log.close();
   });

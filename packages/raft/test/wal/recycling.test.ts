@@ -1,9 +1,8 @@
-import { mkdtemp, readdir, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { readdir, rm } from "node:fs/promises";
 import { expect } from "chai";
 import { inspectLog, WalCorruptError } from "raft-ts";
 import type { Frame, LogWriter } from "raft-ts";
+import { temporaryDirectory, until } from "@raftkv/kit";
 import { LOSE_ALL, SECTOR_BYTES, SimulatedDisk } from "./simulated-disk.js";
 import {
   base,
@@ -18,7 +17,6 @@ import {
   random,
   readAll,
   settle,
-  until,
 } from "./support.js";
 
 const SEGMENT_BYTES = 8192;
@@ -144,7 +142,7 @@ describe("recycled segments (W13)", () => {
       const acknowledged = lastIndex(log);
       disk.holdSyncs = true;
       const written = commit(log, batch([nth(acknowledged + 1)]));
-      await until(() => disk.heldSyncs === 1, "the batch is being synced");
+      await until("the batch is being synced", () => disk.heldSyncs === 1);
       for (let trial = 0; trial < 12; trial += 1) {
         const after = disk.clone();
         after.powerLoss({ ...LOSE_ALL, sector: () => pick(1024) < 600 });
@@ -195,7 +193,7 @@ describe("recycled segments (W13)", () => {
   });
 
   it("a file that an inspection still reads is not recycled under it", async () => {
-    const dir = await mkdtemp(join(tmpdir(), "raftkv-recycling-"));
+    const dir = temporaryDirectory({ disk: true });
     const log = await openLog({ dir, segmentBytes: SEGMENT_BYTES });
     try {
       await commit(log, batch([], { base: base(0, 0), hardState: hardState(1, "b") }));

@@ -1,14 +1,13 @@
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { readdirSync, rmSync } from "node:fs";
 import { expect } from "chai";
 import { nodeFileSystem } from "raft-ts";
 import type { FileSystem } from "raft-ts";
+import { temporaryDirectory } from "@raftkv/kit";
 import { createSegment } from "../../dist/wal/segment.js";
 
 describe("a segment of the log", () => {
   let dir: string;
-  beforeEach(() => (dir = mkdtempSync(join(tmpdir(), "raft-segment-"))));
+  beforeEach(() => (dir = temporaryDirectory({ disk: true })));
   afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
   /** The first `times` openings fail with `code`. */

@@ -97,15 +97,6 @@ export function names(frames: readonly Frame[]): string[] {
   return frames.map((frame) => `${frame.term}/${frame.index}`);
 }
 
-/** Waits for a condition that comes true by itself; fails after five seconds. */
-export async function until(condition: () => boolean, what: string): Promise<void> {
-  const limit = performance.now() + 5000;
-  while (!condition()) {
-    if (performance.now() > limit) throw new Error(`waited in vain until ${what}`);
-    await new Promise((resolve) => setImmediate(resolve));
-  }
-}
-
 /** Lets everything that is ready run: microtasks, and what they began. */
 export async function settle(): Promise<void> {
   for (let turn = 0; turn < 20; turn += 1) await new Promise((resolve) => setImmediate(resolve));

@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { groupId, logIndex } from "raft-ts";
 import type { Frame, LogBatch, LogWriter } from "raft-ts";
+import { until } from "@raftkv/kit";
 import { SimulatedDisk } from "./simulated-disk.js";
 import {
   base,
@@ -13,7 +14,6 @@ import {
   names,
   openLog,
   readAll,
-  until,
 } from "./support.js";
 
 /** Without a memtable every read goes to the disk, where the versions that were replaced still stand. */
@@ -108,7 +108,7 @@ describe("several overwrites that are not on disk yet (R15)", () => {
       await commit(log, batch(entries(1, 9)));
       disk.holdSyncs = true;
       const earlier = log.append(batch(entries(9, 11)));
-      await until(() => disk.heldSyncs === 1, "an earlier append is being synced");
+      await until("an earlier append is being synced", () => disk.heldSyncs === 1);
       log.append(batch(entries(first, 11, 2)));
       log.append(batch(entries(second, 11, 3)));
       const lowest = Math.min(first, second);

@@ -2,12 +2,12 @@ import { cp, open, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { StoreError } from "@raftkv/store";
 import type { Store } from "@raftkv/store";
+import { until } from "@raftkv/kit";
 import { expectEqual } from "../support/equal.js";
 import { expectContents } from "../support/expect-contents.js";
 import { LEASES, applyTo, durableNow, modelOf, openWithGroup } from "../support/log.js";
 import type { Model } from "../support/model.js";
 import { Random } from "../support/random.js";
-import { until } from "../support/until.js";
 import { SMALL_BLOCKS, flipLog } from "./flips.js";
 import type { Flip, FlipTask, Outcome } from "./flips.js";
 

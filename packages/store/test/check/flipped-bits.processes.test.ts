@@ -1,11 +1,11 @@
 import { fork } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
-import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { cp } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { verifyStoreFiles } from "@raftkv/store";
 import { expect } from "chai";
+import { byTier, seed as drawnSeed } from "@raftkv/kit";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { whenCollected } from "../support/expect-records.js";
 import { applyTo, durableNow, openWithGroup, whenWritten } from "../support/log.js";
@@ -18,7 +18,7 @@ import type { Flip, FlipTask, Outcome, Place } from "./flips.js";
 const ASKED = process.env["RAFTKV_TEST_FLIPS"];
 const FLIPS = Number(ASKED ?? 1);
 /** The suite repeats its few flips, so that a failure points at a change of the code. Whoever asks for more gets new ones. */
-const SEED = ASKED === undefined ? 1_726_278_062 : randomInt(2 ** 31);
+const SEED = ASKED === undefined ? 1_726_278_062 : drawnSeed();
 
 /** Makes a store with collected history, and with changes behind its checkpoint in the tables and in LevelDB's log. */
 async function makeOriginal({
@@ -80,11 +80,10 @@ class Victim {
   }
 }
 
-describe("One flipped bit in a store", function () {
-  this.timeout(120_000 + 20_000 * FLIPS);
+describe("One flipped bit in a store", () => {
   afterEach(removeDirectories);
 
-  for (const whileOpen of [false, true]) {
+  for (const whileOpen of byTier([false], [false, true])) {
     const when = whileOpen ? "while it is open" : "before it opens";
     it(`S11, S13: ${when} never gives a wrong value, a missing key or a skipped change`, async () => {
       await withFixedSeed(SEED, async (random, seed) => {

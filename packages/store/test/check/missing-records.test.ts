@@ -60,8 +60,7 @@ async function send(
   return writer.finish(change);
 }
 
-describe("A store with a damaged or missing record", function () {
-  this.timeout(60_000);
+describe("A store with a damaged or missing record", () => {
   let original = "";
   const opened: Store[] = [];
   before(async () => {

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { nodeFileSystem } from "../../dist/disk/file-system.js";
 import { StoreFailedError } from "@raftkv/store";
 import type { Store } from "@raftkv/store";
+import { until } from "@raftkv/kit";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { whenCollected } from "../support/expect-records.js";
 import { FailingDisk } from "../support/failing-disk.js";
@@ -16,7 +17,6 @@ import {
   whenWritten,
 } from "../support/log.js";
 import { Random } from "../support/random.js";
-import { until } from "../support/until.js";
 
 const STEPS = [
   "flush",

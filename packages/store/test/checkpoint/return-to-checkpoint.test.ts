@@ -39,8 +39,7 @@ for (const [tables, options] of [
   ["as they were", {}],
   ["with later versions", { memtableBytesMax: 0 }],
 ] as const) {
-  describe(`A return to the checkpoint that finds the tables ${tables}`, function () {
-    this.timeout(60_000);
+  describe(`A return to the checkpoint that finds the tables ${tables}`, () => {
     afterEach(removeDirectories);
 
     for (const [title, kept, undone] of LOGS) {

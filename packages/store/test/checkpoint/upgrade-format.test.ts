@@ -49,8 +49,7 @@ async function moveLatest(location: string, format: number): Promise<void> {
   await rm(latestPath(location), { recursive: true });
 }
 
-describe("A store of an earlier format", function () {
-  this.timeout(60_000);
+describe("A store of an earlier format", () => {
   const random = new Random(3);
   const operations = randomLog(random, 200);
   const model = modelOf(operations);

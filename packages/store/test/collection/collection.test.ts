@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { byTier, until } from "@raftkv/kit";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { PACK_REVISIONS } from "../../dist/record/change-place.js";
 import { readCheckpoint, writeCheckpoint } from "../../dist/checkpoint/checkpoint-file.js";
@@ -25,7 +26,6 @@ import type { KeyOperation, Operation } from "../support/model.js";
 import { withSeeds, withSeedsUntil } from "../support/random.js";
 import { RecordingDisk, dumpRecords, isBarrier, layOut } from "../support/recording-disk.js";
 import type { Remains } from "../support/recording-disk.js";
-import { until } from "../support/until.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text, "latin1");
 const put = (key: string): Operation => ({ kind: "put", key: bytes(key), value: bytes("v") });
@@ -44,12 +44,11 @@ function tableBytesIn(directory: string): number {
   return bytesSum;
 }
 
-describe("The collection of compacted history", function () {
-  this.timeout(120_000);
+describe("The collection of compacted history", () => {
   afterEach(removeDirectories);
 
   it("S8: leaves exactly what reads at and above the floor need, whatever the size of a step", async () => {
-    await withSeeds(5, async (random) => {
+    await withSeeds(byTier(1, 5), async (random) => {
       const directory = await makeDirectory();
       const operations = randomLog(random, 200);
       const model = modelOf(operations);
@@ -134,7 +133,7 @@ describe("The collection of compacted history", function () {
   });
 
   it("S4: a put while the deletion before it is being collected stays", async () => {
-    await withSeeds(4, async (random) => {
+    await withSeeds(byTier(1, 4), async (random) => {
       const directory = await makeDirectory();
       const keys = Array.from({ length: 40 }, (_, i) => `key-${i}`);
       const operations = [...keys.map(put), ...keys.map(remove), compact];
@@ -167,7 +166,7 @@ describe("The collection of compacted history", function () {
   it("S8: that is cut off by a power loss between any two steps goes on and leaves nothing behind", async () => {
     let steps = 0;
     const reached = () => ({ "more than 25 steps": steps > 25 });
-    await withSeedsUntil(6, reached, async (random) => {
+    await withSeedsUntil(byTier(1, 6), reached, async (random) => {
       const root = await makeDirectory();
       // Single puts and deletes behind one another lie in packs.
       const single = (): Operation => (random.chance(0.9) ? put : remove)(`key-${random.below(6)}`);

@@ -39,8 +39,7 @@ describe("Garbage of the collection", () => {
     expect(garbage.takeDue()).to.deep.equal({ from: 1, to: 9, bytes: 800, records: 8 });
   });
 
-  it("C5: is not looked for again by each read that ends, while nothing changes", function () {
-    this.timeout(5_000);
+  it("C5: is not looked for again by each read that ends, while nothing changes", () => {
     const garbage = passed(200_000);
     let found = 0;
     for (let read = 0; read < 100_000; read++) found += garbage.takeDue() === null ? 0 : 1;

@@ -1,11 +1,11 @@
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { nextTurn } from "../../dist/bytes/turns.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { whenCollected } from "../support/expect-records.js";
 import { applyTo, durableNow, openWithGroup } from "../support/log.js";
 import type { Operation } from "../support/model.js";
 import { RecordingDisk } from "../support/recording-disk.js";
-import { until } from "../support/until.js";
 
 /** Counts what the collection does between its last removal and a merge. */
 class CountingDisk extends RecordingDisk {
@@ -45,8 +45,7 @@ const OPERATIONS: readonly Operation[] = [
   { kind: "compact", behind: 0 },
 ];
 
-describe("The merge of what the collection removed (S8)", function () {
-  this.timeout(60_000);
+describe("The merge of what the collection removed (S8)", () => {
   afterEach(removeDirectories);
 
   for (const openedAt of [[PUTS], [1], [PUTS / 2, PUTS]]) {

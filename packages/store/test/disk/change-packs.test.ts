@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { isPack } from "../../dist/disk/change-packs.js";
 import { PACK_REVISIONS } from "../../dist/record/change-place.js";
 import { openDatabase, openLevel } from "../../dist/disk/database.js";
@@ -15,7 +16,6 @@ import { applyTo, durableNow, modelOf, openWithGroup, whenWritten } from "../sup
 import type { KeyOperation, Operation } from "../support/model.js";
 import { Random } from "../support/random.js";
 import { dumpRecords } from "../support/recording-disk.js";
-import { until } from "../support/until.js";
 
 const OPTIONS = {
   create: false,

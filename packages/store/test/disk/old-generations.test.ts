@@ -1,15 +1,14 @@
 import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { nodeFileSystem } from "../../dist/disk/file-system.js";
 import { OldGenerations } from "../../dist/disk/old-generations.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
-import { until } from "../support/until.js";
 
 const NAMES = ["store-1", "store-2", "store-3"];
 
-describe("The data of several earlier stores (S10)", function () {
-  this.timeout(60_000);
+describe("The data of several earlier stores (S10)", () => {
   afterEach(removeDirectories);
 
   for (const stuck of [[], ["store-1"], ["store-1", "store-2"]]) {

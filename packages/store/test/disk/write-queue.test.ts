@@ -1,15 +1,14 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { openDatabase } from "../../dist/disk/database.js";
 import type { Database } from "../../dist/disk/database.js";
 import { storeOptions } from "../../dist/options.js";
 import { attachedKey } from "../../dist/record/record-keys.js";
 import { WriteQueue } from "../../dist/disk/write-queue.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
-import { until } from "../support/until.js";
 
-describe("Several who wait for the way into LevelDB", function () {
-  this.timeout(60_000);
+describe("Several who wait for the way into LevelDB", () => {
   let database: Database;
   let queue: WriteQueue;
   let told: string[];

@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { byTier, itLong } from "@raftkv/kit";
 import { Entry, HeaderCache } from "../../dist/memory/header-cache.js";
 import { HeaderIndex } from "../../dist/memory/header-index.js";
 import { ROOT_NUMBERS_MAX, encodeHeader, headerBytesMax } from "../../dist/record/record.js";
@@ -106,7 +107,7 @@ function headerOf({ source, valueStart, valueEnd, ...header }: Version): Header 
 
 describe("Headers that are kept without their values", () => {
   it("S3: are those of the latest version that was told of, or none, however often the ring was written over", async () => {
-    await withSeeds(6, (random) => {
+    await withSeeds(byTier(1, 6), (random) => {
       const index = new HeaderIndex(random.pick([0, 200, 1_000, 4_000, 17_000, 60_000, 1_000_000]), "a test");
       const keys = Array.from(
         { length: 1 + random.below(400) },
@@ -130,7 +131,7 @@ describe("Headers that are kept without their values", () => {
   });
 
   it("S3: are missed only where that is told: of keys that were pushed out, written over, or too long", async () => {
-    await withSeeds(6, (random) => {
+    await withSeeds(byTier(1, 6), (random) => {
       const index = new HeaderIndex(random.pick([0, 1_000, 4_000, 17_000, 60_000]), "a test");
       const newestOf = new Map<string, number>();
       const long = random.chance(0.5) ? 0.02 : 0;
@@ -255,15 +256,19 @@ describe("Headers that are kept without their values", () => {
     expect(index.bytes).to.equal(bytes);
   });
 
-  it("take no more memory for keys that are put again and again, however their headers grow and shrink", () => {
-    const index = new HeaderIndex(2 ** 30, "a test");
-    const numbers = Array.from({ length: 20 }, () => 2 ** 30);
-    const roots = (count: number): number[] => numbers.slice(0, 2 * count);
-    const begun = index.bytes;
-    for (let round = 0; round < 20; round++)
-      for (let i = 0; i < 20_000; i++) tell(index, { ...usualHeader(i), roots: roots((round * 7 + i) % 10) });
-    expect(index.bytes).to.be.below(1.4 * begun);
-    for (let i = 0; i < 20_000; i += 100)
-      expect(told(index, usualHeader(i).key)?.roots).to.have.length(2 * ((19 * 7 + i) % 10));
-  });
+  itLong(
+    "take no more memory for keys that are put again and again, however their headers grow and shrink",
+    () => {
+      const index = new HeaderIndex(2 ** 30, "a test");
+      const numbers = Array.from({ length: 20 }, () => 2 ** 30);
+      const roots = (count: number): number[] => numbers.slice(0, 2 * count);
+      const begun = index.bytes;
+      for (let round = 0; round < 20; round++)
+        for (let i = 0; i < 20_000; i++)
+          tell(index, { ...usualHeader(i), roots: roots((round * 7 + i) % 10) });
+      expect(index.bytes).to.be.below(1.4 * begun);
+      for (let i = 0; i < 20_000; i += 100)
+        expect(told(index, usualHeader(i).key)?.roots).to.have.length(2 * ((19 * 7 + i) % 10));
+    },
+  );
 });

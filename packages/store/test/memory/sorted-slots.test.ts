@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { byTier } from "@raftkv/kit";
 import { TestMemtable } from "../support/memtable.js";
 import { withSeeds } from "../support/random.js";
 import type { Random } from "../support/random.js";
@@ -19,7 +20,7 @@ function namesOf(random: Random): () => string {
 
 describe("Slots in the order of their keys", () => {
   it("S7: come in byte order whatever the order in which they came, in any range, in both directions, each at its latest change", async () => {
-    await withSeeds(20, (random) => {
+    await withSeeds(byTier(5, 20), (random) => {
       const memtable = new TestMemtable();
       const { byName, changes, slots } = memtable;
       const nameOf = namesOf(random);

@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { byTier } from "@raftkv/kit";
 import { ValueSlabs } from "../../dist/memory/value-slabs.js";
 import { withSeeds } from "../support/random.js";
 
@@ -12,7 +13,7 @@ function write(slabs: ValueSlabs, value: Buffer): { slab: number; start: number 
 
 describe("Values in memory", () => {
   it("S3: stay as they were put, or are gone, whatever else is written and read", async () => {
-    await withSeeds(20, (random) => {
+    await withSeeds(byTier(5, 20), (random) => {
       const bytesMax = random.pick([0, 100_000, 300_000, 2_000_000]);
       const slabs = new ValueSlabs(bytesMax);
       const put: { value: Buffer; slab: number; start: number }[] = [];

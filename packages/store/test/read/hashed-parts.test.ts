@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { EVERY_KEY } from "@raftkv/store";
 import type { HashedPart, KeysPart } from "@raftkv/store";
+import { byTier } from "@raftkv/kit";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { applyInSplits, applyTo, modelOf, openWithGroup, randomLog } from "../support/log.js";
 import type { Operation } from "../support/model.js";
@@ -40,12 +41,11 @@ function expectedStarts(log: readonly Operation[], { bytesMax, keysMax }: Limits
   return starts;
 }
 
-describe("The hashes of parts of the keys (promise 4)", function () {
-  this.timeout(60_000);
+describe("The hashes of parts of the keys (promise 4)", () => {
   afterEach(removeDirectories);
 
   it("each begin where the one before ended, are the same however a store came to them, and tell where two differ", async () => {
-    await withSeeds(6, async (random) => {
+    await withSeeds(byTier(1, 6), async (random) => {
       const log = randomLog(random, 300);
       const ending = (value: string): Operation[] => [
         ...log,

@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { CompactedError, FutureRevisionError, prefixRange } from "@raftkv/store";
 import type { Change, KeyRange, Store } from "@raftkv/store";
+import { byTier, itLong } from "@raftkv/kit";
 import { REAL_DISK } from "../../dist/options.js";
 import type { StoreDisk } from "../../dist/options.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
@@ -26,12 +27,11 @@ const codeOf = async (promise: Promise<unknown>): Promise<unknown> =>
     (error: unknown) => (error as { code?: unknown }).code,
   );
 
-describe("Reads of more than a key", function () {
-  this.timeout(60_000);
+describe("Reads of more than a key", () => {
   afterEach(removeDirectories);
 
   it("S8: a range stands still at its revision while writes go on and the floor passes it", async () => {
-    await withSeeds(8, async (random) => {
+    await withSeeds(byTier(2, 8), async (random) => {
       const operations = randomLog(random, 600);
       const store = await openWithGroup(await makeDirectory(), {
         unwrittenBytesMax: 4_000,
@@ -61,7 +61,7 @@ describe("Reads of more than a key", function () {
   });
 
   it("S8: keys and ranges that are read one after the other are of one revision, whatever is written and compacted meanwhile", async () => {
-    await withSeeds(8, async (random) => {
+    await withSeeds(byTier(2, 8), async (random) => {
       const operations = randomLog(random, 600);
       const store = await openWithGroup(await makeDirectory(), {
         memtableBytesMax: random.pick([20_000, 1_000_000]),
@@ -88,7 +88,7 @@ describe("Reads of more than a key", function () {
     });
   });
 
-  it("S8: what is put while a range is read is not in it, and is the latest behind it", async () => {
+  itLong("S8: what is put while a range is read is not in it, and is the latest behind it", async () => {
     const keys = Array.from({ length: 1_000 }, (_, i) => bytes(`k${1_000 + i}`));
     const valued = (text: string): Buffer => Buffer.alloc(TEST_INLINE_BYTES_MAX + 1, text);
     const [oldValue, newValue] = [valued("old"), valued("new")];

@@ -2,13 +2,13 @@ import { readFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import type { RangeQuery, Store, StoreOptions } from "@raftkv/store";
+import { until } from "@raftkv/kit";
 import { ScanWaste } from "../../dist/tables/scan-waste.js";
 import type { TableSize } from "../../dist/tables/table-writer.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { expectEqual } from "../support/equal.js";
 import { durableNow, openWithGroup } from "../support/log.js";
 import { locationOf } from "../support/raw-records.js";
-import { until } from "../support/until.js";
 
 const KEYS = 2_000;
 const ALL = { start: Buffer.alloc(0), end: null };
@@ -87,8 +87,7 @@ class Filled {
   }
 }
 
-describe("Tables that ranges read", function () {
-  this.timeout(60_000);
+describe("Tables that ranges read", () => {
   let filled: Filled;
   beforeEach(async () => {
     filled = await Filled.open();

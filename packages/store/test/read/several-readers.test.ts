@@ -1,11 +1,11 @@
 import { expect } from "chai";
 import type { Store } from "@raftkv/store";
+import { until } from "@raftkv/kit";
 import { RevisionPins } from "../../dist/read/revision-pins.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { HeldDisk } from "../support/held-disk.js";
 import { applyTo, durableNow, modelOf, openWithGroup } from "../support/log.js";
 import type { Operation } from "../support/model.js";
-import { until } from "../support/until.js";
 
 const range = { start: Buffer.alloc(0), end: null };
 const REVISIONS = 9;
@@ -54,8 +54,7 @@ describe("What several readers hold (S8)", () => {
   });
 });
 
-describe("The collection of history beside several readers (S8)", function () {
-  this.timeout(60_000);
+describe("The collection of history beside several readers (S8)", () => {
   let disk: HeldDisk;
   let store: Store;
 

@@ -57,8 +57,7 @@ function damageOf(bytes: Buffer, random: Random): SnapshotFileError {
   throw new Error("the damage was not noticed");
 }
 
-describe("A saved snapshot (S10)", function () {
-  this.timeout(60_000);
+describe("A saved snapshot (S10)", () => {
   afterEach(removeDirectories);
 
   it("may end with the zeros and the digest that etcdctl demands, if they are whole", async () => {

@@ -3,6 +3,7 @@ import { join, relative } from "node:path";
 import { expect } from "chai";
 import { discardSnapshot, installSnapshot, receiveSnapshot, settleSnapshot } from "@raftkv/store";
 import type { LogBegin, Store } from "@raftkv/store";
+import { itLong, until } from "@raftkv/kit";
 import { nodeFileSystem } from "../../dist/disk/file-system.js";
 import { REAL_DISK } from "../../dist/options.js";
 import type { StoreDisk } from "../../dist/options.js";
@@ -11,7 +12,6 @@ import { FailingDisk } from "../support/failing-disk.js";
 import { applyInSplits, applyTo, durableNow, modelOf, openWithGroup, randomLog } from "../support/log.js";
 import { untilOldRemoved } from "../support/old-generations.js";
 import { Random } from "../support/random.js";
-import { until } from "../support/until.js";
 
 const OLD = 40;
 const NEW = 90;
@@ -30,8 +30,7 @@ const RECEIVING = [
 ];
 const INSTALLING = ["rename checkpoint.incoming checkpoint", "sync target"];
 
-describe("Installing a snapshot (S10)", function () {
-  this.timeout(60_000);
+describe("Installing a snapshot (S10)", () => {
   const random = new Random(11);
   const operations = randomLog(random, 200);
   const model = modelOf(operations);
@@ -96,7 +95,7 @@ describe("Installing a snapshot (S10)", function () {
     await expectAfterStart(NEW, base, "installed");
   });
 
-  it("broken off at any step of receiving, the old store is what the next start finds", async () => {
+  itLong("broken off at any step of receiving, the old store is what the next start finds", async () => {
     for (const late of [false, true]) {
       for (let failAt = 1; failAt < RECEIVING.length; failAt += 1) {
         const what = `${RECEIVING[failAt]}${late ? ", failing after its effect" : ""}`;

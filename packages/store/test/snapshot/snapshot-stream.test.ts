@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { SnapshotDamagedError, Store, installSnapshot, receiveSnapshot } from "@raftkv/store";
 import type { SnapshotReader, SnapshotWriter } from "@raftkv/store";
+import { byTier } from "@raftkv/kit";
 import { encodeChunk } from "../../dist/snapshot/snapshot-chunk.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { whenCollected } from "../support/expect-records.js";
@@ -29,12 +30,11 @@ async function takeIn(directory: string, chunks: readonly Buffer[]): Promise<voi
   await installSnapshot(directory);
 }
 
-describe("A snapshot stream (S10)", function () {
-  this.timeout(60_000);
+describe("A snapshot stream (S10)", () => {
   afterEach(removeDirectories);
 
   it("is of one applied index while writes go on, and what takes it in is equal at that index and goes on from it", async () => {
-    await withSeeds(6, async (random) => {
+    await withSeeds(byTier(1, 6), async (random) => {
       const root = await makeDirectory();
       const operations = randomLog(random, 600);
       const model = modelOf(operations);

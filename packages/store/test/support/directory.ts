@@ -1,12 +1,11 @@
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { rm } from "node:fs/promises";
+import { temporaryDirectory } from "@raftkv/kit";
 
 const made: string[] = [];
 
 /** A new directory, removed by `removeDirectories`. */
-export async function makeDirectory(): Promise<string> {
-  const path = await mkdtemp(join(tmpdir(), "raftkv-store-"));
+export async function makeDirectory({ disk = false } = {}): Promise<string> {
+  const path = temporaryDirectory({ disk });
   made.push(path);
   return path;
 }

@@ -1,9 +1,9 @@
 import { decodeRecord } from "../../dist/record/record.js";
 import { attachedKey, changeKey, isMark, latestKey } from "../../dist/record/record-keys.js";
 import type { Change, Store } from "@raftkv/store";
+import { until } from "@raftkv/kit";
 import { durableNow } from "./log.js";
 import type { Model } from "./model.js";
-import { until } from "./until.js";
 import { expectEqual } from "./equal.js";
 
 /**

@@ -1,10 +1,10 @@
 import { Store } from "@raftkv/store";
 import type { AttachedGroup, MutationBatch, StoreOptions } from "@raftkv/store";
+import { until } from "@raftkv/kit";
 import type { StoreDisk } from "../../dist/options.js";
 import type { KeyOperation, Operation } from "./model.js";
 import { Model } from "./model.js";
 import type { Random } from "./random.js";
-import { until } from "./until.js";
 
 /** Few keys, so that they are written again and again, and some that are easy to confuse (S7). */
 const AWKWARD = [

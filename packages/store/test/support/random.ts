@@ -1,4 +1,4 @@
-import { randomInt } from "node:crypto";
+import { givenSeed, seeds } from "@raftkv/kit";
 
 /** A small generator (mulberry32) whose whole state is its seed. */
 export class Random {
@@ -35,11 +35,11 @@ export class Random {
 
 type SeededBody = (random: Random, seed: number) => Promise<void> | void;
 
-/** A run that has not reached its cases after this many times the usual seeds never will. */
-const MORE_SEEDS_FACTOR = 10;
+/** A run that has not reached its cases after this many seeds never will. */
+const SEEDS_MAX = 80;
 
 /**
- * Runs `body` with `count` seeds; with the one in RAFTKV_TEST_SEED alone when that is set. A failure names the seed and
+ * Runs `body` with `count` seeds; with the one in RAFTKV_SEED alone when that is set. A failure names the seed and
  * the line that runs it again.
  */
 export function withSeeds(count: number, body: SeededBody): Promise<void> {
@@ -55,29 +55,26 @@ export async function withSeedsUntil(
   reached: () => Record<string, boolean>,
   body: SeededBody,
 ): Promise<void> {
-  const given = process.env["RAFTKV_TEST_SEED"];
-  if (given !== undefined) return withSeed(Number(given), body);
+  const given = givenSeed();
+  if (given !== null) return withSeed(given, body);
   const missing = () => Object.entries(reached()).flatMap(([name, isReached]) => (isReached ? [] : [name]));
-  const seeds: number[] = [];
-  while (seeds.length < count || missing().length > 0) {
-    if (seeds.length === count * MORE_SEEDS_FACTOR)
-      throw new Error(`not reached: ${missing().join("; ")}. The seeds were ${seeds.join(", ")}`);
-    const seed = randomInt(2 ** 31);
-    seeds.push(seed);
+  for (const [done, seed] of seeds(Math.max(count, SEEDS_MAX)).entries()) {
     await withSeed(seed, body);
+    if (done + 1 >= count && missing().length === 0) return;
   }
+  throw new Error(`not reached in ${SEEDS_MAX} seeds: ${missing().join("; ")}`);
 }
 
-/** Runs `body` with the same seed each time, or with the one in RAFTKV_TEST_SEED when that is set. */
+/** Runs `body` with the same seed each time, or with the one in RAFTKV_SEED when that is set. */
 export function withFixedSeed(seed: number, body: SeededBody): Promise<void> {
-  return withSeed(Number(process.env["RAFTKV_TEST_SEED"] ?? seed), body);
+  return withSeed(givenSeed() ?? seed, body);
 }
 
 async function withSeed(seed: number, body: SeededBody): Promise<void> {
   try {
     await body(new Random(seed), seed);
   } catch (error) {
-    const again = `RAFTKV_TEST_SEED=${seed} npx mocha 'packages/store/dist-test/**/*.test.js'`;
+    const again = `RAFTKV_SEED=${seed} npx mocha 'packages/store/dist-test/**/*.test.js'`;
     throw new Error(`seed ${seed} failed; again: ${again}`, { cause: error });
   }
 }

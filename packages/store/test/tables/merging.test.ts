@@ -2,6 +2,7 @@ import { readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { StoreClosedError, StoreCorruptError } from "../../dist/bytes/errors.js";
 import { nodeFileSystem } from "../../dist/disk/file-system.js";
 import type { FileSystem } from "../../dist/disk/file-system.js";
@@ -11,7 +12,6 @@ import { FileLog } from "../support/file-log.js";
 import { Random } from "../support/random.js";
 import { ALL, expectSame, readAll } from "../support/tables.js";
 import type { TablesModel } from "../support/tables.js";
-import { until } from "../support/until.js";
 
 function open(location: string, create: boolean, fileSystem = nodeFileSystem): Promise<SortedTables> {
   return SortedTables.open(location, { create, writeBufferBytes: 64 * 1024 * 1024 }, fileSystem);
@@ -49,8 +49,7 @@ function failureOf(promise: Promise<unknown>): Promise<unknown> {
   );
 }
 
-describe("Merging tables", function () {
-  this.timeout(60_000);
+describe("Merging tables", () => {
   afterEach(removeDirectories);
 
   it("C7: keys that came and went leave nothing behind, though many others stay", async () => {

@@ -1,6 +1,7 @@
 import { readFile, readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
+import { byTier, until } from "@raftkv/kit";
 import { StoreCorruptError } from "../../dist/bytes/errors.js";
 import { nodeFileSystem } from "../../dist/disk/file-system.js";
 import { EntryList, ListedEntries } from "../../dist/tables/entries.js";
@@ -11,7 +12,6 @@ import { FileLog, layOutFiles } from "../support/file-log.js";
 import { Random, withSeeds } from "../support/random.js";
 import { ALL, expectSame, isSame, readAll, sorted, writeRandom } from "../support/tables.js";
 import type { TablesModel } from "../support/tables.js";
-import { until } from "../support/until.js";
 
 const WRITE_BUFFER_BYTES = 64 * 1024;
 
@@ -32,12 +32,11 @@ async function someTables(location: string, random: Random): Promise<TablesModel
   return model;
 }
 
-describe("Sorted tables", function () {
-  this.timeout(60_000);
+describe("Sorted tables", () => {
   afterEach(removeDirectories);
 
   it("S3, S7: have what was written last, whatever was flushed, merged, and opened again", async () => {
-    await withSeeds(5, async (random) => {
+    await withSeeds(byTier(1, 5), async (random) => {
       const location = await makeDirectory();
       let flushed: TablesModel = new Map();
       const model: TablesModel = new Map();
@@ -83,7 +82,7 @@ describe("Sorted tables", function () {
   });
 
   it("a scan and a look-up are of the moment at which they began, whatever is flushed and merged meanwhile", async () => {
-    await withSeeds(3, async (random) => {
+    await withSeeds(byTier(1, 3), async (random) => {
       const model: TablesModel = new Map();
       const tables = await open(await makeDirectory(), true);
       for (let i = 0; i < 6; i++) await writeRandom(tables, model, random, random.chance(0.8));
@@ -137,7 +136,7 @@ describe("Sorted tables", function () {
   });
 
   it("S1: lose with the power what was not flushed, and never a part of what was", async () => {
-    await withSeeds(2, async (random) => {
+    await withSeeds(byTier(1, 2), async (random) => {
       const log = new FileLog();
       const model: TablesModel = new Map();
       const tables = await open(await makeDirectory(), true, log.fileSystem);
@@ -221,7 +220,7 @@ describe("Sorted tables", function () {
       const error: unknown = await read().catch((reason: unknown) => reason);
       expect(error, what).to.be.instanceOf(StoreCorruptError).with.property("file", path);
     };
-    for (let i = 0; i < 400; i++) {
+    for (let i = 0; i < byTier(60, 400); i++) {
       const flipped = Buffer.from(whole);
       const bit = random.below(8 * whole.length);
       flipped[bit >> 3] = (flipped[bit >> 3] ?? 0) ^ (1 << (bit & 7));

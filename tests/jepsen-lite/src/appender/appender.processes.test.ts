@@ -1,10 +1,9 @@
-import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { RaftKvError, connect, put } from "@raftkv/client";
 import type { Appender, Client, ErrorCode } from "@raftkv/client";
 import { expect } from "chai";
-import { until } from "@raftkv/kit";
-import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
-import type { NodeProcesses } from "@raftkv/kit/cluster";
+import { PATIENCE_MS, itLong, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { SlowLink } from "../harness/slow-link.js";
 
 async function codeOf(promise: Promise<unknown>): Promise<ErrorCode | null> {
@@ -22,7 +21,7 @@ async function valuesOf(client: Client, key: string): Promise<string[]> {
   const now = await client.get(key);
   if (now === null) return [];
   const values: string[] = [];
-  const options = { fromRevision: now.createRevision, signal: AbortSignal.timeout(60_000) };
+  const options = { fromRevision: now.createRevision, signal: AbortSignal.timeout(PATIENCE_MS) };
   for await (const { kv, revision } of client.watch(key, options)) {
     values.push(kv?.text() ?? "deleted");
     if (revision >= now.modRevision) break;
@@ -32,18 +31,13 @@ async function valuesOf(client: Client, key: string): Promise<string[]> {
 
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, i) => String(i));
 
-describe("an appender at a real cluster (C3, C4)", function () {
-  this.timeout(120_000);
-  let cluster: NodeProcesses;
+describe("an appender at a real cluster (C3, C4)", () => {
+  let cluster: LocalNodes;
   let client: Client;
 
   before(async () => {
-    cluster = await startCluster({ ...AS_DEPLOYED, nodes: 3, env: LIGHT_NODES });
-    client = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
-  });
-  after(async () => {
-    await client?.close();
-    await cluster?.close();
+    cluster = await startCluster();
+    client = await cluster.connect();
   });
 
   it("closed before the first append: everything fails with CLOSED", async () => {
@@ -144,7 +138,11 @@ describe("an appender at a real cluster (C3, C4)", function () {
 
   it("a pipeline of 8 has 8 batches under way, over a connection on which nothing comes back for a while", async () => {
     const link = await SlowLink.to(cluster.endpoint((await cluster.leader()).name), 5);
-    const slow = await connect({ endpoints: [link.address], silenceTimeoutMs: 60_000, timeoutMs: 60_000 });
+    const slow = await connect({
+      endpoints: [link.address],
+      silenceTimeoutMs: PATIENCE_MS,
+      timeoutMs: PATIENCE_MS,
+    });
     try {
       const appender: Appender = slow.appender({ pipelineSize: 8 });
       await appender.append([put("pipeline", "0")]);
@@ -175,8 +173,10 @@ describe("an appender at a real cluster (C3, C4)", function () {
     expect(await valuesOf(client, "slip")).to.deep.equal(numbers(3));
   });
 
-  it("the leader killed under it, twice: no loss, no repetition, no reordering", async () => {
-    const appender = client.appender({ pipelineSize: 8 });
+  itLong("the leader killed under it, twice: no loss, no repetition, no reordering", async () => {
+    const processes = await startCluster({ processes: true, disk: true });
+    const writer = await processes.connect();
+    const appender = writer.appender({ pipelineSize: 8 });
     const errors: string[] = [];
     let told = 0;
     let killed: string | null = null;
@@ -187,16 +187,16 @@ describe("an appender at a real cluster (C3, C4)", function () {
       });
       if (i === "200" || i === "400") {
         if (killed !== null) {
-          cluster.spawn(killed);
-          await cluster.ready(killed);
+          processes.spawn(killed);
+          await processes.ready(killed);
         }
-        killed = (await cluster.leader()).name;
-        await cluster.kill(killed);
+        killed = (await processes.leader()).name;
+        await processes.kill(killed);
       }
     }
     await appender.flush();
     expect(errors).to.deep.equal([]);
     expect(told).to.equal(600);
-    expect(await valuesOf(client, "killed")).to.deep.equal(numbers(600));
+    expect(await valuesOf(writer, "killed")).to.deep.equal(numbers(600));
   });
 });

@@ -1,7 +1,7 @@
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { assert } from "chai";
+import { temporaryDirectory } from "@raftkv/kit";
 import { check } from "./command.js";
 import type { CheckArguments } from "./command.js";
 import type { Format } from "./formats.js";
@@ -27,7 +27,7 @@ const op = (process: number, f: string, key: string, asked: string, told = asked
 describe("npm run jepsen -- check", () => {
   let dir = "";
   before(async () => {
-    dir = await mkdtemp(join(tmpdir(), "raftkv-check-"));
+    dir = temporaryDirectory();
   });
   after(() => rm(dir, { recursive: true, force: true }));
 

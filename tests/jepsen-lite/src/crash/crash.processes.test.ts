@@ -1,7 +1,7 @@
 import { expect } from "chai";
-import { LIGHT_NODES } from "../harness/light-nodes.js";
-import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
+import { planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
+import { byTier, itLong } from "@raftkv/kit";
 import { WATCHED_ENV, watchOverChanges } from "../watches/watched.js";
 import { killAll, killLeader } from "./kills.js";
 import type { Verdict } from "./verdict.js";
@@ -19,13 +19,12 @@ function expectKept(verdict: Verdict): void {
   expect(verdict.acknowledged).to.be.at.least(PUTS);
 }
 
-describe("real processes, killed with SIGKILL", function () {
-  this.timeout(300_000);
+describe("real processes, killed with SIGKILL", () => {
   let nodes: NodeProcesses;
   let failed = false;
 
   before(async () => {
-    nodes = await planCluster({ ...AS_DEPLOYED, nodes: 3, env: { ...LIGHT_NODES, ...WATCHED_ENV } });
+    nodes = await planCluster({ processes: true, disk: true, nodes: 3, env: WATCHED_ENV });
   });
   beforeEach(async () => {
     await nodes.start();
@@ -40,7 +39,7 @@ describe("real processes, killed with SIGKILL", function () {
   });
 
   // This one comes first: only in an empty cluster does the floor tell what was compacted.
-  it("watches see every event once, in order, over killed leaders and a compaction (F6)", async () => {
+  itLong("watches see every event once, in order, over killed leaders and a compaction (F6)", async () => {
     const verdict = await watchOverChanges(nodes, { keys: KEYS, readers: READERS, log: silent });
     expect(verdict.wrong).to.deep.equal([]);
     expect(verdict.puts).to.equal(2.5 * KEYS);
@@ -49,7 +48,12 @@ describe("real processes, killed with SIGKILL", function () {
   });
 
   it("nothing acknowledged is lost when the leader is killed again and again", async () => {
-    const verdict = await killLeader(nodes, { puts: PUTS, kills: 2, startPauseMs: 100, log: silent });
+    const verdict = await killLeader(nodes, {
+      puts: PUTS,
+      kills: byTier(1, 2),
+      startPauseMs: 100,
+      log: silent,
+    });
     expectKept(verdict);
     const errors = Object.values(verdict.errors).reduce((sum, count) => sum + count, 0);
     expect(errors, JSON.stringify(verdict.errors)).to.be.below(PUTS / 15);

@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { seed as drawnSeed } from "@raftkv/kit";
 import { LIGHT_NODES } from "../harness/light-nodes.js";
 import type { Control } from "./controls.js";
 import { countExactly } from "./counter.js";
@@ -25,7 +26,7 @@ describe("a session's writes are carried out once, however often they are sent (
   this.timeout(600_000);
 
   it("a counter is right over lost answers and killed leaders; the first answer is given again behind a snapshot and restarts", async () => {
-    const seed = 1 + Math.floor(Math.random() * 999_999);
+    const seed = drawnSeed();
     const replay = `npm run check:exactly-once -- --increments ${INCREMENTS} --kills ${KILLS} --seed ${seed}`;
     await behindLossyLinks({ nodes: 3, env: ENV, control: null }, async (scene) => {
       const counter = await countExactly(scene, { ...LOAD, increments: INCREMENTS, kills: KILLS, seed });

@@ -3,8 +3,7 @@ import { checkGroupCommit, ratioOf } from "./check.js";
 import { straceMissing } from "../sync-order/strace.js";
 
 describe("group commit on a real cluster of three (W9)", () => {
-  it("64 proposers cost the leader less than a sync for five puts, by its metrics and by strace alike", async function () {
-    this.timeout(180_000);
+  it("64 proposers cost the leader less than a sync for five puts, by its metrics and by strace alike", async () => {
     const { load, traced } = await checkGroupCommit({ proposers: 64, puts: 40, tracedPuts: 20 });
     expect(load.committed, "the metric counts what the clients saw").to.equal(load.acknowledged);
     expect(ratioOf(load)).to.be.lessThan(0.2);

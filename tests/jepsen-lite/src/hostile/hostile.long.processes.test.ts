@@ -28,8 +28,7 @@ const ENV = {
   RAFTKV_LOG_REPEAT_MS: "500",
 };
 
-describe("clients that misbehave (C5, C6, C7)", function () {
-  this.timeout(180_000);
+describe("clients that misbehave (C5, C6, C7)", () => {
   let nodes: NodeProcesses;
   let good: GoodClient;
   let leader: string;
@@ -62,7 +61,7 @@ describe("clients that misbehave (C5, C6, C7)", function () {
 
   /** Behind the floods a busy node may need longer for its metrics than one question waits. */
   function cutSoFar(): Promise<number> {
-    return until("the node tells whom it has cut", () => cutBy(nodes.endpoint(leader)), { limitMs: 60_000 });
+    return until("the node tells whom it has cut", () => cutBy(nodes.endpoint(leader)));
   }
 
   async function judge(all: readonly Misbehaviour[]): Promise<void> {

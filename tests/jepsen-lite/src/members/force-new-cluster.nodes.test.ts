@@ -1,23 +1,21 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { connect } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { exitCodeOf, forceNewCluster, startNode } from "@raftkv/node";
-import type { Survivor, TestNodes } from "@raftkv/node";
+import type { Survivor } from "@raftkv/node";
 import { expect } from "chai";
-import { joiner, member, startAlone } from "./live-nodes.js";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { startCluster } from "@raftkv/kit/cluster";
+import { joiner, member } from "./live-nodes.js";
 
-describe("a cluster that lost its majority for good (R21, R23, R25)", function () {
-  this.timeout(120_000);
-  let nodes: TestNodes;
-
-  afterEach(() => nodes.close());
+describe("a cluster that lost its majority for good (R21, R23, R25)", () => {
+  let nodes: LocalNodes;
 
   it("goes on as a cluster of one from what a survivor has, which no old member can join, and grows again", async () => {
-    nodes = await startAlone();
-    const before = await connect({ endpoints: [nodes.endpoint("n1")], timeoutMs: 60_000 });
+    nodes = await startCluster({ nodes: 1 });
+    const before = await nodes.connect({ endpoints: [nodes.endpoint("n1")] });
     for (const name of ["n2", "n3"]) {
       await before.members.add(name, { peer: await joiner(nodes, name) });
-      await nodes.start(name);
+      await nodes.launch(name);
       await until(`${name} votes`, async () =>
         member(await before.members.list(), name)?.role === "voter" ? true : null,
       );
@@ -53,8 +51,8 @@ describe("a cluster that lost its majority for good (R21, R23, R25)", function (
       .to.match(/^[0-9a-f]{32}$/)
       .and.not.equal(clusterId);
 
-    await nodes.start("n3");
-    const client = await connect({ endpoints: [nodes.endpoint("n3")], timeoutMs: 60_000 });
+    await nodes.launch("n3");
+    const client = await nodes.connect({ endpoints: [nodes.endpoint("n3")] });
     try {
       expect((await client.get("last"))?.text()).to.equal("v");
       expect((await client.put("after", "v")).revision).to.be.above(revision);
@@ -62,14 +60,14 @@ describe("a cluster that lost its majority for good (R21, R23, R25)", function (
       expect((await client.members.list()).map(({ name }) => name)).to.deep.equal(["n3"]);
 
       // The old members find nobody: they are of another cluster, and no majority of that is left.
-      await nodes.start("n1");
-      await nodes.start("n2");
+      await nodes.launch("n1");
+      await nodes.launch("n2");
       await client.members.add("n4", { peer: await joiner(nodes, "n4") });
-      await nodes.start("n4");
+      await nodes.launch("n4");
       await until("n4 votes", async () =>
         member(await client.members.list(), "n4")?.role === "voter" ? true : null,
       );
-      const own = (await nodes.statuses()).filter(({ clusterId: id }) => id === forced?.newClusterId);
+      const own = (await nodes.statuses(true)).filter(({ clusterId: id }) => id === forced?.newClusterId);
       expect(own.map(({ name }) => name)).to.deep.equal(["n3", "n4"]);
       await client.put("last", "w");
       expect((await client.get("last"))?.text()).to.equal("w");
@@ -79,7 +77,7 @@ describe("a cluster that lost its majority for good (R21, R23, R25)", function (
   });
 
   it("says that a member was removed, and takes it all the same; one that differs from the others it does not", async () => {
-    nodes = await startAlone();
+    nodes = await startCluster({ nodes: 1 });
     await nodes.stop("n1");
     const { dataDir } = nodes.option("n1");
     const path = `${dataDir}/node.json`;
@@ -91,12 +89,12 @@ describe("a cluster that lost its majority for good (R21, R23, R25)", function (
     expect(refusal).to.have.property("code", "DAMAGED");
     rmSync(quarantine);
     expect(await forceNewCluster(dataDir, () => true)).to.deep.include({ name: "n1", removed: true });
-    await nodes.start("n1");
+    await nodes.launch("n1");
     await nodes.leader();
   });
 
   it("refuses a directory that holds no member with data, and one in which it was interrupted does not start", async () => {
-    nodes = await startAlone();
+    nodes = await startCluster({ nodes: 1 });
     const empty = await forceNewCluster(nodes.dir, () => true).catch((error: unknown) => error as Error);
     expect(empty).to.have.property("code", "NO_DATA");
     await nodes.stop("n1");
@@ -106,7 +104,7 @@ describe("a cluster that lost its majority for good (R21, R23, R25)", function (
     writeFileSync(path, JSON.stringify({ ...record, checksum: undefined, unfinished: true }));
     expect(await startNode(nodes.option("n1")).catch((error: unknown) => exitCodeOf(error))).to.equal(2);
     expect(await forceNewCluster(dataDir, () => true)).to.deep.include({ name: "n1" });
-    await nodes.start("n1");
+    await nodes.launch("n1");
     await nodes.leader();
   });
 });

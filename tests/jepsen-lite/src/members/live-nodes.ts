@@ -2,28 +2,24 @@
 import { RaftKvError } from "@raftkv/client";
 import type { ErrorCode, MemberInfo } from "@raftkv/client";
 import { until } from "@raftkv/kit";
-import { TestNodes, formatHostPort, freePorts } from "@raftkv/node";
+import { formatHostPort, freePorts } from "@raftkv/node";
 import type { RawNodeOptions } from "@raftkv/node";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 
-const QUICK = { heartbeatMs: "20", electionTimeoutMs: "200" };
 /** For tests in which no leader may step down, and no member count as gone, because the process stood still. */
-export const STEADY = { heartbeatMs: "100", electionTimeoutMs: "4000" };
-
-/** Starts a cluster of one, n1, and waits until it leads. */
-export async function startAlone(settings: RawNodeOptions = {}): Promise<TestNodes> {
-  const nodes = await TestNodes.create(1, { ...QUICK, ...settings });
-  await nodes.startAll();
-  await nodes.leader();
-  return nodes;
-}
+export const STEADY = { electionTimeoutMs: "4000" };
 
 /** Plans a node that is to join, and returns where the others are to find it. */
-export async function joiner(nodes: TestNodes, name: string, settings: RawNodeOptions = {}): Promise<string> {
-  return formatHostPort((await nodes.prepare(name, { ...QUICK, ...settings })).advertisePeer);
+export async function joiner(
+  nodes: LocalNodes,
+  name: string,
+  settings: RawNodeOptions = {},
+): Promise<string> {
+  return formatHostPort((await nodes.prepareToJoin(name, settings)).advertisePeer);
 }
 
 /** Gives a node another peer address for its next start, and returns it. */
-export async function newAddress(nodes: TestNodes, name: string): Promise<string> {
+export async function newAddress(nodes: LocalNodes, name: string): Promise<string> {
   const [port = 0] = await freePorts(1);
   const address = { host: "127.0.0.1", port };
   nodes.change(name, { listenPeer: address, advertisePeer: address });
@@ -31,7 +27,7 @@ export async function newAddress(nodes: TestNodes, name: string): Promise<string
 }
 
 /** Waits for the end of a node that ends by itself; resolves with why. */
-export async function failureOf(nodes: TestNodes, name: string): Promise<Error | null> {
+export async function failureOf(nodes: LocalNodes, name: string): Promise<Error | null> {
   const why = await nodes.running.get(name)?.ended.catch((error: unknown) => error as Error);
   await nodes.stop(name);
   return why ?? null;

@@ -1,28 +1,22 @@
-import { connect } from "@raftkv/client";
 import type { Client, MemberInfo } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { exitCodeOf, startNode } from "@raftkv/node";
-import type { RawNodeOptions, TestNodes } from "@raftkv/node";
+import type { RawNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
-import { STEADY, codeOf, failureOf, joiner, member, newAddress, startAlone, untilNot } from "./live-nodes.js";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { startCluster } from "@raftkv/kit/cluster";
+import { STEADY, codeOf, failureOf, joiner, member, newAddress, untilNot } from "./live-nodes.js";
 
-describe("the members of a live cluster (§4)", function () {
-  this.timeout(120_000);
-  let nodes: TestNodes;
+describe("the members of a live cluster (§4)", () => {
+  let nodes: LocalNodes;
   let client: Client;
 
   async function begin(settings: RawNodeOptions = {}): Promise<void> {
-    nodes = await startAlone(settings);
-    client = await connect({ endpoints: [nodes.endpoint("n1")], timeoutMs: 60_000 });
-  }
-
-  async function end(): Promise<void> {
-    await client.close();
-    await nodes.close();
+    nodes = await startCluster({ nodes: 1, settings });
+    client = await nodes.connect({ endpoints: [nodes.endpoint("n1")] });
   }
 
   beforeEach(() => begin());
-  afterEach(end);
 
   /** A voter that was busy for an election timeout does not count as alive, until it is heard again. */
   function remove(name: string): Promise<void> {
@@ -40,7 +34,7 @@ describe("the members of a live cluster (§4)", function () {
   async function grow(name: string, settings: RawNodeOptions = {}): Promise<void> {
     const peer = await joiner(nodes, name, settings);
     await client.members.add(name, { peer });
-    await nodes.start(name);
+    await nodes.launch(name);
     await voter(name);
   }
 
@@ -49,16 +43,16 @@ describe("the members of a live cluster (§4)", function () {
     const peer = await joiner(nodes, "n2");
     const added = await client.members.add("n2", { peer });
     expect(member(added, "n2")).to.include({ role: "unstarted", willVote: true, serverId: null, peer });
-    await nodes.start("n2");
+    await nodes.launch("n2");
     await voter("n2");
 
     const third = await joiner(nodes, "n3");
-    await nodes.start("n3");
+    await nodes.launch("n3");
     await client.members.add("n3", { peer: third });
     await voter("n3");
     await client.put("last", "v");
     await until("all three hold the same", async () => {
-      const all = await nodes.statuses();
+      const all = await nodes.statuses(true);
       return new Set(all.map(({ hash, revision }) => `${revision} ${hash}`)).size === 1 ? all : null;
     });
   });
@@ -67,11 +61,11 @@ describe("the members of a live cluster (§4)", function () {
     await grow("n2");
     await grow("n3");
     for (const name of ["n1", "n2", "n3"]) await nodes.stop(name);
-    await nodes.start("n1");
-    await nodes.start("n2");
+    await nodes.launch("n1");
+    await nodes.launch("n2");
     await nodes.leader();
     await client.members.update("n3", { peer: await newAddress(nodes, "n3") });
-    await nodes.start("n3");
+    await nodes.launch("n3");
     await until("n3 is alive", async () =>
       member(await client.members.list(), "n3")?.alive === true ? true : null,
     );
@@ -88,7 +82,7 @@ describe("the members of a live cluster (§4)", function () {
     expect((await client.members.list()).map(({ name }) => name)).to.deep.equal(["n1", "n2"]);
     const peer = await joiner(nodes, "n3", { dataDir: `${nodes.dir}/n3-again` });
     await client.members.add("n3", { peer });
-    await nodes.start("n3");
+    await nodes.launch("n3");
     await voter("n3");
   });
 
@@ -97,7 +91,7 @@ describe("the members of a live cluster (§4)", function () {
     await grow("n3");
     await nodes.stop("n3");
     await remove("n3");
-    await nodes.start("n3");
+    await nodes.launch("n3");
     expect(exitCodeOf(await failureOf(nodes, "n3"))).to.equal(77);
   });
 
@@ -141,32 +135,35 @@ describe("the members of a live cluster (§4)", function () {
     expect(await codeOf(client.members.transferLeadership({ to: "n9" }))).to.equal("MEMBER_NOT_FOUND");
   });
 
-  it("refuses what would leave no living majority, unless it is forced, and what leaves no voter with data at all", async () => {
-    // A new leader takes every member for alive at first, and would allow what must be refused here.
-    await end();
-    await begin(STEADY);
-    expect(await codeOf(client.members.remove("n1"))).to.equal("QUORUM_AT_RISK");
-    expect(await codeOf(client.members.remove("n1", { force: true }))).to.equal("QUORUM_AT_RISK");
-    await grow("n2", STEADY);
-    await grow("n3", STEADY);
-    const follower = (await nodes.leader()).name === "n3" ? "n2" : "n3";
-    await nodes.stop(follower);
-    await until("it counts as gone", async () =>
-      member(await client.members.list(), follower)?.alive === false ? true : null,
-    );
-    const { name: leader } = await nodes.leader();
-    const other = ["n1", "n2", "n3"].find((name) => name !== leader && name !== follower) ?? "";
-    expect(await codeOf(client.members.remove(other))).to.equal("QUORUM_AT_RISK");
-    expect(await codeOf(client.members.remove(leader))).to.equal("QUORUM_AT_RISK");
-    await client.members.remove(follower);
-    expect((await client.put("k", "v")).revision).to.be.above(0);
-  });
+  itLong(
+    "refuses what would leave no living majority, unless it is forced, and what leaves no voter with data at all",
+    async () => {
+      // A new leader takes every member for alive at first, and would allow what must be refused here.
+      await nodes.close();
+      await begin(STEADY);
+      expect(await codeOf(client.members.remove("n1"))).to.equal("QUORUM_AT_RISK");
+      expect(await codeOf(client.members.remove("n1", { force: true }))).to.equal("QUORUM_AT_RISK");
+      await grow("n2", STEADY);
+      await grow("n3", STEADY);
+      const follower = (await nodes.leader()).name === "n3" ? "n2" : "n3";
+      await nodes.stop(follower);
+      await until("it counts as gone", async () =>
+        member(await client.members.list(), follower)?.alive === false ? true : null,
+      );
+      const { name: leader } = await nodes.leader();
+      const other = ["n1", "n2", "n3"].find((name) => name !== leader && name !== follower) ?? "";
+      expect(await codeOf(client.members.remove(other))).to.equal("QUORUM_AT_RISK");
+      expect(await codeOf(client.members.remove(leader))).to.equal("QUORUM_AT_RISK");
+      await client.members.remove(follower);
+      expect((await client.put("k", "v")).revision).to.be.above(0);
+    },
+  );
 
   it("gives a learner that lags, or is not there, no vote (R22)", async () => {
     const peer = await joiner(nodes, "n2");
     await client.members.add("n2", { peer, learner: true });
     expect(await codeOf(client.members.promote("n2"))).to.equal("MEMBER_LAGS");
-    await nodes.start("n2");
+    await nodes.launch("n2");
     await until("n2 is met", async () =>
       member(await client.members.list(), "n2")?.role === "learner" ? true : null,
     );
@@ -178,7 +175,7 @@ describe("the members of a live cluster (§4)", function () {
     await Promise.all(Array.from({ length: 1_200 }, (_, at) => client.put(`k${at}`, "v")));
     const lag = member(await client.members.list(), "n2")?.lag ?? 0;
     expect(lag).to.be.above(0);
-    await nodes.start("n2");
+    await nodes.launch("n2");
     await until("n2 is promoted", async () =>
       (await codeOf(client.members.promote("n2"))) === "done" ? true : null,
     );

@@ -1,4 +1,5 @@
 import { assert } from "chai";
+import { seed as drawnSeed } from "@raftkv/kit";
 import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { FIRST, SMALL_GROWTH, growAndShrink } from "./grow-and-shrink.js";
 import { restartAll } from "./rolling-restart.js";
@@ -7,7 +8,7 @@ import type { Scene } from "./show.js";
 
 /** Short, and with a light load: the commands are for more. How long a request takes is not judged here. */
 async function keeps(command: string, first: number, play: (scene: Scene) => Promise<void>): Promise<void> {
-  const seed = Number(process.env["RAFTKV_SEED"] ?? 1 + Math.floor(Math.random() * 1_000_000));
+  const seed = drawnSeed();
   const lines: string[] = [];
   const { findings } = await show(first, play, {
     seed,
@@ -21,9 +22,7 @@ async function keeps(command: string, first: number, play: (scene: Scene) => Pro
   assert.deepEqual(findings, [], `${lines.join("\n")}\n${again}`);
 }
 
-describe("what an operator does to a cluster under load", function () {
-  this.timeout(300_000);
-
+describe("what an operator does to a cluster under load", () => {
   it("one member becomes three, and two others of them: no request fails, and all is linearizable (§4)", () =>
     keeps("check:members", FIRST, (scene) => growAndShrink(scene, SMALL_GROWTH, 100)));
 

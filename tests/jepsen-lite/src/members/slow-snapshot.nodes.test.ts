@@ -1,9 +1,9 @@
-import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { metricOf, until } from "@raftkv/kit";
-import type { TestNodes } from "@raftkv/node";
 import { expect } from "chai";
-import { STEADY, joiner, member, startAlone } from "./live-nodes.js";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { startCluster } from "@raftkv/kit/cluster";
+import { STEADY, joiner, member } from "./live-nodes.js";
 
 const KEYS = 200;
 const VALUE = "v".repeat(1_000);
@@ -19,18 +19,13 @@ const SETTINGS = {
   snapshotBytesPerSecond: "64KiB",
 };
 
-describe("a log that is cut faster than a snapshot is sent (R23)", function () {
-  this.timeout(120_000);
-  let nodes: TestNodes;
+describe("a log that is cut faster than a snapshot is sent (R23)", () => {
+  let nodes: LocalNodes;
   let client: Client;
 
   beforeEach(async () => {
-    nodes = await startAlone(SETTINGS);
-    client = await connect({ endpoints: [nodes.endpoint("n1")], timeoutMs: 60_000 });
-  });
-  afterEach(async () => {
-    await client.close();
-    await nodes.close();
+    nodes = await startCluster({ nodes: 1, settings: SETTINGS });
+    client = await nodes.connect({ endpoints: [nodes.endpoint("n1")] });
   });
 
   it("keeps what comes behind the snapshot: a new member needs one alone, and votes while writes go on", async () => {
@@ -39,16 +34,14 @@ describe("a log that is cut faster than a snapshot is sent (R23)", function () {
       await Promise.all(Array.from({ length: 20 }, (_, i) => put(at + i)));
     const peer = await joiner(nodes, "n2", SETTINGS);
     await client.members.add("n2", { peer });
-    await nodes.start("n2");
+    await nodes.launch("n2");
     const end = new AbortController();
     const load = (async () => {
       for (let at = 0; !end.signal.aborted; at += 1) await put(at);
     })();
     try {
-      await until(
-        "n2 votes",
-        async () => (member(await client.members.list(), "n2")?.role === "voter" ? true : null),
-        { limitMs: 60_000 },
+      await until("n2 votes", async () =>
+        member(await client.members.list(), "n2")?.role === "voter" ? true : null,
       );
     } finally {
       end.abort();

@@ -1,10 +1,9 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { connect } from "@raftkv/client";
 import { CATALOG_REVISION, FIRST_CATALOG, encodeCatalog, readCatalog } from "@raftkv/fsm";
-import { Random } from "@raftkv/kit";
+import { PATIENCE_MS, Random, temporaryDirectory } from "@raftkv/kit";
 import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { Store } from "@raftkv/store";
@@ -23,14 +22,13 @@ const STOP_BEHIND_BOOTSTRAP: Patch = {
     await new Promise(() => setInterval(() => undefined, 60_000));\n`,
 };
 
-describe("the catalog, with the power cut right behind its bootstrap (S6)", function () {
-  this.timeout(120_000);
+describe("the catalog, with the power cut right behind its bootstrap (S6)", () => {
   let root: string;
   let shim: string;
   let nodes: NodeProcesses | null = null;
 
   before(function () {
-    root = mkdtempSync(join(tmpdir(), "raftkv-catalog-"));
+    root = temporaryDirectory({ disk: true });
     shim = join(root, "shim.so");
     const missing = compileShim(shim);
     if (missing === null) return;
@@ -81,7 +79,7 @@ describe("the catalog, with the power cut right behind its bootstrap (S6)", func
 
       patched = {};
       await all.start();
-      const client = await connect({ endpoints: all.endpoints, timeoutMs: 30_000 });
+      const client = await connect({ endpoints: all.endpoints, timeoutMs: PATIENCE_MS });
       expect((await client.put("first", "v")).revision).to.equal(CATALOG_REVISION + 1);
       await client.close();
     });

@@ -1,10 +1,9 @@
 import { spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import { expect } from "chai";
-import { until } from "@raftkv/kit";
+import { PATIENCE_MS, temporaryDirectory, until } from "@raftkv/kit";
 import { RAFTKV } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import { parseStrace, straceMissing } from "../sync-order/strace.js";
@@ -30,7 +29,7 @@ const OTHERS = ["sendfile", "copy_file_range", "splice", "io_uring_setup", "syml
 describe("the shim under a whole node process, LevelDB included", () => {
   let root: string;
 
-  before(() => (root = mkdtempSync(join(tmpdir(), "raftkv-coverage-"))));
+  before(() => (root = temporaryDirectory({ disk: true })));
   after(() => rmSync(root, { recursive: true, force: true }));
 
   it("no call changes the data directory past it: strace sees a record in the journal before each", async function () {
@@ -40,7 +39,6 @@ describe("the shim under a whole node process, LevelDB included", () => {
       process.stderr.write(`skipped: ${missing}\n`);
       this.skip();
     }
-    this.timeout(120_000);
     const disk = new PowerLossDisk(join(root, "disk"), shim);
     const trace = join(root, "trace");
     await runTraced(disk, trace);
@@ -108,16 +106,12 @@ async function runTraced(disk: PowerLossDisk, trace: string): Promise<void> {
   const ended = new Promise<number | null>((resolve) => child.once("close", resolve));
   let pid = 0;
   try {
-    pid = await until(
-      "the node serves",
-      async () => {
-        const status = await fetch(`http://127.0.0.1:${client}/v1/status`);
-        const { pid: own, role } = (await status.json()) as { pid: number; role: string };
-        return role === "leader" ? own : null;
-      },
-      { limitMs: 90_000 },
-    );
-    const connection = await connect({ endpoints: [`127.0.0.1:${client}`], timeoutMs: 60_000 });
+    pid = await until("the node serves", async () => {
+      const status = await fetch(`http://127.0.0.1:${client}/v1/status`);
+      const { pid: own, role } = (await status.json()) as { pid: number; role: string };
+      return role === "leader" ? own : null;
+    });
+    const connection = await connect({ endpoints: [`127.0.0.1:${client}`], timeoutMs: PATIENCE_MS });
     for (let turn = 0; turn < 6; turn += 1) {
       await Promise.all(
         Array.from({ length: 100 }, (_, i) => connection.put(`${turn}/${i}`, "v".repeat(300))),

@@ -1,7 +1,7 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
+import { seed as drawnSeed, temporaryDirectory } from "@raftkv/kit";
 import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { compileShim } from "./compile.js";
 import type { Control } from "../harness/patches.js";
@@ -14,13 +14,12 @@ const SMALL_ROUND = { loadMs: 500, writes: 400 };
 /** A run stops at the first round that shows what a control breaks, and most rounds do. */
 const CONTROL_ROUNDS = 20;
 
-describe("three node processes that lose power together (S1, S3, W3, W11)", function () {
-  this.timeout(300_000);
+describe("three node processes that lose power together (S1, S3, W3, W11)", () => {
   let dir: string;
   let shim: string;
 
   before(function () {
-    dir = mkdtempSync(join(tmpdir(), "raftkv-power-loss-"));
+    dir = temporaryDirectory({ disk: true });
     shim = join(dir, "power-loss.so");
     const missing = compileShim(shim);
     if (missing === null) return;
@@ -30,7 +29,7 @@ describe("three node processes that lose power together (S1, S3, W3, W11)", func
   after(() => rmSync(dir, { recursive: true, force: true }));
 
   async function reports(rounds: number, mode: Mode, control: Control | null): Promise<RoundReport[]> {
-    const seed = 1 + Math.floor(Math.random() * 1_000_000);
+    const seed = drawnSeed();
     const all: RoundReport[] = [];
     await run({
       rounds,

@@ -1,7 +1,7 @@
 import { assert } from "chai";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { seed as drawnSeed, temporaryDirectory } from "@raftkv/kit";
 import { run } from "./command.js";
 
 const TIME_MS = 30_000;
@@ -11,12 +11,12 @@ describe("a run against real processes", function () {
   let out = "";
 
   before(() => {
-    out = mkdtempSync(join(tmpdir(), "raftkv-run-"));
+    out = temporaryDirectory({ disk: true });
   });
   after(() => rmSync(out, { recursive: true, force: true }));
 
   it("keeps what was promised under kill -9, partitions, pauses, changes of the members and leases: registers and transactions", async () => {
-    const seed = Number(process.env["RAFTKV_SEED"] ?? 1 + Math.floor(Math.random() * 1_000_000));
+    const seed = drawnSeed();
     const again = `RAFTKV_SEED=${seed} npm test -- tests/jepsen-lite/src/run/run.long.processes.test.ts`;
     // At once: nothing else tells of it when the whole test is ended from outside.
     process.stdout.write(`      ${again}\n`);

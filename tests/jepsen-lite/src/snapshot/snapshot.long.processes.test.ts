@@ -7,8 +7,7 @@ const PUTS = 1_000;
 const silent = (): void => undefined;
 
 describe("a follower that was away for longer than the log reaches (S10)", () => {
-  it("comes back through a snapshot while clients go on, and when it was killed in the middle of one", async function () {
-    this.timeout(300_000);
+  it("comes back through a snapshot while clients go on, and when it was killed in the middle of one", async () => {
     const verdict = await followerAway({
       puts: PUTS,
       kills: 1,

@@ -32,7 +32,6 @@ describe("what a put does on the disks, seen with strace (R1, C8, S6)", () => {
         process.stderr.write(`skipped: ${missing}\n`);
         this.skip();
       }
-      this.timeout(120_000);
       const order = await checkSyncOrder(mode);
       expect(order.durableBeforeReply, JSON.stringify(order)).to.equal(true);
       expect(order.storeAsConfigured, JSON.stringify(order)).to.equal(true);
@@ -44,7 +43,6 @@ describe("what a put does on the disks, seen with strace (R1, C8, S6)", () => {
       process.stderr.write(`skipped: ${missing}\n`);
       this.skip();
     }
-    this.timeout(120_000);
     for (const { call, expected, mode, syncs } of await checkWriteCalls()) {
       expect(syncs, `${call} in the mode ${mode}`).to.equal(expected);
     }

@@ -1,9 +1,9 @@
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { LogWriter, encodeFrame, groupId, logIndex, serverId, term } from "raft-ts";
 import type { Frame, LogBase } from "raft-ts";
+import { temporaryDirectory } from "@raftkv/kit";
 import { wholeLog } from "./whole-log.js";
 
 const GROUP = groupId(1);
@@ -17,7 +17,7 @@ interface Written {
 describe("the whole log out of those of several nodes (§3.5)", () => {
   let root: string;
 
-  beforeEach(() => (root = mkdtempSync(join(tmpdir(), "raftkv-whole-log-"))));
+  beforeEach(() => (root = temporaryDirectory({ disk: true })));
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 
   async function nodeLog(name: string, appends: readonly Written[]): Promise<readonly string[]> {

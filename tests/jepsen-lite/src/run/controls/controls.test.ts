@@ -1,7 +1,7 @@
 import { expect } from "chai";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { temporaryDirectory } from "@raftkv/kit";
 import { CONTROLS, MEMTABLE_BYTES, memtablePatch, patchedEnv } from "../../harness/patches.js";
 import type { Patch } from "../../harness/patches.js";
 import { BROKEN_BUILDS } from "./controls.js";
@@ -17,7 +17,7 @@ describe("what is broken on purpose", () => {
 
   for (const [name, patches] of all) {
     it(`finds its place in the product as it is: ${name}`, () => {
-      const dir = mkdtempSync(join(tmpdir(), "raftkv-patches-"));
+      const dir = temporaryDirectory({ disk: true });
       try {
         expect(patchedEnv(patches, join(dir, "patches.json"))).to.have.property("NODE_OPTIONS");
       } finally {

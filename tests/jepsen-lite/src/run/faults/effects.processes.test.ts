@@ -1,9 +1,7 @@
 import { assert } from "chai";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { rmSync } from "node:fs";
 import { LIGHT_NODES } from "../../harness/light-nodes.js";
-import { Random, until } from "@raftkv/kit";
+import { Random, itLong, temporaryDirectory, until } from "@raftkv/kit";
 import { Testbed } from "../testbed/testbed.js";
 import { describeEffects, effectsOf, untested } from "./effects.js";
 import type { StruckFault } from "./effects.js";
@@ -47,14 +45,14 @@ describe("the effects of faults", () => {
   });
 });
 
-describe("a fault that strikes", function () {
-  this.timeout(180_000);
+describe("a fault that strikes", () => {
   let dir: string;
   let cluster: Testbed;
 
   before(async () => {
-    dir = mkdtempSync(join(tmpdir(), "raftkv-effects-"));
+    dir = temporaryDirectory();
     cluster = await Testbed.start({ nodes: 3, dir, env: LIGHT_NODES, shim: null, disk: null });
+    await cluster.processes.settled();
   });
   after(async () => {
     await cluster.close();
@@ -66,7 +64,7 @@ describe("a fault that strikes", function () {
     return nemesis.strike({ cluster, random: new Random(1), signal, over: signal });
   };
 
-  it("tells that it harmed nodes that run, and that it met nothing where none does", async () => {
+  itLong("tells that it harmed nodes that run, and that it met nothing where none does", async () => {
     const { names, network } = cluster;
     const cut = await strike(partition);
     await until("the cut holds something", async () => (network.held("cut") > 0 ? true : null));

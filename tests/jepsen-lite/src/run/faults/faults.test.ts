@@ -30,8 +30,7 @@ function play(
   });
 }
 
-describe("a fault", function () {
-  this.timeout(10_000);
+describe("a fault", () => {
   const nemesis = { name: "wait", groups: ["commands"], about: "", lastsMs: [0, 0] } as const;
 
   it("is told that its time is over, also when nobody else holds the signal and garbage is collected", async () => {

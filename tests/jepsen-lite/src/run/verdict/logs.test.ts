@@ -1,12 +1,12 @@
 import { assert } from "chai";
-import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { appendFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { temporaryDirectory } from "@raftkv/kit";
 import { twoLeaders } from "./logs.js";
 
 describe("the nodes' logs", () => {
   it("tell of two leaders in one term", () => {
-    const dir = mkdtempSync(join(tmpdir(), "raftkv-logs-"));
+    const dir = temporaryDirectory();
     const say = (name: string, msg: string): void =>
       appendFileSync(join(dir, `${name}.log`), `${JSON.stringify({ level: 30, msg })}\n`);
     try {

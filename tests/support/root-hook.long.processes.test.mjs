@@ -9,16 +9,15 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const MOCHA = join(ROOT, "node_modules", "mocha", "bin", "mocha.js");
 
 /** Runs a spec in a mocha of its own, with the root hook that every run has. */
-function runSpec(source, env = {}) {
+function runSpec(source, env = {}, name = "child.test.mjs") {
   const folder = mkdtempSync(join(tmpdir(), "raftkv-root-hook-test-"));
   try {
-    const spec = join(folder, "child.test.mjs");
+    const spec = join(folder, name);
     writeFileSync(spec, source);
     const { status, stdout, stderr } = spawnSync(process.execPath, [MOCHA, spec], {
       cwd: ROOT,
       encoding: "utf8",
       env: { ...process.env, ...env },
-      timeout: 60_000,
     });
     return { status, output: stdout + stderr };
   } finally {
@@ -28,9 +27,7 @@ function runSpec(source, env = {}) {
 
 const REJECT = 'void Promise.reject(new Error("stray one"))';
 
-describe("the root hook (J: nothing that fails may vanish)", function () {
-  this.timeout(60_000);
-
+describe("the root hook (J: nothing that fails may vanish)", () => {
   it("lets a clean run pass", () => {
     const { status, output } = runSpec(
       'it("a", () => {}); it("b", async () => {}); it("c", (done) => done());',
@@ -76,6 +73,23 @@ describe("the root hook (J: nothing that fails may vanish)", function () {
       expect(status).not.to.equal(0);
     }
   });
+
+  const testing = JSON.stringify(new URL("../../packages/node/dist/testing.js", import.meta.url));
+  const starts = `import { execFile, spawnSync } from "node:child_process";
+    it("node", async () => (await (await import(${testing})).startNode()).close());
+    it("spawnSync", () => void spawnSync("true"));
+    it("execFile", (done) => void execFile("true", done));`;
+  for (const [mark, lacking] of [
+    ["", ["nodes", "processes", "processes"]],
+    [".nodes", ["processes", "processes"]],
+    [".long.processes", []],
+  ]) {
+    it(`fails the tests that start more than the name *${mark}.test.mjs says`, () => {
+      const { status, output } = runSpec(starts, {}, `child${mark}.test.mjs`);
+      expect(output.match(/(?<=must be named \*\.)\w+/g) ?? []).to.deep.equal(lacking);
+      expect(status, output).to.equal(lacking.length);
+    });
+  }
 
   it("ends a run that is done but kept alive, and says by what", () => {
     const source = 'import net from "node:net"; it("a", () => { net.createServer().listen(0); });';

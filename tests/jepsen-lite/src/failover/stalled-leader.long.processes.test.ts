@@ -1,9 +1,7 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { rmSync } from "node:fs";
 import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { connect } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { PATIENCE_MS, temporaryDirectory, until } from "@raftkv/kit";
 import {
   CLIENT_PATH,
   Op,
@@ -20,7 +18,6 @@ import { WebSocket } from "ws";
 import { Testbed } from "../run/testbed/testbed.js";
 
 const KEY = "stalled";
-const LIMIT_MS = 60_000;
 
 /** A client that asks one node and no other, whatever that says: the library would go to the next leader. */
 class StubbornClient {
@@ -63,14 +60,13 @@ class StubbornClient {
   }
 }
 
-describe("a leader that is stopped while it has a lease (R19)", function () {
-  this.timeout(180_000);
+describe("a leader that is stopped while it has a lease (R19)", () => {
   let dir: string;
   let cluster: Testbed | null = null;
   const open: { close(): Promise<void> | void }[] = [];
 
   before(() => {
-    dir = mkdtempSync(join(tmpdir(), "raftkv-stalled-"));
+    dir = temporaryDirectory({ disk: true });
   });
   afterEach(async () => {
     for (const one of open) await one.close();
@@ -82,8 +78,9 @@ describe("a leader that is stopped while it has a lease (R19)", function () {
     const started = await Testbed.start({ nodes: 3, dir, env: LIGHT_NODES, shim: null, disk: null });
     cluster = started;
     const { network, processes } = cluster;
+    await processes.settled();
     const endpointsOf = (names: readonly string[]): string[] => names.map((name) => processes.endpoint(name));
-    const client = await connect({ endpoints: endpointsOf(cluster.names), timeoutMs: 60_000 });
+    const client = await connect({ endpoints: endpointsOf(cluster.names), timeoutMs: PATIENCE_MS });
     open.push(client);
     await client.put(KEY, "old");
     await client.leaderLeases.on();
@@ -102,14 +99,13 @@ describe("a leader that is stopped while it has a lease (R19)", function () {
       network.setPeer(old, other, { cut: true });
       network.setPeer(other, old, { cut: true });
     }
-    const elsewhere = await connect({ endpoints: endpointsOf(others), timeoutMs: 60_000 });
+    const elsewhere = await connect({ endpoints: endpointsOf(others), timeoutMs: PATIENCE_MS });
     open.push(elsewhere);
-    const limit = { limitMs: LIMIT_MS };
     const isPut = async (): Promise<true> => {
       await elsewhere.put(KEY, "new", { timeoutMs: 1_000 });
       return true;
     };
-    await until("another leader takes a write", isPut, limit);
+    await until("another leader takes a write", isPut);
     // They lie in its socket when it goes on, and come one after the other from then on.
     const asked = Array.from({ length: 100 }, () => stubborn.get());
     processes.resume(old);
@@ -117,13 +113,13 @@ describe("a leader that is stopped while it has a lease (R19)", function () {
       asked.push(stubborn.get());
       return asked.slice(0, 100).every((id) => stubborn.replies.has(id)) ? true : null;
     };
-    await until("it answers them all", isAnswered, limit);
+    await until("it answers them all", isAnswered);
     network.heal({ dropHeld: true });
     const isNew = async (): Promise<true | null> => {
       const reply = stubborn.replies.get(stubborn.get() - 1);
       return reply?.op === Op.get && reply.value?.toString() === "new" ? true : null;
     };
-    await until("it reads the new value", isNew, limit);
+    await until("it reads the new value", isNew);
     const values = asked.flatMap((id) => {
       const reply = stubborn.replies.get(id);
       return reply?.op === Op.get ? [reply.value?.toString()] : [];

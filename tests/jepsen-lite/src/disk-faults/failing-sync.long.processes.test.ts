@@ -1,11 +1,10 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { connect } from "@raftkv/client";
 import { expect } from "chai";
-import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
+import { startCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
+import { PATIENCE_MS, temporaryDirectory } from "@raftkv/kit";
 import { compileShim } from "./fail-sync.js";
 
 describe("a node process whose disk fails to sync the log (W1)", () => {
@@ -13,7 +12,7 @@ describe("a node process whose disk fails to sync the log (W1)", () => {
   let nodes: NodeProcesses | null = null;
 
   before(() => {
-    dir = mkdtempSync(join(tmpdir(), "raftkv-fail-sync-"));
+    dir = temporaryDirectory({ disk: true });
   });
   afterEach(() => nodes?.close());
   after(() => rmSync(dir, { recursive: true, force: true }));
@@ -25,9 +24,8 @@ describe("a node process whose disk fails to sync the log (W1)", () => {
       process.stderr.write(`skipped: ${missing}\n`);
       this.skip();
     }
-    this.timeout(120_000);
-    nodes = await startCluster({ ...AS_DEPLOYED, nodes: 3, env: { ...LIGHT_NODES, LD_PRELOAD: shim } });
-    const client = await connect({ endpoints: nodes.endpoints, timeoutMs: 60_000 });
+    nodes = await startCluster({ processes: true, disk: true, nodes: 3, env: { LD_PRELOAD: shim } });
+    const client = await connect({ endpoints: nodes.endpoints, timeoutMs: PATIENCE_MS });
     await Promise.all(Array.from({ length: 50 }, (_, i) => client.put(`k${i}`, `v${i}`)));
     const { name } = await nodes.leader();
     const mark = join(nodes.dataDir(name), "FAIL_SYNC");

@@ -1,23 +1,22 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { LIGHT_NODES } from "../harness/light-nodes.js";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
-import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
+import { startCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
+import { PATIENCE_MS } from "@raftkv/kit";
 
 const PUTS = 100;
 
-describe("two processes with data and one witness (R24)", function () {
-  this.timeout(240_000);
+describe("two processes with data and one witness (R24)", () => {
   let nodes: NodeProcesses;
   let client: Client;
   const kept: string[] = [];
 
   before(async () => {
-    nodes = await startCluster({ ...AS_DEPLOYED, nodes: 3, witnesses: 1, env: LIGHT_NODES });
-    client = await connect({ endpoints: nodes.endpoints, timeoutMs: 60_000 });
+    nodes = await startCluster({ processes: true, disk: true, nodes: 3, witnesses: 1 });
+    client = await connect({ endpoints: nodes.endpoints, timeoutMs: PATIENCE_MS });
   });
   after(async () => {
     await client?.close();

@@ -1,15 +1,15 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { startTestCluster } from "@raftkv/node";
-import type { TestCluster } from "@raftkv/node";
 import { expect } from "chai";
+import { itLong, temporaryDirectory } from "@raftkv/kit";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { startCluster } from "@raftkv/kit/cluster";
 import { startLine } from "../../dist/output/member-start.js";
 import type { Tls } from "../../dist/connect/tls.js";
-import { raftkv } from "../support/captured.js";
+import { PATIENTLY, raftkv } from "../support/captured.js";
 import type { Captured } from "../support/captured.js";
-import { SMALL_SEGMENTS } from "../support/process.js";
+import { PATIENT_NODES } from "../support/process.js";
 
 function pemFile(name: string): string {
   return fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
@@ -33,13 +33,12 @@ const NODE = {
   peerTrustedCaFile: pemFile("ca"),
 } as const;
 
-describe("the commands on a cluster that speaks TLS", function () {
-  this.timeout(60_000);
-  let cluster: TestCluster;
+describe("the commands on a cluster that speaks TLS", () => {
+  let cluster: LocalNodes;
   let cwd = "";
   before(async () => {
-    cwd = mkdtempSync(join(tmpdir(), "raftkv-cli-tls-"));
-    cluster = await startTestCluster({ nodes: 1, settings: NODE });
+    cwd = temporaryDirectory();
+    cluster = await startCluster({ nodes: 1, settings: NODE });
   });
   after(async () => {
     await cluster?.close();
@@ -62,7 +61,7 @@ describe("the commands on a cluster that speaks TLS", function () {
     "member list",
     "status",
     "health",
-    "top --once --interval 100ms --timeout 20s",
+    `top --once --interval 100ms ${PATIENTLY}`,
     "admin checkpoint",
     "admin hash",
     "snapshot save a.snap",
@@ -133,11 +132,10 @@ describe("the commands on a cluster that speaks TLS", function () {
   });
 });
 
-describe("raftkv cluster start with certificates in its variables", function () {
-  this.timeout(120_000);
+describe("raftkv cluster start with certificates in its variables", () => {
   let cwd = "";
   before(() => {
-    cwd = mkdtempSync(join(tmpdir(), "raftkv-cli-tls-"));
+    cwd = temporaryDirectory();
   });
   after(async () => {
     await raftkv(["cluster", "stop"], { cwd });
@@ -161,8 +159,8 @@ describe("raftkv cluster start with certificates in its variables", function () 
     expect(code).to.equal(2);
   });
 
-  it("hands them on to its nodes, waits until they serve, and the other commands find them", async () => {
-    const env = { ...node, ...VARIABLES, ...SMALL_SEGMENTS };
+  itLong("hands them on to its nodes, waits until they serve, and the other commands find them", async () => {
+    const env = { ...node, ...VARIABLES, ...PATIENT_NODES };
     const started = await raftkv(start, { cwd, env });
     expect(started.code, started.err).to.equal(0);
     expect(await raftkv(["kv", "put", "greeting", "hello"], { cwd, env: VARIABLES })).to.include({ code: 0 });

@@ -1,17 +1,8 @@
 import { spawnSync } from "node:child_process";
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  readdirSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { Random } from "@raftkv/kit";
+import { Random, temporaryDirectory } from "@raftkv/kit";
 import { compileShim } from "./compile.js";
 import { PowerLossDisk, PowerLossError } from "./disk.js";
 
@@ -35,15 +26,14 @@ const die = () => process.kill(process.pid, "SIGKILL");
 const TIMES = 40;
 const SEED = 1;
 
-describe("a disk that loses power", function () {
-  this.timeout(60_000);
+describe("a disk that loses power", () => {
   let root: string;
   let shim: string;
   let disks = 0;
   let disk: PowerLossDisk;
 
   before(function () {
-    root = mkdtempSync(join(tmpdir(), "raftkv-power-loss-"));
+    root = temporaryDirectory({ disk: true });
     shim = join(root, "shim.so");
     const missing = compileShim(shim);
     if (missing === null) return;
