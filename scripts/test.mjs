@@ -73,7 +73,7 @@ export function poolSettings(env) {
 }
 
 /** Runs test files side by side, and resolves with the totals of `runPool`. */
-export async function runFiles(files, settings = poolSettings(process.env), isQuick = false) {
+async function runFiles(files, settings, isQuick) {
   console.log(`${files.length} test files, in ${settings.workers} processes at a time`);
   const totals = await runPool(batchesOf(files, recordedTimes()), {
     ...settings,

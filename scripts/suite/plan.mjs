@@ -44,8 +44,6 @@ export function longFiles() {
   return testFiles().filter((file) => marksOf(file).isLong || HAS_TIERS.test(readFileSync(file, "utf8")));
 }
 
-export const TOOL_RUNS = longFiles();
-
 /** Seconds by file, as they were measured last. They only decide the order: wrong ones make a run longer, and nothing else. */
 export function recordedTimes() {
   return JSON.parse(readFileSync(TIMES, "utf8"));

@@ -1,13 +1,14 @@
 import { expect } from "chai";
 import { LOG_FORMAT, MEMBER_USER } from "@raftkv/fsm";
 import type { Command, KeyRange, Op, Permission } from "@raftkv/fsm";
+import { byTier, seed } from "@raftkv/kit";
 import { TestLog } from "../support/log.js";
 import { bytes, get, putWith, removeDirectories, txn } from "../support/machine.js";
 import { BOUNDS, KEYS, PlainUser } from "./plain-model.js";
 import { addUser, change, outcome, range } from "./support.js";
 
-const CASES = Number(process.env["RAFTKV_CASES"] ?? 10_000);
-const SEED = Number(process.env["RAFTKV_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
+const CASES = Number(process.env["RAFTKV_CASES"] ?? byTier(2_500, 10_000));
+const SEED = seed();
 const NAMES = ["u", "v", "w"];
 const LEASES = [101, 102];
 
