@@ -56,7 +56,7 @@ describe("large histories of list-append transactions", () => {
     const { findings, ok, reads } = checkListAppend(generateTransactions(new Random(seed), shape));
     const message = `${findings[0]?.anomaly}: ${findings[0]?.reason}\n${replayLine(seed, "large histories")}`;
     assert.isTrue(ok, message);
-    assert.isAbove(reads, 10_000);
+    assert.isAbove(reads, shape.transactions / 2);
   });
 
   it(`are refused when transactions are torn, by a cycle of at most four (seed ${seed})`, () => {

@@ -28,7 +28,8 @@ describe("what cli-errors.md and command-lines.md say of wrong command lines:", 
 });
 
 describe("what cli-errors.md and command-lines.md say of refusals of a cluster:", () => {
-  const node = oneNode();
+  // One refusal quotes the default times.
+  const node = oneNode({ electionTimeoutMs: undefined, heartbeatMs: undefined, tickMs: undefined });
   for (const line of wrongLines("Refusals of a running cluster")) {
     it(line.typed, () => check(line, { env: { RAFTKV_ENDPOINTS: node.endpoint } }));
   }

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
-import type { RunningNode } from "@raftkv/node";
+import type { RawNodeOptions, RunningNode } from "@raftkv/node";
 import { PATIENCE_MS, PATIENT, closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { probeReady } from "../../dist/cluster/probe.js";
@@ -33,10 +33,10 @@ export async function oneNodeArguments(walSegmentBytes = "1MiB"): Promise<OneNod
 }
 
 /** A cluster of one node in this process, for all tests of the surrounding suite. */
-export function oneNode(): { readonly endpoint: string } {
+export function oneNode(settings: RawNodeOptions = {}): { readonly endpoint: string } {
   const node = { endpoint: "" };
   before(async () => {
-    node.endpoint = (await startCluster({ nodes: 1 })).endpoint("n1");
+    node.endpoint = (await startCluster({ nodes: 1, settings })).endpoint("n1");
   });
   return node;
 }
