@@ -107,7 +107,7 @@ describe("the calendar in the log (F11)", () => {
   it("holds the leases of a restored state, which an older version then refuses", async () => {
     await log.apply({ kind: "settingsChange", settings: { logFormat: 6 } });
     await log.grantLease(1_000);
-    const held = withExpiryHeld(await pieces(log));
+    const held = await withExpiryHeld(await pieces(log), 1);
     const piece = (name: string) => held.get(name) ?? null;
     expect(new MachineState(1, piece).nextDueMs).to.equal(null);
     expect(() => new MachineState(1, piece, 6)).to.throw("up to 6");

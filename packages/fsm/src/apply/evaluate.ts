@@ -101,11 +101,6 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
     case "hashPart":
       return { kind: "hashCheck" };
     case "settingsChange":
-      if (
-        state.settings.logFormat < PERMISSIONS_FORMAT &&
-        (command.settings.logFormat ?? 0) >= PERMISSIONS_FORMAT
-      )
-        state.users.joinAllKeys();
       state.changeSettings(command.settings);
       return { kind: "settingsChange", settings: state.settings };
     case "calendar":

@@ -15,10 +15,10 @@ import { NewerFormatError } from "../errors.js";
  * - 5: the kind 15, `hashPart`.
  * - 6: the kinds 16 to 23; a user in the envelope; puts, deletes, gets and grants with more fields; the setting 12; the pieces `streams`, `lease-ids`, `alarms`, `users` and `session-owners`.
  *   The keys of streams are reserved.
- * - 7: the calendar: the kinds 24 and 25 and the piece `calendar`.
+ * - 7: the kinds 24 and 25; the piece `calendar`. A lease's renewal needs write on its keys, and the permission on all keys has one form.
  */
 export const LOG_FORMAT = 7;
-/** The format of version 0.3.0. From here on the log has the calendar time on which the voters agree. */
+/** From here on the log has the calendar time on which the voters agree. */
 export const CALENDAR_FORMAT = 7;
 /** From here on a renewal of a lease needs what a revoke needs, and the permission on all keys has one form. */
 export const PERMISSIONS_FORMAT = 7;

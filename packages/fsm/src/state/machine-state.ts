@@ -10,20 +10,20 @@ import { Streams } from "../stream/streams.js";
 import { SLICE_BYTES } from "./items-sample.js";
 import { Leases } from "./leases.js";
 import { Calendar } from "../time/calendar.js";
-import { CALENDAR_FORMAT, LOG_FORMAT } from "../command/log-format.js";
+import { CALENDAR_FORMAT, LOG_FORMAT, PERMISSIONS_FORMAT } from "../command/log-format.js";
 import { Sessions } from "./sessions.js";
 import { DEFAULT_SETTINGS, readSettings, writeSettings } from "./settings.js";
 import type { Settings } from "./settings.js";
 import { decodePiece, encodePiece, pieceHead } from "./small-state.js";
 
 const ALARMS_STATE = "alarms";
-export const CALENDAR_STATE = "calendar";
+const CALENDAR_STATE = "calendar";
 const CLOCK_STATE = "clock";
 const LEASE_IDS_STATE = "lease-ids";
 const LEASES_STATE = "leases";
 const OWNERS_STATE = "session-owners";
 const SESSIONS_STATE = "sessions";
-export const SETTINGS_STATE = "settings";
+const SETTINGS_STATE = "settings";
 const STREAMS_STATE = "streams";
 const USERS_STATE = "users";
 
@@ -98,10 +98,13 @@ export class MachineState {
     this.logTimeMs = stampMs;
   }
 
+  /** A format that comes into force converts the state that it has a new form for. */
   changeSettings(changes: Partial<Settings>): void {
-    const hadCalendar = this.#hasCalendar;
+    const { logFormat } = this.settings;
     this.settings = { ...this.settings, ...changes };
-    if (!hadCalendar && this.#hasCalendar) this.calendar.becomeReplicated();
+    const begins = (format: number): boolean => logFormat < format && this.settings.logFormat >= format;
+    if (begins(CALENDAR_FORMAT)) this.calendar.becomeReplicated();
+    if (begins(PERMISSIONS_FORMAT)) this.users.joinAllKeys();
   }
 
   get #hasCalendar(): boolean {

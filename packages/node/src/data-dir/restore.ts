@@ -168,7 +168,7 @@ async function restore(options: RestoreOptions, making: readonly Making[]): Prom
   const parser = await readInto(options, making);
   const { about, digest, head } = parser;
   if (about === null || digest === null || head === null) throw new Error("a snapshot that ended is whole");
-  const changed = changedHead(head, options);
+  const changed = await changedHead(head, options);
   for (const { groupDir, writer } of making) {
     if (writer === null) continue;
     await writer.finish(() => changed);
@@ -206,7 +206,7 @@ async function readInto(options: RestoreOptions, making: readonly Making[]): Pro
  * renews them in full (F5). Sessions go: each is a conversation of a client with the old cluster, in which it may have received answers that
  * the snapshot knows nothing of; a client that comes here opens a new one.
  */
-function changedHead(
+async function changedHead(
   head: Checkpoint,
   { bumpRevision, holdExpiry, markCompacted }: RestoreOptions,
 ): Checkpoint {
@@ -217,7 +217,7 @@ function changedHead(
       String(bumpRevision),
       `at most ${REVISION_MAX - head.revision}`,
     );
-  const state = new Map(holdExpiry === true ? withExpiryHeld(head.state) : head.state);
+  const state = new Map(holdExpiry === true ? await withExpiryHeld(head.state, FIRST_GROUP) : head.state);
   state.delete("sessions");
   state.delete("session-owners");
   return { ...head, revision, state, floor: markCompacted ? revision : head.floor };
