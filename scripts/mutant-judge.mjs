@@ -3,7 +3,6 @@ import { execFile } from "node:child_process";
 import {
   cpSync,
   existsSync,
-  mkdirSync,
   mkdtempSync,
   readFileSync,
   readdirSync,
@@ -152,19 +151,19 @@ async function inCopy(name, mutant, use) {
 /** All else of the checkout is linked around the copy, since tests read docs, certificates and other packages by relative paths. */
 function copyPackage(name, top) {
   const folder = join(top, "packages", name);
-  mkdirSync(folder, { recursive: true });
-  for (const parent of [".", "packages"]) {
+  // The links in node_modules are relative, so the copy of the kit starts the copy of the package, as the tests must.
+  const copied = ["src", "dist-test", "package.json", "node_modules"].map((part) =>
+    join("packages", name, part),
+  );
+  for (const path of [...copied, join("tests", "kit")]) {
+    cpSync(join(ROOT, path), join(top, path), { recursive: true, verbatimSymlinks: true });
+  }
+  for (const parent of [".", "packages", "tests"]) {
     for (const entry of readdirSync(join(ROOT, parent))) {
       const path = join(top, parent, entry);
       if (!existsSync(path)) symlinkSync(join(ROOT, parent, entry), path);
     }
   }
-  const source = join(ROOT, "packages", name);
-  for (const part of ["src", "dist-test", "package.json"]) {
-    cpSync(join(source, part), join(folder, part), { recursive: true });
-  }
-  // The package's own name is not in there: Node.js resolves it by the copied package.json, to the copy.
-  symlinkSync(join(source, "node_modules"), join(folder, "node_modules"));
   return folder;
 }
 
@@ -232,6 +231,7 @@ async function failingTest(folder, tests) {
     .map((file) => join("dist-test", file));
   const mocha = join(ROOT, "node_modules/mocha/bin/mocha.js");
   const options = ["--no-config", "--bail", "--exit", "--reporter", "json", "--timeout", "60000"];
+  options.push("--require", join(folder, "../../tests/kit/dist/open-things.js"));
   const { code, output } = await run([mocha, ...options, ...files], folder);
   if (code === 0) return null;
   const [, title, file] = FIRST_FAILURE.exec(output) ?? [];

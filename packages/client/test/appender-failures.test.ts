@@ -1,11 +1,12 @@
 import { put } from "@raftkv/client";
 import type { Appender, RaftKvError } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import type { FakeState } from "./support/fake-state.js";
 import { holdBack } from "./support/held-requests.js";
-import { cleanUp, failure, until } from "./support/help.js";
+import { cleanUp, failure } from "./support/help.js";
 
 const NO_SUCH_LEASE = 999;
 

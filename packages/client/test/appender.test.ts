@@ -1,3 +1,4 @@
+import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import type { TxnRequest } from "@raftkv/protocol";
 import { put } from "@raftkv/client";
@@ -6,7 +7,7 @@ import { fakeCluster } from "./support/fake-cluster.js";
 import type { FakeCluster } from "./support/fake-cluster.js";
 import { refusal } from "./support/fake-node.js";
 import type { Script } from "./support/fake-node.js";
-import { cleanUp, failure, surfacing, until } from "./support/help.js";
+import { cleanUp, failure, surfacing } from "./support/help.js";
 
 const isTxn = (request: { readonly op: number }): request is TxnRequest => request.op === Op.txn;
 
@@ -211,7 +212,7 @@ describe("appender", () => {
     const appender = client.appender({ pipelineSize: 1 });
     const told: string[] = [];
     const first = appender.append([put("a", "1")], async () => {
-      await appender.flush({ timeoutMs: 1_000 });
+      await appender.flush();
       told.push("a");
     });
     const others = ["b", "c", "d"].map((name) => appender.append([put(name, "1")], () => told.push(name)));
@@ -248,7 +249,7 @@ describe("appender", () => {
       const { revision } = await appender.append([put("b", "1")]);
       told.push(`b at ${revision}`);
     });
-    await appender.flush({ timeoutMs: 10_000 });
+    await appender.flush();
     expect(told).to.deep.equal(["b at 2", "inner"]);
   });
 

@@ -1,10 +1,11 @@
 import { connect } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { getEventListeners } from "node:events";
 import { fakeCluster } from "./support/fake-cluster.js";
 import { FakeNode, refusal, servingScript } from "./support/fake-node.js";
-import { blackHole, cleanUp, connected, failure, until } from "./support/help.js";
+import { blackHole, cleanUp, connected, failure } from "./support/help.js";
 
 async function silent(): Promise<FakeNode> {
   const node = await FakeNode.start();

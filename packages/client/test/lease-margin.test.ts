@@ -1,9 +1,10 @@
 import { Lease } from "@raftkv/client";
 import type { Client, RaftKvError } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
-import { cleanUp, failure, until } from "./support/help.js";
+import { cleanUp, failure } from "./support/help.js";
 import { hidePauses } from "./support/steady-clock.js";
 
 const TTL_SECONDS = 2;
@@ -29,7 +30,7 @@ const HOLDERS: readonly (readonly [string, number, Take])[] = [
   ],
 ];
 
-describe("the margin of a lease", function () {
+describe("the margin of a lease", () => {
   afterEach(cleanUp);
 
   it("whoever cannot keep a lease alive is told before its time is over", async () => {

@@ -1,11 +1,12 @@
 import { compare, del, get, put, txn } from "@raftkv/client";
 import type { Client, Range } from "@raftkv/client";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { fakeCluster } from "./support/fake-cluster.js";
 import type { FakeCluster } from "./support/fake-cluster.js";
 import { FakeNode } from "./support/fake-node.js";
 import { FakeState } from "./support/fake-state.js";
-import { cleanUp, connected, failure, until } from "./support/help.js";
+import { cleanUp, connected, failure } from "./support/help.js";
 
 /** Before it and behind it; the last but one comes right behind the last key that it could have. */
 const OUTSIDE = ["a", "app", "app0", "b"];

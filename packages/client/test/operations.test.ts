@@ -1,10 +1,11 @@
 import { Txn, compare, del, get, put, txn } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { DEFAULT_LIMITS, Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import { FakeNode, refusal } from "./support/fake-node.js";
 import { FakeState } from "./support/fake-state.js";
-import { cleanUp, connected, failure, surfacing, until } from "./support/help.js";
+import { cleanUp, connected, failure, surfacing } from "./support/help.js";
 import { hidePauses } from "./support/steady-clock.js";
 
 describe("ranges", () => {
@@ -252,7 +253,7 @@ describe("transactions in transactions", () => {
 
   it("that are too deep are refused before anything is sent, and hold up nothing that is under way", async () => {
     const { leader, connect } = await fakeCluster();
-    const client = await connect({ timeoutMs: 1_000 });
+    const client = await connect();
     let deep = txn().then(put("deep", "v"));
     for (let depth = 2; depth < 8; depth += 1) deep = txn().else(deep);
     const [refused, other] = await Promise.allSettled([
@@ -416,7 +417,7 @@ describe("leases and locks", () => {
   it("whoever gives up waiting for a lock does not wait for the cluster to hear of it", async () => {
     const { leader, state, connect } = await fakeCluster();
     // Longer than a test may take.
-    const client = await connect({ timeoutMs: 60_000 });
+    const client = await connect({ timeoutMs: 3_600_000 });
     await client.lock("seat");
     const waiting = failure(client.lock("seat", { timeoutMs: 2_000 }), "TIMEOUT");
     await until("it waits for its turn", () => state.watchers.length > 0);

@@ -1,9 +1,10 @@
 import { compare, get, put } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import { followingScript, refusal } from "./support/fake-node.js";
-import { cleanUp, connected, failure, until } from "./support/help.js";
+import { cleanUp, connected, failure } from "./support/help.js";
 import { hidePauses } from "./support/steady-clock.js";
 
 describe("transactions that write nothing", () => {

@@ -1,11 +1,12 @@
 import type { Client, Lease } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import type { FakeCluster } from "./support/fake-cluster.js";
 import { refusal } from "./support/fake-node.js";
 import { holdBack } from "./support/held-requests.js";
-import { cleanUp, standStill, until } from "./support/help.js";
+import { cleanUp, standStill } from "./support/help.js";
 import { hidePauses } from "./support/steady-clock.js";
 
 const TTL_MS = 3_000;

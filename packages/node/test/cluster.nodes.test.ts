@@ -1,7 +1,10 @@
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
+import { planCluster, startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { untilEqual } from "./support/equal-replicas.js";
 import { deleteRequest, getRequest, putRequest } from "@raftkv/protocol";
 import type { Reply } from "@raftkv/protocol";
-import { TestNodes, atRest, until, untilEqual } from "./support/nodes.js";
 import { RawClient } from "./support/raw-client.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
@@ -11,18 +14,17 @@ function only(replies: ReadonlyMap<number, Reply>): Reply {
   return [...replies.values()][0] as Reply;
 }
 
-describe("a cluster of three nodes", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
+describe("a cluster of three nodes", () => {
+  let nodes: LocalNodes;
   let tests = 0;
   let key: Buffer;
   /** The revision at which the test begins. */
   let base: number;
 
-  before(async () => (nodes = await TestNodes.create(3)));
+  before(async () => (nodes = await planCluster()));
   beforeEach(async () => {
     key = bytes(`test ${(tests += 1)}`);
-    base = (await atRest(nodes)).revision;
+    base = (await nodes.start()).revision;
   });
   after(() => nodes.close());
 
@@ -87,7 +89,7 @@ describe("a cluster of three nodes", function () {
     const client = await RawClient.greeted(nodes.endpoint(leader.name));
     await client.ask(Array.from({ length: 50 }, (_, i) => putRequest(i + 1, 0, bytes(`k${i}`), bytes("v"))));
     client.close();
-    await nodes.start(follower);
+    await nodes.launch(follower);
     await untilEqual(nodes, base + 50);
   });
 
@@ -97,7 +99,7 @@ describe("a cluster of three nodes", function () {
     await client.ask([putRequest(1, 0, key, bytes("v")), putRequest(2, 0, key, bytes("w"))]);
     client.close();
     for (const { name } of nodes.options) await nodes.stop(name);
-    await nodes.startAll();
+    await nodes.start();
     const now = await nodes.leader();
     const reader = await RawClient.greeted(nodes.endpoint(now.name));
     const read = await until("the read is served", async () => {
@@ -119,7 +121,7 @@ describe("a cluster of three nodes", function () {
     expect((write as { code: string }).code).to.be.oneOf(["OUTCOME_UNKNOWN", "UNAVAILABLE", "NOT_LEADER"]);
     const read = await until("the read is refused", async () => {
       // Its deadline is far behind the moment when the leader notices.
-      const reply = only(await client.ask([getRequest(2, 60_000, key, true)]));
+      const reply = only(await client.ask([getRequest(2, 0, key, true)]));
       return reply.op === 0 ? reply : null;
     });
     expect(read.code).to.equal("UNAVAILABLE");
@@ -131,12 +133,10 @@ describe("a cluster of three nodes", function () {
 
 describe("a node whose times are no whole ticks", () => {
   it("rounds them so that an election timeout is still three heartbeats", async () => {
-    const nodes = await TestNodes.create(1, { heartbeatMs: "25", electionTimeoutMs: "75" });
-    try {
-      await nodes.startAll();
-      await nodes.leader();
-    } finally {
-      await nodes.close();
-    }
+    const nodes = await startCluster({
+      nodes: 1,
+      settings: { tickMs: 10, heartbeatMs: 25, electionTimeoutMs: 75 },
+    });
+    expect(await nodes.status("n1")).to.include({ role: "leader" });
   });
 });

@@ -2,20 +2,20 @@ import { readdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { once } from "node:events";
 import { join } from "node:path";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { ListenError, exitCodeOf, parseNodeOptions, startNode } from "@raftkv/node";
 import type { NodeOptions } from "@raftkv/node";
 import { expect } from "chai";
 import { pemFile } from "./support/certificates.js";
-import { TestNodes } from "./support/nodes.js";
 
 const NOT_YET = 69;
 
 describe("a node that is started before what it needs is there", () => {
-  let nodes: TestNodes;
+  let nodes: LocalNodes;
   beforeEach(async () => {
-    nodes = await TestNodes.create(1);
+    nodes = await planCluster({ nodes: 1 });
   });
-  afterEach(() => nodes.close());
 
   function endingOf(options: NodeOptions): Promise<number | void> {
     return startNode(options).then((node) => node.close(), exitCodeOf);

@@ -3,6 +3,9 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { LOG_FORMAT } from "@raftkv/fsm";
+import { until } from "@raftkv/kit";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import type { RunningNode } from "@raftkv/node";
 import { PEER_PATH, PEER_VERSION_MAX, PEER_VERSION_MIN, encodePeerHello } from "@raftkv/protocol";
 import { expect } from "chai";
@@ -12,7 +15,6 @@ import type { Group } from "../dist/group/group.js";
 import { leave } from "../dist/group/leave.js";
 import { groupOver } from "./group/group-over.js";
 import { ask as askHttp } from "./support/http.js";
-import { TestNodes, until } from "./support/nodes.js";
 import { proposalOf, told } from "./support/proposals.js";
 import { RawClient } from "./support/raw-client.js";
 
@@ -72,11 +74,11 @@ describe("a leader that stops, and that nobody can take over from (C4)", () => {
 });
 
 describe("a node that stops while its cluster forms (R25)", () => {
-  let nodes: TestNodes;
+  let nodes: LocalNodes;
   const dialled: WebSocket[] = [];
 
   beforeEach(async () => {
-    nodes = await TestNodes.create(2);
+    nodes = await planCluster({ nodes: 2 });
   });
   afterEach(async () => {
     for (const socket of dialled.splice(0)) socket.terminate();
@@ -115,7 +117,7 @@ describe("a node that stops while its cluster forms (R25)", () => {
   }
 
   it("does not open its data any more, and takes part from its next start on", async () => {
-    const greet = await dial(await nodes.start("n1"));
+    const greet = await dial(await nodes.launch("n1"));
     // Who does not read the goodbye is waited for: meanwhile other members can still come.
     const client = await RawClient.open(nodes.endpoint("n1"));
     client.socket.pause();
@@ -124,14 +126,14 @@ describe("a node that stops while its cluster forms (R25)", () => {
     await stopped;
     client.close();
     expect(existsSync(join(nodes.option("n1").dataDir, "groups"))).to.equal(false);
-    const n1 = await nodes.start("n1");
+    const n1 = await nodes.launch("n1");
     (await dial(n1))();
     await until("it takes part", async () => ((await n1.status()).role === "forming" ? null : true));
   });
 });
 
 /** `runNode` in a process of its own, stopped by SIGTERM once it leads; `script` runs before it. */
-async function exitOf(nodes: TestNodes, script = ""): Promise<{ code: number | null; err: string }> {
+async function exitOf(nodes: LocalNodes, script = ""): Promise<{ code: number | null; err: string }> {
   const source = `import { runNode } from "@raftkv/node"; ${script}; await runNode(${JSON.stringify(nodes.option("n1"))});`;
   const child = spawn(process.execPath, ["--input-type=module", "-e", source], {
     cwd: fileURLToPath(new URL("..", import.meta.url)),
@@ -140,16 +142,12 @@ async function exitOf(nodes: TestNodes, script = ""): Promise<{ code: number | n
   let err = "";
   child.stderr.on("data", (chunk: Buffer) => (err += chunk.toString()));
   const closed = new Promise<number | null>((resolve) => child.once("close", resolve));
-  const leads = until(
-    "it leads, or has ended",
-    async () => {
-      if (child.exitCode !== null || child.signalCode !== null) return true;
-      const answer = await askHttp(nodes.endpoint("n1"), "/v1/status").catch(() => null);
-      const { role } = JSON.parse(answer?.text ?? "{}") as { readonly role?: string };
-      return role === "leader" ? true : null;
-    },
-    60_000,
-  );
+  const leads = until("it leads, or has ended", async () => {
+    if (child.exitCode !== null || child.signalCode !== null) return true;
+    const answer = await askHttp(nodes.endpoint("n1"), "/v1/status").catch(() => null);
+    const { role } = JSON.parse(answer?.text ?? "{}") as { readonly role?: string };
+    return role === "leader";
+  });
   await leads.catch((error: unknown) => {
     child.kill("SIGKILL");
     throw error;
@@ -158,13 +156,11 @@ async function exitOf(nodes: TestNodes, script = ""): Promise<{ code: number | n
   return { code: await closed, err };
 }
 
-describe("the end of a node process (C6)", function () {
-  this.timeout(90_000);
-  let nodes: TestNodes;
+describe("the end of a node process (C6)", () => {
+  let nodes: LocalNodes;
   beforeEach(async () => {
-    nodes = await TestNodes.create(1);
+    nodes = await planCluster({ nodes: 1 });
   });
-  afterEach(() => nodes.close());
 
   it("is 0 after a clean stop", async () => {
     expect(await exitOf(nodes)).to.deep.equal({ code: 0, err: "" });

@@ -15,3 +15,6 @@ export const PATIENT = {
   walSegmentBytes: "256KiB",
   passwordCost: 4,
 } as const;
+
+/** A node that is alone has no election to lose, and need not wait long for its first one. */
+export const ALONE = { heartbeatMs: 25, electionTimeoutMs: 75 } as const;

@@ -1,10 +1,14 @@
-import { delay, performance } from "raft-ts/timers";
+import { delay } from "raft-ts/timers";
 import { PATIENCE_MS } from "./timings.js";
 
 /** A look can cost more than the pause behind it, so the pauses grow while the wait lasts. */
 const PAUSE_MS_MIN = 2;
 const PAUSE_MS_MAX = 100;
-const PAUSE_GROWTH = 1.3;
+const PAUSE_GROWTH = 1.1;
+
+/** Tests steer `performance.now` and fake `process.hrtime`, so the real clock is taken before any of them runs. */
+const realTime = process.hrtime.bigint.bind(process.hrtime);
+const nowMs = (): number => Number(realTime() / 1_000_000n);
 
 /** These are for the long runs and their measurements. A test leaves them out. */
 export interface Patience {
@@ -22,7 +26,7 @@ export async function until<T extends NonNullable<unknown>>(
   look: () => Promise<T | null | false> | T | null | false,
   { limitMs = PATIENCE_MS, everyMs }: Patience = {},
 ): Promise<T> {
-  const deadlineMs = performance.now() + limitMs;
+  const deadlineMs = nowMs() + limitMs;
   let cause: unknown = null;
   for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(pauseMs * PAUSE_GROWTH, PAUSE_MS_MAX)) {
     try {
@@ -32,7 +36,7 @@ export async function until<T extends NonNullable<unknown>>(
       if (error instanceof Error && error.name === "AssertionError") throw error;
       cause = error;
     }
-    if (performance.now() > deadlineMs) break;
+    if (nowMs() > deadlineMs) break;
     await delay(everyMs ?? Math.round(pauseMs));
   }
   const message = `not within ${limitMs} ms: ${what}`;

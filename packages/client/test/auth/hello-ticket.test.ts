@@ -1,4 +1,5 @@
 import { connect } from "@raftkv/client";
+import { PATIENCE_MS } from "@raftkv/kit";
 import {
   DEFAULT_LIMITS,
   HELLO_BYTES_MAX,
@@ -29,7 +30,7 @@ describe("a ticket in the hello", () => {
       endpoints: [node.address],
       user: "ann",
       password: "pw",
-      timeoutMs: 15_000,
+      timeoutMs: PATIENCE_MS,
     });
     try {
       node.frames.length = 0;

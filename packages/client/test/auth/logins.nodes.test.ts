@@ -2,9 +2,8 @@ import { inspect } from "node:util";
 import { connect, put } from "@raftkv/client";
 import type { Client, ConnectOptions, RaftKvError } from "@raftkv/client";
 import { expect } from "chai";
-import { eventually, realCluster } from "../support/real-cluster.js";
-
-const PATIENCE_MS = 30_000;
+import { PATIENCE_MS } from "@raftkv/kit";
+import { realCluster } from "../support/real-cluster.js";
 
 const codeOf = (call: Promise<unknown>): Promise<string> =>
   call.then(
@@ -12,9 +11,8 @@ const codeOf = (call: Promise<unknown>): Promise<string> =>
     (error: unknown) => (error as RaftKvError).code,
   );
 
-describe("a client with a login", function () {
-  this.timeout(60_000);
-  const real = realCluster({ settings: { passwordCost: 4, tickMs: 20 } });
+describe("a client with a login", () => {
+  const real = realCluster();
   const clients: Client[] = [];
   let root: Client;
 
@@ -70,7 +68,7 @@ describe("a client with a login", function () {
     await addUser("steady", "secret");
     let isKnown = true;
     // With one endpoint it has met two nodes at most, and one of those goes.
-    const endpoints = [real.cluster.endpoint(await real.cluster.leader())];
+    const endpoints = [real.cluster.endpoint((await real.cluster.leader()).name)];
     const password = (): string => (isKnown ? "secret" : "forgotten");
     const client = await connect({ endpoints, user: "steady", password, timeoutMs: PATIENCE_MS });
     clients.push(client);
@@ -78,7 +76,7 @@ describe("a client with a login", function () {
     isKnown = false;
     for (const name of real.cluster.names) {
       await real.cluster.kill(name);
-      await real.cluster.restart(name);
+      await real.cluster.start(name);
       await client.put("steady/a", name);
     }
   });
@@ -112,15 +110,8 @@ describe("a client with a login", function () {
     const broken = (): string => {
       throw new Error("the vault is down");
     };
-    // During an election no node can tell that a password is wrong, so `connect` succeeds and leaves that to the first request.
-    const failureOf = async (...login: Parameters<typeof as>): Promise<unknown> => {
-      let failure: unknown = null;
-      await eventually("the login is refused", async () => {
-        await as(...login).catch((error: unknown) => (failure = error));
-        return failure !== null;
-      });
-      return failure;
-    };
+    const failureOf = (...login: Parameters<typeof as>): Promise<unknown> =>
+      as(...login).catch((error: unknown) => error);
     const failures = await Promise.all([
       failureOf("root", "hunter2"),
       failureOf("nobody", "hunter2"),

@@ -55,8 +55,7 @@ describe("the programs of README.md, docs/client.md and docs/streams.md", () => 
 
   after(() => rmSync(PROGRAM, { force: true }));
 
-  it("compile as they stand, strictly", async function () {
-    this.timeout(120_000);
+  it("compile as they stand, strictly", async () => {
     expect(await complaints(programOf(texts))).to.equal("");
   });
 });

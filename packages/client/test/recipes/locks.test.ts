@@ -1,4 +1,5 @@
 import type { Client, Lock } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
 import { expect } from "chai";
@@ -6,7 +7,7 @@ import { getEventListeners } from "node:events";
 import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeCluster } from "../support/fake-cluster.js";
 import { refusal } from "../support/fake-node.js";
-import { cleanUp, failure, until } from "../support/help.js";
+import { cleanUp, failure } from "../support/help.js";
 import { hidePauses, skipTime } from "../support/steady-clock.js";
 
 /** No node serves until the returned function is called: it leads again then, in another term. */
@@ -37,6 +38,7 @@ describe("waiting for a lock", () => {
   afterEach(cleanUp);
 
   it("goes on while no node serves, however long the client waits for other things", async () => {
+    hidePauses();
     const cluster = await fakeCluster();
     const client = await cluster.connect({ timeoutMs: 1_000 });
     const over = outage(cluster);
@@ -160,6 +162,7 @@ describe("waiting for a lock", () => {
   });
 
   it("that is given up during an outage leaves no place behind, and says why it was in vain", async () => {
+    hidePauses();
     const cluster = await fakeCluster();
     const { state } = cluster;
     const [holder, client] = [await cluster.connect(), await cluster.connect({ timeoutMs: 1_000 })];
@@ -195,6 +198,7 @@ describe("a lock", () => {
   });
 
   it("with `wait: false` fails when no node serves", async () => {
+    hidePauses();
     const cluster = await fakeCluster();
     const client = await cluster.connect({ timeoutMs: 1_000 });
     outage(cluster);

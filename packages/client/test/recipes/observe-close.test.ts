@@ -1,9 +1,10 @@
 import type { Client } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "../support/fake-cluster.js";
 import { holdBack } from "../support/held-requests.js";
-import { cleanUp, failure, until } from "../support/help.js";
+import { cleanUp, failure } from "../support/help.js";
 
 /** Resolves with the values of all leaders when the loop is over. */
 async function follow(client: Client, onLeader: () => Promise<void> | void = () => {}): Promise<string[]> {

@@ -1,11 +1,12 @@
 import type { Client, Watch } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeState } from "../support/fake-state.js";
 import { refusal } from "../support/fake-node.js";
 import { holdBack } from "../support/held-requests.js";
-import { cleanUp, failure, until } from "../support/help.js";
+import { cleanUp, failure } from "../support/help.js";
 
 /** The revisions that a watch has given, as they come. */
 function revisionsOf(watch: Watch<string>): number[] {

@@ -1,12 +1,13 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Client, RequestOptions, Stm } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeCluster } from "../support/fake-cluster.js";
 import { holdBack } from "../support/held-requests.js";
 import type { HeldRequests } from "../support/held-requests.js";
-import { cleanUp, failure, until } from "../support/help.js";
+import { cleanUp, failure } from "../support/help.js";
 import { hidePauses, skipTime } from "../support/steady-clock.js";
 
 /** No test waits for this to pass. */
@@ -255,7 +256,7 @@ describe("client.stm under contention", () => {
       await until("the body has ended", () => seen.commits !== null || seen.isOver);
       if (seen.commits === null) return timeoutMs > 10_000 ? done : answeredLate(isBeaten, 2 * timeoutMs);
       await seen.commits.arrived(1);
-      await until("the deadline has passed", () => performance.now() > endMs + 120, 30_000);
+      await until("the deadline has passed", () => performance.now() > endMs + 120);
       seen.commits.serve(1);
       return done;
     }

@@ -1,11 +1,12 @@
 import type { Client, Stm } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import type { GetRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeCluster } from "../support/fake-cluster.js";
 import { refusal } from "../support/fake-node.js";
-import { cleanUp, failure, until } from "../support/help.js";
+import { cleanUp, failure } from "../support/help.js";
 import { hidePauses } from "../support/steady-clock.js";
 
 describe("client.stm", () => {

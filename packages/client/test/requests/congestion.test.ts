@@ -2,6 +2,7 @@ import { once } from "node:events";
 import type { AddressInfo, Socket } from "node:net";
 import { RaftKvError, connect, put } from "@raftkv/client";
 import type { Client, RequestOptions } from "@raftkv/client";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import { DEFAULT_LIMITS, Op, answerHello, decodeHello } from "@raftkv/protocol";
 import { expect } from "chai";
 import { WebSocketServer } from "ws";
@@ -12,7 +13,7 @@ import { Urgency } from "../../dist/requests/urgency.js";
 import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeNode } from "../support/fake-node.js";
 import { keyOf } from "../support/fake-node.js";
-import { cleanUp, until } from "../support/help.js";
+import { cleanUp } from "../support/help.js";
 import { hidePauses } from "../support/steady-clock.js";
 
 const MIB = new Uint8Array(1024 * 1024);
@@ -22,7 +23,7 @@ const PUTS = 32;
 /** A leader that reads nothing until it is told to, and a client with a session there. */
 async function frozen(): Promise<{ leader: FakeNode; client: Client; lease: number }> {
   const { leader, connect } = await fakeCluster();
-  const client = await connect({ timeoutMs: 15_000, silenceTimeoutMs: 60_000 });
+  const client = await connect();
   const { id: lease } = await client.lease({ ttlSeconds: 600 });
   leader.frames.length = 0;
   leader.freeze();
@@ -136,7 +137,7 @@ describe("a node that pings without end, and reads no answer", () => {
     });
     const connected = once(server, "connection");
     const { port } = server.address() as AddressInfo;
-    const client = await connect({ endpoints: [`127.0.0.1:${port}`], silenceTimeoutMs: 60_000 });
+    const client = await connect({ endpoints: [`127.0.0.1:${port}`], silenceTimeoutMs: PATIENCE_MS });
     const [socket] = (await connected) as [WebSocket];
     const under = (socket as unknown as { readonly _socket: Socket })._socket;
     socket.pause();

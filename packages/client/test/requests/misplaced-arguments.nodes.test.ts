@@ -1,6 +1,6 @@
 import { connect, increment } from "@raftkv/client";
 import type { RaftKvError } from "@raftkv/client";
-import { startTestCluster } from "../../../node/dist/index.js";
+import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 
 const refusalOf = (call: Promise<unknown>): Promise<string> =>
@@ -9,23 +9,16 @@ const refusalOf = (call: Promise<unknown>): Promise<string> =>
     ({ code, message }: RaftKvError) => `${code} ${message}`,
   );
 
-describe("an argument in the wrong place", function () {
-  this.timeout(60_000);
-
+describe("an argument in the wrong place", () => {
   it("is refused by increment, which would drop a time to live that comes third", async () => {
     const third = [{ ttlSeconds: 60 }] as unknown as [];
     expect(() => increment("calls", 1, ...third)).to.throw("increment(key, { by: 1, ttlSeconds: 60 })");
-    const cluster = await startTestCluster({ nodes: 1 });
-    try {
-      const client = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 50_000 });
-      const refusal = await refusalOf(client.increment("calls", 1, ...third));
-      const stored = await client.get("calls");
-      await client.close();
-      expect(refusal).to.match(/^INVALID_ARGUMENT increment\(\) takes two arguments/);
-      expect(stored).to.equal(null);
-    } finally {
-      await cluster.close();
-    }
+    const client = await (await startCluster({ nodes: 1 })).connect();
+    const refusal = await refusalOf(client.increment("calls", 1, ...third));
+    const stored = await client.get("calls");
+
+    expect(refusal).to.match(/^INVALID_ARGUMENT increment\(\) takes two arguments/);
+    expect(stored).to.equal(null);
   });
 
   it("is not repeated by connect when it is a password in an endpoint", async () => {

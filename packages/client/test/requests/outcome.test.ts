@@ -1,8 +1,9 @@
+import { until } from "@raftkv/kit";
 import { Op, encodeReplies, getReply, putReply } from "@raftkv/protocol";
 import { expect } from "chai";
 import { FakeNode, keyOf, refusal, servingScript } from "../support/fake-node.js";
 import type { Script } from "../support/fake-node.js";
-import { cleanUp, connected, failure, standStill, until } from "../support/help.js";
+import { cleanUp, connected, failure, standStill } from "../support/help.js";
 import { hidePauses } from "../support/steady-clock.js";
 
 async function leader(script: Script): Promise<FakeNode> {
@@ -184,7 +185,7 @@ describe("what becomes of a request (C1)", () => {
 
   it("a connection that the node is closing takes no more writes: they go out over the next one", async () => {
     const node = await leader(servingScript());
-    const client = await connected({ endpoints: [node.address], silenceTimeoutMs: 60_000 });
+    const client = await connected({ endpoints: [node.address] });
     await client.put("k", "v");
     node.goAway();
     node.freeze(); // so that the closing never ends

@@ -1,8 +1,9 @@
 import { KeyValue, connect } from "@raftkv/client";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import { Op, encodeReplies, memberChangeReply, memberListReply } from "@raftkv/protocol";
 import { expect } from "chai";
 import { FakeNode, keyOf, servingScript } from "../support/fake-node.js";
-import { cleanUp, connected, failure, until } from "../support/help.js";
+import { cleanUp, connected, failure } from "../support/help.js";
 import { hidePauses } from "../support/steady-clock.js";
 
 async function leader(limits = {}): Promise<FakeNode> {
@@ -159,7 +160,7 @@ describe("requests", () => {
       return null;
     };
     const client = await connected({ endpoints: [node.address] });
-    await client.members.remove("n2", { timeoutMs: 5_000 });
+    await client.members.remove("n2", { timeoutMs: PATIENCE_MS });
     const [list, change] = node.requests;
     expect(change).to.include({ op: Op.memberChange });
     expect(change?.deadlineMs).to.be.below((list?.deadlineMs ?? 0) - 200);
@@ -221,7 +222,7 @@ describe("requests", () => {
 
   it("100,000 requests at once are all answered", async () => {
     const node = await leader();
-    const client = await connected({ endpoints: [node.address], timeoutMs: 60_000 });
+    const client = await connected({ endpoints: [node.address] });
     const results = await Promise.all(Array.from({ length: 100_000 }, (_, i) => client.put(`k${i}`, "v")));
     expect(new Set(results.map((result) => result.revision)).size).to.equal(100_000);
     await until("everything is answered", () => node.requests.length === 100_000);

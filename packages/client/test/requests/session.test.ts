@@ -1,11 +1,12 @@
 import { put } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { Op, encodeMembersNotice } from "@raftkv/protocol";
 import { expect } from "chai";
 import type { PendingRequest } from "../../dist/requests/pending-request.js";
 import { Session } from "../../dist/requests/session.js";
 import { fakeCluster } from "../support/fake-cluster.js";
 import { refusal } from "../support/fake-node.js";
-import { cleanUp, failure, standStill, until } from "../support/help.js";
+import { cleanUp, failure, standStill } from "../support/help.js";
 import { hidePauses } from "../support/steady-clock.js";
 
 /** Operations in the order in which they came, without those that keep things alive. */
@@ -66,7 +67,7 @@ describe("sessions (F3)", () => {
 
   it("a leader that is frozen is left as soon as another node tells of the next one", async () => {
     const { nodes, leader, state, connect } = await fakeCluster(3);
-    const client = await connect({ silenceTimeoutMs: 60_000 });
+    const client = await connect();
     await client.put("k", "0");
     const [, next, other] = nodes;
     await until("a second node is connected", () => next!.connected + other!.connected > 0);
@@ -81,7 +82,7 @@ describe("sessions (F3)", () => {
 
   it("also where it is the only endpoint that the client was given", async () => {
     const { nodes, leader, state, connect } = await fakeCluster(3);
-    const client = await connect({ endpoints: [leader.address], silenceTimeoutMs: 60_000 });
+    const client = await connect({ endpoints: [leader.address] });
     await client.put("k", "0");
     const [, next, other] = nodes;
     leader.sendToAll(encodeMembersNotice([{ name: next!.name, client: next!.address }]));
@@ -292,7 +293,7 @@ describe("sessions (F3)", () => {
 
   it("50,000 writes at once stay within what the cluster remembers", async () => {
     const { leader, connect } = await fakeCluster();
-    const client = await connect({ timeoutMs: 15_000 });
+    const client = await connect();
     await Promise.all(Array.from({ length: 50_000 }, (_, i) => client.put(`k${i}`, "")));
     for (const { session, requests } of leader.frames) {
       if (session === null) continue;

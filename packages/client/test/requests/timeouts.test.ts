@@ -1,6 +1,6 @@
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { Timed, Timeouts } from "../../dist/requests/timeouts.js";
-import { until } from "../support/help.js";
 
 class Item extends Timed {
   readonly name: string;

@@ -8,8 +8,7 @@ import { all, numbered, numbers, realCluster, seqs } from "../support/real-clust
 
 const RECORDS = 120;
 
-describe("a stream whose leader is killed", function () {
-  this.timeout(120_000);
+describe("a stream whose leader is killed", () => {
   const real = realCluster({ nodes: 3 });
 
   it("has each record of a writer once, and so have its follower and its consumer (F3, C11, C12)", async () => {
@@ -21,7 +20,7 @@ describe("a stream whose leader is killed", function () {
       batchSize: 20,
     });
     const writer = stream.writer({ maxBatchRecords: 3, batchTimeoutMs: 100_000 });
-    const leader = await real.cluster.leader();
+    const { name: leader } = await real.cluster.leader();
     const told: unknown[] = [];
     let killed = Promise.resolve();
     for (const seq of numbers(0, RECORDS)) {

@@ -1,10 +1,10 @@
 import type { Stream, StreamReadOptions, StreamRecord } from "@raftkv/client";
 import { expect } from "chai";
-import { failure, until } from "../support/help.js";
+import { until } from "@raftkv/kit";
+import { failure } from "../support/help.js";
 import {
   all,
   checkedSeq,
-  eventually,
   fill,
   numbered,
   numbers,
@@ -30,8 +30,7 @@ function stepped(stream: Stream, options: StreamReadOptions) {
   return { seen, upTo, close: () => records.return?.() };
 }
 
-describe("against a real node with pages of two chunks", function () {
-  this.timeout(60_000);
+describe("against a real node with pages of two chunks", () => {
   const real = realCluster({ nodes: 1, settings: { maxRangeEntries: 2 } });
 
   /** Gives a follower of a stream with the records 0 and 1. It has got the second by its watch, which pauses at any backlog. */
@@ -111,7 +110,7 @@ describe("against a real node with pages of two chunks", function () {
       const [strict, skipping] = [stepped(stream, {}), stepped(stream, { skipTrimmed: true })];
       await Promise.all([strict.upTo(0), skipping.upTo(0)]);
       await stream.trim(10);
-      await eventually(
+      await until(
         "the chunks are gone",
         async () => (await real.client.count({ prefix: `${stream.name}\0` })) === 2,
       );
@@ -201,7 +200,7 @@ describe("against a real node with pages of two chunks", function () {
         for await (const records of reading?.batches() ?? []) given += records.length;
       });
       const bounded = stepped(stream, {});
-      await Promise.all([bounded.upTo(0), until("all have caught up", () => given === 36, 30_000)]);
+      await Promise.all([bounded.upTo(0), until("all have caught up", () => given === 36)]);
       closed?.close();
       await ends[0];
       aborter.abort("enough");

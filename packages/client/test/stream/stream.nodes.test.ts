@@ -1,14 +1,14 @@
 import { append, compare, get, increment, put } from "@raftkv/client";
 import type { AppendResult, RaftKvError } from "@raftkv/client";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { failure, surfacing } from "../support/help.js";
-import { all, eventually, fill, numbered, numbers, realCluster, seqs } from "../support/real-cluster.js";
+import { all, fill, numbered, numbers, realCluster, seqs } from "../support/real-cluster.js";
 
 /** Passes what only JavaScript could. */
 const js = (value: unknown): never => value as never;
 
-describe("against a real node", function () {
-  this.timeout(60_000);
+describe("against a real node", () => {
   const real = realCluster({ nodes: 1, settings: { maxAppendRecords: 50, maxAppendBytes: "4KiB" } });
 
   describe("a stream", () => {
@@ -61,7 +61,7 @@ describe("against a real node", function () {
       expect((await stream.create({ keepBytes: "2MB" })).keepBytes).to.equal(2e6);
       await failure(stream.create({ ifExists: "refuse" }), "STREAM_EXISTS");
       await fill(stream, 10, 20, 1);
-      await eventually("it is trimmed", async () => (await stream.info())?.first === 17);
+      await until("it is trimmed", async () => (await stream.info())?.first === 17);
       expect([await stream.delete(), await stream.delete()]).to.deep.equal([
         { deleted: true },
         { deleted: false },

@@ -1,10 +1,10 @@
+import { until } from "@raftkv/kit";
 import type { FakeCluster } from "./fake-cluster.js";
-import { until } from "./help.js";
 
 /** Requests that have come to the leader and that it has not looked at yet, oldest first. */
 export interface HeldRequests {
   /** Resolves when so many are held. */
-  arrived(count: number): Promise<void>;
+  arrived(count: number): Promise<unknown>;
   /** Carries the oldest ones out, and answers them. */
   serve(count: number): void;
   /** The oldest ones are lost. */

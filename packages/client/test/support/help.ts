@@ -5,14 +5,21 @@ import { connect } from "@raftkv/client";
 import type { Client, ConnectOptions, ErrorCode } from "@raftkv/client";
 import { RaftKvError } from "@raftkv/client";
 import { expect } from "chai";
+import { PATIENCE_MS } from "@raftkv/kit";
 import { stopFakeNodes } from "./fake-node.js";
 import { showPauses } from "./steady-clock.js";
 
 const cleanups: (() => Promise<void>)[] = [];
 
-/** A client that the `afterEach` closes. It uses no sessions, unless the test says so. */
+const PATIENT_CLIENT = {
+  timeoutMs: PATIENCE_MS,
+  connectTimeoutMs: PATIENCE_MS,
+  silenceTimeoutMs: PATIENCE_MS,
+};
+
+/** Gives a patient client, which the `afterEach` closes. It uses no sessions, unless the test says so. */
 export async function connected(options: ConnectOptions): Promise<Client> {
-  const client = await connect({ sessions: false, ...options });
+  const client = await connect({ ...PATIENT_CLIENT, sessions: false, ...options });
   cleanups.push(() => client.close());
   return client;
 }
@@ -48,15 +55,6 @@ export function surfacing(): Promise<unknown> {
       resolve(error);
     });
   });
-}
-
-/** Waits until something has become true; the runner's limit is the limit. */
-export async function until(what: string, isTrue: () => boolean, limitMs = 10_000): Promise<void> {
-  const end = performance.now() + limitMs;
-  while (!isTrue()) {
-    if (performance.now() > end) throw new Error(`waited ${limitMs} ms in vain until ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 2));
-  }
 }
 
 /**

@@ -1,13 +1,10 @@
-import { connect } from "@raftkv/client";
 import type { Client, NewRecord, Stream, StreamReadOptions, StreamRecord } from "@raftkv/client";
-// The node is no dependency of this package, but streams are judged against the real state machine.
-import { startTestCluster } from "../../../node/dist/index.js";
-import type { TestCluster, TestClusterOptions } from "../../../node/dist/index.js";
-
-const PATIENCE_MS = 30_000;
+import { until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { ClusterOptions, LocalNodes } from "@raftkv/kit/cluster";
 
 export interface RealCluster {
-  readonly cluster: TestCluster;
+  readonly cluster: LocalNodes;
   /** A client that stays for the whole suite. */
   readonly client: Client;
   /** Gives a client that is closed with the suite at the latest. */
@@ -17,35 +14,24 @@ export interface RealCluster {
 }
 
 /** Starts a cluster in this process for the surrounding suite. */
-export function realCluster(options: TestClusterOptions): RealCluster {
-  const clients: Client[] = [];
-  let cluster: TestCluster;
+export function realCluster(options: ClusterOptions = {}): RealCluster {
+  let client: Client;
+  let cluster: LocalNodes;
   let made = 0;
-  const another = async (): Promise<Client> => {
-    const client = await connect({ endpoints: cluster.endpoints, timeoutMs: PATIENCE_MS });
-    clients.push(client);
-    return client;
-  };
   before(async () => {
-    cluster = await startTestCluster({
-      ...options,
-      settings: { walSegmentBytes: "256KiB", ...options.settings },
-    });
-    await another();
+    cluster = await startCluster(options);
+    client = await cluster.connect();
   });
-  after(async () => {
-    await Promise.all(clients.map((client) => client.close()));
-    await cluster.close();
-  });
+  after(() => cluster.close());
   return {
     get cluster() {
       return cluster;
     },
     get client() {
-      return clients[0] as Client;
+      return client;
     },
-    connect: another,
-    fresh: () => (clients[0] as Client).stream(`stream-${(made += 1)}`),
+    connect: () => cluster.connect(),
+    fresh: () => client.stream(`stream-${(made += 1)}`),
   };
 }
 
@@ -85,26 +71,15 @@ export function checkedSeq(record: StreamRecord): number {
   return record.seq;
 }
 
-export async function eventually(what: string, isTrue: () => Promise<boolean>): Promise<void> {
-  const endMs = performance.now() + PATIENCE_MS;
-  while (!(await isTrue())) {
-    if (performance.now() > endMs) throw new Error(`waited in vain until ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
-
 /** Resolves when the leader has removed every chunk of a stream. */
-export function swept(client: Client, stream: Stream<string>): Promise<void> {
-  return eventually(
-    "the chunks are gone",
-    async () => (await client.count({ prefix: `${stream.name}\0` })) === 0,
-  );
+export async function swept(client: Client, stream: Stream<string>): Promise<void> {
+  await until("the chunks are gone", async () => (await client.count({ prefix: `${stream.name}\0` })) === 0);
 }
 
 /** Deletes a stream, and creates another one of its name. */
 export async function recreate(stream: Stream, startSeq = 0): Promise<void> {
   await stream.delete();
-  await eventually("the name is free", () =>
+  await until("the name is free", () =>
     stream.create({ startSeq }).then(
       () => true,
       (error: unknown) =>

@@ -1,4 +1,5 @@
 import { connect } from "@raftkv/client";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import { Op, PROTOCOL_VERSION_MAX, decodeHelloAnswer, answerHello, DEFAULT_LIMITS } from "@raftkv/protocol";
 import { expect } from "chai";
 import { FakeNode, followingScript, refusal, servingScript } from "../support/fake-node.js";
@@ -12,7 +13,6 @@ import {
   refusedByAll,
   slowLink,
   standStill,
-  until,
   withEnoughTime,
 } from "../support/help.js";
 import { hidePauses } from "../support/steady-clock.js";
@@ -39,8 +39,7 @@ describe("endpoints", () => {
     // The attempts' own timeout is longer than the whole time there is: only racing can succeed.
     const client = await connected({
       endpoints,
-      connectTimeoutMs: 60_000,
-      timeoutMs: 5_000,
+      connectTimeoutMs: 2 * PATIENCE_MS,
       headStartMs: 20,
     });
     expect(await client.put("k", "v")).to.deep.equal({ revision: 1 });
@@ -91,6 +90,7 @@ describe("endpoints", () => {
   });
 
   it("a slow link is no dead one: an answer may take longer than the node may be silent", async () => {
+    hidePauses();
     const node = await lone();
     const address = await slowLink(node.address, 16 * 1024);
     const client = await connected({ endpoints: [address], silenceTimeoutMs: 150 });
@@ -130,7 +130,6 @@ describe("endpoints", () => {
     const client = await connected({
       endpoints: [node.address, other.address],
       silenceTimeoutMs: 100,
-      timeoutMs: 10_000,
     });
     await client.put("k", "v");
     node.freeze();

@@ -31,8 +31,7 @@ async function awkwardNode(): Promise<string> {
   return leader.address;
 }
 
-describe("a client in a program that fakes its timers", function () {
-  this.timeout(LIMIT_MS + 10_000);
+describe("a client in a program that fakes its timers", () => {
   afterEach(cleanUp);
 
   // Jest, Vitest and sinon all fake by @sinonjs/fake-timers.

@@ -1,7 +1,8 @@
+import { until } from "@raftkv/kit";
 import { Op, rangeReply } from "@raftkv/protocol";
 import { expect } from "chai";
 import { FakeNode, followingScript, refusal, servingScript } from "../support/fake-node.js";
-import { cleanUp, connected, deadAddress, failure, until } from "../support/help.js";
+import { cleanUp, connected, deadAddress, failure } from "../support/help.js";
 import { hidePauses } from "../support/steady-clock.js";
 
 /** A leader n1 and followers, which know it. */
@@ -83,7 +84,7 @@ describe("finding the leader", () => {
     const nothing = { entries: [], more: false, count: 0 };
     leader.script = ({ requestId }) => rangeReply(requestId, 1, nothing);
     helper.script = () => null;
-    const client = await connected({ endpoints: [leader.address, helper.address], silenceTimeoutMs: 60_000 });
+    const client = await connected({ endpoints: [leader.address, helper.address] });
     await until("there are two connections", () => leader.connected + helper.connected === 2);
     const several = (): Promise<unknown> =>
       Promise.all(Array.from({ length: 6 }, () => client.getRange({ prefix: "a" })));

@@ -1,12 +1,13 @@
 import { connect, put } from "@raftkv/client";
 import type { Client, RaftKvError } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeCluster } from "../support/fake-cluster.js";
 import { FakeNode, servingScript } from "../support/fake-node.js";
 import { FakeState } from "../support/fake-state.js";
-import { blackHole, cleanUp, connected, failure, slowLink, until } from "../support/help.js";
+import { blackHole, cleanUp, connected, failure, slowLink } from "../support/help.js";
 
 /** Longer than a test may take, so that no deadline ends what the test waits for. */
 const PATIENT = { timeoutMs: 600_000 };

@@ -2,10 +2,11 @@ import { readFileSync } from "node:fs";
 import { connect } from "@raftkv/client";
 import type { ConnectOptions, TlsOptions } from "@raftkv/client";
 import { expect } from "chai";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import { toSecureDial } from "../../dist/transport/tls-options.js";
 import { FakeNode, followingScript, servingScript } from "../support/fake-node.js";
 import type { FakeNodeOptions } from "../support/fake-node.js";
-import { cleanUp, connected, failure, until } from "../support/help.js";
+import { cleanUp, connected, failure } from "../support/help.js";
 
 function pem(name: string): Buffer {
   return readFileSync(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
@@ -78,7 +79,7 @@ describe("a client over TLS", () => {
     const endpoints = [`https://${node.address}`];
     const others: readonly Partial<ConnectOptions>[] = [{}, { tls: { ca: pem("other-ca") } }];
     for (const options of others) {
-      const error = await failure(connect({ endpoints, timeoutMs: 60_000, ...options }), "TLS_FAILED");
+      const error = await failure(connect({ endpoints, timeoutMs: PATIENCE_MS, ...options }), "TLS_FAILED");
       expect(error.message).to.match(/^the node's certificate is not trusted: .*; tls\.ca is the CA/);
       expect(error).to.include({ retryable: false, outcomeKnown: true });
     }

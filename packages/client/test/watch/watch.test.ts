@@ -1,10 +1,12 @@
+import { hidePauses } from "../support/steady-clock.js";
 import type { Watch, WatchEvent } from "@raftkv/client";
 import { del, put } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { Op, encodeWatchProgress, watchReply } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "../support/fake-cluster.js";
 import { FakeNode, refusal } from "../support/fake-node.js";
-import { cleanUp, connected, deadAddress, failure, until } from "../support/help.js";
+import { cleanUp, connected, deadAddress, failure } from "../support/help.js";
 
 /** Collects what comes until the watch ends. */
 function collect(watch: Watch): { readonly events: WatchEvent[]; readonly ended: Promise<unknown> } {
@@ -88,7 +90,7 @@ describe("watch (F6)", () => {
 
   it("leaves a leader that is frozen as soon as the next one is known", async () => {
     const { state, nodes, leader, connect } = await fakeCluster(3);
-    const client = await connect({ silenceTimeoutMs: 60_000 });
+    const client = await connect();
     const watch = client.watch("k");
     await watch.started;
     const { events } = collect(watch);
@@ -318,6 +320,7 @@ describe("watch (F6)", () => {
   });
 
   it("tells of an outage once it lasts, and when it is over; not of a change of the leader", async () => {
+    hidePauses();
     const { state, nodes, connect } = await fakeCluster(2);
     const client = await connect({ timeoutMs: 1_000 });
     const told: string[] = [];
@@ -347,6 +350,7 @@ describe("watch (F6)", () => {
   });
 
   it("one at a node that has lost the leader is cut off", async () => {
+    hidePauses();
     const { state, leader, connect } = await fakeCluster();
     const client = await connect({ timeoutMs: 1_000 });
     const told: string[] = [];

@@ -1,15 +1,14 @@
 import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "@raftkv/etcd";
 import type { Init, Method } from "@raftkv/etcd";
 import { expect } from "chai";
-import { Served, bytes, failureOf, prefix, until } from "../support/served.js";
+import { Served, bytes, failureOf, prefix } from "../support/served.js";
 
 const DENIED = "7: etcdserver: permission denied";
 const NO_LOGIN = "3: etcdserver: user name is empty";
 const BAD_TOKEN = "16: etcdserver: invalid auth token";
 
-describe("etcd's Auth service", function () {
-  this.timeout(60_000);
-  const served = new Served(1, { passwordCost: 4 });
+describe("etcd's Auth service", () => {
+  const served = new Served(1);
   let root = "";
   let ann = "";
 
@@ -120,24 +119,19 @@ describe("etcd's Auth service", function () {
   });
 });
 
-describe("a token of etcd's API", function () {
-  this.timeout(60_000);
-  const served = new Served(2, { passwordCost: 4 });
-
-  /** A leader may change at any time. The call is made again then, and may find its own work done. */
-  const surely = (call: () => Promise<unknown>): Promise<void> =>
-    until(async () => /succeeded|already exists|user name is empty/.test(await failureOf(call())));
+describe("a token of etcd's API", () => {
+  const served = new Served(2);
 
   it("is taken by a member that has not given it", async () => {
     const [one, other, login] = [served.at("n1"), served.at("n2"), { name: "root", password: "secret" }];
-    await surely(() => one.call(Auth.UserAdd, login));
-    await surely(() => one.call(Auth.UserGrantRole, { user: "root", role: "root" }));
-    await surely(() => one.call(Auth.AuthEnable, {}));
-    let token = "";
-    await surely(async () => ({ token } = await one.call(Auth.Authenticate, login)));
+    await one.call(Auth.UserAdd, login);
+    await one.call(Auth.UserGrantRole, { user: "root", role: "root" });
+    await one.call(Auth.AuthEnable, {});
+    const { token } = await one.call(Auth.Authenticate, login);
+    await served.cluster.settled();
     const put = (metadata: Record<string, string>) =>
       failureOf(other.call(KV.Put, { key: bytes("a") }, { metadata }));
-    await until(async () => (await put({})) === NO_LOGIN);
-    await until(async () => (await put({ token })) === "0: it succeeded");
+    expect(await put({})).to.equal(NO_LOGIN);
+    expect(await put({ token })).to.equal("0: it succeeded");
   });
 });

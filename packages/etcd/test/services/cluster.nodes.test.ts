@@ -1,45 +1,37 @@
 import { createHash } from "node:crypto";
 import { expect } from "chai";
-import { Auth, Cluster, GrpcClient, Health, KV, Lease, Maintenance, Watch } from "@raftkv/etcd";
-import { freePorts, startTestCluster } from "../../dist/testing.js";
+import { Auth, Cluster, GrpcClient, Health, KV, Lease, Maintenance, Watch, etcdApi } from "@raftkv/etcd";
+import { closeWithTest, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import { freePorts } from "../../dist/testing.js";
 import { SnapshotFileParser } from "@raftkv/node";
-import { PATIENT, Served, bytes, failureOf, until } from "../support/served.js";
+import { Served, bytes, failureOf } from "../support/served.js";
 
 describe("etcd's API on a cluster", () => {
-  const served = new Served(3, { electionTimeoutMs: 300 });
-
-  /** A leader may change at any time, and then a call is refused that is worth making again. */
-  async function settled<Result>(call: () => Promise<Result>): Promise<Result> {
-    for (const deadline = performance.now() + 40_000; ; await served.cluster.leader()) {
-      const attempt = call();
-      if (!(await failureOf(attempt)).startsWith("14: ") || performance.now() > deadline) return attempt;
-    }
-  }
+  const served = new Served(3);
 
   it("takes writes at every member, which shows them at once, with the lease that another member granted", async () => {
     const ID = 2n ** 62n + 5n;
-    await settled(() => served.client.call(Lease.LeaseGrant, { ID, TTL: 600 }));
+    await served.client.call(Lease.LeaseGrant, { ID, TTL: 600 });
     const key = bytes("everywhere");
     let before = null;
     for (const name of served.cluster.names) {
       const client = served.at(name);
-      const put = await settled(() =>
-        client.call(KV.Put, { key, value: bytes(name), lease: ID, prev_kv: true }),
-      );
+      const put = await client.call(KV.Put, { key, value: bytes(name), lease: ID, prev_kv: true });
       expect(put.prev_kv?.lease ?? null).to.equal(before);
-      const [kv] = (await settled(() => client.call(KV.Range, { key, serializable: true }))).kvs;
+      const [kv] = (await client.call(KV.Range, { key, serializable: true })).kvs;
       expect([String(kv?.value), kv?.mod_revision]).to.deep.equal([name, put.header?.revision]);
       before = ID;
     }
   });
 
   it("lists the members under the ids of their headers", async () => {
-    const { members } = await settled(() => served.client.call(Cluster.MemberList, { linearizable: true }));
+    const { members } = await served.client.call(Cluster.MemberList, { linearizable: true });
     for (const name of served.cluster.names) {
       const { header, version } = await served.at(name).call(Maintenance.Status, {});
       const listed = members.find(({ ID }) => ID === header?.member_id);
       expect([listed?.name, version]).to.deep.equal([name, "3.6.5"]);
-      await until(async () => {
+      await until(`${name} lists its own address`, async () => {
         const own = (await served.at(name).call(Cluster.MemberList, {})).members.find(
           (one) => one.name === name,
         );
@@ -52,21 +44,17 @@ describe("etcd's API on a cluster", () => {
     const { client } = served;
     const peerURLs = [`http://127.0.0.1:${(await freePorts(1))[0]}`];
     const unstarted = async () =>
-      (await settled(() => client.call(Cluster.MemberList, { linearizable: true }))).members.filter(
+      (await client.call(Cluster.MemberList, { linearizable: true })).members.filter(
         ({ name }) => name === "",
       );
-    // An answer that a change of leader swallows leaves it open whether the change was made.
-    await until(async () => {
-      await failureOf(client.call(Cluster.MemberAdd, { peerURLs, isLearner: true }));
-      return (await unstarted()).length > 0;
-    });
+    await client.call(Cluster.MemberAdd, { peerURLs, isLearner: true });
     const [{ ID, ...added } = { ID: 0 }] = await unstarted();
     expect(added).to.deep.equal({ name: "", peerURLs, clientURLs: [], isLearner: true });
     const failures = [
-      await failureOf(settled(() => client.call(Cluster.MemberAdd, { peerURLs }))),
+      await failureOf(client.call(Cluster.MemberAdd, { peerURLs })),
       await failureOf(client.call(Cluster.MemberAdd, { peerURLs: ["somewhere"] })),
-      await failureOf(settled(() => client.call(Cluster.MemberPromote, { ID }))),
-      await failureOf(settled(() => client.call(Cluster.MemberRemove, { ID: 5 }))),
+      await failureOf(client.call(Cluster.MemberPromote, { ID })),
+      await failureOf(client.call(Cluster.MemberRemove, { ID: 5 })),
     ];
     expect(failures).to.deep.equal([
       "9: etcdserver: Peer URLs already exists",
@@ -74,33 +62,29 @@ describe("etcd's API on a cluster", () => {
       "9: etcdserver: can only promote a learner member which is in sync with leader",
       "5: etcdserver: member not found",
     ]);
-    await until(async () => {
-      await failureOf(client.call(Cluster.MemberRemove, { ID }));
-      return (await unstarted()).length === 0;
-    });
+    await client.call(Cluster.MemberRemove, { ID });
+    expect(await unstarted()).to.deep.equal([]);
   });
 
   it("has the same hash at every member", async () => {
-    const revision = await settled(() => served.put("hashed"));
+    const revision = await served.put("hashed");
     const hashes = new Set<number>();
     for (const name of served.cluster.names) {
-      await settled(() => served.at(name).call(KV.Range, { key: bytes("hashed") }));
+      await served.at(name).call(KV.Range, { key: bytes("hashed") });
       hashes.add((await served.at(name).call(Maintenance.HashKV, { revision })).hash);
     }
-    await settled(() => served.put("hashed", "changed"));
-    const later = await settled(() => served.client.call(Maintenance.HashKV, {}));
+    await served.put("hashed", "changed");
+    const later = await served.client.call(Maintenance.HashKV, {});
     expect([hashes.size, hashes.has(later.hash)]).to.deep.equal([1, false]);
   });
 
   it("sends a snapshot that etcdctl and our own reader both take", async () => {
-    const file = await settled(async () => {
-      const stream = served.client.open(Maintenance.Snapshot);
-      stream.send({});
-      stream.end();
-      const blobs = [];
-      for await (const { blob } of stream) blobs.push(blob);
-      return Buffer.concat(blobs);
-    });
+    const stream = served.client.open(Maintenance.Snapshot);
+    stream.send({});
+    stream.end();
+    const blobs = [];
+    for await (const { blob } of stream) blobs.push(blob);
+    const file = Buffer.concat(blobs);
     expect(file.length % 512).to.equal(32);
     expect(file.subarray(-32)).to.deep.equal(createHash("sha256").update(file.subarray(0, -32)).digest());
     const parser = new SnapshotFileParser("the snapshot");
@@ -112,7 +96,7 @@ describe("etcd's API on a cluster", () => {
   it("answers for health, and as etcd does without authentication", async () => {
     const { client } = served;
     expect((await client.call(Health.Check, {})).status).to.equal(1);
-    expect((await settled(() => client.call(Auth.AuthStatus, {}))).enabled).to.equal(false);
+    expect((await client.call(Auth.AuthStatus, {})).enabled).to.equal(false);
     const login = client.call(Auth.Authenticate, { name: "root", password: "secret" });
     expect(await failureOf(login)).to.equal("9: etcdserver: authentication is not enabled");
   });
@@ -121,19 +105,16 @@ describe("etcd's API on a cluster", () => {
     const { client, cluster } = served;
     const hasleader = { metadata: { hasleader: "true" } };
     const create = { create_request: { key: bytes("w") } };
-    const wanting = await settled(async () => {
-      const stream = client.open(Watch.Watch, hasleader);
-      stream.send(create);
-      await stream.next();
-      return stream;
-    });
+    const wanting = client.open(Watch.Watch, hasleader);
+    wanting.send(create);
+    await wanting.next();
     const other = client.open(Watch.Watch);
     other.send(create);
     await other.next();
     await Promise.all([cluster.kill("n2"), cluster.kill("n3")]);
     const noLeader = "14: etcdserver: no leader";
     expect(await failureOf(wanting.next())).to.equal(noLeader);
-    await until(async () => (await client.call(Maintenance.Status, {})).leader === 0);
+    await until("n1 knows no leader", async () => (await client.call(Maintenance.Status, {})).leader === 0);
     expect(await failureOf(client.call(KV.Put, { key: bytes("w") }, hasleader))).to.equal(noLeader);
     expect(await failureOf(client.call(Maintenance.MoveLeader, { targetID: 1 }))).to.equal(
       "9: etcdserver: not leader",
@@ -145,15 +126,14 @@ describe("etcd's API on a cluster", () => {
 
 describe("a node with etcd's API off", () => {
   it("answers no gRPC call and no page of etcd's", async () => {
-    const cluster = await startTestCluster({ nodes: 1, settings: { ...PATIENT, etcdApi: "off" } });
+    const cluster = await startCluster({
+      nodes: 1,
+      settings: { etcdApi: "off" },
+      parts: { lendTo: etcdApi },
+    });
     const url = `http://${cluster.endpoints[0]}`;
-    const client = new GrpcClient(url);
-    try {
-      expect(await failureOf(client.call(Health.Check, {}))).to.match(/^14: /);
-      expect((await fetch(`${url}/version`)).status).to.equal(404);
-    } finally {
-      client.close();
-      await cluster.close();
-    }
+    const client = closeWithTest(new GrpcClient(url));
+    expect(await failureOf(client.call(Health.Check, {}))).to.match(/^14: /);
+    expect((await fetch(`${url}/version`)).status).to.equal(404);
   });
 });

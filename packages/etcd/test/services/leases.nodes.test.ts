@@ -1,7 +1,8 @@
 import { expect } from "chai";
 import { Election, KV, Lease, Lock } from "@raftkv/etcd";
 import type { Id } from "@raftkv/etcd";
-import { Served, bytes, failureOf, keysOf, prefix, until } from "../support/served.js";
+import { until } from "@raftkv/kit";
+import { Served, bytes, failureOf, keysOf, prefix } from "../support/served.js";
 
 describe("etcd's leases, locks and elections", () => {
   const served = new Served(1);
@@ -36,7 +37,7 @@ describe("etcd's leases, locks and elections", () => {
 
   it("answer keep-alives in order, with 0 for an unknown lease, and share entries of the log", async () => {
     const [ID, node] = [await grant(), served.cluster.node("n1")];
-    const lastIndex = async (): Promise<number> => (await node?.status({ hash: false }))?.lastIndex ?? 0;
+    const lastIndex = async (): Promise<number> => (await node.status({ hash: false })).lastIndex;
     const before = await lastIndex();
     const asked = Array.from({ length: 600 }, (_, at) => (at % 3 === 0 ? ID : 1_000_000 + at));
     const stream = served.client.open(Lease.LeaseKeepAlive);
@@ -71,15 +72,15 @@ describe("etcd's leases, locks and elections", () => {
     const held = await client.call(Lock.Lock, { name, lease: first });
     const leave = new AbortController();
     const left = failureOf(client.call(Lock.Lock, { name, lease: leaving }, { signal: leave.signal }));
-    await until(async () => (await count("lock/")) === 2);
+    await until("2 have a place", async () => (await count("lock/")) === 2);
     const lost = failureOf(client.call(Lock.Lock, { name, lease: losing }));
-    await until(async () => (await count("lock/")) === 3);
+    await until("3 have a place", async () => (await count("lock/")) === 3);
     const waiting = client.call(Lock.Lock, { name, lease: last });
-    await until(async () => (await count("lock/")) === 4);
+    await until("4 have a place", async () => (await count("lock/")) === 4);
     await client.call(Lease.LeaseRevoke, { ID: losing });
     leave.abort();
     await left;
-    await until(async () => (await count("lock/")) === 2);
+    await until("2 have a place", async () => (await count("lock/")) === 2);
     const unlocked = await client.call(Lock.Unlock, { key: held.key });
     const { header, key } = await waiting;
     expect(header?.revision).to.be.at.least(unlocked.header?.revision ?? Infinity);

@@ -22,9 +22,8 @@ function requestFor({ path }: Method): object {
   return { ...aboutKey, name, role: "root", lease: path.startsWith("/v3") ? LEASE : 0 };
 }
 
-describe("every method of etcd's API while authentication is on (A1)", function () {
-  this.timeout(60_000);
-  const served = new Served(1, { passwordCost: 4 });
+describe("every method of etcd's API while authentication is on (A1)", () => {
+  const served = new Served(1);
   let token = "";
 
   const failureAs = (metadata: Record<string, string>, method: Method): Promise<string> => {

@@ -1,33 +1,30 @@
 import { Socket } from "node:net";
 import { expect } from "chai";
 import { GrpcClient, KV, Watch } from "@raftkv/etcd";
+import { PATIENT, closeWithTest } from "@raftkv/kit";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { etcdApi } from "../../dist/api/etcd-api.js";
 import { EarlyConnections } from "../../dist/grpc/early-connections.js";
-import { TestNodes } from "../../dist/node.js";
-import { PATIENT, bytes, failureOf } from "../support/served.js";
+import { bytes, failureOf } from "../support/served.js";
 
 describe("a node of etcd's API whose cluster has not formed", () => {
-  let nodes: TestNodes;
+  let nodes: LocalNodes;
   let client: GrpcClient;
 
   async function startFirstOfTwo(requestTimeoutMs: number): Promise<void> {
-    nodes = await TestNodes.create(2, { ...PATIENT, requestTimeoutMs });
-    for (const name of nodes.names) nodes.parts.set(name, { lendTo: etcdApi });
-    await nodes.start("n1");
-    client = new GrpcClient(`http://${nodes.endpoint("n1")}`);
-  }
+    nodes = await planCluster({ nodes: 2, settings: { requestTimeoutMs }, parts: { lendTo: etcdApi } });
 
-  afterEach(async () => {
-    client.close();
-    await nodes.close();
-  });
+    await nodes.launch("n1");
+    client = closeWithTest(new GrpcClient(`http://${nodes.endpoint("n1")}`));
+  }
 
   it("lets a call wait until it serves", async () => {
     await startFirstOfTwo(PATIENT.requestTimeoutMs);
     const put = failureOf(client.call(KV.Put, { key: bytes("early") }));
     // The page comes over a later connection, so the node has seen the call's by then.
     await (await fetch(`http://${nodes.endpoint("n1")}/version`)).text();
-    await nodes.start("n2");
+    await nodes.launch("n2");
     expect(await put).to.equal("0: it succeeded");
   });
 

@@ -2,9 +2,8 @@ import { Auth, Lease } from "@raftkv/etcd";
 import { expect } from "chai";
 import { Served, failureOf } from "../support/served.js";
 
-describe("streams that keep leases alive, opened while authentication is off (A2)", function () {
-  this.timeout(60_000);
-  const served = new Served(1, { passwordCost: 4 });
+describe("streams that keep leases alive, opened while authentication is off (A2)", () => {
+  const served = new Served(1);
 
   it("go on by their token when it is turned on, and end without one", async () => {
     const { client } = served;

@@ -1,11 +1,7 @@
-import { setTimeout as delay } from "node:timers/promises";
-import { GrpcClient, KV, StatusError } from "@raftkv/etcd";
+import { GrpcClient, KV, StatusError, etcdApi } from "@raftkv/etcd";
 import type { Init, KeyValue, PutRequest, Status } from "@raftkv/etcd";
-import { startTestCluster } from "../../dist/testing.js";
-import type { TestCluster, TestClusterOptions } from "../../dist/testing.js";
-
-/** Any process may stand still for seconds, and no test here is about that. */
-export const PATIENT = { requestTimeoutMs: 50_000, walSegmentBytes: "256KiB", tickMs: 20 } as const;
+import { startCluster } from "@raftkv/kit/cluster";
+import type { ClusterOptions, LocalNodes } from "@raftkv/kit/cluster";
 
 export const bytes = (text: string): Buffer => Buffer.from(text, "latin1");
 
@@ -18,13 +14,13 @@ export function prefix(text: string): { readonly key: Buffer; readonly range_end
 
 /** The nodes of one test file, and a client of each. */
 export class Served {
-  #cluster: TestCluster | null = null;
+  #cluster: LocalNodes | null = null;
   readonly #clients = new Map<string, GrpcClient>();
 
   /** Call it within `describe`. */
-  constructor(nodes: number, settings: TestClusterOptions["settings"] = {}) {
+  constructor(nodes: number, settings: ClusterOptions["settings"] = {}) {
     before(async () => {
-      this.#cluster = await startTestCluster({ nodes, settings: { ...PATIENT, ...settings } });
+      this.#cluster = await startCluster({ nodes, settings, parts: { lendTo: etcdApi } });
     });
     after(async () => {
       for (const client of this.#clients.values()) client.close();
@@ -32,7 +28,7 @@ export class Served {
     });
   }
 
-  get cluster(): TestCluster {
+  get cluster(): LocalNodes {
     if (this.#cluster === null) throw new Error("the cluster has not started");
     return this.#cluster;
   }
@@ -74,13 +70,4 @@ export async function failureOf(call: Promise<unknown>): Promise<string> {
     },
   );
   return `${status.code}: ${status.message}`;
-}
-
-/** Mocha's limit ends the wait. */
-export async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 50_000;
-  while (!(await holds())) {
-    if (performance.now() > deadline) throw new Error(`not in time: ${holds.toString()}`);
-    await delay(10);
-  }
 }

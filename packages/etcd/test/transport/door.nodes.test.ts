@@ -9,19 +9,18 @@ import { text } from "node:stream/consumers";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
 import { fileURLToPath } from "node:url";
-import { connect } from "@raftkv/client";
 import { KV, Maintenance } from "@raftkv/etcd";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { call } from "./support/node-http2.js";
 import { FRAME, HELLO, RawClient, emptyCall, frame } from "./support/raw-frames.js";
-import { ServedNode, until } from "./support/served-node.js";
+import { ServedNode } from "./support/served-node.js";
 
 const pem = (name: string): string =>
   fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
 
 describe("one address for all protocols (E6)", () => {
   let node: ServedNode;
-  afterEach(() => node.nodes.close());
 
   it("tells HTTP/2 from HTTP/1.1 when their first bytes come one by one", async () => {
     node = await ServedNode.start();
@@ -45,8 +44,8 @@ describe("one address for all protocols (E6)", () => {
 
   it("counts the clients of all protocols against one limit", async () => {
     node = await ServedNode.start({ maxConnections: 2 });
-    await node.nodes.leader();
-    const own = await connect({ endpoints: [node.endpoint] });
+
+    const own = await node.nodes.connect();
     const first = new RawClient(node.address);
     try {
       await first.exchange();

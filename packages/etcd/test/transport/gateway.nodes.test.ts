@@ -3,8 +3,9 @@ import { request } from "node:http";
 import type { ClientRequest, IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import { text } from "node:stream/consumers";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { JsonReader } from "../../dist/gateway/json-reader.js";
-import { ServedNode, until } from "./support/served-node.js";
+import { ServedNode } from "./support/served-node.js";
 
 describe("the JSON gateway", () => {
   let node: ServedNode;

@@ -5,8 +5,9 @@ import type { ClientHttp2Session } from "node:http2";
 import { gzipSync } from "node:zlib";
 import { KV, Lease, Maintenance, PutRequest, encode } from "@raftkv/etcd";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { begin, call, outcomeOf, prefixed } from "./support/node-http2.js";
-import { ServedNode, until } from "./support/served-node.js";
+import { ServedNode } from "./support/served-node.js";
 
 const key = Buffer.from("key");
 

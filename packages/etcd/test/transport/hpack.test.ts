@@ -3,10 +3,10 @@ import { connect, createServer } from "node:http2";
 import type { IncomingHttpHeaders } from "node:http2";
 import { Duplex } from "node:stream";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { HeaderDecoder } from "../../dist/http2/header-decoder.js";
 import { STATIC_TABLE } from "../../dist/http2/static-table.js";
 import { FLAG, FRAME, HELLO, frame } from "./support/raw-frames.js";
-import { until } from "./support/served-node.js";
 
 function decoded(decoder: HeaderDecoder, block: Buffer): Record<string, string> {
   return Object.fromEntries(decoder.decode(block, 0, block.length).map(({ name, value }) => [name, value]));

@@ -1,7 +1,8 @@
 import { KV, Lease, Maintenance } from "@raftkv/etcd";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { FLAG, FRAME, RawClient, emptyCall, frame, headers } from "./support/raw-frames.js";
-import { ServedNode, until } from "./support/served-node.js";
+import { ServedNode } from "./support/served-node.js";
 
 const MIB = 1024 * 1024;
 const streamWindow = (hex: string): Buffer => frame(FRAME.settings, 0, 0, `0004${hex}`);

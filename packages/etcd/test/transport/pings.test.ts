@@ -1,7 +1,7 @@
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import type { FrameWriter } from "../../dist/http2/frame-writer.js";
 import { PingAnswers } from "../../dist/http2/ping-answers.js";
-import { until } from "./support/served-node.js";
 
 describe("the answer to a ping", () => {
   let sent: string[];

@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { until } from "@raftkv/kit";
 import { prepareRootReset } from "@raftkv/node";
 import { Op, decodeHelloAnswer, encodeHello, getRequest } from "@raftkv/protocol";
 import type { AuthChange } from "@raftkv/protocol";
@@ -11,14 +12,12 @@ import { ReplicaDiffersError } from "../../dist/errors.js";
 import { whereOf } from "../../dist/group/replica/checked-part.js";
 import { ask } from "../support/http.js";
 import { LentNodes } from "../support/lent-nodes.js";
-import { atRest, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
-import { DATA, SETTINGS, adding, logIn, outcome, passwordOf } from "./support.js";
+import { DATA, adding, logIn, outcome, passwordOf } from "./support.js";
 
 const STALE_GET = getRequest(1, 0, Buffer.from("d/a"), false);
 
-describe("a member with authentication on, before a login", function () {
-  this.timeout(60_000);
+describe("a member with authentication on, before a login", () => {
   let cluster: LentNodes;
   const endpoint = (): string => cluster.nodes.endpoint("n1");
 
@@ -26,7 +25,7 @@ describe("a member with authentication on, before a login", function () {
     const asMember = cluster.connect("n1").as(cluster.node("n1").auth.own);
     for (const wanted of changes)
       expect(await asMember.changeAuth(wanted), wanted.kind).to.have.property("authRevision");
-    await atRest(cluster.nodes);
+    await cluster.nodes.start();
   }
 
   /** Gives whether the welcome took the ticket, and what a read gets then. */
@@ -54,12 +53,7 @@ describe("a member with authentication on, before a login", function () {
   }
 
   before(async () => {
-    cluster = await LentNodes.start(2, SETTINGS);
-    await atRest(cluster.nodes);
-    await until(
-      "the log has format 6",
-      () => (cluster.node("n1").data()?.machine.settings.logFormat ?? 0) >= 6 || null,
-    );
+    cluster = await LentNodes.start(2);
     await change(...adding("root", null), ...adding("app", DATA), { kind: "enable", force: false });
   });
   after(() => cluster.close());
@@ -97,7 +91,7 @@ describe("a member with authentication on, before a login", function () {
     const where = whereOf(Buffer.from("hidden 1"), Buffer.from("hidden 2"));
     const differs = new ReplicaDiffersError({ index: 9, expected: "a", found: "b", agreed: ["n2"], where });
     saveQuarantine(cluster.nodes.option("n1").dataDir, differs);
-    await cluster.nodes.start("n1");
+    await cluster.nodes.launch("n1");
     for (const report of await reportsToStrangers())
       expect(report).to.include("it must be replaced").and.not.include("hidden");
   });

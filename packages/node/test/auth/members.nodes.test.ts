@@ -1,16 +1,17 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
+import { untilEqual } from "../support/equal-replicas.js";
 import { prepareRootReset } from "@raftkv/node";
 import type { LentConnection } from "@raftkv/node";
 import { Op, leaderTransferRequest, loginRequest } from "@raftkv/protocol";
 import type { AuthChange, Reply } from "@raftkv/protocol";
 import { LentNodes, put, versionOf, write } from "../support/lent-nodes.js";
-import { atRest, until, untilEqual } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 import { WatchLog, WatchingClient } from "../support/watching-client.js";
 import { WATCH } from "./requests.js";
-import { DATA, SETTINGS, adding, logIn, outcome, passwordOf } from "./support.js";
+import { DATA, adding, logIn, outcome, passwordOf } from "./support.js";
 
 describe("users on three members", () => {
   let cluster: LentNodes;
@@ -39,14 +40,9 @@ describe("users on three members", () => {
   };
 
   before(async () => {
-    cluster = await LentNodes.start(3, SETTINGS);
-    await atRest(cluster.nodes);
-    await until(
-      "the log has format 6",
-      () => (cluster.node("n1").data()?.machine.settings.logFormat ?? 0) >= 6 || null,
-    );
+    cluster = await LentNodes.start(3);
     await change(...adding("root", null), ...adding("app", DATA), { kind: "enable", force: false });
-    await atRest(cluster.nodes);
+    await cluster.nodes.start();
     const reply = await logInAt("n2", "app", passwordOf("app"));
     ticket = (reply.op === Op.login && reply.ticket) || "";
   });
@@ -98,15 +94,12 @@ describe("users on three members", () => {
     const writing = writers.map(async (app) => {
       while ((await codeOf(app, "d/w")) !== "PERMISSION_DENIED");
     });
-    await until(
-      "all watches have events",
-      () => watched.every(({ revisions }) => revisions.length > 3) || null,
-    );
+    await until("all watches have events", () => watched.every(({ revisions }) => revisions.length > 3));
     await change({ kind: "roleDeny", name: "app", range: DATA });
     const versionAtAnswer = await versionOf(asMember, "d/w", true);
     const marker = await write(asMember, put("d/marker"));
     await Promise.all(writing);
-    await until("all watches have ended", () => watched.every(({ end }) => end !== null) || null);
+    await until("all watches have ended", () => watched.every(({ end }) => end !== null));
     expect(await versionOf(asMember, "d/w", true)).to.equal(versionAtAnswer);
     for (const { end, revisions } of watched) {
       expect(end?.code).to.equal("PERMISSION_DENIED");
@@ -116,15 +109,15 @@ describe("users on three members", () => {
 
   it("A8: a password that is left at a stopped follower becomes root's on all members, once", async () => {
     const { nodes } = cluster;
-    const { name: leader, revision } = await atRest(nodes);
+    const { name: leader, revision } = await nodes.start();
     const member = nodes.names.find((name) => name !== leader) ?? "";
     const file = join(nodes.option(member).dataDir, "root-reset.json");
     await nodes.stop(member);
     await prepareRootReset(nodes.option(member).dataDir, Buffer.from("found again"), 4);
     expect(readFileSync(file, "utf8")).not.to.include("found again");
-    await nodes.start(member);
-    await until("the file is gone", () => !existsSync(file) || null, 40_000);
-    await atRest(nodes);
+    await nodes.launch(member);
+    await until("the file is gone", () => !existsSync(file));
+    await nodes.start();
     expect(outcome(await logInAt(leader, "root", passwordOf("root")))).to.equal("LOGIN_FAILED");
     for (const name of nodes.names)
       expect(await logInAt(name, "root", Buffer.from("found again"))).to.include({ user: "root" });
@@ -134,12 +127,12 @@ describe("users on three members", () => {
   it("A6: a member that has missed `auth enable` gives its snapshot, which signs tickets, to root alone", async () => {
     const { nodes } = cluster;
     await change({ kind: "userPassword", name: "root", password: Buffer.from("pw") }, { kind: "disable" });
-    await until("n3 has authentication off", () => !cluster.node("n3").auth.enabled || null);
+    await until("n3 has authentication off", () => !cluster.node("n3").auth.enabled);
     await nodes.stop("n3");
     await change({ kind: "enable", force: false });
-    await until("n1 has authentication on", () => cluster.node("n1").auth.enabled || null);
+    await until("n1 has authentication on", () => cluster.node("n1").auth.enabled);
     await Promise.all([nodes.stop("n1"), nodes.stop("n2")]);
-    await nodes.start("n3");
+    await nodes.launch("n3");
     await until("n3 has its store", () => cluster.node("n3").data());
     const statusWith = async (headers: Record<string, string>): Promise<number> => {
       const url = `http://${nodes.endpoint("n3")}/v1/snapshot?consistency=serializable`;
@@ -158,13 +151,13 @@ describe("users on three members", () => {
   it("A5: a member without a leader does not call a ticket wrong whose user it may only have missed", async () => {
     const { nodes } = cluster;
     await nodes.stop("n3");
-    await nodes.start("n1");
-    await until("n1 has its users", () => cluster.node("n1").auth.enabled || null);
+    await nodes.launch("n1");
+    await until("n1 has its users", () => cluster.node("n1").auth.enabled);
     const ofLaterUser = Buffer.from(ticket, "base64url").fill(1, 0, 1).toString("base64url");
     const client = await RawClient.greeted(nodes.endpoint("n1"));
     const proof = { kind: "ticket", ticket: ofLaterUser } as const;
     expect(outcome(await client.one(loginRequest(1, 0, proof)))).to.equal("UNAVAILABLE");
-    await nodes.start("n2");
+    await nodes.launch("n2");
     expect(outcome(await logIn(client, proof))).to.equal("LOGIN_FAILED");
   });
 });

@@ -1,22 +1,24 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { forceNewCluster, restoreSnapshot } from "@raftkv/node";
 import { Op, putRequest, sessionOpenRequest } from "@raftkv/protocol";
 import { CLIENT_MUTUAL_TLS, clientTls, getSecurely } from "../support/certificates.js";
-import { TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 import { KEY, REQUESTS } from "./requests.js";
-import { SETTINGS, adding, change, logIn, loggedIn, outcome, passwordOf } from "./support.js";
+import { adding, change, logIn, loggedIn, outcome, passwordOf } from "./support.js";
 
 const CERTIFIED = "raftkv test client";
 
 describe("users in the life of a cluster", () => {
-  let nodes: TestNodes;
+  let nodes: LocalNodes;
   let root: RawClient;
   const start = async (options = nodes.option("n1")): Promise<void> => {
-    await nodes.start("n1", options);
-    await nodes.leader();
+    await nodes.launch("n1", options);
+    await nodes.settled();
     root = await loggedIn(nodes.endpoint("n1"), "root");
   };
   const outcomes = async (): Promise<string[]> => {
@@ -25,7 +27,7 @@ describe("users in the life of a cluster", () => {
   };
 
   before(async () => {
-    nodes = await TestNodes.create(1, SETTINGS);
+    nodes = await planCluster({ nodes: 1 });
     await start();
     await change(root, ...adding("root", null), { kind: "userAdd", name: CERTIFIED, password: null });
     await change(
@@ -54,10 +56,9 @@ describe("users in the life of a cluster", () => {
     );
     const plain = nodes.option("n1");
     await nodes.stop("n1");
-    const secure = await TestNodes.create(1, CLIENT_MUTUAL_TLS);
-    await nodes.start("n1", { ...plain, clientCertificates: secure.option("n1").clientCertificates });
-    await secure.close();
-    await nodes.leader();
+    const secure = await planCluster({ nodes: 1, settings: CLIENT_MUTUAL_TLS });
+    await nodes.launch("n1", { ...plain, clientCertificates: secure.option("n1").clientCertificates });
+    await nodes.settled();
     const statusAs = async (name: string): Promise<number> =>
       (await getSecurely(nodes.endpoint("n1"), "/v1/status?hash=true", clientTls(name))).status;
     expect([await statusAs("client"), await statusAs("server")]).to.deep.equal([200, 401]);

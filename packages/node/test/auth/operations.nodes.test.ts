@@ -1,5 +1,8 @@
 import { readFileSync } from "node:fs";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { NEEDS } from "@raftkv/node";
 import type { Need } from "@raftkv/node";
 import {
@@ -11,10 +14,9 @@ import {
   putRequest,
 } from "@raftkv/protocol";
 import type { Reply } from "@raftkv/protocol";
-import { TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 import { KEY, LEASE, REQUESTS } from "./requests.js";
-import { DATA, SETTINGS, adding, change, logIn, loggedIn, outcome, passwordOf } from "./support.js";
+import { DATA, adding, change, logIn, loggedIn, outcome, passwordOf } from "./support.js";
 
 const NAMES = Object.keys(REQUESTS) as (keyof typeof Op)[];
 const HALF = { start: DATA.start, end: Buffer.from("d/m") };
@@ -28,7 +30,7 @@ function ask(client: RawClient, name: keyof typeof Op): Promise<Reply> {
 }
 
 describe("every operation while authentication is on (A1, A3)", () => {
-  let nodes: TestNodes;
+  let nodes: LocalNodes;
   let root: RawClient;
   const clients = new Map<string, RawClient>();
   /** What each client was told while there was no data. */
@@ -47,9 +49,7 @@ describe("every operation while authentication is on (A1, A3)", () => {
     `Basic ${Buffer.from(`${name}:${password.toString()}`).toString("base64")}`;
 
   before(async () => {
-    nodes = await TestNodes.create(1, { ...SETTINGS, statusAccess: "login" });
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ nodes: 1, settings: { statusAccess: "login" } });
     const endpoint = nodes.endpoint("n1");
     const setUp = await RawClient.greeted(endpoint);
     await change(
@@ -203,7 +203,7 @@ describe("every operation while authentication is on (A1, A3)", () => {
   });
 
   it("keeps the writes of strangers out of the log", async () => {
-    const lastIndex = async (): Promise<number> => (await nodes.statuses({ hash: false }))[0]?.lastIndex ?? 0;
+    const lastIndex = async (): Promise<number> => (await nodes.statuses())[0]?.lastIndex ?? 0;
     const before = await lastIndex();
     await client("wrong password").ask(
       Array.from({ length: 500 }, (_, at) => putRequest(at + 1, 0, KEY, KEY)),

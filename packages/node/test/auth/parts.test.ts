@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { pino } from "pino";
 import type { User, UsersView } from "@raftkv/fsm";
+import { until } from "@raftkv/kit";
 import { Op, expiryListReply } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
 import { Audit } from "../../dist/auth/audit.js";
@@ -17,7 +18,6 @@ import type { ReadRequest } from "../../dist/group/pending-reads.js";
 import type { EventForm } from "../../dist/watch/event-form.js";
 import { Watches } from "../../dist/watch/watches.js";
 import type { WatchedStore } from "../../dist/watch/watches.js";
-import { until } from "../support/nodes.js";
 import { WATCH } from "./requests.js";
 
 const RIGHT = Buffer.from("right");
@@ -232,7 +232,7 @@ describe("a watch that loses its permission (A2)", () => {
       store.revision = 6;
       if (how === "the same batch") store.onChanges?.([changeAt(6)]);
       watches.applied();
-      await until("no watch is behind", () => watches.behind === 0 || null);
+      await until("no watch is behind", () => watches.behind === 0);
       expect(told).to.deep.equal(["denied", "denied"]);
     });
   }

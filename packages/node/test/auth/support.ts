@@ -1,10 +1,8 @@
+import { until } from "@raftkv/kit";
 import { REPLY_ERROR, authChangeRequest, loginRequest, prefixRange } from "@raftkv/protocol";
 import type { AuthChange, KeyRange, LoginProof, Reply } from "@raftkv/protocol";
-import { until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
-/** Any process may stand still for seconds, and no test here is about that. */
-export const SETTINGS = { passwordCost: "4", requestTimeoutMs: "50000", walSegmentBytes: "256KiB" } as const;
 export const DATA = prefixRange(Buffer.from("d/"));
 
 export const passwordOf = (name: string): Buffer => Buffer.from(`${name}'s pässword`);

@@ -1,17 +1,17 @@
 import { expect } from "chai";
+import { metricOf, until } from "@raftkv/kit";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { putRequest } from "@raftkv/protocol";
 import type { Reply } from "@raftkv/protocol";
 import { GatedDisk } from "../support/gated-disk.js";
-import { metric } from "../support/metric.js";
-import { CALM, TestNodes, atRest, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const VALUE = Buffer.alloc(40_000, "v");
 const put = (id: number, deadlineMs: number) => putRequest(id, deadlineMs, Buffer.from("k"), VALUE);
 
-describe("admission of writes by bytes (C2)", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
+describe("admission of writes by bytes (C2)", () => {
+  let nodes: LocalNodes;
   let leader: string;
   /** The revision at which the test begins. */
   let base: number;
@@ -20,12 +20,13 @@ describe("admission of writes by bytes (C2)", function () {
 
   before(async () => {
     // Room for one write of these, not for two.
-    nodes = await TestNodes.create(3, {
-      ...CALM,
-      appendInflightBytes: "1",
-      maxKeyBytes: "16",
-      maxValueBytes: "48KiB",
-      maxFrameBytes: "64KiB",
+    nodes = await planCluster({
+      settings: {
+        appendInflightBytes: "1",
+        maxKeyBytes: "16",
+        maxValueBytes: "48KiB",
+        maxFrameBytes: "64KiB",
+      },
     });
     for (const { name } of nodes.options) {
       const disk = new GatedDisk();
@@ -33,14 +34,14 @@ describe("admission of writes by bytes (C2)", function () {
       nodes.parts.set(name, { fileSystem: disk.fileSystem });
     }
   });
-  beforeEach(async () => ({ name: leader, revision: base } = await atRest(nodes)));
+  beforeEach(async () => ({ name: leader, revision: base } = await nodes.start()));
   afterEach(() => {
     for (const client of clients.splice(0)) client.close();
     releaseFollowers();
   });
   after(() => nodes.close());
 
-  const followers = (): string[] => nodes.options.map(({ name }) => name).filter((name) => name !== leader);
+  const followers = (): string[] => nodes.names.filter((name) => name !== leader);
 
   function releaseFollowers(): void {
     for (const disk of disks.values()) disk.release();
@@ -52,18 +53,18 @@ describe("admission of writes by bytes (C2)", function () {
     return client;
   }
 
-  const gauge = (name: string): Promise<number> => metric(nodes.endpoint(leader), `raftkv_append_${name}`);
+  const gauge = (name: string): Promise<number> => metricOf(nodes.endpoint(leader), `raftkv_append_${name}`);
   const untilGauge = (name: string, value: number): Promise<true> =>
-    until(`${name} is ${value}`, async () => ((await gauge(name)) === value ? true : null));
+    until(`${name} is ${value}`, async () => (await gauge(name)) === value);
 
   /** A write that fills the budget and cannot be committed: the followers hear the leader, and sync nothing. */
   async function fill(): Promise<{ readonly answer: Promise<Reply | undefined> }> {
     for (const name of followers()) (disks.get(name) as GatedDisk).holding = true;
-    const answer = (await connected()).ask([put(1, 60_000)]).then(
+    const answer = (await connected()).ask([put(1, 0)]).then(
       (replies) => replies.get(1),
       () => undefined,
     );
-    await until("it is in flight", async () => ((await gauge("inflight_bytes")) > 40_000 ? true : null));
+    await until("it is in flight", async () => (await gauge("inflight_bytes")) > 40_000);
     return { answer };
   }
 
@@ -121,7 +122,7 @@ describe("admission of writes by bytes (C2)", function () {
   // This one comes last, since it ends the followers.
   it("a leader that steps down lets nobody wait for what is in flight, and has every permit back (C1)", async () => {
     const { answer } = await fill();
-    const waits = (await connected()).ask([put(2, 60_000)]);
+    const waits = (await connected()).ask([put(2, 0)]);
     await untilGauge("waiting", 1);
     // The followers end without having acknowledged anything.
     for (const name of followers())

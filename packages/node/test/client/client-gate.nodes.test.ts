@@ -3,6 +3,9 @@ import { once } from "node:events";
 import { get } from "node:http";
 import type { IncomingMessage } from "node:http";
 import { connect } from "node:net";
+import { metricOf, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
   CLIENT_PATH,
   CLOSE_PROTOCOL_ERROR,
@@ -12,32 +15,29 @@ import {
   putRequest,
 } from "@raftkv/protocol";
 import { WebSocket } from "ws";
-import { metric } from "../support/metric.js";
-import { TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 describe("the client address (C6, C7)", () => {
-  let nodes: TestNodes;
+  let nodes: LocalNodes;
   let endpoint: string;
 
   before(async () => {
-    nodes = await TestNodes.create(1, {
-      maxKeyBytes: "16",
-      maxValueBytes: "1KiB",
-      maxConnections: "3",
-      maxFrameBytes: "64KiB",
-      maxUnreadBytes: "64KiB",
+    nodes = await startCluster({
+      nodes: 1,
+      settings: {
+        maxKeyBytes: "16",
+        maxValueBytes: "1KiB",
+        maxConnections: "3",
+        maxFrameBytes: "64KiB",
+        maxUnreadBytes: "64KiB",
+      },
     });
-    await nodes.startAll();
-    await nodes.leader();
     endpoint = nodes.endpoint("n1");
   });
   after(() => nodes.close());
   // The node learns later than a client that their connection has ended, and it has room for three only.
   afterEach(() =>
-    until("all clients are gone", async () =>
-      (await metric(endpoint, "raftkv_client_connections")) === 0 ? true : null,
-    ),
+    until("all clients are gone", async () => (await metricOf(endpoint, "raftkv_client_connections")) === 0),
   );
 
   it("cuts a connection that begins with garbage, and serves the next one", async () => {

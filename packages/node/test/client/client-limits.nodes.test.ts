@@ -1,12 +1,13 @@
 import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { expect } from "chai";
+import { PATIENT, closeWithTest, metricOf, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { CLOSE_PROTOCOL_ERROR, CLOSE_TRY_LATER, getRequest, putRequest } from "@raftkv/protocol";
 import type { WebSocket } from "ws";
 import { KeepAlive } from "../../dist/client/keep-alive.js";
 import { ask as askHttp } from "../support/http.js";
-import { metric } from "../support/metric.js";
-import { TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const FRAME_BYTES = 64 * 1024;
@@ -17,34 +18,33 @@ function under(client: RawClient): Socket {
 }
 
 describe("what strangers may take of a node (C7)", () => {
-  let nodes: TestNodes;
+  let nodes: LocalNodes;
   let endpoint: string;
   const open: { close(): void }[] = [];
 
   before(async () => {
-    nodes = await TestNodes.create(1, {
-      maxKeyBytes: "16",
-      maxValueBytes: "1KiB",
-      maxFrameBytes: String(FRAME_BYTES),
-      maxConnections: "60",
-      maxWaitingConnections: "3",
-      maxHttpRequests: "2",
-      maxPartialBytes: "1MiB",
-      handshakeTimeoutMs: "1000",
-      clientSilenceMs: "1000",
+    nodes = await startCluster({
+      nodes: 1,
+      settings: {
+        maxKeyBytes: "16",
+        maxValueBytes: "1KiB",
+        maxFrameBytes: String(FRAME_BYTES),
+        maxConnections: "60",
+        maxWaitingConnections: "3",
+        maxHttpRequests: "2",
+        maxPartialBytes: "1MiB",
+      },
     });
-    await nodes.startAll();
-    await nodes.leader();
     endpoint = nodes.endpoint("n1");
   });
   after(() => nodes.close());
   afterEach(async () => {
     for (const one of open.splice(0)) one.close();
-    await until("all are gone", async () => ((await clients()) === 0 ? true : null));
+    await until("all are gone", async () => (await clients()) === 0);
   });
 
-  const clients = (): Promise<number> => metric(endpoint, "raftkv_client_connections");
-  const cut = (): Promise<number> => metric(endpoint, "raftkv_connections_cut_total");
+  const clients = (): Promise<number> => metricOf(endpoint, "raftkv_client_connections");
+  const cut = (): Promise<number> => metricOf(endpoint, "raftkv_connections_cut_total");
 
   async function greeted(): Promise<RawClient> {
     const client = await RawClient.greeted(endpoint);
@@ -69,7 +69,18 @@ describe("what strangers may take of a node (C7)", () => {
     return { socket, said: new Promise((resolve) => socket.once("close", () => resolve(text))) };
   }
 
+  /** Gives the node short deadlines for one test. They would cut the clients of any other test on a busy machine. */
+  async function shorten(deadline: "handshakeTimeoutMs" | "clientSilenceMs"): Promise<void> {
+    const restartWith = (ms: number): Promise<unknown> => {
+      nodes.change("n1", { [deadline]: ms });
+      return nodes.restart();
+    };
+    closeWithTest({ close: () => restartWith(PATIENT[deadline]) });
+    await restartWith(1_000);
+  }
+
   it("a connection that sends nothing, or no end of a head, is answered with 408 and cut", async () => {
+    await shorten("handshakeTimeoutMs");
     expect(await plain().said).to.match(/^HTTP\/1\.1 408 /);
     expect(await answerTo("GET /metrics HTTP/1.1\r\n")).to.match(/^HTTP\/1\.1 408 /);
   });
@@ -84,12 +95,16 @@ describe("what strangers may take of a node (C7)", () => {
     expect(answered).to.be.at.most(16);
   });
 
-  it("a client without a hello is cut, and so is one that pings without end", async () => {
+  it("a client without a hello is cut", async () => {
+    await shorten("handshakeTimeoutMs");
     const silent = await RawClient.open(endpoint);
     expect(await silent.closed).to.deep.equal({
       code: CLOSE_PROTOCOL_ERROR,
       reason: "no hello came in time",
     });
+  });
+
+  it("a client that pings without end is cut", async () => {
     const pinging = await greeted();
     for (let i = 0; i < 5_000; i += 1) pinging.socket.ping();
     expect((await pinging.closed).code).to.equal(CLOSE_PROTOCOL_ERROR);
@@ -105,11 +120,12 @@ describe("what strangers may take of a node (C7)", () => {
   });
 
   it("a client that answers no ping is cut, one that does stays", async () => {
+    await shorten("clientSilenceMs");
     const stays = await greeted();
     const before = await cut();
     const halfOpen = await greeted();
     under(halfOpen).pause();
-    await until("it is cut", async () => ((await cut()) === before + 1 ? true : null));
+    await until("it is cut", async () => (await cut()) === before + 1);
     const reply = await stays.one(getRequest(1, 0, Buffer.from("k"), true));
     expect(reply.op).to.equal(2);
   });
@@ -138,7 +154,7 @@ describe("what strangers may take of a node (C7)", () => {
       await said;
     }
     await until("both places are free again", async () => {
-      return (await askHttp(endpoint, "/v1/status")).status === 200 ? true : null;
+      return (await askHttp(endpoint, "/v1/status")).status === 200;
     });
     // A probe is answered among them: an orchestrator would end a node that is only busy.
     const probe = "GET /health HTTP/1.1\r\nhost: n1\r\n\r\n";
@@ -154,7 +170,7 @@ describe("what strangers may take of a node (C7)", () => {
     const head = Buffer.from([0x82, 0xfe, 0xff, 0xff, 0, 0, 0, 0]);
     for (let i = 0; i < 40; i += 1) under(await greeted()).write(Buffer.concat([head, part]));
     const most = 40 - Math.floor((1024 * 1024) / part.length);
-    await until("enough are cut", async () => ((await cut()) - before >= most ? true : null));
+    await until("enough are cut", async () => (await cut()) - before >= most);
   });
 
   it("idle clients that answer pings have no frame that is not whole, however long they are idle", () => {
@@ -185,25 +201,21 @@ describe("what strangers may take of a node (C7)", () => {
   });
 });
 
-describe("a client behind a slow link", function () {
-  this.timeout(90_000);
-  let nodes: TestNodes;
-  afterEach(() => nodes.close());
+describe("a client behind a slow link", () => {
+  let nodes: LocalNodes;
 
   it("is not taken for gone while an answer is on its way, which the node's pings wait behind", async () => {
     const value = Buffer.alloc(24 * 1024 * 1024);
     const sizes = { maxValueBytes: "24MiB", maxFrameBytes: "28MiB" };
-    nodes = await TestNodes.create(1, { ...sizes, clientSilenceMs: "2000" });
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ nodes: 1, settings: { ...sizes, clientSilenceMs: "2000" } });
     const client = await RawClient.greeted(nodes.endpoint("n1"));
-    expect((await client.one(putRequest(1, 60_000, Buffer.from("k"), value))).op).to.equal(1);
+    expect((await client.one(putRequest(1, 0, Buffer.from("k"), value))).op).to.equal(1);
     const socket = under(client);
     socket.on("data", () => {
       socket.pause();
       setTimeout(() => socket.resume(), 10);
     });
-    const reply = await client.one(getRequest(2, 60_000, Buffer.from("k"), true));
+    const reply = await client.one(getRequest(2, 0, Buffer.from("k"), true));
     expect(reply.op === 2 && reply.value?.length).to.equal(value.length);
     client.close();
   });

@@ -4,8 +4,8 @@ import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { connect as connectSecurely } from "node:tls";
 import { fileURLToPath } from "node:url";
-import { startTestCluster } from "@raftkv/node";
-import type { TestCluster } from "@raftkv/node";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 
 function pemFile(name: string): string {
@@ -13,13 +13,13 @@ function pemFile(name: string): string {
 }
 
 describe("a connection to a node with TLS that gives way to a newer one (C7)", () => {
-  let cluster: TestCluster;
+  let cluster: LocalNodes;
   let address: { readonly host: string; readonly port: number };
 
   before(async () => {
     const files = { certFile: pemFile("server"), keyFile: pemFile("server-key") };
-    const limits = { maxWaitingConnections: "1", handshakeTimeoutMs: "60000" };
-    cluster = await startTestCluster({ nodes: 1, settings: { ...files, ...limits } });
+
+    cluster = await startCluster({ nodes: 1, settings: { ...files, maxWaitingConnections: 1 } });
     address = { host: "127.0.0.1", port: Number(cluster.endpoint("n1").split(":").at(-1)) };
   });
   after(() => cluster.close());

@@ -1,10 +1,9 @@
 import { expect } from "chai";
-import { connect } from "@raftkv/client";
+import { startCluster } from "@raftkv/kit/cluster";
 import { CompactedError } from "@raftkv/store";
 import type { HeldRevision, RangeList, Store } from "@raftkv/store";
 import { HeldRevisions } from "../../dist/client/reads/held-revisions.js";
 import { codeOf } from "../support/code-of.js";
-import { TestNodes } from "../support/nodes.js";
 
 const RANGE = { start: Buffer.alloc(0), end: null };
 const SECOND_MS = 1_000;
@@ -144,29 +143,23 @@ describe("a revision that a client reads page by page (S8)", () => {
     expect(store.held).to.deep.equal([]);
   });
 
-  it("is read to its end by a loop over a range, whatever is compacted meanwhile", async function () {
-    this.timeout(60_000);
-    const nodes = await TestNodes.create(1);
-    try {
-      await nodes.startAll();
-      const client = await connect({ endpoints: nodes.endpoints });
-      const keys = Array.from({ length: 9 }, (_, i) => `k${i}`);
-      for (const key of keys) await client.put(key, "old");
-      const found: string[] = [];
-      let revision = 0;
-      for await (const kv of client.range({ prefix: "k" }, { pageSize: 2 })) {
-        found.push(`${kv.key} ${kv.text()}`);
-        // In the middle of the second page: from then on it is known that there are several.
-        if (found.length !== 3) continue;
-        for (const key of keys) ({ revision } = await client.put(key, "new"));
-        await client.compact(revision);
-      }
-      expect(found).to.deep.equal(keys.map((key) => `${key} old`));
-      const behind = client.getRange({ prefix: "k" }, { revision: revision - 1 });
-      expect(await codeOf(behind)).to.equal("COMPACTED");
-      await client.close();
-    } finally {
-      await nodes.close();
+  it("is read to its end by a loop over a range, whatever is compacted meanwhile", async () => {
+    const nodes = await startCluster({ nodes: 1 });
+    const client = await nodes.connect();
+    const keys = Array.from({ length: 9 }, (_, i) => `k${i}`);
+    for (const key of keys) await client.put(key, "old");
+    const found: string[] = [];
+    let revision = 0;
+    for await (const kv of client.range({ prefix: "k" }, { pageSize: 2 })) {
+      found.push(`${kv.key} ${kv.text()}`);
+      // In the middle of the second page: from then on it is known that there are several.
+      if (found.length !== 3) continue;
+      for (const key of keys) ({ revision } = await client.put(key, "new"));
+      await client.compact(revision);
     }
+    expect(found).to.deep.equal(keys.map((key) => `${key} old`));
+    const behind = client.getRange({ prefix: "k" }, { revision: revision - 1 });
+    expect(await codeOf(behind)).to.equal("COMPACTED");
+    await client.close();
   });
 });

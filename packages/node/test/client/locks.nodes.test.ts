@@ -1,35 +1,24 @@
-import { connect } from "@raftkv/client";
-import type { Client } from "@raftkv/client";
-import { startTestCluster } from "@raftkv/node";
-import type { TestCluster } from "@raftkv/node";
+import { PATIENCE_MS } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 
+const BRIEF = { timeoutMs: 1_000 };
 /** For calls that must succeed, of a client whose own timeout is short so that others fail soon. */
-const AMPLE = { timeoutMs: 20_000 };
+const AMPLE = { timeoutMs: PATIENCE_MS };
 
-describe("locks and elections over outages of a cluster", function () {
-  this.timeout(60_000);
-  let cluster: TestCluster;
-  const clients: Client[] = [];
-
-  const client = async (timeoutMs: number): Promise<Client> => {
-    const one = await connect({ endpoints: [...cluster.endpoints], timeoutMs });
-    clients.push(one);
-    return one;
-  };
+describe("locks and elections over outages of a cluster", () => {
+  let cluster: LocalNodes;
 
   before(async () => {
-    cluster = await startTestCluster();
-  });
-  afterEach(async () => {
-    await Promise.all(clients.splice(0).map((one) => one.close()));
+    cluster = await startCluster();
   });
   after(() => cluster.close());
 
   it("a lock that is asked for without a leader is had once there is one, and nothing is left behind", async () => {
-    const [patient, impatient] = [await client(1_000), await client(1_000)];
+    const [patient, impatient] = [await cluster.connect(BRIEF), await cluster.connect(BRIEF)];
     await patient.put("k", "1", AMPLE);
-    const leader = await cluster.leader();
+    const { name: leader } = await cluster.settled();
     const others = cluster.names.filter((name) => name !== leader);
     await Promise.all(others.map((name) => cluster.kill(name)));
     const waiting = patient.lock("job");
@@ -38,16 +27,16 @@ describe("locks and elections over outages of a cluster", function () {
     const late = await patient.put("k", "2").catch((error: unknown) => error);
     expect(late).to.be.instanceOf(Error);
     expect(await givenUp).to.include({ code: "TIMEOUT" });
-    await Promise.all(others.map((name) => cluster.restart(name)));
+    await cluster.start();
     await (await waiting).release(AMPLE);
     // Nobody's place is before this one, or it would have to expire first.
-    const next = await patient.lock("job", { timeoutMs: 5_000 });
+    const next = await patient.lock("job", AMPLE);
     await next.release(AMPLE);
     expect(await patient.count({ prefix: "job/" }, AMPLE)).to.equal(0);
   });
 
   it("an election is observed over a leader that is killed, in its order", async () => {
-    const [candidate, observer] = [await client(10_000), await client(10_000)];
+    const [candidate, observer] = [await cluster.connect(), await cluster.connect()];
     const [anna, bert] = [candidate.election("boss"), candidate.election("boss")];
     const leaders = observer.election("boss").observe();
     const seen = async (): Promise<string | null> => {
@@ -57,7 +46,7 @@ describe("locks and elections over outages of a cluster", function () {
     await anna.campaign("anna");
     expect(await seen()).to.equal("anna");
     const elected = bert.campaign("bert");
-    await cluster.kill(await cluster.leader());
+    await cluster.kill((await cluster.leader()).name);
     await anna.proclaim("anna, still");
     expect(await seen()).to.equal("anna, still");
     await anna.resign();

@@ -1,4 +1,7 @@
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
   EVERYTHING,
   catalogChangeRequest,
@@ -18,7 +21,6 @@ import {
   txnRequest,
 } from "@raftkv/protocol";
 import type { RangeReply, RangeRequest, Txn } from "@raftkv/protocol";
-import { TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
@@ -27,20 +29,21 @@ const text = (value: Uint8Array): string => Buffer.from(value).toString();
 type Query = Partial<Omit<RangeRequest, "requestId" | "op" | "deadlineMs">>;
 
 describe("the operations of a node", () => {
-  let nodes: TestNodes;
+  let nodes: LocalNodes;
   let client: RawClient;
   let lastId = 0;
   const id = (): number => (lastId += 1);
 
   before(async () => {
-    nodes = await TestNodes.create(1, {
-      maxRangeEntries: "10",
-      minTtlMs: "10",
-      maxAnswerBytes: "4KiB",
-      maxFrameRequests: "100",
+    nodes = await startCluster({
+      nodes: 1,
+      settings: {
+        maxRangeEntries: "10",
+        minTtlMs: "10",
+        maxAnswerBytes: "4KiB",
+        maxFrameRequests: "100",
+      },
     });
-    await nodes.startAll();
-    await nodes.leader();
     client = await RawClient.greeted(nodes.endpoint("n1"));
   });
   after(async () => {
@@ -203,7 +206,7 @@ describe("the operations of a node", () => {
   it("a lease that nobody keeps alive ends in log time, with nothing else being written (F5)", async () => {
     const granted = await client.one(leaseGrantRequest(id(), 0, 50));
     await put("short", "v", granted.op === 6 ? granted.lease : 0);
-    await until("the key is gone", async () => ((await range("short")).entries.length === 0 ? true : null));
+    await until("the key is gone", async () => (await range("short")).entries.length === 0);
     expect(await client.one(leaseGrantRequest(id(), 0, 1))).to.deep.include({ code: "INVALID_ARGUMENT" });
   });
 

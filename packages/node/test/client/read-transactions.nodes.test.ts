@@ -1,5 +1,6 @@
-import { connect } from "@raftkv/client";
 import { expect } from "chai";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
   EVERYTHING,
   prefixRange,
@@ -9,7 +10,6 @@ import {
   txnRequest,
 } from "@raftkv/protocol";
 import type { Compare, Txn, TxnGet } from "@raftkv/protocol";
-import { CALM, TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
@@ -38,23 +38,20 @@ const READS: Readonly<Record<string, Txn>> = {
 };
 
 describe("transactions that write nothing", () => {
-  let nodes: TestNodes;
+  let nodes: LocalNodes;
   let leader: RawClient;
   const clients = new Map<string, RawClient>();
   let lastId = 0;
   const id = (): number => (lastId += 1);
 
   before(async () => {
-    nodes = await TestNodes.create(3, CALM);
-    await nodes.startAll();
+    nodes = await startCluster();
     const { name: leading } = await nodes.leader();
     for (const { name } of nodes.options) clients.set(name, await RawClient.greeted(nodes.endpoint(name)));
     leader = clients.get(leading) as RawClient;
     for (const name of ["k/1", "k/2"])
       expect(await leader.one(putRequest(id(), 0, bytes(name), bytes("v")))).to.include({ op: 1 });
-    await until("everybody has them, and so knows the leader", async () =>
-      (await nodes.statuses()).every(({ revision }) => revision === 3) ? true : null,
-    );
+    await nodes.settled();
   });
   after(async () => {
     for (const client of clients.values()) client.close();
@@ -78,7 +75,7 @@ describe("transactions that write nothing", () => {
   }
 
   it("begin what client.stm reads: all of one revision, whatever others write meanwhile", async () => {
-    const client = await connect({ endpoints: nodes.endpoints });
+    const client = await nodes.connect();
     try {
       await client.put("seen/1", "old");
       await client.put("seen/2", "old");

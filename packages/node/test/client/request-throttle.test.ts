@@ -1,18 +1,9 @@
 import { expect } from "chai";
 import type { ServerResponse } from "node:http";
+import { until } from "@raftkv/kit";
 import { RequestScheduler } from "../../dist/client/scheduling/request-scheduler.js";
 import { RequestThrottle } from "../../dist/client/scheduling/request-throttle.js";
 import { HttpThrottle } from "../../dist/http/http-throttle.js";
-
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-
-async function until(what: string, isSo: () => boolean): Promise<void> {
-  const endMs = performance.now() + 10_000;
-  while (!isSo()) {
-    if (performance.now() > endMs) throw new Error(`not within 10 s: ${what}`);
-    await turn();
-  }
-}
 
 /** Others count as there for 100 ms after a request. With this time they stay, also when the process stands still. */
 const ALWAYS = Infinity;

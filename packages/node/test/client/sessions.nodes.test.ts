@@ -1,4 +1,7 @@
 import { expect } from "chai";
+import { metricOf, until } from "@raftkv/kit";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
   EVERYTHING,
   getRequest,
@@ -11,25 +14,22 @@ import {
   txnRequest,
 } from "@raftkv/protocol";
 import type { Reply, WireRequest } from "@raftkv/protocol";
-import { metric } from "../support/metric.js";
-import { CALM, TestNodes, atRest, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 const TTL_MS = 600_000;
 
-describe("sessions (F3)", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
+describe("sessions (F3)", () => {
+  let nodes: LocalNodes;
   const clients: RawClient[] = [];
   const sessions: number[] = [];
   let tests = 0;
   let key: Buffer;
 
-  before(async () => (nodes = await TestNodes.create(3, CALM)));
+  before(async () => (nodes = await planCluster()));
   beforeEach(async () => {
     key = bytes(`k${(tests += 1)}`);
-    await atRest(nodes);
+    await nodes.start();
   });
   afterEach(async () => {
     for (const session of sessions.splice(0)) await answered(sessionCloseRequest(99, 0), session, 99);
@@ -125,16 +125,16 @@ describe("sessions (F3)", function () {
     const closed = await openSession(client);
     const place = { session: closed, answeredBelow: 2 };
     expect(await client.one(sessionKeepAliveRequest(2, 0), place)).to.deep.include({ op: 13, ttlMs: TTL_MS });
-    expect(await metric(endpoint, "raftkv_sessions")).to.equal(1);
+    expect(await metricOf(endpoint, "raftkv_sessions")).to.equal(1);
     expect(await client.one(sessionCloseRequest(3, 0), place)).to.deep.include({ op: 12 });
     const expired = { op: 0, code: "SESSION_EXPIRED", retryable: true };
     expect(await client.one(putRequest(4, 0, key, bytes("v")), place)).to.deep.include(expired);
     const short = await openSession(client, 100);
-    await until("it expires", async () => ((await metric(endpoint, "raftkv_sessions")) === 0 ? true : null));
+    await until("it expires", async () => (await metricOf(endpoint, "raftkv_sessions")) === 0);
     const late = await client.one(leaseGrantRequest(5, 0, 1_000), { session: short, answeredBelow: 2 });
     expect(late).to.deep.include(expired);
     expect(await client.one(sessionCloseRequest(6, 0))).to.deep.include({ code: "INVALID_ARGUMENT" });
-    expect(await metric(endpoint, "raftkv_leases")).to.equal(0);
+    expect(await metricOf(endpoint, "raftkv_leases")).to.equal(0);
   });
 
   it("outlive a change of leader: nobody could keep them alive without one (F5)", async () => {

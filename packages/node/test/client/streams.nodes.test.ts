@@ -1,4 +1,7 @@
 import { expect } from "chai";
+import { metricOf, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
   Op,
   PLAIN_PUT,
@@ -19,8 +22,6 @@ import {
   txnRequest,
 } from "@raftkv/protocol";
 import type { Reply, StreamInfo, StreamSettings, TxnAppend, TxnPut, WireRequest } from "@raftkv/protocol";
-import { metric } from "../support/metric.js";
-import { CALM, TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const HOUR_MS = 3_600_000;
@@ -50,16 +51,13 @@ function putFor(key: string, ttlMs: number): TxnPut {
   };
 }
 
-describe("streams, counters and keys that expire, at a node", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
+describe("streams, counters and keys that expire, at a node", () => {
+  let nodes: LocalNodes;
   let client: RawClient;
   let lastId = 0;
 
   before(async () => {
-    nodes = await TestNodes.create(1, { ...CALM, maxStreams: "50" });
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ nodes: 1, settings: { maxStreams: "50" } });
     client = await RawClient.greeted(nodes.endpoint("n1"));
   });
   after(async () => {
@@ -72,7 +70,7 @@ describe("streams, counters and keys that expire, at a node", function () {
     ...rest: Rest
   ): Promise<Reply> {
     lastId += 1;
-    return client.one(make(lastId, 30_000, ...rest));
+    return client.one(make(lastId, 0, ...rest));
   }
 
   async function infoOf(name: string): Promise<StreamInfo | null> {
@@ -83,7 +81,7 @@ describe("streams, counters and keys that expire, at a node", function () {
 
   const create = (name: string, settings: Partial<StreamSettings>): Promise<Reply> =>
     ask(streamChangeRequest, bytes(name), { kind: "create", settings, ifExists: "update", startSeq: 0 });
-  const figure = (name: string): Promise<number> => metric(nodes.endpoint("n1"), name);
+  const figure = (name: string): Promise<number> => metricOf(nodes.endpoint("n1"), name);
 
   it("F10: stamps an append with the leader's clock from a cluster's first moment, and caps a client's own time", async () => {
     const beganMs = Date.now();
@@ -134,12 +132,10 @@ describe("streams, counters and keys that expire, at a node", function () {
     await create("kept", { keepRecords: 5 });
     await create("brief", { keepMs: 1, deleteEmptyMs: 1 });
     const then = Array.from({ length: 1_000 }, () => append("kept"));
-    await client.ask([1, 2, 3].map((id) => txnRequest(id, 30_000, { compares: [], then, else: [] })));
-    await until("the stream is trimmed", async () => ((await infoOf("kept"))?.first === 2_995 ? true : null));
-    await until("its chunks are gone", async () =>
-      (await figure("raftkv_stream_chunks_waiting")) === 0 ? true : null,
-    );
-    await until("the other is gone", async () => ((await infoOf("brief")) === null ? true : null));
+    await client.ask([1, 2, 3].map((id) => txnRequest(id, 0, { compares: [], then, else: [] })));
+    await until("the stream is trimmed", async () => (await infoOf("kept"))?.first === 2_995);
+    await until("its chunks are gone", async () => (await figure("raftkv_stream_chunks_waiting")) === 0);
+    await until("the other is gone", async () => (await infoOf("brief")) === null);
     const names = Array.from({ length: 50 }, (_, at) => append(`many/${at}`));
     expect(await ask(txnRequest, { compares: [], then: names, else: [] })).to.include({
       code: "TOO_LARGE",
@@ -154,9 +150,7 @@ describe("streams, counters and keys that expire, at a node", function () {
       then: Array.from({ length: 450 }, (_, at) => putFor(`short/${at}`, 1 + (at % 50))),
       else: [],
     });
-    await until("they have expired", async () =>
-      (await figure("raftkv_keys_expired_total")) === 450 ? true : null,
-    );
+    await until("they have expired", async () => (await figure("raftkv_keys_expired_total")) === 450);
     expect(await ask(getRequest, bytes("long"), true)).to.include({ version: 1, lease: 0 });
   });
 

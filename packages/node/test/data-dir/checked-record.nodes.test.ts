@@ -1,19 +1,18 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { parseCheckedJson } from "../../dist/data-dir/checked-json.js";
 import { exitCodeOf } from "../../dist/errors.js";
-import { TestNodes } from "../support/nodes.js";
 
 describe("the checksum of node.json (R25)", () => {
-  let nodes: TestNodes;
+  let nodes: LocalNodes;
   let path: string;
   let text: string;
 
   before(async () => {
-    nodes = await TestNodes.create(1);
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ nodes: 1 });
     await nodes.stop("n1");
     path = join(nodes.option("n1").dataDir, "node.json");
     text = readFileSync(path, "utf8");
@@ -44,7 +43,7 @@ describe("the checksum of node.json (R25)", () => {
 
   it("keeps a node from starting when it does not match", async () => {
     writeFileSync(path, text.replace('"membersIndex": 0', '"membersIndex": 4'));
-    const error = await nodes.start("n1").catch((failure: unknown) => failure);
+    const error = await nodes.launch("n1").catch((failure: unknown) => failure);
     expect(exitCodeOf(error)).to.equal(76);
     expect(String(error)).to.contain(path).and.to.contain("checksum");
   });
@@ -55,7 +54,7 @@ describe("the checksum of node.json (R25)", () => {
   ]) {
     it(`is added to a file ${what}`, async () => {
       writeFileSync(path, `${JSON.stringify({ ...(JSON.parse(text) as object), checksum }, null, 2)}\n`);
-      await nodes.start("n1");
+      await nodes.launch("n1");
       await nodes.stop("n1");
       expect(readFileSync(path, "utf8")).to.equal(text);
     });

@@ -1,11 +1,13 @@
 import { cpSync, existsSync, readFileSync, readdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { PATIENCE_MS, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { exitCodeOf, startNode } from "@raftkv/node";
-import type { NodeStatus, RunningNode } from "@raftkv/node";
+import type { RunningNode } from "@raftkv/node";
 import { getRequest, putRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { ask } from "../support/http.js";
-import { CALM, TestNodes, atRest, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const DAMAGED = 76;
@@ -21,18 +23,24 @@ async function checkpoint(endpoint: string): Promise<void> {
   await ask(endpoint, "/v1/admin/checkpoint", "POST");
 }
 
+async function servesOrIsGone(endpoint: string): Promise<void> {
+  await until("it serves, or is gone", () =>
+    ask(endpoint, "/ready").then(
+      ({ status }) => status === 200,
+      () => true,
+    ),
+  );
+}
+
 /** Most of what is damaged is met only when it is read. */
 async function read(node: RunningNode): Promise<void> {
-  await until("it serves", async () => ((await ask(node.endpoint, "/ready")).status === 200 ? true : null));
+  await servesOrIsGone(node.endpoint);
   const client = await RawClient.greeted(node.endpoint);
   await client.ask([getRequest(1, 0, Buffer.from("k1"), false)]);
 }
 
-describe("a data directory that is not what its node left", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
-
-  afterEach(() => nodes.close());
+describe("a data directory that is not what its node left", () => {
+  let nodes: LocalNodes;
 
   /** Of a node that is to start, on a directory that is not to be used. */
   async function refusal(
@@ -43,7 +51,7 @@ describe("a data directory that is not what its node left", function () {
     try {
       const node = await startNode(nodes.option(name));
       void use(node).catch(() => undefined);
-      const limit = setTimeout(() => void node.close(), 30_000);
+      const limit = setTimeout(() => void node.close(), PATIENCE_MS);
       await node.ended.catch((reason: unknown) => (error = reason));
       clearTimeout(limit);
       await node.close().catch(() => undefined);
@@ -56,8 +64,7 @@ describe("a data directory that is not what its node left", function () {
   }
 
   it("is refused when an older copy took its place, which lacks what it acknowledged (R1, R25)", async () => {
-    nodes = await TestNodes.create(3, CALM);
-    await atRest(nodes);
+    nodes = await startCluster();
     const leader = await nodes.leader();
     const away = leader.name === "n1" ? "n2" : "n1";
     const { dataDir } = nodes.option(away);
@@ -66,14 +73,11 @@ describe("a data directory that is not what its node left", function () {
     cpSync(dataDir, older, { recursive: true });
     await nodes.start(away);
     await put(nodes.endpoint(leader.name), 5);
-    await until("all have it", async () => {
-      const indexes = (await nodes.statuses()).map(({ appliedIndex }: NodeStatus) => appliedIndex);
-      return Math.min(...indexes) > leader.lastIndex + 4 ? true : null;
-    });
+    await nodes.settled();
     // A follower can apply an entry before its own sync of it is done, and acknowledges it only then.
     const lacksNothing = new RegExp(`^raftkv_follower_lag_entries\\{[^}]*"${away}"[^}]*\\} 0$`, "m");
     await until("the leader has its acknowledgement", async () =>
-      lacksNothing.test((await ask(nodes.endpoint(leader.name), "/metrics")).text) ? true : null,
+      lacksNothing.test((await ask(nodes.endpoint(leader.name), "/metrics")).text),
     );
     await nodes.stop(away);
     rmSync(dataDir, { recursive: true });
@@ -82,9 +86,7 @@ describe("a data directory that is not what its node left", function () {
   });
 
   it("is refused when the last segment of its log is cut short, however long ago that was synced (W4)", async () => {
-    nodes = await TestNodes.create(1);
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ nodes: 1 });
     await put(nodes.endpoint("n1"), 5);
     const { dataDir } = nodes.option("n1");
     const killed = join(nodes.dir, "killed");
@@ -102,9 +104,7 @@ describe("a data directory that is not what its node left", function () {
   });
 
   it("is refused as damaged, with its place, whatever is wrong with LevelDB's files", async () => {
-    nodes = await TestNodes.create(1);
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ nodes: 1 });
     await put(nodes.endpoint("n1"), 20);
     await nodes.stop("n1");
     const { dataDir } = nodes.option("n1");
@@ -130,9 +130,7 @@ describe("a data directory that is not what its node left", function () {
   });
 
   it("is refused as damaged also where a write is the first to meet it", async () => {
-    nodes = await TestNodes.create(1);
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ nodes: 1 });
     await put(nodes.endpoint("n1"), 20);
     await nodes.stop("n1");
     const tables = join(nodes.option("n1").dataDir, "groups", "1", "store-1", "tables");
@@ -142,16 +140,14 @@ describe("a data directory that is not what its node left", function () {
       writeFileSync(path, bytes.fill(7, 10, 20));
     }
     const write = async ({ endpoint }: RunningNode): Promise<void> => {
-      await until("it serves", async () => ((await ask(endpoint, "/ready")).status === 200 ? true : null));
+      await servesOrIsGone(endpoint);
       await put(endpoint, 1);
     };
     expect((await refusal("n1", write)).message).to.contain(tables);
   });
 
   it("keeps its store when only the checkpoint is missing, and the log does not reach back", async () => {
-    nodes = await TestNodes.create(1, { logKeepEntries: "1", logKeepBytes: "1KiB" });
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ nodes: 1, settings: { logKeepEntries: "1", logKeepBytes: "1KiB" } });
     await put(nodes.endpoint("n1"), 20);
     await checkpoint(nodes.endpoint("n1"));
     await nodes.stop("n1");
@@ -163,12 +159,10 @@ describe("a data directory that is not what its node left", function () {
     expect(existsSync(join(group, "store-1"))).to.equal(true);
     writeFileSync(path, bytes);
     await nodes.start("n1");
-    await nodes.leader();
   });
 
   it("is refused when node.json has another server id than its log, or a member without a name", async () => {
-    nodes = await TestNodes.create(1);
-    await nodes.startAll();
+    nodes = await startCluster({ nodes: 1 });
     const { serverId } = await nodes.leader();
     await nodes.stop("n1");
     const path = join(nodes.option("n1").dataDir, "node.json");

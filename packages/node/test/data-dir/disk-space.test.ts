@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import { encodeFrame, groupId, logIndex, term } from "raft-ts";
+import { until } from "@raftkv/kit";
 import { DiskSpace, watermarks } from "../../dist/data-dir/disk-space.js";
 import { HandOver } from "../../dist/group/hand-over.js";
 import { needsRoom } from "../../dist/group/space-for-entries.js";
 import { createLogger } from "../../dist/log-lines/logger.js";
-import { until } from "../support/nodes.js";
 import { SmallDisk } from "../support/small-disk.js";
 
 const MIB = 1024 * 1024;
@@ -33,7 +33,7 @@ describe("the room on the disk (W12)", () => {
 
   const looked = (disk: SmallDisk): Promise<true> => {
     const { looks } = disk;
-    return until("it was looked at again", () => (disk.looks > looks + 1 ? true : null));
+    return until("it was looked at again", () => disk.looks > looks + 1);
   };
 
   afterEach(() => space?.close());

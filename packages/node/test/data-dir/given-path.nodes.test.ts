@@ -1,11 +1,11 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { planCluster } from "@raftkv/kit/cluster";
 import { ConfigurationError, checkStart, formatHostPort, parseNodeOptions, startNode } from "@raftkv/node";
 import { expect } from "chai";
 import { directoryPath } from "../../dist/data-dir/given-path.js";
 import { pemFile } from "../support/certificates.js";
-import { TestNodes } from "../support/nodes.js";
 
 const NODE = { name: "n1", listenClient: "127.0.0.1:7401", listenPeer: "127.0.0.1:7501" };
 
@@ -153,19 +153,15 @@ describe("a path as env files, units and YAML hand it over", () => {
   });
 
   it("opens the node that was made under an odd name, and tells of the name", async () => {
-    const nodes = await TestNodes.create(1);
-    try {
-      const options = { ...nodes.option("n1"), dataDir: join(folder, "data\r") };
-      const node = await startNode(options);
-      await node.close();
-      const listenClient = formatHostPort(options.listenClient);
-      const raw = { name: "n1", listenClient, listenPeer: formatHostPort(options.listenPeer) };
-      const report = await checkStart(raw, { RAFTKV_DATA_DIR: options.dataDir });
-      expect(report.options.dataDir).to.equal(options.dataDir);
-      expect(report.resumes).to.equal(true);
-      expect(report.remarks.join()).to.contain('data\\r", has a carriage return');
-    } finally {
-      await nodes.close();
-    }
+    const nodes = await planCluster({ nodes: 1 });
+    const options = { ...nodes.option("n1"), dataDir: join(folder, "data\r") };
+    const node = await startNode(options);
+    await node.close();
+    const listenClient = formatHostPort(options.listenClient);
+    const raw = { name: "n1", listenClient, listenPeer: formatHostPort(options.listenPeer) };
+    const report = await checkStart(raw, { RAFTKV_DATA_DIR: options.dataDir });
+    expect(report.options.dataDir).to.equal(options.dataDir);
+    expect(report.resumes).to.equal(true);
+    expect(report.remarks.join()).to.contain('data\\r", has a carriage return');
   });
 });

@@ -1,9 +1,11 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
+import { planCluster, startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { exitCodeOf, freePorts, startNode } from "@raftkv/node";
 import { getRequest, putRequest } from "@raftkv/protocol";
-import { CALM, TestNodes, atRest, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 async function failure(start: Promise<unknown>): Promise<Error & { readonly code: string }> {
@@ -15,14 +17,11 @@ async function failure(start: Promise<unknown>): Promise<Error & { readonly code
   throw new Error("it started");
 }
 
-describe("who a node is (R25)", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
-
-  afterEach(() => nodes.close());
+describe("who a node is (R25)", () => {
+  let nodes: LocalNodes;
 
   it("creates a directory only when told to", async () => {
-    nodes = await TestNodes.create(1);
+    nodes = await planCluster({ nodes: 1 });
     const options = { ...nodes.option("n1"), start: "resume" as const };
     const error = await failure(startNode(options));
     expect(error.code).to.equal("NO_DATA");
@@ -32,19 +31,18 @@ describe("who a node is (R25)", function () {
   });
 
   it("resumes what is there, whatever flag is given, and refuses another name", async () => {
-    nodes = await TestNodes.create(1);
-    await nodes.startAll();
+    nodes = await startCluster({ nodes: 1 });
     const { serverId, clusterId } = await nodes.leader();
     await nodes.stop("n1");
     const error = await failure(startNode({ ...nodes.option("n1"), name: "other" }));
     expect(exitCodeOf(error)).to.equal(2);
     expect(error.message).to.contain("n1");
-    await nodes.start("n1");
+    await nodes.launch("n1");
     expect(await nodes.leader()).to.deep.include({ serverId, clusterId });
   });
 
   it("an address that was mistyped can be put right until the cluster has formed", async () => {
-    nodes = await TestNodes.create(2, CALM);
+    nodes = await planCluster({ nodes: 2 });
     const options = nodes.option("n1");
     const [port = 0] = await freePorts(1);
     const initialCluster = options.initialCluster.map((member) =>
@@ -52,31 +50,27 @@ describe("who a node is (R25)", function () {
     );
     const mistyped = await startNode({ ...options, initialCluster });
     await mistyped.close();
-    await nodes.startAll();
-    await nodes.leader();
+    await nodes.start();
   });
 
   it("nodes that were told different members form no cluster, and one once the lists are the same", async () => {
-    nodes = await TestNodes.create(3, CALM);
+    nodes = await planCluster();
     const options = nodes.option("n1");
     const initialCluster = options.initialCluster.filter(({ name }) => name !== "n3");
-    nodes.running.set("n1", await startNode({ ...options, initialCluster }));
-    await nodes.start("n2");
-    await nodes.start("n3");
+    await nodes.launch("n1", { ...options, initialCluster });
+    await nodes.launch("n2");
+    await nodes.launch("n3");
     await until("n2 and n3 have met", async () => {
-      const status = await nodes.running.get("n2")?.status();
-      return status?.members.some(({ name, serverId }) => name === "n3" && serverId !== null) ? true : null;
+      const status = await nodes.status("n2");
+      return status.members.some(({ name, serverId }) => name === "n3" && serverId !== null);
     });
     await nodes.stop("n1");
     expect((await nodes.statuses()).map(({ role }) => role)).to.deep.equal(["forming", "forming"]);
     await nodes.start("n1");
-    await nodes.leader();
   });
 
   it("a directory without node.json but with data is damaged, not new", async () => {
-    nodes = await TestNodes.create(1);
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ nodes: 1 });
     await nodes.stop("n1");
     const { dataDir } = nodes.option("n1");
     rmSync(join(dataDir, "node.json"));
@@ -89,16 +83,14 @@ describe("who a node is (R25)", function () {
   });
 
   it("a directory whose log is gone is damaged: its promises went with it", async () => {
-    nodes = await TestNodes.create(1);
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ nodes: 1 });
     await nodes.stop("n1");
     const { dataDir } = nodes.option("n1");
     rmSync(join(dataDir, "wal"), { recursive: true });
     // The store alone does not tell either: it may never have made a checkpoint.
     rmSync(join(dataDir, "groups"), { recursive: true });
     for (const attempt of ["first", "second"]) {
-      const node = await nodes.start("n1");
+      const node = await nodes.launch("n1");
       const error = await failure(node.ended);
       expect(exitCodeOf(error), attempt).to.equal(76);
       expect(error.message, attempt).to.contain("no log");
@@ -107,40 +99,35 @@ describe("who a node is (R25)", function () {
   });
 
   it("a log that ends before the store's checkpoint is damaged (S3)", async () => {
-    nodes = await TestNodes.create(1);
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ nodes: 1 });
     await nodes.stop("n1");
     const { dataDir } = nodes.option("n1");
     cpSync(join(dataDir, "wal"), join(nodes.dir, "older"), { recursive: true });
     await nodes.start("n1");
-    await nodes.leader();
     const client = await RawClient.greeted(nodes.endpoint("n1"));
     await client.ask([putRequest(1, 0, Buffer.from("k"), Buffer.from("v"))]);
     client.close();
     await nodes.stop("n1");
     rmSync(join(dataDir, "wal"), { recursive: true });
     cpSync(join(nodes.dir, "older"), join(dataDir, "wal"), { recursive: true });
-    const error = await failure((await nodes.start("n1")).ended);
+    const error = await failure((await nodes.launch("n1")).ended);
     expect(exitCodeOf(error)).to.equal(76);
     expect(error.message).to.contain("before the store's checkpoint");
   });
 
   it("a node that comes back with another client address is found there", async () => {
-    nodes = await TestNodes.create(1);
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ nodes: 1 });
     await nodes.stop("n1");
     const [port = 0] = await freePorts(1);
     const address = { host: "127.0.0.1", port };
-    nodes.options[0] = { ...nodes.option("n1"), listenClient: address, advertiseClient: address };
-    await nodes.start("n1");
+    nodes.change("n1", { listenClient: address, advertiseClient: address });
+    await nodes.launch("n1");
     expect((await nodes.leader()).leaderClient).to.equal(`127.0.0.1:${port}`);
   });
 
   it("a node that has nothing to show yet refuses a serializable get: that is not 'no such key'", async () => {
-    nodes = await TestNodes.create(3, CALM);
-    await nodes.start("n1");
+    nodes = await planCluster();
+    await nodes.launch("n1");
     const client = await RawClient.greeted(nodes.endpoint("n1"));
     const replies = await client.ask([getRequest(1, 0, Buffer.from("k"), false)]);
     expect(replies.get(1)).to.deep.include({ op: 0, code: "UNAVAILABLE" });
@@ -148,7 +135,7 @@ describe("who a node is (R25)", function () {
   });
 
   it("a damaged node.json, or one of a newer format, is named", async () => {
-    nodes = await TestNodes.create(1);
+    nodes = await planCluster({ nodes: 1 });
     const { dataDir } = nodes.option("n1");
     mkdirSync(dataDir, { recursive: true });
     writeFileSync(join(dataDir, "node.json"), "{");
@@ -158,16 +145,15 @@ describe("who a node is (R25)", function () {
   });
 
   it("a second process on the directory is refused, naming the holder", async () => {
-    nodes = await TestNodes.create(1);
-    await nodes.startAll();
+    nodes = await startCluster({ nodes: 1 });
     const error = await failure(startNode(nodes.option("n1")));
     expect(exitCodeOf(error)).to.equal(75);
     expect(error.message).to.contain(String(process.pid));
   });
 
   it("a port in use is named", async () => {
-    nodes = await TestNodes.create(2, CALM);
-    await nodes.start("n1");
+    nodes = await planCluster({ nodes: 2 });
+    await nodes.launch("n1");
     const taken = { ...nodes.option("n2"), listenClient: nodes.option("n1").listenClient };
     const error = await failure(startNode(taken));
     expect(exitCodeOf(error)).to.equal(69);
@@ -175,32 +161,29 @@ describe("who a node is (R25)", function () {
   });
 
   it("a cluster forms once every member was reached, and all agree on its id", async () => {
-    nodes = await TestNodes.create(3, CALM);
-    await nodes.start("n1");
-    await nodes.start("n2");
+    nodes = await planCluster();
+    await nodes.launch("n1");
+    await nodes.launch("n2");
     await until("n1 and n2 know each other", async () => {
       const known = (await nodes.statuses()).map(
         (status) => status.members.filter((m) => m.serverId !== null).length,
       );
-      return known.every((count) => count === 2) ? true : null;
+      return known.every((count) => count === 2);
     });
     expect((await nodes.statuses()).map((status) => status.role)).to.deep.equal(["forming", "forming"]);
     await nodes.start("n3");
-    // Two can elect a leader before the third has heard that the cluster is formed.
-    await atRest(nodes);
     const ids = (await nodes.statuses()).map((status) => status.clusterId);
     expect(new Set(ids).size).to.equal(1);
     expect(ids[0]).to.match(/^[0-9a-f]{32}$/);
   });
 
   it("a member whose directory was wiped is refused by all: it cannot come back under its old name", async () => {
-    nodes = await TestNodes.create(3, CALM);
-    await atRest(nodes);
+    nodes = await startCluster();
     const before = await nodes.leader();
     const victim = before.name === "n1" ? "n2" : "n1";
     await nodes.stop(victim);
     rmSync(nodes.option(victim).dataDir, { recursive: true });
-    const wiped = await nodes.start(victim);
+    const wiped = await nodes.launch(victim);
     const rest = nodes.options.map((options) => options.name).filter((name) => name !== victim);
     for (const name of rest) {
       const record = JSON.parse(readFileSync(join(nodes.option(name).dataDir, "node.json"), "utf8")) as {

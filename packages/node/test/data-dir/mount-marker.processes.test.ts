@@ -12,12 +12,12 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { planCluster } from "@raftkv/kit/cluster";
 import { exitCodeOf, startNode } from "@raftkv/node";
 import { expect } from "chai";
 import { demandMounted, markMounts, markerOf, remarksOnMounts } from "../../dist/data-dir/mount-marker.js";
 import type { MountTables } from "../../dist/data-dir/mounts.js";
 import { asNobody } from "../support/as-nobody.js";
-import { TestNodes } from "../support/nodes.js";
 
 interface Mount {
   readonly point: string;
@@ -152,7 +152,7 @@ describe("a data directory whose disk is not mounted (R25)", () => {
     const run = (command: string, ...args: string[]) => spawnSync(command, args, { timeout: 20_000 }).status;
     const source = join(folder, "source");
     mkdirSync(source);
-    const nodes = await TestNodes.create(1);
+    const nodes = await planCluster({ nodes: 1 });
     const options = { ...nodes.option("n1"), dataDir: join(disk, "n1") };
     try {
       // Its directory is older than any marker.

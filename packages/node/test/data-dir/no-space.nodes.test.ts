@@ -1,4 +1,7 @@
 import { expect } from "chai";
+import { PATIENT, metricOf, until } from "@raftkv/kit";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
   EVERYTHING,
   compactRequest,
@@ -13,32 +16,28 @@ import {
 } from "@raftkv/protocol";
 import type { Reply, TxnGet } from "@raftkv/protocol";
 import { GatedDisk } from "../support/gated-disk.js";
-import { metric } from "../support/metric.js";
-import { TestNodes, atRest, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 import { SmallDisk } from "../support/small-disk.js";
 
 const MIB = 1024 * 1024;
-const put = (id: number, key: string, deadlineMs = 30_000) =>
+const put = (id: number, key: string, deadlineMs = 0) =>
   putRequest(id, deadlineMs, Buffer.from(key), Buffer.from("v"));
 
 describe("a node alone whose disk is full (W12)", () => {
-  let nodes: TestNodes;
-
-  afterEach(() => nodes.close());
+  let nodes: LocalNodes;
 
   it("refuses writes with NO_SPACE, answers reads, says so, and takes writes again by itself", async () => {
-    nodes = await TestNodes.create(1, { walSegmentBytes: "64KiB", spaceCheckMs: "10" });
+    nodes = await planCluster({ nodes: 1, settings: { walSegmentBytes: "64KiB", spaceCheckMs: "10" } });
     const disk = new SmallDisk(100 * MIB);
     nodes.parts.set("n1", { statfs: disk.statfs });
-    await nodes.startAll();
-    await nodes.leader();
+    await nodes.start();
     const client = await RawClient.greeted(nodes.endpoint("n1"));
     expect((await client.ask([put(1, "a")])).get(1)?.op).to.equal(1);
     disk.freeBytes = 49 * MIB;
     const metricIs = (value: number): Promise<true> =>
-      until(`raftkv_disk_full is ${value}`, async () =>
-        (await metric(nodes.endpoint("n1"), "raftkv_disk_full")) === value ? true : null,
+      until(
+        `raftkv_disk_full is ${value}`,
+        async () => (await metricOf(nodes.endpoint("n1"), "raftkv_disk_full")) === value,
       );
     await metricIs(1);
     const refused = (await client.ask([put(2, "b")])).get(2);
@@ -60,18 +59,18 @@ describe("a node alone whose disk is full (W12)", () => {
   });
 
   it("takes what makes room, and what keeps a lease alive, until the room for its own writes is touched (F5)", async () => {
-    nodes = await TestNodes.create(1, { walSegmentBytes: "64KiB", spaceCheckMs: "10" });
+    nodes = await planCluster({ nodes: 1, settings: { walSegmentBytes: "64KiB", spaceCheckMs: "10" } });
     const disk = new SmallDisk(100 * MIB);
     nodes.parts.set("n1", { statfs: disk.statfs });
-    await nodes.startAll();
-    await nodes.leader();
+    await nodes.start();
     const client = await RawClient.greeted(nodes.endpoint("n1"));
     const granted = await client.one(leaseGrantRequest(1, 0, 60_000));
     const lease = "lease" in granted ? Number(granted.lease) : 0;
     expect((await client.one(put(2, "a"))).op).to.equal(1);
     disk.freeBytes = 49 * MIB;
-    await until("the disk is full", async () =>
-      (await metric(nodes.endpoint("n1"), "raftkv_disk_full")) === 1 ? true : null,
+    await until(
+      "the disk is full",
+      async () => (await metricOf(nodes.endpoint("n1"), "raftkv_disk_full")) === 1,
     );
     const full = { op: 0, code: "NO_SPACE" };
     expect(await client.one(leaseGrantRequest(3, 0, 60_000))).to.deep.include(full);
@@ -81,15 +80,14 @@ describe("a node alone whose disk is full (W12)", () => {
     disk.freeBytes = 10 * MIB;
     await until("nothing is taken any more", async () => {
       const reply = await client.one(leaseKeepAliveRequest(7, 0, [lease]));
-      return reply.op === 0 && reply.code === "NO_SPACE" ? true : null;
+      return reply.op === 0 && reply.code === "NO_SPACE";
     });
     client.close();
   });
 });
 
-describe("a cluster whose disks are full (W12)", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
+describe("a cluster whose disks are full (W12)", () => {
+  let nodes: LocalNodes;
   /** The revision at which the test begins. */
   let base: number;
   const disks = new Map<string, SmallDisk>();
@@ -98,10 +96,12 @@ describe("a cluster whose disks are full (W12)", function () {
 
   before(async () => {
     // A transfer is given up after one election timeout, and one test holds it up for several syncs.
-    nodes = await TestNodes.create(3, {
-      walSegmentBytes: "64KiB",
-      spaceCheckMs: "10",
-      electionTimeoutMs: "3000",
+    nodes = await planCluster({
+      settings: {
+        walSegmentBytes: "64KiB",
+        spaceCheckMs: "10",
+        electionTimeoutMs: 2 * PATIENT.electionTimeoutMs,
+      },
     });
     for (const { name } of nodes.options) {
       const disk = new SmallDisk(100 * MIB);
@@ -113,14 +113,14 @@ describe("a cluster whose disks are full (W12)", function () {
   });
   beforeEach(async () => {
     await setFree(names(), 100, false);
-    base = (await atRest(nodes)).revision;
+    base = (await nodes.start()).revision;
   });
   afterEach(() => {
     for (const client of clients.splice(0)) client.close();
   });
   after(() => nodes.close());
 
-  const names = (): string[] => nodes.options.map(({ name }) => name);
+  const names = (): string[] => nodes.names;
 
   async function connected(name: string): Promise<RawClient> {
     const client = await RawClient.greeted(nodes.endpoint(name));
@@ -136,8 +136,8 @@ describe("a cluster whose disks are full (W12)", function () {
   async function setFree(which: readonly string[], freeMib: number, full: boolean): Promise<void> {
     for (const name of which) (disks.get(name) as SmallDisk).freeBytes = freeMib * MIB;
     await until(`${which.join()} know`, async () => {
-      const all = await nodes.statuses({ hash: false });
-      return all.every((one) => !which.includes(one.name) || one.diskFull === full) ? true : null;
+      const all = await nodes.statuses();
+      return all.every((one) => !which.includes(one.name) || one.diskFull === full);
     });
   }
 
@@ -155,8 +155,8 @@ describe("a cluster whose disks are full (W12)", function () {
     expect((await ask(await connected(next.name), put(1, "b"))).op).to.equal(1);
     // The old leader has 40 MiB: below a leader's mark, above a follower's.
     await until("it follows, and has the write", async () => {
-      const own = await nodes.running.get(leader)?.status();
-      return own?.role === "follower" && own.revision === base + 2 ? true : null;
+      const own = await nodes.status(leader);
+      return own.role === "follower" && own.revision === base + 2;
     });
   });
 
@@ -169,15 +169,16 @@ describe("a cluster whose disks are full (W12)", function () {
     logDisk.holding = true;
     expect((await ask(client, put(1, "a"))).op).to.equal(1);
     const operator = await connected(leader);
-    const handedOver = operator.one(leaderTransferRequest(1, 30_000, to));
-    await until("it is under way, and writes are refused", async () =>
-      (await ask(client, put(2, "b"))).op === 0 ? true : null,
+    const handedOver = operator.one(leaderTransferRequest(1, 0, to));
+    await until(
+      "it is under way, and writes are refused",
+      async () => (await ask(client, put(2, "b"))).op === 0,
     );
     await setFree([leader], 40, true);
     const disk = disks.get(leader) as SmallDisk;
     const seen = disk.looks;
     // It looks as often as its clock ticks, and hands over at a tick.
-    await until("it would have handed over", () => Promise.resolve(disk.looks >= seen + 5 ? true : null));
+    await until("it would have handed over", () => Promise.resolve(disk.looks >= seen + 5));
     logDisk.release();
     const { message = "" } = (await handedOver) as { readonly message?: string };
     expect(message).to.equal("");
@@ -194,14 +195,14 @@ describe("a cluster whose disks are full (W12)", function () {
     expect(read).to.deep.include({ op: 2, value: null, revision: base });
     await setFree(followers.slice(0, 1), 90, false);
     await until("the write that waited is committed", async () => {
-      const own = await nodes.running.get(leader)?.status();
-      return own?.revision === base + 1 ? true : null;
+      const own = await nodes.status(leader);
+      return own.revision === base + 1;
     });
     expect((await ask(client, put(3, "b"))).op).to.equal(1);
     await setFree(followers, 90, false);
     await until("the other one has caught up", async () => {
-      const all = await nodes.statuses({ hash: false });
-      return all.every((one) => one.revision === base + 2) ? true : null;
+      const all = await nodes.statuses();
+      return all.every((one) => one.revision === base + 2);
     });
     expect((await nodes.leader()).name, "nobody had to be elected").to.equal(leader);
   });
@@ -211,7 +212,7 @@ describe("a cluster whose disks are full (W12)", function () {
     expect((await ask(await connected(leader), put(1, "a"))).op).to.equal(1);
     // Who lacks it when its disk is full cannot take it in, and has nothing to show until there is room.
     await until("everybody has it", async () =>
-      (await nodes.statuses({ hash: false })).every((one) => one.revision === base + 1) ? true : null,
+      (await nodes.statuses()).every((one) => one.revision === base + 1),
     );
     await setFree(names(), 10, true);
     for (const name of names()) {
@@ -220,18 +221,14 @@ describe("a cluster whose disks are full (W12)", function () {
       expect(reply.op === 0 && reply.code).to.be.oneOf(["NO_SPACE", "NOT_LEADER", "UNAVAILABLE"]);
       await until(`a read through ${name}`, async () => {
         const read = (await client.ask([getRequest(2, 500, Buffer.from("a"), true)])).get(2);
-        return read?.op === 2 && read.value !== null ? true : null;
+        return read?.op === 2 && read.value !== null;
       });
     }
-    expect((await nodes.statuses({ hash: false })).map((one) => one.revision)).to.deep.equal([
-      base + 1,
-      base + 1,
-      base + 1,
-    ]);
+    expect((await nodes.statuses()).map((one) => one.revision)).to.deep.equal([base + 1, base + 1, base + 1]);
     await setFree(names(), 90, false);
     await until("a write is taken", async () => {
       const client = await connected((await nodes.leader()).name);
-      return (await ask(client, put(3, "b"))).op === 1 ? true : null;
+      return (await ask(client, put(3, "b"))).op === 1;
     });
   });
 });

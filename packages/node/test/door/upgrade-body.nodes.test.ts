@@ -1,9 +1,10 @@
 import { once } from "node:events";
 import { connect } from "node:net";
+import { PATIENCE_MS, metricOf } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { CLIENT_PATH, PEER_PATH } from "@raftkv/protocol";
 import { expect } from "chai";
-import { metric } from "../support/metric.js";
-import { TestNodes } from "../support/nodes.js";
 
 const HANDSHAKE = [
   "host: raftkv",
@@ -21,13 +22,11 @@ const BODIES = {
   "in chunks": ["transfer-encoding: chunked", "2\r\nbo\r\n"],
 } as const;
 
-describe("an upgrade request (C7)", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
+describe("an upgrade request (C7)", () => {
+  let nodes: LocalNodes;
 
   before(async () => {
-    nodes = await TestNodes.create(1, { handshakeTimeoutMs: "60000" });
-    await nodes.startAll();
+    nodes = await startCluster({ nodes: 1 });
   });
   after(() => nodes.close());
 
@@ -38,7 +37,7 @@ describe("an upgrade request (C7)", function () {
     /** The first line of the answer. A connection that is refused must end as well. */
     const answerTo = async (header: string, body: string): Promise<string> => {
       const socket = connect(nodes.option("n1")[address]);
-      const signal = AbortSignal.timeout(30_000);
+      const signal = AbortSignal.timeout(PATIENCE_MS);
       try {
         socket.write([`GET ${path} HTTP/1.1`, ...HANDSHAKE, header, "", body].join("\r\n"));
         const [status = ""] = String((await once(socket, "data", { signal }))[0]).split("\r\n");
@@ -48,7 +47,7 @@ describe("an upgrade request (C7)", function () {
         socket.destroy();
       }
     };
-    const refusals = (): Promise<number> => metric(nodes.endpoint("n1"), refused);
+    const refusals = (): Promise<number> => metricOf(nodes.endpoint("n1"), refused);
 
     for (const [which, [header, body]] of Object.entries(BODIES)) {
       it(`to ${path} with a body ${which} is refused and counted`, async () => {

@@ -1,12 +1,11 @@
 import { expect } from "chai";
 import type { CommandResult } from "@raftkv/fsm";
+import { metricOf, until } from "@raftkv/kit";
 import { SnapshotFileParser } from "@raftkv/node";
 import type { LentEvent, LentWatch } from "@raftkv/node";
 import { Op, catalogRequest, leaseTimeToLiveRequest, prefixRange } from "@raftkv/protocol";
 import type { Reply, WireRequest } from "@raftkv/protocol";
 import { LentNodes, put, versionOf, write } from "../support/lent-nodes.js";
-import { metric } from "../support/metric.js";
-import { atRest, until } from "../support/nodes.js";
 
 function keysOf(prefix: string, count: number): string[] {
   return Array.from({ length: count }, (_, at) => `${prefix}/${at}`);
@@ -45,7 +44,7 @@ describe("a node that is lent to another protocol", () => {
   });
   beforeEach(async () => {
     cluster.losesAnswers = false;
-    leader = (await atRest(cluster.nodes)).name;
+    leader = (await cluster.nodes.start()).name;
     follower = cluster.nodes.names.find((name) => name !== leader) ?? "";
   });
   after(() => cluster.close());
@@ -66,7 +65,7 @@ describe("a node that is lent to another protocol", () => {
     await until("the writes are applied", async () => {
       // A new leader would be dialled in vain.
       if (cluster.node(follower).leader?.name !== leader) cluster.losesAnswers = false;
-      return (await versionOf(reader, keys.at(-1) ?? "", false)) > 0 ? true : null;
+      return (await versionOf(reader, keys.at(-1) ?? "", false)) > 0;
     });
     return writes;
   }
@@ -99,8 +98,9 @@ describe("a node that is lent to another protocol", () => {
     await expectOnce(keys, follower);
     // If the leader has changed, the old one learns of its copies' fate later than the follower.
     for (const endpoint of cluster.nodes.endpoints)
-      await until(`${endpoint} has all of its permits back`, async () =>
-        (await metric(endpoint, "raftkv_append_inflight_bytes")) === 0 ? true : null,
+      await until(
+        `${endpoint} has all of its permits back`,
+        async () => (await metricOf(endpoint, "raftkv_append_inflight_bytes")) === 0,
       );
   });
 
@@ -142,11 +142,11 @@ describe("a node that is lent to another protocol", () => {
       kind: "leaseKeepAlive",
       leases: [{ lease: granted.lease, ttlMs: 600_000 }],
     });
-    expect(await ask(leaseTimeToLiveRequest(1, 30_000, granted.lease, false))).to.include({ ttlMs: 600_000 });
-    expect(await ask(leaseTimeToLiveRequest(1, 30_000, 2 ** 40, false))).to.include({
+    expect(await ask(leaseTimeToLiveRequest(1, 0, granted.lease, false))).to.include({ ttlMs: 600_000 });
+    expect(await ask(leaseTimeToLiveRequest(1, 0, 2 ** 40, false))).to.include({
       code: "LEASE_NOT_FOUND",
     });
-    expect(await ask(catalogRequest(1, 30_000))).to.include({ code: "INVALID_ARGUMENT" });
+    expect(await ask(catalogRequest(1, 0))).to.include({ code: "INVALID_ARGUMENT" });
   });
 
   it("holds back what a client sends beyond its share, and begins all of it later (C7)", async () => {
@@ -165,7 +165,7 @@ describe("a node that is lent to another protocol", () => {
     const before = revisionOf(await write(connection, put("now/a")));
     expect([1, 2].map((id) => watches.open(id, watchOf("now/", 0)))).to.deep.equal([before, before]);
     const after = revisionOf(await write(connection, put("now/b")));
-    await until("all is told", () => (watches.syncedRevision() === after ? true : null));
+    await until("all is told", () => watches.syncedRevision() === after);
     expect(outlet.revisions(1)).to.deep.equal([after]);
     expect(outlet.told.get(2)?.[0]).to.equal(outlet.told.get(1)?.[0]);
     connection.close();
@@ -189,13 +189,13 @@ describe("a node that is lent to another protocol", () => {
     });
     watches.open(1, watchOf("slow/", 0));
     const revisions = [revisionOf(await write(connection, put("slow/a")))];
-    await until("the first is told", () => (watches.seenThrough(1) === revisions[0] ? true : null));
+    await until("the first is told", () => watches.seenThrough(1) === revisions[0]);
     outlet.unsentBytes = Infinity;
     revisions.push(revisionOf(await write(connection, put("slow/b"))));
-    await until("the watch is behind", () => (watches.syncedRevision() === null ? true : null));
+    await until("the watch is behind", () => watches.syncedRevision() === null);
     expect(watches.seenThrough(1)).to.equal(revisions[0]);
     outlet.unsentBytes = 0;
-    await until("it has caught up", () => (watches.syncedRevision() === revisions[1] ? true : null));
+    await until("it has caught up", () => watches.syncedRevision() === revisions[1]);
     expect(outlet.revisions(1)).to.deep.equal(revisions);
     expect(ahead).to.deep.equal([]);
     connection.close();
@@ -217,7 +217,7 @@ describe("a node that is lent to another protocol", () => {
     await until("the first is told", () => outlet.told.get(1) ?? null);
     await write(connection, put("first/b"));
     const second = revisionOf(await write(connection, put("second/a")));
-    await until("the second is told", () => (watches.syncedRevision() === second ? true : null));
+    await until("the second is told", () => watches.syncedRevision() === second);
     expect(outlet.revisions(1)).to.deep.equal([first, second]);
     connection.close();
   });
@@ -227,8 +227,9 @@ describe("a node that is lent to another protocol", () => {
     await write(connection, put("floor/a"));
     const revision = revisionOf(await write(connection, put("floor/b")));
     await write(connection, { kind: "compact", revision });
-    await until("it is compacted here", () =>
-      cluster.node(follower).data()?.store.compactionFloor === revision ? true : null,
+    await until(
+      "it is compacted here",
+      () => cluster.node(follower).data()?.store.compactionFloor === revision,
     );
     const outlet = noting();
     const ended: number[][] = [];

@@ -1,8 +1,8 @@
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { CatchUp } from "../../dist/group/catch-up.js";
 import { createLogger } from "../../dist/log-lines/logger.js";
 import { CpuThrottle } from "../../dist/pace/cpu-throttle.js";
-import { until } from "../support/nodes.js";
 
 type Append = Parameters<ConstructorParameters<typeof CatchUp>[1]>[0];
 
@@ -34,7 +34,7 @@ describe("Entries for a member that was away", () => {
       expect(catchUp.holds(append(index, 100_000))).to.equal(true);
     expect(catchUp.holds({ kind: "heartbeatRequest" } as never)).to.equal(false);
     expect(taken).to.deep.equal([]);
-    await until("all are taken", () => (taken.length === 4 ? true : null));
+    await until("all are taken", () => taken.length === 4);
     expect(taken).to.deep.equal([0, 100, 90_000, 100_000]);
     expect(catchUp.holds(append(100_000, 100_001))).to.equal(false);
   });
@@ -51,10 +51,10 @@ describe("Entries for a member that was away", () => {
     };
     const catchUp = new CatchUp(options, ({ prevLogIndex }) => taken.push(prevLogIndex));
     for (const index of [0, 100]) catchUp.holds(append(index, 100_000));
-    await until("it asked several times", () => (asked > 3 ? true : null));
+    await until("it asked several times", () => asked > 3);
     expect(taken).to.deep.equal([]);
     unapplied = 100;
-    await until("all are taken", () => (taken.length === 2 ? true : null));
+    await until("all are taken", () => taken.length === 2);
   });
 
   it("C7: are held once, however often the leader sends them, and no more than a leader has on its way", async () => {
@@ -64,7 +64,7 @@ describe("Entries for a member that was away", () => {
     for (let i = 0; i < 3; i++) expect(catchUp.holds(append(7, 100_000))).to.equal(true);
     for (let i = 1; i <= 100; i++)
       catchUp.holds(append(i * 10, 100_000, { entries: Buffer.alloc(1024 * 1024) }));
-    await until("what was held is taken", () => (taken.at(-1) === 150 ? true : null));
+    await until("what was held is taken", () => taken.at(-1) === 150);
     expect(taken).to.deep.equal([7, ...Array.from({ length: 15 }, (_, i) => (i + 1) * 10)]);
     expect(catchUp.holds(append(99_999, 100_000))).to.equal(false);
   });
@@ -75,10 +75,10 @@ describe("Entries for a member that was away", () => {
     const catchUp = new CatchUp(options, ({ entries }) => taken.push(entries.length));
     const large = { entries: Buffer.alloc(17 * 1024 * 1024) };
     catchUp.holds(append(7, 100_000, large));
-    await until("the large one is taken", () => (taken.length === 1 ? true : null));
+    await until("the large one is taken", () => taken.length === 1);
     catchUp.holds(append(8, 100_000, { entries: Buffer.alloc(0) }));
     catchUp.holds(append(8, 100_000, { entries: Buffer.alloc(10) }));
-    await until("both are taken", () => (taken.length === 3 ? true : null));
+    await until("both are taken", () => taken.length === 3);
     expect(taken.slice(1)).to.deep.equal([0, 10]);
   });
 
@@ -95,7 +95,7 @@ describe("Entries for a member that was away", () => {
     catchUp.holds(append(1, 100_000));
     catchUp.holds(append(2, 100_000, { term: 2, from: "n3" }));
     unapplied = 0;
-    await until("it is taken", () => (taken.length > 0 ? true : null));
+    await until("it is taken", () => taken.length > 0);
     expect(taken).to.deep.equal(["2/2"]);
   });
 
@@ -122,7 +122,7 @@ describe("Entries for a member that was away", () => {
     // As many are on their way as a leader may have, and each turn brings more.
     const sends = (): boolean => catchUp.holds(append(last, (last += 1)));
     for (let i = 0; i < 256; i++) sends();
-    await until("one passes by", () => (Array.from({ length: 20 }, sends).includes(false) ? true : null));
+    await until("one passes by", () => Array.from({ length: 20 }, sends).includes(false));
     expect(taken).to.be.above(256);
   });
 
@@ -133,10 +133,10 @@ describe("Entries for a member that was away", () => {
       throw new Error("not a frame");
     });
     for (const index of [0, 100, 200]) catchUp.holds(append(index, 100_000));
-    await until("the first is tried", () => (tries === 1 ? true : null));
+    await until("the first is tried", () => tries === 1);
     expect(catchUp.holds(append(99_999, 100_000))).to.equal(false);
     catchUp.holds(append(0, 100_000));
-    await until("what is sent again is tried", () => (tries === 2 ? true : null));
+    await until("what is sent again is tried", () => tries === 2);
     catchUp.drop();
   });
 });

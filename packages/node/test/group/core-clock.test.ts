@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { groupId } from "raft-ts";
 import type { RaftEvent } from "raft-ts";
+import { until } from "@raftkv/kit";
 import type { LogProposal } from "../../dist/group/writes/log-proposal.js";
-import { until } from "../support/nodes.js";
 import { proposalOf, told } from "../support/proposals.js";
 import { groupOver } from "./group-over.js";
 
@@ -24,7 +24,7 @@ describe("the core's clock (R8, R19)", () => {
     group.propose(proposalOf(told().origin, 1, { expiresAtMs: Infinity }));
     group.read({ granted: () => undefined, refused: () => undefined });
     group.readByMajority({ granted: () => undefined, refused: () => undefined });
-    await until("the turn is over", () => (steps.length >= 6 ? true : null));
+    await until("the turn is over", () => steps.length >= 6);
     expect(steps.map(([kind]) => kind)).to.deep.equal([
       "tick",
       "unreachable",

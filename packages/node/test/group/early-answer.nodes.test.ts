@@ -1,11 +1,12 @@
 import { statfs } from "node:fs/promises";
-import { connect } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import type { NodeParts } from "@raftkv/node";
 import { LANES } from "@raftkv/protocol";
 import { expect } from "chai";
 import { nodeFileSystem } from "raft-ts";
-import { TestNodes, until } from "../support/nodes.js";
 import { WaitingNode } from "../support/waiting-node.js";
 
 /** From when a node listens it cannot read its log, and so not open its group, until `opens` resolves. */
@@ -28,12 +29,12 @@ function partsThatOpen(opens: Promise<void>): NodeParts {
 }
 
 describe("a node that was added, and answers before the leader has opened its log (R25)", () => {
-  let nodes: TestNodes;
+  let nodes: LocalNodes;
   let n2: WaitingNode | null = null;
   let open: () => void = () => undefined;
 
   beforeEach(async () => {
-    nodes = await TestNodes.create(1);
+    nodes = await planCluster({ nodes: 1 });
   });
   afterEach(async () => {
     open();
@@ -43,24 +44,24 @@ describe("a node that was added, and answers before the leader has opened its lo
 
   it("is taken in all the same: nobody greets it a second time", async () => {
     const [port = 0] = await freePorts(1);
-    await nodes.start("n1");
-    const client = await connect({ endpoints: nodes.endpoints, timeoutMs: 15_000 });
+    await nodes.launch("n1");
+    const client = await nodes.connect();
     await client.members.add("n2", { peer: `127.0.0.1:${port}` });
     await client.close();
     // No checkpoint is made: the next start has to read the log.
-    await nodes.running.get("n1")?.kill();
+    await nodes.kill("n1");
 
     const node = await WaitingNode.listen("n2", port);
     n2 = node;
     const opens = new Promise<void>((resolve) => (open = resolve));
     nodes.parts.set("n1", partsThatOpen(opens));
-    const n1 = await nodes.start("n1");
-    await until("n2 has answered on every lane", () => (node.greeted === LANES.length ? true : null));
+    const n1 = await nodes.launch("n1");
+    await until("n2 has answered on every lane", () => node.greeted === LANES.length);
     expect((await n1.status()).role, "its group is not open").to.equal("forming");
     open();
     await until("n2 is a member under its id", async () => {
       const { members } = await n1.status();
-      return members.some(({ serverId }) => serverId === node.identity.serverId) ? true : null;
+      return members.some(({ serverId }) => serverId === node.identity.serverId);
     });
   });
 });

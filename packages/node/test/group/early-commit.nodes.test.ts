@@ -1,16 +1,15 @@
 import { expect } from "chai";
-import { LOG_FORMAT } from "@raftkv/fsm";
+import { metricOf, until } from "@raftkv/kit";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { getRequest, putRequest } from "@raftkv/protocol";
 import type { Reply } from "@raftkv/protocol";
 import { GatedDisk } from "../support/gated-disk.js";
-import { metric } from "../support/metric.js";
-import { STEADY, TestNodes, atRest, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 /** Syncs are held back and let go by hand: what is shown is the order of events, whatever the machine's speed. */
-describe("whose sync counts for a commit (§10.2.1, C8)", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
+describe("whose sync counts for a commit (§10.2.1, C8)", () => {
+  let nodes: LocalNodes;
   let leader: string;
   /** The revision at which the test begins. */
   let base: number;
@@ -20,25 +19,22 @@ describe("whose sync counts for a commit (§10.2.1, C8)", function () {
 
   before(async () => {
     // Nobody seals and nobody campaigns meanwhile: the only syncs are those of the entry.
-    nodes = await TestNodes.create(3, { ...STEADY, walSealAfterMs: "60000" });
+    nodes = await planCluster({ settings: { walSealAfterMs: "60000" } });
     for (const { name } of nodes.options) {
       disks.set(name, new GatedDisk());
       nodes.parts.set(name, { fileSystem: disk(name).fileSystem });
     }
-    await nodes.startAll();
-    await until("the leader has no entry of its own left to propose", async () =>
-      (await nodes.leader()).logFormat === LOG_FORMAT ? true : null,
-    );
+    await nodes.start();
   });
   beforeEach(async () => {
-    ({ name: leader, revision: base } = await atRest(nodes));
+    ({ name: leader, revision: base } = await nodes.start());
     key = Buffer.from(`k${base}`);
     // A node can apply an entry before its own sync of it is done.
     await until("everybody has everything on disk", async () => {
       const queued = await Promise.all(
-        nodes.endpoints.map((endpoint) => metric(endpoint, "raftkv_wal_queued_appends")),
+        nodes.endpoints.map((endpoint) => metricOf(endpoint, "raftkv_wal_queued_appends")),
       );
-      return queued.every((count) => count === 0) ? true : null;
+      return queued.every((count) => count === 0);
     });
   });
   afterEach(() => {
@@ -46,7 +42,7 @@ describe("whose sync counts for a commit (§10.2.1, C8)", function () {
   });
   after(() => nodes.close());
 
-  const followers = (): string[] => nodes.options.map(({ name }) => name).filter((name) => name !== leader);
+  const followers = (): string[] => nodes.names.filter((name) => name !== leader);
 
   it("the leader's own is not needed: two followers have it, and it is answered before the leader's sync returns", async () => {
     const before = disk(leader).synced;
@@ -55,7 +51,7 @@ describe("whose sync counts for a commit (§10.2.1, C8)", function () {
     const reply = (await client.ask([putRequest(1, 0, key, Buffer.from("v"))])).get(1);
     expect(reply).to.deep.include({ op: 1, revision: base + 1 });
     // The followers may be done before the leader's write has returned, which its sync follows.
-    await until("the leader asks for its sync", () => (disk(leader).held > 0 ? true : null));
+    await until("the leader asks for its sync", () => disk(leader).held > 0);
     expect(disk(leader).held, "the leader's sync was asked for, and has not begun").to.equal(1);
     expect(disk(leader).synced).to.equal(before);
     const read = (await client.ask([getRequest(2, 0, key, true)])).get(2);
@@ -65,20 +61,20 @@ describe("whose sync counts for a commit (§10.2.1, C8)", function () {
 
   /** Holds back the syncs of `holding`, puts, and shows that nothing is committed until `released` is let go. */
   async function expectHeldUp(holding: readonly string[], released: string): Promise<void> {
-    const fast = nodes.options.map(({ name }) => name).filter((name) => !holding.includes(name));
+    const fast = nodes.names.filter((name) => !holding.includes(name));
     const before = new Map(fast.map((name) => [name, disk(name).synced]));
     for (const name of holding) disk(name).holding = true;
     const writer = await RawClient.greeted(nodes.endpoint(leader));
     let answer: Reply | null = null;
-    const answered = writer.ask([putRequest(1, 60_000, key, Buffer.from("v"))]).then((replies) => {
+    const answered = writer.ask([putRequest(1, 0, key, Buffer.from("v"))]).then((replies) => {
       answer = replies.get(1) ?? null;
       return answer;
     });
-    await until("one has it on disk, and the two others wait for theirs", () =>
-      fast.every((name) => disk(name).synced > (before.get(name) ?? 0)) &&
-      holding.every((name) => disk(name).held > 0)
-        ? true
-        : null,
+    await until(
+      "one has it on disk, and the two others wait for theirs",
+      () =>
+        fast.every((name) => disk(name).synced > (before.get(name) ?? 0)) &&
+        holding.every((name) => disk(name).held > 0),
     );
     // A round of heartbeats goes by: had anything been acknowledged, it would be here before their answers.
     const reader = await RawClient.greeted(nodes.endpoint(leader));

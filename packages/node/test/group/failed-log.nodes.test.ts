@@ -1,28 +1,27 @@
 import { expect } from "chai";
-import { LOG_FORMAT } from "@raftkv/fsm";
+import { metricOf, until } from "@raftkv/kit";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { exitCodeOf } from "@raftkv/node";
 import { getRequest, putRequest } from "@raftkv/protocol";
 import { GatedDisk } from "../support/gated-disk.js";
 import { ask } from "../support/http.js";
-import { metric } from "../support/metric.js";
-import { TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const KEY = Buffer.from("k");
 
 describe("a log whose sync failed (W1)", () => {
-  let nodes: TestNodes;
+  let nodes: LocalNodes;
   const disks = new Map<string, GatedDisk>();
 
   async function start(count: number, settings: Record<string, string> = {}): Promise<string> {
-    nodes = await TestNodes.create(count, settings);
+    nodes = await planCluster({ nodes: count, settings });
     for (const { name } of nodes.options) {
       const disk = new GatedDisk();
       disks.set(name, disk);
       nodes.parts.set(name, { fileSystem: disk.fileSystem });
     }
-    await nodes.startAll();
-    return (await nodes.leader()).name;
+    return (await nodes.start()).name;
   }
 
   function breakDisk(name: string): void {
@@ -40,19 +39,15 @@ describe("a log whose sync failed (W1)", () => {
       (error: unknown) => error,
     );
 
-  afterEach(() => nodes.close());
-
   it("ends the leader with status 74, reads refused, and another leads on with all that was acknowledged", async () => {
     const leader = await start(3, { walSealAfterMs: "60000" });
     const client = await RawClient.greeted(nodes.endpoint(leader));
     await client.ask([putRequest(1, 0, KEY, Buffer.from("kept"))]);
     // That was answered by the followers' syncs, perhaps before this node's own (§10.2.1).
-    await until("its log is at rest", async () => {
-      // Once it has met all others it proposes to raise the format.
-      const { logFormat } = await nodes.leader();
-      const queued = await metric(nodes.endpoint(leader), "raftkv_wal_queued_appends");
-      return logFormat === LOG_FORMAT && queued === 0 ? true : null;
-    });
+    await until(
+      "its log is at rest",
+      async () => (await metricOf(nodes.endpoint(leader), "raftkv_wal_queued_appends")) === 0,
+    );
     breakDisk(leader);
     const doomed = (await client.ask([putRequest(2, 0, Buffer.from("doomed"), Buffer.from("v"))])).get(2);
     // The followers may have committed it before this node's own sync returned (§10.2.1).
@@ -69,7 +64,7 @@ describe("a log whose sync failed (W1)", () => {
     ]);
     for (const reply of refused.values()) expect(reply).to.deep.include({ op: 0, code: "UNAVAILABLE" });
     expect((await ask(nodes.endpoint(leader), "/health")).status).to.equal(503);
-    const others = nodes.options.map(({ name }) => name).filter((name) => name !== leader);
+    const others = nodes.names.filter((name) => name !== leader);
     const read = await until("another leader serves", async () => {
       const reader = await RawClient.greeted(nodes.endpoint(others[0] ?? ""));
       const reply = (await reader.ask([getRequest(1, 500, KEY, true)])).get(1);

@@ -1,20 +1,19 @@
 import { join } from "node:path";
 import { expect } from "chai";
 import { LOG_FORMAT, NO_SESSION, encodeInto, encodedSize } from "@raftkv/fsm";
+import { metricOf, until } from "@raftkv/kit";
+import { planCluster, startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { putRequest } from "@raftkv/protocol";
 import { LogWriter, encodeFrame, groupId, logIndex, serverId, term } from "raft-ts";
 import { exitCodeOf } from "../../dist/errors.js";
 import { formatOfAll } from "../../dist/group/log-format.js";
-import { metric } from "../support/metric.js";
-import { CALM, TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 /** A version that knows nothing of formats: it understands the first. */
 const OLDER = { logFormat: 1 };
 
-describe("the format of the log (upgrades of one node after the other)", function () {
-  this.timeout(60_000);
-
+describe("the format of the log (upgrades of one node after the other)", () => {
   it("is understood by all when each member says so, and nobody comes or goes", () => {
     const [a, b, c] = [serverId("a"), serverId("b"), serverId("c")];
     const configuration = { voters: [a], outgoing: [b], learners: [c], witnesses: [], autoLeave: false };
@@ -37,9 +36,7 @@ describe("the format of the log (upgrades of one node after the other)", functio
   });
 
   describe("in a cluster", () => {
-    let nodes: TestNodes;
-
-    afterEach(() => nodes.close());
+    let nodes: LocalNodes;
 
     async function put(count: number): Promise<void> {
       const client = await RawClient.greeted(nodes.endpoint((await nodes.leader()).name));
@@ -54,63 +51,62 @@ describe("the format of the log (upgrades of one node after the other)", functio
 
     async function formatIs(names: readonly string[], format: number): Promise<void> {
       for (const name of names) {
-        await until(`${name} has format ${format}`, async () =>
-          (await nodes.running.get(name)?.status())?.logFormat === format ? true : null,
+        await until(
+          `${name} has format ${format}`,
+          async () => (await nodes.status(name)).logFormat === format,
         );
       }
     }
 
     it("is raised only once the last member was upgraded; what older ones do not know is not proposed before", async () => {
-      nodes = await TestNodes.create(3, { ...CALM, hashCheckIntervalMs: "100", hashCheckPercent: "100" });
+      nodes = await planCluster({ settings: { hashCheckIntervalMs: "100", hashCheckPercent: "100" } });
       const failures: unknown[] = [];
       nodes.parts.set("n2", OLDER);
-      await nodes.startAll();
+      await nodes.start();
       nodes.running.get("n2")?.ended.catch((error: unknown) => failures.push(error));
       // Whoever leads has had the time for it: everything is applied by all.
       await put(50);
       const { commitIndex } = await nodes.leader();
       await until("n2 has applied it", async () => {
-        const { appliedIndex = 0 } = (await nodes.running.get("n2")?.status()) ?? {};
-        return failures.length > 0 || appliedIndex >= commitIndex ? true : null;
+        const { appliedIndex } = await nodes.status("n2");
+        return failures.length > 0 || appliedIndex >= commitIndex;
       });
       expect(failures).to.deep.equal([]);
       await formatIs(["n1", "n2", "n3"], 1);
-      expect(await metric(nodes.endpoint("n1"), "raftkv_hash_checks_total")).to.equal(0);
+      expect(await metricOf(nodes.endpoint("n1"), "raftkv_hash_checks_total")).to.equal(0);
 
       // Of one that is away nobody knows what it will be when it comes back, whatever it was.
       await nodes.stop("n3");
       await nodes.stop("n2");
       nodes.parts.delete("n2");
       await nodes.start("n2");
-      // n1, alone for a while, may have stepped down.
-      await until("n2 follows", async () =>
-        ((await nodes.running.get("n2")?.status())?.leader ?? null) === null ? null : true,
-      );
       await put(20);
       await formatIs(["n1", "n2"], 1);
 
-      await nodes.start("n3");
+      await nodes.launch("n3");
       await formatIs(["n1", "n2", "n3"], LOG_FORMAT);
-      await until("replicas are compared", async () =>
-        (await metric(nodes.endpoint("n3"), "raftkv_hash_checks_total")) > 0 ? true : null,
+      await until(
+        "replicas are compared",
+        async () => (await metricOf(nodes.endpoint("n3"), "raftkv_hash_checks_total")) > 0,
       );
     });
 
     it("that older members understand has replicas compared as a whole, and not part by part", async () => {
-      nodes = await TestNodes.create(3, { ...CALM, hashCheckIntervalMs: "100", hashCheckPercent: "100" });
+      nodes = await planCluster({ settings: { hashCheckIntervalMs: "100", hashCheckPercent: "100" } });
       nodes.parts.set("n2", { logFormat: 4 });
-      await nodes.startAll();
+      await nodes.start();
       await formatIs(["n1", "n2", "n3"], 4);
       for (const name of ["n1", "n2", "n3"]) {
-        await until(`${name} was compared`, async () =>
-          (await metric(nodes.endpoint(name), "raftkv_hash_checks_total")) > 1 ? true : null,
+        await until(
+          `${name} was compared`,
+          async () => (await metricOf(nodes.endpoint(name), "raftkv_hash_checks_total")) > 1,
         );
       }
     });
 
     /** What a start of n1 ends with. */
     async function failureOf(name: string): Promise<Error> {
-      const node = await nodes.start(name);
+      const node = await nodes.launch(name);
       const failure = await node.ended.then(
         () => null,
         (error: unknown) => error as Error,
@@ -146,11 +142,11 @@ describe("the format of the log (upgrades of one node after the other)", functio
     }
 
     it("is found newer than what a node understands when that opens its log, before it takes part", async () => {
-      nodes = await TestNodes.create(1);
-      await nodes.start("n1");
+      nodes = await planCluster({ nodes: 1 });
+      await nodes.launch("n1");
       await formatIs(["n1"], LOG_FORMAT);
       // No checkpoint was made: it stands in the log alone.
-      await nodes.running.get("n1")?.kill();
+      await nodes.kill("n1");
       nodes.parts.set("n1", OLDER);
       expectNewer(await failureOf("n1"), LOG_FORMAT, 1);
       nodes.parts.delete("n1");
@@ -163,8 +159,7 @@ describe("the format of the log (upgrades of one node after the other)", functio
     });
 
     it("is found to be of a version that is yet to come by its first byte, also with nobody there to commit it", async () => {
-      nodes = await TestNodes.create(2, CALM);
-      await nodes.startAll();
+      nodes = await startCluster({ nodes: 2 });
       await put(1);
       await nodes.stop("n1");
       await nodes.stop("n2");
@@ -173,9 +168,9 @@ describe("the format of the log (upgrades of one node after the other)", functio
     });
 
     it("is what ends a node that is sent what it does not understand, not the store that met it", async () => {
-      nodes = await TestNodes.create(2, CALM);
+      nodes = await planCluster({ nodes: 2 });
       for (const name of ["n1", "n2"]) nodes.parts.set(name, OLDER);
-      await nodes.startAll();
+      await nodes.start();
       await put(1);
       // The last one to stop has the longest log: who leads hands over, and the next one's first entry may not reach who is going.
       await nodes.stop("n2");
@@ -184,7 +179,7 @@ describe("the format of the log (upgrades of one node after the other)", functio
       encodeInto({ kind: "hashCheck" }, NO_SESSION, 0, hashCheck, 0);
       await appendTo("n1", [...hashCheck]);
       nodes.parts.delete("n1");
-      await nodes.start("n1");
+      await nodes.launch("n1");
       expectNewer(await failureOf("n2"), 2, 1);
     });
   });

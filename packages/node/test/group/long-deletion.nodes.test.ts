@@ -1,13 +1,13 @@
 import { expect } from "chai";
+import { PATIENCE_MS, PATIENT, metricOf, until } from "@raftkv/kit";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import type { LentConnection, LentNode } from "@raftkv/node";
 import { Op, getRequest, prefixRange, rangeRequest, streamInfoRequest, txnRequest } from "@raftkv/protocol";
 import type { Reply, WireRequest } from "@raftkv/protocol";
 import { put, versionOf, write } from "../support/lent-nodes.js";
-import { metric } from "../support/metric.js";
-import { CALM, TestNodes, atRest, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
-const DEADLINE_MS = 40_000;
 const OLD = prefixRange(Buffer.from("old/"));
 const SELECTION = {
   range: OLD,
@@ -20,15 +20,14 @@ const SELECTION = {
   minCreateRevision: 0,
   maxCreateRevision: 0,
 } as const;
-const RANGE = rangeRequest(1, DEADLINE_MS, { ...SELECTION, linearizable: true, revision: 0 });
-const TXN = txnRequest(1, DEADLINE_MS, { compares: [], then: [{ kind: "get", ...SELECTION }], else: [] });
-const STREAM = streamInfoRequest(1, DEADLINE_MS, Buffer.from("events"), true);
+const RANGE = rangeRequest(1, PATIENCE_MS, { ...SELECTION, linearizable: true, revision: 0 });
+const TXN = txnRequest(1, PATIENCE_MS, { compares: [], then: [{ kind: "get", ...SELECTION }], else: [] });
+const STREAM = streamInfoRequest(1, PATIENCE_MS, Buffer.from("events"), true);
 
 function ignore(): void {}
 
-describe("linearizable reads during a long deletion, on three nodes (R28, R29)", function () {
-  this.timeout(120_000);
-  let nodes: TestNodes;
+describe("linearizable reads during a long deletion, on three nodes (R28, R29)", () => {
+  let nodes: LocalNodes;
   const lent = new Map<string, LentNode>();
   const clients: RawClient[] = [];
   /** Lets the deletion end on a node, by its name. */
@@ -37,7 +36,7 @@ describe("linearizable reads during a long deletion, on three nodes (R28, R29)",
 
   before(async () => {
     // No read passes the entry of an earlier leader, so the leader must outlast any pause of the machine.
-    nodes = await TestNodes.create(3, { ...CALM, electionTimeoutMs: "15000" });
+    nodes = await planCluster({ settings: { electionTimeoutMs: PATIENCE_MS } });
     for (const name of nodes.names) {
       const lendTo = (node: LentNode) => {
         lent.set(name, node);
@@ -46,9 +45,9 @@ describe("linearizable reads during a long deletion, on three nodes (R28, R29)",
       nodes.parts.set(name, { lendTo });
     }
     // One node spares the wait for the first election, and hands over when it stops.
-    const hasty = { ...nodes.option("n1"), electionTimeoutMs: Number(CALM.electionTimeoutMs) };
-    await Promise.all([nodes.start("n1", hasty), nodes.start("n2"), nodes.start("n3")]);
-    await atRest(nodes);
+    const hasty = { ...nodes.option("n1"), electionTimeoutMs: PATIENT.electionTimeoutMs };
+    await Promise.all([nodes.launch("n1", hasty), nodes.launch("n2"), nodes.launch("n3")]);
+    await nodes.start();
     await nodes.stop("n1");
     await nodes.leader();
   });
@@ -81,15 +80,15 @@ describe("linearizable reads during a long deletion, on three nodes (R28, R29)",
   }
 
   it("all pass it while no node has finished; then only the get of another key does", async () => {
-    const { name: leader } = await atRest(nodes);
+    const { name: leader } = await nodes.start();
     const follower = nodes.names.find((name) => name !== leader) ?? "";
     for (const key of ["kept", "old/1", "old/2"]) await write(connect(leader), put(key));
     // Each node then has a read index from before the deletion, however late its own came.
     for (const name of nodes.names) await versionOf(connect(name), "kept", true);
-    const { revision } = await atRest(nodes);
+    const { revision } = await nodes.start();
     for (const name of nodes.names) holdDeletion(name);
     const deletion = write(connect(leader), { kind: "delete", range: OLD, wantPrevious: false });
-    await until("all nodes apply the deletion", () => releases.size === 3 || null);
+    await until("all nodes apply the deletion", () => releases.size === 3);
 
     for (const name of [leader, follower]) {
       expect(await ask(name, RANGE)).to.include({ op: Op.range, revision, count: 2 });
@@ -101,10 +100,10 @@ describe("linearizable reads during a long deletion, on three nodes (R28, R29)",
     releases.get(leader)?.();
     expect(await deletion).to.include({ deleted: 2, revision: revision + 1 });
     const range = ask(follower, RANGE);
-    const deleted = ask(follower, getRequest(1, DEADLINE_MS, Buffer.from("old/1"), true));
-    const pending = (): Promise<number> => metric(nodes.endpoint(follower), "raftkv_pending_reads");
-    await until("both wait", async () => (await pending()) === 2 || null);
-    const kept = await ask(follower, getRequest(1, DEADLINE_MS, Buffer.from("kept"), true));
+    const deleted = ask(follower, getRequest(1, PATIENCE_MS, Buffer.from("old/1"), true));
+    const pending = (): Promise<number> => metricOf(nodes.endpoint(follower), "raftkv_pending_reads");
+    await until("both wait", async () => (await pending()) === 2);
+    const kept = await ask(follower, getRequest(1, PATIENCE_MS, Buffer.from("kept"), true));
     expect(kept.op === Op.get && kept.value?.toString()).to.equal("v");
     releases.get(follower)?.();
     expect(await range).to.include({ revision: revision + 1, count: 0 });

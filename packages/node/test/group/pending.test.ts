@@ -180,16 +180,16 @@ describe("reads that wait (R18)", () => {
   it("are refused when their time is over, whatever they wait for, and those beside them are not", () => {
     const answers: string[] = [];
     const reads = pending();
-    const until = (name: string, expiresAtMs: number) => ({
+    const expiring = (name: string, expiresAtMs: number) => ({
       ...read(answers, name),
       expiresAtMs,
       refused: (isLate?: boolean) => void answers.push(`${name} ${isLate === true ? "late" : "refused"}`),
     });
-    reads.add(until("a", 1_000));
-    reads.add(until("b", 2_000));
+    reads.add(expiring("a", 1_000));
+    reads.add(expiring("b", 2_000));
     reads.takeTurn();
-    reads.add(until("c", 1_000));
-    reads.add(until("d", 2_000));
+    reads.add(expiring("c", 1_000));
+    reads.add(expiring("d", 2_000));
     reads.takeTurn();
     reads.granted(grant(2, 9), logIndex(1));
     reads.tick(900);

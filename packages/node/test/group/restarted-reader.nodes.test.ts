@@ -1,7 +1,9 @@
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { getRequest, putRequest } from "@raftkv/protocol";
 import type { Reply } from "@raftkv/protocol";
-import { STEADY, TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const KEY = Buffer.from("k");
@@ -9,14 +11,11 @@ const KEY = Buffer.from("k");
 const WRITES = 400;
 const VALUE_BYTES = 16 * 1024;
 
-describe("a follower that was just started again (R18)", function () {
-  this.timeout(90_000);
-  let nodes: TestNodes;
+describe("a follower that was just started again (R18)", () => {
+  let nodes: LocalNodes;
 
   before(async () => {
-    nodes = await TestNodes.create(3, STEADY);
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster();
   });
   after(() => nodes.close());
 
@@ -57,9 +56,9 @@ describe("a follower that was just started again (R18)", function () {
       const leader = (await nodes.leader()).name;
       const follower = ["n1", "n2", "n3"].find((name) => name !== leader) ?? "";
       // Without a checkpoint: what it has applied since the last one it applies again.
-      await nodes.running.get(follower)?.kill();
+      await nodes.kill(follower);
       const last = await write(round);
-      await nodes.start(follower);
+      await nodes.launch(follower);
       const { latest, own } = await firstRead(follower);
       expect(latest).to.equal(last);
       wasBehind = own !== last;

@@ -1,21 +1,22 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
+import { until } from "@raftkv/kit";
+import { planCluster, startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { exitCodeOf, startNode } from "@raftkv/node";
 import { expect } from "chai";
 import { getRequest, putRequest } from "@raftkv/protocol";
 import { clusterIdOf } from "../../dist/data-dir/identity.js";
-import { CALM, TestNodes, atRest, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const KEY = Buffer.from("k");
 
-describe("a witness (R24)", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
+describe("a witness (R24)", () => {
+  let nodes: LocalNodes;
   const clients: RawClient[] = [];
 
-  before(async () => (nodes = await TestNodes.create(3, CALM, 1)));
-  beforeEach(() => atRest(nodes));
+  before(async () => (nodes = await planCluster({ witnesses: 1 })));
+  beforeEach(() => nodes.start());
   afterEach(() => {
     for (const client of clients.splice(0)) client.close();
   });
@@ -40,7 +41,7 @@ describe("a witness (R24)", function () {
   const untilShown = (name: string, value: string): Promise<true> =>
     until(`${name} shows ${value}`, async () => {
       const reply = (await (await connected(name)).ask([getRequest(1, 500, KEY, true)])).get(1);
-      return reply?.op === 2 && reply.value?.toString() === value ? true : null;
+      return reply?.op === 2 && reply.value?.toString() === value;
     });
 
   const other = (name: string): string => (name === "n1" ? "n2" : "n1");
@@ -49,10 +50,8 @@ describe("a witness (R24)", function () {
     const leader = await put("v");
     const { dataDir } = nodes.option("n3");
     const stored = (await nodes.leader()).lastIndex;
-    await until("it has the log", async () =>
-      ((await nodes.running.get("n3")?.status())?.lastIndex ?? 0) >= stored ? true : null,
-    );
-    expect(await nodes.running.get("n3")?.status()).to.deep.include({
+    await until("it has the log", async () => ((await nodes.status("n3")).lastIndex ?? 0) >= stored);
+    expect(await nodes.status("n3", true)).to.deep.include({
       witness: true,
       revision: 0,
       hash: null,
@@ -79,10 +78,6 @@ describe("a witness (R24)", function () {
       expect(await put(`without ${gone}`)).to.equal(other(gone));
       await untilShown(other(gone), `without ${gone}`);
       await nodes.start(gone);
-      await until("it is back", async () => {
-        const all = await nodes.statuses();
-        return new Set(all.map(({ appliedIndex }) => appliedIndex)).size === 1 ? true : null;
-      });
     }
   });
 
@@ -95,11 +90,11 @@ describe("a witness (R24)", function () {
     await nodes.stop(leader);
     // What it sends comes from its disk, also after a start: nothing of it is in memory.
     await nodes.stop("n3");
-    await nodes.start("n3");
-    await nodes.start(behind);
+    await nodes.launch("n3");
+    await nodes.launch(behind);
     await untilShown(behind, "newest");
     // The witness grants reads while it still leads.
-    await until(`${behind} leads`, async () => ((await nodes.leader()).name === behind ? true : null));
+    await until(`${behind} leads`, async () => (await nodes.leader()).name === behind);
     await put("and on");
     await untilShown(behind, "and on");
   });
@@ -120,19 +115,16 @@ describe("a witness (R24)", function () {
 
   it("shortens its log, but keeps what a member with data lacks until that one has it", async () => {
     await nodes.close();
-    nodes = await TestNodes.create(
-      3,
-      {
-        ...CALM,
+    nodes = await startCluster({
+      witnesses: 1,
+      settings: {
         walSegmentBytes: "16KiB",
         checkpointEntries: "50",
         checkpointIntervalMs: "100",
         logKeepEntries: "0",
         logKeepBytes: "0",
       },
-      1,
-    );
-    await nodes.startAll();
+    });
     await put("all have met");
     const segments = (): string[] =>
       readdirSync(join(nodes.option("n3").dataDir, "wal")).filter((name) => name.endsWith(".wal"));
@@ -147,18 +139,19 @@ describe("a witness (R24)", function () {
       for (const reply of (await client.ask(writes)).values()) expect(reply.op).to.equal(1);
     }
     const last = (await nodes.leader()).lastIndex;
-    await until("it has all, and its checkpoints went by", async () =>
-      (await nodes.running.get("n3")?.status())?.appliedIndex === last ? true : null,
+    await until(
+      "it has all, and its checkpoints went by",
+      async () => (await nodes.status("n3")).appliedIndex === last,
     );
     expect(segments().length).to.be.greaterThan(10);
     expect(segments(), "nothing went that the one that is away lacks").to.include(kept.at(-1));
-    await nodes.start(away);
+    await nodes.launch(away);
     await until("its log is short", async () => {
       await put("one more, so that there is a next checkpoint");
-      return segments().length < 5 ? true : null;
+      return segments().length < 5;
     });
     await nodes.stop("n3");
-    await nodes.start("n3");
+    await nodes.launch("n3");
     await put("and it starts again on what is left");
   });
 });

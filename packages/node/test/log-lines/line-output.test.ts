@@ -1,6 +1,6 @@
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { LineOutput } from "../../dist/log-lines/line-output.js";
-import { until } from "../support/nodes.js";
 
 /** Takes so many bytes as it has room for, and then fails with `code`. */
 class Reader {

@@ -1,11 +1,11 @@
 import { expect } from "chai";
-import { compare, connect, get, put } from "@raftkv/client";
+import { compare, get, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { startTestCluster } from "@raftkv/node";
-import type { TestCluster } from "@raftkv/node";
+import { until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { codeOf } from "../support/code-of.js";
 import { ask } from "../support/http.js";
-import { until } from "../support/nodes.js";
 
 /** `name{labels}` -> value, without the label of the node. */
 type Samples = ReadonlyMap<string, number>;
@@ -26,9 +26,8 @@ async function samplesOf(endpoint: string): Promise<Samples> {
   return found;
 }
 
-describe("/metrics after a run with known counts", function () {
-  this.timeout(60_000);
-  let cluster: TestCluster;
+describe("/metrics after a run with known counts", () => {
+  let cluster: LocalNodes;
   let client: Client;
   /** What the client saw, by the name of the sample. */
   const saw = new Map<string, number>();
@@ -93,29 +92,19 @@ describe("/metrics after a run with known counts", function () {
   }
 
   before(async () => {
-    cluster = await startTestCluster();
-    // A node that knows no leader yet would refuse a request, and count that.
-    await until("every node knows the leader", async () => {
-      const all = await Promise.all(
-        cluster.names.map(async (name) => cluster.node(name)?.status({ hash: false })),
-      );
-      return all.every((status) => typeof status?.leader === "string") ? true : null;
-    });
-    client = await connect({ endpoints: [...cluster.endpoints] });
+    cluster = await startCluster();
+    client = await cluster.connect();
     await run();
     const { revision } = await client.put("last", "one");
     answered("put");
     // Followers apply a little later.
     await until("every node has applied the last write", async () => {
       nodes = await Promise.all(cluster.endpoints.map(samplesOf));
-      return nodes.every((samples) => samples.get("raftkv_store_revision") === revision) ? true : null;
+      return nodes.every((samples) => samples.get("raftkv_store_revision") === revision);
     });
     leader = nodes.find((samples) => samples.get("raftkv_raft_is_leader") === 1) ?? new Map();
   });
-  after(async () => {
-    await client.close();
-    await cluster.close();
-  });
+  after(() => cluster.close());
 
   it("counts every answer by its operation as the client saw it, and no others", () => {
     const names = [...new Set(nodes.flatMap((samples) => [...samples.keys()]))];

@@ -2,12 +2,14 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { forceNewCluster } from "@raftkv/node";
 import { exitCodeOf } from "../../dist/errors.js";
 import { Floors } from "../../dist/peer/floors.js";
 import type { CoreStatus } from "../../dist/peer/floors.js";
 import { readFloors } from "../../dist/data-dir/floors-file.js";
-import { CALM, TestNodes, atRest, until } from "../support/nodes.js";
 
 interface Facts {
   readonly term: number;
@@ -116,26 +118,25 @@ describe("floors (R27)", () => {
 });
 
 describe("an older copy of a data directory (R27)", () => {
-  let nodes: TestNodes;
+  let nodes: LocalNodes;
 
   after(() => nodes.close());
 
   it("is noticed after all members were stopped, does not start again, and can begin a new cluster", async () => {
-    nodes = await TestNodes.create(3, CALM);
-    await atRest(nodes);
+    nodes = await startCluster();
     const { dataDir } = nodes.option("n1");
     const older = join(nodes.dir, "older");
-    const floor = await nodes.running.get("n1")?.status();
+    const floor = await nodes.status("n1");
     await Promise.all(nodes.names.map((name) => nodes.kill(name)));
     cpSync(dataDir, older, { recursive: true });
     // The new term is what the copy lacks. Killed members that come back as they were are taken.
-    await atRest(nodes);
+    await nodes.start();
     const { term } = await nodes.leader();
     await nodes.stop("n1");
     await until("n2 remembers n1 in that term", async () => {
       const floors = readFloors(nodes.option("n2").dataDir);
-      if (floors.some((one) => one.serverId === floor?.serverId && one.term >= term)) return true;
-      await atRest(nodes);
+      if (floors.some((one) => one.serverId === floor.serverId && one.term >= term)) return true;
+      await nodes.start();
       await nodes.stop("n1");
       return null;
     });
@@ -143,19 +144,19 @@ describe("an older copy of a data directory (R27)", () => {
     rmSync(dataDir, { recursive: true });
     cpSync(older, dataDir, { recursive: true });
 
-    await nodes.start("n2");
-    const error = await (await nodes.start("n1")).ended.catch((failure: unknown) => failure);
+    await nodes.launch("n2");
+    const error = await (await nodes.launch("n1")).ended.catch((failure: unknown) => failure);
     expect(error).to.have.property("code", "OLDER_COPY");
     expect(exitCodeOf(error)).to.equal(76);
     expect(String(error)).to.contain("n2 remembers").and.to.contain("`raftkv member remove n1`");
     await Promise.all(nodes.names.map((name) => nodes.stop(name)));
-    expect(await nodes.start("n1").catch((failure: unknown) => failure)).to.have.property(
+    expect(await nodes.launch("n1").catch((failure: unknown) => failure)).to.have.property(
       "code",
       "OLDER_COPY",
     );
 
     await forceNewCluster(dataDir, () => true);
-    await nodes.start("n1");
+    await nodes.launch("n1");
     expect((await nodes.leader()).name).to.equal("n1");
   });
 });

@@ -1,5 +1,6 @@
 import { createServer } from "node:net";
 import type { Server } from "node:net";
+import { until } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
 import { PEER_VERSION_MAX, encodePeerWelcome } from "@raftkv/protocol";
 import { expect } from "chai";
@@ -7,7 +8,6 @@ import { WebSocketServer } from "ws";
 import { LaneConnection } from "../../dist/peer/lane.js";
 import { createLogger } from "../../dist/log-lines/logger.js";
 import type { Logger } from "../../dist/log-lines/logger.js";
-import { until } from "../support/nodes.js";
 
 const unheard = {
   lane: "bulk",
@@ -67,11 +67,11 @@ describe("a lane to a peer that was away", () => {
     const [port = 0] = await freePorts(1);
     const lane = new LaneConnection({ ...unheard, address: `127.0.0.1:${port}`, retryAfter: never });
     lane.dial();
-    await until("the first try to fail", () => (retries === 1 ? true : null));
+    await until("the first try to fail", () => retries === 1);
     await listen(port);
     lane.hurry();
     lane.hurry();
-    await until("the hurried one to fail", () => (retries === 2 ? true : null));
+    await until("the hurried one to fail", () => retries === 2);
     expect(dials).to.equal(1);
     lane.close();
     lane.hurry();
@@ -109,7 +109,7 @@ describe("a lane to a peer that cuts it for what comes over it", () => {
     const options = { ...unheard, identity: () => identity, onUp: () => (ups += 1) };
     const lane = new LaneConnection({ ...options, address: `127.0.0.1:${port}`, retryAfter });
     lane.dial();
-    await until("six connections are lost", () => (delaysMs.length >= 6 ? true : null));
+    await until("six connections are lost", () => delaysMs.length >= 6);
     lane.close();
     server.close();
     expect(ups).to.be.at.least(5);

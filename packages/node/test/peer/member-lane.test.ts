@@ -1,8 +1,8 @@
+import { until } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
 import { expect } from "chai";
 import { createLogger } from "../../dist/log-lines/logger.js";
 import { MemberLane } from "../../dist/peer/member-lane.js";
-import { until } from "../support/nodes.js";
 import { WaitingNode } from "../support/waiting-node.js";
 
 const freePort = async (): Promise<number> => (await freePorts(1))[0] ?? 0;
@@ -35,7 +35,7 @@ describe("a lane to a member whose address changes (R21)", () => {
       onDown: () => undefined,
     });
     lane.dial();
-    await until("it is connected", () => (lane.up ? true : null));
+    await until("it is connected", () => lane.up);
   });
   afterEach(() => {
     lane.close();
@@ -50,7 +50,7 @@ describe("a lane to a member whose address changes (R21)", () => {
       // The one before was mistyped.
       lane.move(next.peer);
       expect(lane.up).to.equal(true);
-      await until("the older connection is given up", () => (old.connections === 0 ? true : null));
+      await until("the older connection is given up", () => old.connections === 0);
       expect(lane.up).to.equal(true);
       expect(met).to.deep.equal([old.peer, next.peer]);
     } finally {
@@ -61,7 +61,7 @@ describe("a lane to a member whose address changes (R21)", () => {
   it("finds the member again where it was, as long as it does not answer at the new one", async () => {
     lane.move(await nowhere());
     old.cut();
-    await until("it is connected again", () => (lane.up && met.length === 2 ? true : null));
+    await until("it is connected again", () => lane.up && met.length === 2);
     expect(met).to.deep.equal([old.peer, old.peer]);
   });
 
@@ -69,7 +69,7 @@ describe("a lane to a member whose address changes (R21)", () => {
     lane.move(await nowhere());
     lane.move(old.peer);
     expect(lane.up).to.equal(true);
-    await until("the answer was read", () => (old.greeted === 1 ? true : null));
+    await until("the answer was read", () => old.greeted === 1);
     expect(old.connections).to.equal(1);
     expect(met).to.deep.equal([old.peer]);
   });

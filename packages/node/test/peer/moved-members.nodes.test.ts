@@ -1,9 +1,10 @@
-import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import { expect } from "chai";
 import { codeOf } from "../support/code-of.js";
-import { STEADY, TestNodes, until } from "../support/nodes.js";
 
 /** Where nobody is. */
 async function nowhere(): Promise<string> {
@@ -11,38 +12,31 @@ async function nowhere(): Promise<string> {
   return `127.0.0.1:${port}`;
 }
 
-describe("a running member whose address is changed (R21)", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
+describe("a running member whose address is changed (R21)", () => {
+  let nodes: LocalNodes;
   let client: Client;
 
   /** Returns who leads. */
   async function start(count: number): Promise<string> {
-    nodes = await TestNodes.create(count, STEADY);
-    await nodes.startAll();
-    client = await connect({ endpoints: nodes.endpoints });
+    nodes = await startCluster({ nodes: count });
+    client = await nodes.connect();
     return (await nodes.leader()).name;
   }
-
-  afterEach(async () => {
-    await client.close();
-    await nodes.close();
-  });
 
   /** The node runs at `peer` from now on, with the data that it has. */
   async function move(name: string, peer: string): Promise<void> {
     await nodes.stop(name);
     const address = { host: "127.0.0.1", port: Number(peer.split(":")[1]) };
     nodes.change(name, { listenPeer: address, advertisePeer: address });
-    await nodes.start(name);
+    await nodes.launch(name);
   }
 
   async function follows(name: string): Promise<void> {
     const put = (): Promise<{ revision: number } | null> => client.put("k", name).catch(() => null);
-    const { revision } = await until("a put is answered", put, 30_000);
+    const { revision } = await until("a put is answered", put);
     await until(`${name} has it`, async () => {
-      const status = await nodes.running.get(name)?.status();
-      return (status?.revision ?? 0) >= revision ? true : null;
+      const status = await nodes.status(name);
+      return status.revision >= revision;
     });
   }
 
@@ -63,7 +57,7 @@ describe("a running member whose address is changed (R21)", function () {
     expect(await codeOf(client.put("k", "v"))).to.equal("none");
     // It is found again also where it was.
     await nodes.stop(follower);
-    await nodes.start(follower);
+    await nodes.launch(follower);
     await follows(follower);
     const peer = await nowhere();
     await client.members.update(follower, { peer });

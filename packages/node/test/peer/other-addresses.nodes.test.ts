@@ -1,15 +1,15 @@
-import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { formatHostPort, freePorts } from "@raftkv/node";
 import type { HostPort, NodeOptions } from "@raftkv/node";
 import { expect } from "chai";
 import { codeOf } from "../support/code-of.js";
-import { CALM, TestNodes, until } from "../support/nodes.js";
 
 type Place = Pick<NodeOptions, "listenClient" | "listenPeer">;
 
 const NAMES = ["n1", "n2", "n3"];
-const LIMIT_MS = 30_000;
 
 async function newPlace(): Promise<Place> {
   const [client = 0, peer = 0] = await freePorts(2);
@@ -17,9 +17,8 @@ async function newPlace(): Promise<Place> {
   return { listenClient: at(client), listenPeer: at(peer) };
 }
 
-describe("members that come back with their data under other addresses (R25)", function () {
-  this.timeout(120_000);
-  let nodes: TestNodes;
+describe("members that come back with their data under other addresses (R25)", () => {
+  let nodes: LocalNodes;
   let client: Client | null = null;
 
   const peerOf = (name: string): string => formatHostPort(nodes.option(name).listenPeer);
@@ -30,18 +29,13 @@ describe("members that come back with their data under other addresses (R25)", f
 
   async function clientOf(endpoints: string[]): Promise<Client> {
     await client?.close();
-    client = await connect({ endpoints });
+    client = await nodes.connect({ endpoints });
     return client;
   }
 
   beforeEach(async () => {
-    nodes = await TestNodes.create(3, CALM);
-    await nodes.startAll();
-    await (await clientOf(nodes.endpoints)).put("k", "before", { timeoutMs: LIMIT_MS });
-  });
-  afterEach(async () => {
-    await client?.close();
-    await nodes.close();
+    nodes = await startCluster();
+    await (await clientOf(nodes.endpoints)).put("k", "before");
   });
 
   /** All lose power. `list` is their `--initial-cluster` afterwards: with the new addresses, as it was, or left out. */
@@ -49,28 +43,27 @@ describe("members that come back with their data under other addresses (R25)", f
     moved: Readonly<Record<string, Place>>,
     list: "new" | "old" | "none",
   ): Promise<void> {
-    await Promise.all([...nodes.running.values()].map((node) => node.kill()));
+    await Promise.all(NAMES.map((name) => nodes.kill(name)));
     const places = new Map(NAMES.map((name) => [name, moved[name] ?? placeOf(name)]));
     const listed = [...places].map(([name, { listenPeer }]) => ({ name, witness: false, ...listenPeer }));
-    for (const [i, [name, place]] of [...places].entries()) {
+    for (const [name, place] of places) {
       const before = nodes.option(name);
-      nodes.options[i] = {
-        ...before,
+      nodes.change(name, {
         ...place,
         advertiseClient: place.listenClient,
         advertisePeer: place.listenPeer,
         start: "resume",
         initialCluster: { new: listed, old: before.initialCluster, none: [] }[list],
-      };
+      });
     }
-    await nodes.startAll();
+    await nodes.start();
   }
 
   async function reachesAll(asked: Client): Promise<void> {
-    const { revision } = await asked.put("latest", "v", { timeoutMs: LIMIT_MS });
+    const { revision } = await asked.put("latest", "v");
     const have = async (): Promise<true | null> =>
-      (await nodes.statuses({ hash: false })).every((status) => status.revision >= revision) ? true : null;
-    await until("all have applied a put", have, LIMIT_MS);
+      (await nodes.statuses()).every((status) => status.revision >= revision) ? true : null;
+    await until("all have applied a put", have);
   }
 
   /** Each of them can lead both others, and a client that knows one of those finds it. */
@@ -79,7 +72,7 @@ describe("members that come back with their data under other addresses (R25)", f
       const asked = await clientOf([nodes.endpoint(NAMES.at(i - 1) ?? "")]);
       const leads = async (): Promise<true | null> =>
         (await codeOf(asked.members.transferLeadership({ to: name }))) === "none" ? true : null;
-      await until(`${name} leads`, leads, LIMIT_MS);
+      await until(`${name} leads`, leads);
       await reachesAll(asked);
       expect((await asked.get("k"))?.text()).to.equal("before");
     }

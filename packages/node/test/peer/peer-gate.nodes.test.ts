@@ -1,4 +1,6 @@
 import { expect } from "chai";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
   PEER_NAME_HEADER,
   PEER_PATH,
@@ -14,17 +16,14 @@ import type { PeerHello, PeerWelcome } from "@raftkv/protocol";
 import { encodeFrame, groupId, logIndex, serverId, term } from "raft-ts";
 import { WebSocket } from "ws";
 import type { NodeStatus } from "@raftkv/node";
-import { TestNodes, until } from "../support/nodes.js";
 
 describe("the peer address (R25, C6)", () => {
-  let nodes: TestNodes;
+  let nodes: LocalNodes;
   let status: NodeStatus;
 
   before(async () => {
-    nodes = await TestNodes.create(2);
-    await nodes.startAll();
-    await nodes.leader();
-    status = (await nodes.running.get("n1")?.status()) as NodeStatus;
+    nodes = await startCluster({ nodes: 2 });
+    status = await nodes.status("n1");
   });
   after(() => nodes.close());
 
@@ -101,9 +100,6 @@ describe("the peer address (R25, C6)", () => {
   });
 
   it("refuses who does not understand the log any more, naming both formats: it would end in the middle of it", async () => {
-    await until("the newest format is in force", async () =>
-      (await nodes.running.get("n1")?.status())?.logFormat === LOG_FORMAT ? true : null,
-    );
     const { answer, socket } = await dial(encodePeerHello({ ...honest(), logFormat: LOG_FORMAT - 1 }));
     socket.terminate();
     expect(answer).to.deep.equal({
@@ -176,7 +172,7 @@ describe("the peer address (R25, C6)", () => {
       socket.ping();
       await taken;
       socket.terminate();
-      return (await nodes.running.get("n1")?.status())?.term ?? 0;
+      return (await nodes.status("n1")).term;
     };
     expect(await termAfter(null)).to.be.below(later);
     expect(await termAfter(status.clusterId)).to.be.at.least(later);

@@ -2,6 +2,9 @@ import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { expect } from "chai";
 import { LOG_FORMAT } from "@raftkv/fsm";
+import { PATIENCE_MS, metricOf, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
   CLIENT_PATH,
   PEER_HELLO_BYTES_MAX,
@@ -15,8 +18,6 @@ import {
   withHead,
 } from "@raftkv/protocol";
 import { ask } from "../support/http.js";
-import { metric } from "../support/metric.js";
-import { TestNodes, until } from "../support/nodes.js";
 
 /** A frame of a client (RFC 6455, 5.2) that is announced with so many bytes. */
 function beginOfFrame(bytes: number): Buffer {
@@ -48,7 +49,7 @@ class Stranger {
     const head = ["connection: Upgrade", "upgrade: websocket", "sec-websocket-version: 13"];
     const key = "sec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==";
     this.write([`GET ${path} HTTP/1.1`, "host: n1", ...head, key, "", ""].join("\r\n"));
-    await until("the upgrade is answered", () => (this.text.startsWith("HTTP/1.1 101 ") ? true : null));
+    await until("the upgrade is answered", () => this.text.startsWith("HTTP/1.1 101 "));
     return this;
   }
 
@@ -57,28 +58,23 @@ class Stranger {
   }
 }
 
-describe("what strangers may take of a node at its peer address (C7)", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
-  const settings = { maxWaitingPeers: "16", handshakeTimeoutMs: "3000" };
+describe("what strangers may take of a node at its peer address (C7)", () => {
+  let nodes: LocalNodes;
   const open: Stranger[] = [];
 
-  async function start(more: Readonly<Record<string, string>>): Promise<void> {
-    nodes = await TestNodes.create(1, { ...settings, ...more });
-    await nodes.startAll();
-    await nodes.leader();
-  }
-
-  before(() => start({}));
-  after(() => nodes.close());
-  afterEach(async () => {
+  beforeEach(async () => {
+    // No wait of a test lasts until a stranger is cut for its time alone.
+    nodes = await startCluster({
+      nodes: 1,
+      settings: { maxWaitingPeers: 16, handshakeTimeoutMs: 2 * PATIENCE_MS },
+    });
+  });
+  afterEach(() => {
     for (const stranger of open.splice(0)) stranger.close();
-    await until("all are gone", async () => ((await waiting()) === 0 ? true : null));
   });
 
   const figure = (name: string): Promise<number> =>
-    metric(nodes.endpoint("n1"), `raftkv_peer_connections_${name}`);
-  const waiting = (): Promise<number> => figure("waiting");
+    metricOf(nodes.endpoint("n1"), `raftkv_peer_connections_${name}`);
 
   function stranger(of: "listenPeer" | "listenClient" = "listenPeer"): Stranger {
     const { host, port } = nodes.option("n1")[of];
@@ -87,10 +83,11 @@ describe("what strangers may take of a node at its peer address (C7)", function 
     return one;
   }
 
-  const over = (one: Stranger): Promise<boolean> =>
-    until("the node has ended it", () => (one.isOver ? true : null));
+  const over = (one: Stranger): Promise<boolean> => until("the node has ended it", () => one.isOver);
 
   it("a connection that sends nothing, or is upgraded and says no hello, is cut", async () => {
+    nodes.change("n1", { handshakeTimeoutMs: 3_000 });
+    await nodes.restart();
     const cutBefore = await figure("cut_total");
     const silent = stranger();
     const upgraded = await stranger().upgraded(PEER_PATH);
@@ -110,9 +107,6 @@ describe("what strangers may take of a node at its peer address (C7)", function 
   });
 
   it("a hello that is too large is cut before it is whole: what is kept of it is bounded", async () => {
-    await nodes.close();
-    // Its time would cut it as well.
-    await start({ handshakeTimeoutMs: "3600000" });
     const one = await stranger().upgraded(PEER_PATH);
     const cutBefore = await figure("cut_total");
     one.write(Buffer.concat([beginOfFrame(1024 * 1024), Buffer.alloc(PEER_HELLO_BYTES_MAX)]));

@@ -1,11 +1,11 @@
+import { planCluster } from "@raftkv/kit/cluster";
 import { KNOBS, startNode } from "@raftkv/node";
 import type { Borrower, LentNode, NodeOptions, ResolvedNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
-import { TestNodes } from "../support/nodes.js";
 
 describe("options that a program wrote out for an earlier version", () => {
   it("start a node, in which the later knobs have their defaults", async () => {
-    const nodes = await TestNodes.create(1, { maxAppendRecords: "7" });
+    const nodes = await planCluster({ nodes: 1, settings: { maxAppendRecords: "7" } });
     const {
       etcdRequestBytes: _request,
       maxHealings: _healings,

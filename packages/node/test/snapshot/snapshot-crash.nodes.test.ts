@@ -1,6 +1,10 @@
 import { cpSync, existsSync, readFileSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
+import { metricOf, until } from "@raftkv/kit";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { untilEqual } from "../support/equal-replicas.js";
 import { putRequest } from "@raftkv/protocol";
 import type { NodeOptions } from "@raftkv/node";
 import { Store, installSnapshot, receiveSnapshot } from "@raftkv/store";
@@ -8,8 +12,6 @@ import type { SnapshotWriter } from "@raftkv/store";
 import { LogWriter, groupId } from "raft-ts";
 import type { LogBase } from "raft-ts";
 import { GatedDisk } from "../support/gated-disk.js";
-import { metric } from "../support/metric.js";
-import { CALM, TestNodes, atRest, until, untilEqual } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 import { SmallDisk } from "../support/small-disk.js";
 
@@ -25,9 +27,8 @@ const STATES = [
   "installed, the old data not removed",
 ] as const;
 
-describe("a node that was killed while a snapshot was being installed (S10)", function () {
-  this.timeout(90_000);
-  let nodes: TestNodes;
+describe("a node that was killed while a snapshot was being installed (S10)", () => {
+  let nodes: LocalNodes;
   let leader: string;
   let away: string;
   let puts: number;
@@ -37,21 +38,21 @@ describe("a node that was killed while a snapshot was being installed (S10)", fu
 
   /** Three nodes, of which one has missed what the others' logs do not hold any more. Each test begins with a copy of them, all stopped. */
   before(async () => {
-    nodes = await TestNodes.create(3, {
-      ...CALM,
-      walSegmentBytes: "64KiB",
-      checkpointEntries: "100",
-      logKeepEntries: "25",
-      // Nobody looks at a disk but for a reason.
-      spaceCheckMs: "60000",
+    nodes = await planCluster({
+      settings: {
+        walSegmentBytes: "64KiB",
+        checkpointEntries: "100",
+        logKeepEntries: "25",
+        // Nobody looks at a disk but for a reason.
+        spaceCheckMs: "60000",
+      },
     });
-    // Two can elect a leader and commit before the third has any log.
-    leader = (await atRest(nodes)).name;
+    leader = (await nodes.start()).name;
     away = nodes.options.find(({ name }) => name !== leader)?.name ?? "";
     puts = 0;
     await put(50);
     await nodes.stop(away);
-    const rest = nodes.options.map(({ name }) => name).filter((name) => name !== away);
+    const rest = nodes.names.filter((name) => name !== away);
     // It may have everything so far, so the first entry that it lacks must be gone. As long as the leader counts it as
     // there, the log stays for it.
     const { lastIndex } = await nodes.leader();
@@ -78,11 +79,11 @@ describe("a node that was killed while a snapshot was being installed (S10)", fu
 
   async function startOthers(changes: Partial<NodeOptions> = {}): Promise<void> {
     for (const name of nodes.names)
-      if (name !== away) await nodes.start(name, { ...nodes.option(name), ...changes });
+      if (name !== away) await nodes.launch(name, { ...nodes.option(name), ...changes });
   }
 
   function firstIndexes(names: readonly string[]): Promise<number[]> {
-    return Promise.all(names.map((name) => metric(nodes.endpoint(name), "raftkv_raft_first_index")));
+    return Promise.all(names.map((name) => metricOf(nodes.endpoint(name), "raftkv_raft_first_index")));
   }
 
   /** Puts so many new keys. */
@@ -145,7 +146,7 @@ describe("a node that was killed while a snapshot was being installed (S10)", fu
       } else await writer.finish();
       if (at >= 2) await nameInLog(base);
       if (at >= 3) await installSnapshot(group(away));
-      const node = await nodes.start(away);
+      const node = await nodes.launch(away);
       const opened = await until(`${away} is open`, async () => {
         const status = await node.status({ hash: false });
         return status.lastIndex > 0 ? status : null;
@@ -156,10 +157,11 @@ describe("a node that was killed while a snapshot was being installed (S10)", fu
       await equal();
       await put(50);
       await equal();
-      const received = await metric(nodes.endpoint(away), "raftkv_snapshots_received_total");
+      const received = await metricOf(nodes.endpoint(away), "raftkv_snapshots_received_total");
       expect(received, "snapshots that were needed after the start").to.equal(at >= 2 ? 0 : 1);
-      await until("the data of before is removed", () =>
-        readdirSync(group(away)).filter((name) => name.startsWith("store-")).length === 1 ? true : null,
+      await until(
+        "the data of before is removed",
+        () => readdirSync(group(away)).filter((name) => name.startsWith("store-")).length === 1,
       );
       expect(existsSync(join(group(away), "checkpoint.incoming"))).to.equal(false);
     });
@@ -171,14 +173,14 @@ describe("a node that was killed while a snapshot was being installed (S10)", fu
     // Slowly, so that the disk is held before the snapshot is whole.
     await startOthers({ snapshotBytesPerSecond: 256 * 1024 });
     await put(50);
-    await nodes.start(away);
+    await nodes.launch(away);
     const received = (): Promise<number> =>
-      metric(nodes.endpoint(away), "raftkv_snapshot_received_bytes_total");
-    await until("the snapshot comes in", async () => ((await received()) > 0 ? true : null), 30_000);
+      metricOf(nodes.endpoint(away), "raftkv_snapshot_received_bytes_total");
+    await until("the snapshot comes in", async () => (await received()) > 0);
     disk.holding = true;
     const incoming = join(group(away), "checkpoint.incoming");
-    await until("it is whole", () => (existsSync(incoming) ? true : null), 30_000);
-    await until("its base is on the way to the disk", () => (disk.held > 0 ? true : null));
+    await until("it is whole", () => existsSync(incoming));
+    await until("its base is on the way to the disk", () => disk.held > 0);
     const live = readFileSync(join(group(away), "checkpoint"));
     await put(50);
     expect(existsSync(incoming), "the intent is not on disk").to.equal(true);
@@ -194,7 +196,7 @@ describe("a node that was killed while a snapshot was being installed (S10)", fu
     disk.freeBytes = 64.25 * MIB;
     nodes.parts.set(away, { statfs: disk.statfs });
     await startOthers();
-    await nodes.start(away);
+    await nodes.launch(away);
     expect(disk.looks).to.equal(1);
     await equal();
     expect(disk.looks).to.be.above(1);
@@ -204,7 +206,7 @@ describe("a node that was killed while a snapshot was being installed (S10)", fu
     const { writer, base } = await receive(Infinity);
     await writer.abort();
     await nameInLog(base);
-    const node = await nodes.start(away);
+    const node = await nodes.launch(away);
     const error = await node.ended.then(
       () => null,
       (reason: unknown) => reason,

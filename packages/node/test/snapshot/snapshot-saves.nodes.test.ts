@@ -5,11 +5,12 @@ import { connect } from "node:net";
 import { Writable } from "node:stream";
 import { setTimeout as pause } from "node:timers/promises";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
+import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import { putRequest } from "@raftkv/protocol";
 import type { SnapshotReader } from "@raftkv/store";
 import { Bandwidth } from "../../dist/snapshot/bandwidth.js";
 import { sendSaved } from "../../dist/snapshot/save.js";
-import { TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const CHUNKS = 40;
@@ -38,9 +39,7 @@ class SlowReader extends Writable {
   }
 }
 
-describe("snapshots that are saved (C7)", function () {
-  this.timeout(90_000);
-
+describe("snapshots that are saved (C7)", () => {
   it("of a reader that is waited for often nothing piles up", async () => {
     const reader = {
       chunk: async (number: number) => (number < CHUNKS ? Buffer.alloc(8) : null),
@@ -61,11 +60,13 @@ describe("snapshots that are saved (C7)", function () {
   });
 
   it("end with their connection, also the one whose turn to be answered had not come", async () => {
-    const nodes = await TestNodes.create(1, { snapshotBytesPerSecond: "64KiB", maxSnapshotSaves: "2" });
+    const nodes = await planCluster({
+      nodes: 1,
+      settings: { snapshotBytesPerSecond: "64KiB", maxSnapshotSaves: "2" },
+    });
     const both = [new AbortController(), new AbortController()];
     try {
-      await nodes.startAll();
-      await nodes.leader();
+      await nodes.start();
       const endpoint = nodes.endpoint("n1");
       const client = await RawClient.greeted(endpoint);
       const value = Buffer.alloc(128 * 1024);
@@ -82,13 +83,11 @@ describe("snapshots that are saved (C7)", function () {
         const third = new AbortController();
         const { status } = await fetch(url, { signal: third.signal });
         third.abort();
-        return status === 503 ? true : null;
+        return status === 503;
       });
       pipelined.destroy();
       for (const { signal } of both) {
-        await until("there is room again", async () =>
-          (await fetch(url, { signal })).status === 200 ? true : null,
-        );
+        await until("there is room again", async () => (await fetch(url, { signal })).status === 200);
       }
     } finally {
       for (const one of both) one.abort();
@@ -99,35 +98,32 @@ describe("snapshots that are saved (C7)", function () {
   it("come to their end for who reads slowly, also where one value takes longer than anybody may be idle", async () => {
     const bytesMin = 24 * 1024 * 1024;
     const sizes = { maxValueBytes: "32MiB", maxFrameBytes: "36MiB" };
-    const nodes = await TestNodes.create(1, { ...sizes, snapshotIdleMs: "1000", clientSilenceMs: "2000" });
-    try {
-      await nodes.startAll();
-      await nodes.leader();
-      const endpoint = nodes.endpoint("n1");
-      const client = await RawClient.greeted(endpoint);
-      expect((await client.one(putRequest(1, 60_000, Buffer.from("k"), Buffer.alloc(bytesMin)))).op).to.equal(
-        1,
-      );
-      client.close();
-      const [response] = (await once(get(`http://${endpoint}/v1/snapshot`), "response")) as [IncomingMessage];
-      let bytes = 0;
-      for await (const piece of response) {
-        bytes += (piece as Buffer).length;
-        await pause(10);
-      }
-      expect(bytes).to.be.greaterThan(bytesMin);
-    } finally {
-      await nodes.close();
+    const nodes = await startCluster({
+      nodes: 1,
+      settings: { ...sizes, snapshotIdleMs: "1000", clientSilenceMs: "2000" },
+    });
+    const endpoint = nodes.endpoint("n1");
+    const client = await RawClient.greeted(endpoint);
+    expect((await client.one(putRequest(1, 0, Buffer.from("k"), Buffer.alloc(bytesMin)))).op).to.equal(1);
+    client.close();
+    const [response] = (await once(get(`http://${endpoint}/v1/snapshot`), "response")) as [IncomingMessage];
+    let bytes = 0;
+    for await (const piece of response) {
+      bytes += (piece as Buffer).length;
+      await pause(10);
     }
+    expect(bytes).to.be.greaterThan(bytesMin);
   });
 
   it("are as many at one time as --max-snapshot-saves says, each of which keeps memory and disk; another is told so", async () => {
-    const nodes = await TestNodes.create(1, { snapshotBytesPerSecond: "64KiB", maxSnapshotSaves: "1" });
+    const nodes = await planCluster({
+      nodes: 1,
+      settings: { snapshotBytesPerSecond: "64KiB", maxSnapshotSaves: "1" },
+    });
     const first = new AbortController();
     const second = new AbortController();
     try {
-      await nodes.startAll();
-      await nodes.leader();
+      await nodes.start();
       const endpoint = nodes.endpoint("n1");
       const client = await RawClient.greeted(endpoint);
       const value = Buffer.alloc(128 * 1024);
@@ -147,8 +143,9 @@ describe("snapshots that are saved (C7)", function () {
       expect(refused.status).to.equal(503);
       expect(await refused.text()).to.contain("as many snapshots as it may");
       first.abort();
-      await until("there is room again", async () =>
-        (await fetch(url, { signal: second.signal })).status === 200 ? true : null,
+      await until(
+        "there is room again",
+        async () => (await fetch(url, { signal: second.signal })).status === 200,
       );
     } finally {
       second.abort();

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import type { SnapshotBody } from "@raftkv/protocol";
 import { Store } from "@raftkv/store";
 import { groupId, logIndex, serverId, term } from "raft-ts";
@@ -9,7 +10,6 @@ import type { LogBase } from "raft-ts";
 import { createLogger } from "../../dist/log-lines/logger.js";
 import { Bandwidth } from "../../dist/snapshot/bandwidth.js";
 import { SnapshotSender } from "../../dist/snapshot/sender.js";
-import { until } from "../support/nodes.js";
 
 const TERM = term(7);
 const IDLE_MS = 10_000;
@@ -29,8 +29,7 @@ const baseAt = (index: number): LogBase => ({
   configuration: CONFIGURATION,
 });
 
-describe("snapshots on their way to several followers (S10, R23)", function () {
-  this.timeout(60_000);
+describe("snapshots on their way to several followers (S10, R23)", () => {
   let root: string;
   let store: Store;
   let sender: SnapshotSender;

@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { decodeSnapshotMessage, encodeSnapshotMessage } from "@raftkv/protocol";
 import type { SnapshotMessage } from "@raftkv/protocol";
 import { Store, installSnapshot } from "@raftkv/store";
@@ -14,7 +15,6 @@ import { SnapshotReceiver } from "../../dist/snapshot/receiver.js";
 import type { ReceivedSnapshot } from "../../dist/snapshot/receiver.js";
 import { SnapshotSender } from "../../dist/snapshot/sender.js";
 import type { SnapshotSenderOptions } from "../../dist/snapshot/sender.js";
-import { until } from "../support/nodes.js";
 
 const LEADER = serverId("leader");
 const FOLLOWER = serverId("follower");
@@ -158,7 +158,7 @@ class Link {
       return null;
     };
     // A second here takes four looks, so a slow link needs ten seconds of real time on any machine.
-    await until(what, look, 50_000);
+    await until(what, look);
   }
 
   /** So much time passes at once, while nothing waits for a disk. */
@@ -201,8 +201,7 @@ class Link {
   }
 }
 
-describe("a snapshot on its way (S10, R23)", function () {
-  this.timeout(60_000);
+describe("a snapshot on its way (S10, R23)", () => {
   let link: Link;
 
   beforeEach(async () => {
@@ -277,7 +276,7 @@ describe("a snapshot on its way (S10, R23)", function () {
       return message;
     };
     link.announce();
-    await until("it is gone", () => (asked > 0 && readdirSync(link.directory).length === 0 ? true : null));
+    await until("it is gone", () => asked > 0 && readdirSync(link.directory).length === 0);
     link.hasRoom = hasRoom;
     link.onWay = ({ message }) => message;
     const before = link.kinds().get("fetch");

@@ -2,14 +2,14 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import type { AddressInfo, Server, Socket } from "node:net";
 import type { Command, CommandResult } from "@raftkv/fsm";
+import { PATIENCE_MS } from "@raftkv/kit";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import type { HostPort, LentConnection, LentNode, RequestRefusal } from "@raftkv/node";
-import { CALM, TestNodes } from "./nodes.js";
-
-const DEADLINE_MS = 40_000;
 
 /** A cluster whose nodes are lent to the test, and whose members reach each other through relays. */
 export class LentNodes {
-  readonly nodes: TestNodes;
+  readonly nodes: LocalNodes;
   /** While this is set, the answers on the lane `forward` are lost. */
   losesAnswers = false;
   readonly #lent = new Map<string, LentNode>();
@@ -17,12 +17,12 @@ export class LentNodes {
   readonly #forwardLanes = new Set<Socket>();
 
   static async start(count: number, settings: Readonly<Record<string, string>> = {}): Promise<LentNodes> {
-    const cluster = new LentNodes(await TestNodes.create(count, { ...CALM, ...settings }));
+    const cluster = new LentNodes(await planCluster({ nodes: count, settings }));
     await cluster.#start();
     return cluster;
   }
 
-  constructor(nodes: TestNodes) {
+  constructor(nodes: LocalNodes) {
     this.nodes = nodes;
   }
 
@@ -58,7 +58,7 @@ export class LentNodes {
       nodes.change(name, { initialCluster, advertisePeer: { host, port } });
       nodes.parts.set(name, { lendTo: (node) => this.#borrow(name, node) });
     }
-    await nodes.startAll();
+    await nodes.start();
   }
 
   #borrow(name: string, node: LentNode) {
@@ -105,7 +105,7 @@ export function put(key: string, value = "v"): Command {
 /** Rejects with the refusal's code and message. */
 export function write(connection: LentConnection, command: Command): Promise<CommandResult> {
   return new Promise((done, reject) => {
-    connection.write(command, DEADLINE_MS, { done, refused: (refusal) => reject(errorOf(refusal)) });
+    connection.write(command, PATIENCE_MS, { done, refused: (refusal) => reject(errorOf(refusal)) });
   });
 }
 
@@ -114,7 +114,7 @@ export function versionOf(connection: LentConnection, key: string, linearizable:
   return new Promise((resolve, reject) => {
     connection.read({
       linearizable,
-      deadlineMs: DEADLINE_MS,
+      deadlineMs: PATIENCE_MS,
       isLarge: false,
       run({ store }, leave) {
         const version = store.get(Buffer.from(key))?.version ?? 0;

@@ -1,4 +1,5 @@
 import { WebSocket } from "ws";
+import { until } from "@raftkv/kit";
 import {
   CLIENT_PATH,
   PROTOCOL_VERSION_MAX,
@@ -9,7 +10,6 @@ import {
   encodeRequests,
 } from "@raftkv/protocol";
 import type { Reply, SessionPlace, Welcome, WireRequest } from "@raftkv/protocol";
-import { until } from "./nodes.js";
 
 /** The client protocol by hand: what a client library would hide is visible here. */
 export class RawClient {

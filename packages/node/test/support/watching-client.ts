@@ -1,6 +1,6 @@
+import { until } from "@raftkv/kit";
 import { decodeNodeFrame, encodeRequests, watchRequest } from "@raftkv/protocol";
 import type { KeyRange, NodeFrame, Refusal, Reply, WatchEvent, WireRequest } from "@raftkv/protocol";
-import { until } from "./nodes.js";
 import { RawClient } from "./raw-client.js";
 
 /** What a node takes in one frame, if it is not told otherwise. */

@@ -4,6 +4,7 @@ import { statfs as fileSystemSpace } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { connect } from "@raftkv/client";
+import { PATIENCE_MS } from "@raftkv/kit";
 import { TestNodes } from "@raftkv/node";
 import { startCluster } from "../../dist/testing/test-cluster.js";
 import { GatedDisk } from "../support/gated-disk.js";
@@ -13,8 +14,7 @@ const NEVER_MS = 3_600_000;
 
 const failureOf = (call: Promise<unknown>): Promise<unknown> => call.catch((error: unknown) => error);
 
-describe("a test cluster whose node fails says so at once", function () {
-  this.timeout(60_000);
+describe("a test cluster whose node fails says so at once", () => {
   let nodes: TestNodes;
 
   afterEach(() => nodes.close());
@@ -57,7 +57,7 @@ describe("a test cluster whose node fails says so at once", function () {
     nodes = await TestNodes.create(3);
     const breakDisk = breakable("n3");
     const cluster = await startCluster(nodes, NEVER_MS);
-    const client = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 30_000 });
+    const client = await connect({ endpoints: [...cluster.endpoints], timeoutMs: PATIENCE_MS });
     const warned = once(process, "warning");
     breakDisk();
     try {

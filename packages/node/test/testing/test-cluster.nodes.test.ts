@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import { PATIENCE_MS } from "@raftkv/kit";
 import { ConfigurationError, startNode, startTestCluster } from "@raftkv/node";
 import type { TestCluster, TestClusterOptions } from "@raftkv/node";
 import { ask } from "../support/http.js";
@@ -20,14 +21,13 @@ function ownTemporaryDirectory(): () => string[] {
   return () => readdirSync(own);
 }
 
-describe("startTestCluster()", function () {
-  this.timeout(60_000);
+describe("startTestCluster()", () => {
   const made = ownTemporaryDirectory();
   let cluster: TestCluster;
   let client: Client;
   before(async () => {
     cluster = await startTestCluster();
-    client = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 30_000 });
+    client = await connect({ endpoints: [...cluster.endpoints], timeoutMs: PATIENCE_MS });
   });
   after(async () => {
     await client.close();
@@ -43,7 +43,7 @@ describe("startTestCluster()", function () {
     await client.put("b", "2");
     expect(await cluster.leader()).not.to.equal(leader);
     await cluster.restart(leader);
-    const own = await connect({ endpoints: [cluster.endpoint(leader)], timeoutMs: 30_000 });
+    const own = await connect({ endpoints: [cluster.endpoint(leader)], timeoutMs: PATIENCE_MS });
     expect((await own.get("a"))?.text()).to.equal("1");
     expect((await own.get("b"))?.text()).to.equal("2");
     await own.close();
@@ -106,9 +106,7 @@ describe("startTestCluster() refuses what it cannot do, and leaves nothing behin
   }
 });
 
-describe("startNode()", function () {
-  this.timeout(60_000);
-
+describe("startNode()", () => {
   it("without options is a cluster of its own that serves, and is gone when it is closed", async () => {
     const node = await startNode();
     const client = await connect({ endpoints: [node.endpoint] });

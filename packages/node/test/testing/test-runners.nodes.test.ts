@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { mock } from "node:test";
 import { runInNewContext } from "node:vm";
 import { expect } from "chai";
+import { PATIENCE_MS } from "@raftkv/kit";
 import { TestNodes, exitCodeOf, startTestCluster } from "@raftkv/node";
 import type { TestCluster } from "@raftkv/node";
 import { getRequest, putRequest } from "@raftkv/protocol";
@@ -59,9 +60,7 @@ async function outlivesItsLeader(cluster: TestCluster, value: string): Promise<v
   expect(read.op === 2 && read.value?.toString()).to.equal(value);
 }
 
-describe("a test cluster whose globals are those of another context, as under Jest", function () {
-  this.timeout(90_000);
-
+describe("a test cluster whose globals are those of another context, as under Jest", () => {
   beforeEach(async () => {
     for (const name of ["Error", "Uint8Array"]) undo.push(replaceGlobal(name, runInNewContext(name)));
     const missing = await readFile(join(tmpdir(), "raftkv-no-such", "file")).catch((error: unknown) => error);
@@ -120,9 +119,7 @@ describe("a test cluster whose globals are those of another context, as under Je
   }
 });
 
-describe("a test cluster in a test that fakes the timers", function () {
-  this.timeout(90_000);
-
+describe("a test cluster in a test that fakes the timers", () => {
   /** While `run` runs, no timer that is set ever fires, and the clock stands still. mocha needs the real ones afterwards. */
   async function withFakeTimers<T>(run: () => Promise<T>): Promise<T> {
     mock.timers.enable();
@@ -130,7 +127,7 @@ describe("a test cluster in a test that fakes the timers", function () {
       replaceGlobal("performance", { now: () => 0 }),
       replaceGlobal("queueMicrotask", () => undefined),
     ];
-    const limit = delay(60_000).then(() => expect.fail("it hangs"));
+    const limit = delay(PATIENCE_MS).then(() => expect.fail("it hangs"));
     try {
       return await Promise.race([run(), limit]);
     } finally {

@@ -2,10 +2,12 @@ import { connect as connectInClear } from "node:net";
 import { connect as connectSecurely } from "node:tls";
 import type { ConnectionOptions } from "node:tls";
 import { connect } from "@raftkv/client";
+import { PATIENT, closeWithTest, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { CLIENT_PATH, PEER_PATH } from "@raftkv/protocol";
 import { expect } from "chai";
 import { CLIENT_MUTUAL_TLS, PEER_TLS, clientTls, getSecurely } from "../support/certificates.js";
-import { TestNodes, until } from "../support/nodes.js";
 
 const head = (...lines: readonly string[]): string => [...lines, "", ""].join("\r\n");
 const upgrade = (path: string): string =>
@@ -46,15 +48,22 @@ interface Answer {
   readonly sessions: readonly Buffer[];
 }
 
-describe("whom a node lets in that wants certificates", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
+describe("whom a node lets in that wants certificates", () => {
+  let nodes: LocalNodes;
   before(async () => {
-    nodes = await TestNodes.create(1, { ...CLIENT_MUTUAL_TLS, ...PEER_TLS, handshakeTimeoutMs: "1000" });
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ nodes: 1, settings: { ...CLIENT_MUTUAL_TLS, ...PEER_TLS } });
   });
   after(() => nodes.close());
+
+  /** Gives a handshake little time for one test. That would cut the clients of any other test on a busy machine. */
+  async function shortenHandshakes(): Promise<void> {
+    const restartWith = (handshakeTimeoutMs: number): Promise<unknown> => {
+      nodes.change("n1", { handshakeTimeoutMs });
+      return nodes.restart();
+    };
+    closeWithTest({ close: () => restartWith(PATIENT.handshakeTimeoutMs) });
+    await restartWith(300);
+  }
 
   function answerTo(
     bytes: string,
@@ -71,7 +80,11 @@ describe("whom a node lets in that wants certificates", function () {
         socket.write(bytes);
       });
       socket.on("session", (session: Buffer) => sessions.push(session));
-      socket.on("data", (data: Buffer) => (text += data.toString("latin1")));
+      socket.on("data", (data: Buffer) => {
+        text += data.toString("latin1");
+        // Behind an upgrade the node waits for a hello.
+        if (text.startsWith("HTTP/1.1 101 ")) socket.destroy();
+      });
       socket.on("error", () => undefined);
       socket.once("close", () => resolve({ text, isResumed, sessions }));
     });
@@ -125,6 +138,7 @@ describe("whom a node lets in that wants certificates", function () {
   });
 
   it("not for ever, who does not begin a handshake, or does not end it (C7)", async () => {
+    await shortenHandshakes();
     const { host, port } = nodes.option("n1").listenClient;
     // Nothing, and the beginning of a ClientHello of 512 bytes.
     for (const bytes of [[], [0x16, 3, 1, 2, 0, 1]]) {
@@ -141,7 +155,7 @@ describe("whom a node lets in that wants certificates", function () {
     try {
       await until("nobody waits", async () => {
         const { body } = await getSecurely(endpoint, "/metrics", clientTls());
-        return /^raftkv_connections_waiting\{[^}]*\} 0$/m.test(body) ? true : null;
+        return /^raftkv_connections_waiting\{[^}]*\} 0$/m.test(body);
       });
       await client.put("a", "1");
     } finally {

@@ -3,14 +3,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { RaftKvError, connect } from "@raftkv/client";
 import type { ConnectOptions } from "@raftkv/client";
+import { metricOf, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { parseNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
 import type { Logger } from "../../dist/log-lines/logger.js";
 import { LaneConnection } from "../../dist/peer/lane.js";
 import { LiveCertificates } from "../../dist/tls/live-certificates.js";
 import { CLIENT_MUTUAL_TLS, PEER_TLS, clientTls, getSecurely, pemFile } from "../support/certificates.js";
-import { metric } from "../support/metric.js";
-import { CALM, TestNodes, until } from "../support/nodes.js";
 
 /** With what `connect` ends. */
 async function refusalOf(options: ConnectOptions): Promise<RaftKvError> {
@@ -24,13 +25,10 @@ async function refusalOf(options: ConnectOptions): Promise<RaftKvError> {
   throw new Error("it was let in");
 }
 
-describe("a cluster with mutual TLS everywhere", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
+describe("a cluster with mutual TLS everywhere", () => {
+  let nodes: LocalNodes;
   before(async () => {
-    nodes = await TestNodes.create(3, { ...CALM, ...CLIENT_MUTUAL_TLS, ...PEER_TLS });
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ settings: { ...CLIENT_MUTUAL_TLS, ...PEER_TLS } });
   });
   after(() => nodes.close());
 
@@ -41,7 +39,7 @@ describe("a cluster with mutual TLS everywhere", function () {
       const { name } = await nodes.leader();
       await nodes.stop(name);
       await client.put("b", "2");
-      await nodes.start(name);
+      await nodes.launch(name);
       expect((await client.get("a"))?.text()).to.equal("1");
       expect((await client.get("b"))?.text()).to.equal("2");
     } finally {
@@ -133,9 +131,8 @@ describe("a cluster with mutual TLS everywhere", function () {
   });
 });
 
-describe("a node with TLS for clients", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
+describe("a node with TLS for clients", () => {
+  let nodes: LocalNodes;
   let folder = "";
 
   function put(name: "cert" | "key", from: string): void {
@@ -148,9 +145,7 @@ describe("a node with TLS for clients", function () {
     put("cert", "server");
     put("key", "server-key");
     const files = { certFile: join(folder, "cert"), keyFile: join(folder, "key") };
-    nodes = await TestNodes.create(1, { ...files, certCheckMs: "250" });
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ nodes: 1, settings: { ...files, certCheckMs: "250" } });
   });
   after(async () => {
     await nodes.close();
@@ -185,17 +180,11 @@ describe("a node with TLS for clients", function () {
 
 describe("a node without TLS", () => {
   it("tells those that come with it, and counts them", async () => {
-    const nodes = await TestNodes.create(1);
-    try {
-      await nodes.startAll();
-      await nodes.leader();
-      const endpoint = nodes.endpoint("n1");
-      const error = await refusalOf({ endpoints: [`https://${endpoint}`], tls: clientTls(null) });
-      expect(error.code).to.equal("TLS_FAILED");
-      expect(error.message).to.contain("the node speaks no TLS");
-      expect(await metric(endpoint, "raftkv_connections_refused_total")).to.be.greaterThan(0);
-    } finally {
-      await nodes.close();
-    }
+    const nodes = await startCluster({ nodes: 1 });
+    const endpoint = nodes.endpoint("n1");
+    const error = await refusalOf({ endpoints: [`https://${endpoint}`], tls: clientTls(null) });
+    expect(error.code).to.equal("TLS_FAILED");
+    expect(error.message).to.contain("the node speaks no TLS");
+    expect(await metricOf(endpoint, "raftkv_connections_refused_total")).to.be.greaterThan(0);
   });
 });

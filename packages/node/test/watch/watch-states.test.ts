@@ -1,10 +1,10 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { Op, prefixRange, singleKey } from "@raftkv/protocol";
 import type { KeyRange, WatchRequest } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
 import { Watches } from "../../dist/watch/watches.js";
-import { until } from "../support/nodes.js";
 import { seededRandom } from "../support/random.js";
 import { ScriptedOutlet, ScriptedStore, nameOf } from "../support/watched-store.js";
 import type { Write } from "../support/watched-store.js";
@@ -288,7 +288,7 @@ describe("a watch between catching up and live (F6)", () => {
       expect(watches.behind).to.equal(3);
       outlet.reads = true;
       watches.tick(0);
-      await until("it has caught up", () => (watches.behind === silent.length ? true : null));
+      await until("it has caught up", () => watches.behind === silent.length);
       expect(seen(1)).to.have.length(8);
       for (const on of silent) expect(on.events(1)).to.have.length.below(8);
     });

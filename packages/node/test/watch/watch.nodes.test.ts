@@ -1,4 +1,7 @@
 import { expect } from "chai";
+import { metricOf, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
   compactRequest,
   deleteRequest,
@@ -10,28 +13,21 @@ import {
   watchRequest,
 } from "@raftkv/protocol";
 import type { WireRequest } from "@raftkv/protocol";
-import { metric } from "../support/metric.js";
-import { CALM, TestNodes, until } from "../support/nodes.js";
 import { RawClient } from "../support/raw-client.js";
 import { WatchLog, WatchingClient } from "../support/watching-client.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
-const LONG_MS = 60_000;
 
-describe("watches (F6)", function () {
-  this.timeout(60_000);
-  let nodes: TestNodes;
+describe("watches (F6)", () => {
+  let nodes: LocalNodes;
   const open: { close(): void }[] = [];
 
-  afterEach(async () => {
+  afterEach(() => {
     for (const client of open.splice(0)) client.close();
-    await nodes.close();
   });
 
   async function start(count: number, settings: Readonly<Record<string, string>> = {}): Promise<void> {
-    nodes = await TestNodes.create(count, { ...CALM, ...settings });
-    await nodes.startAll();
-    await nodes.leader({ knownBy: count });
+    nodes = await startCluster({ nodes: count, settings });
   }
   async function watching(name: string): Promise<WatchingClient> {
     const client = await WatchingClient.open(nodes.endpoint(name));
@@ -59,8 +55,7 @@ describe("watches (F6)", function () {
     return revisions;
   }
 
-  it("10,000 on keys and 100 on a prefix see each event once and in order, over a leader change and a compaction", async function () {
-    this.timeout(4 * LONG_MS);
+  it("10,000 on keys and 100 on a prefix see each event once and in order, over a leader change and a compaction", async () => {
     await start(3);
     const names = Array.from({ length: 10_000 }, (_, i) => `key/${String(i).padStart(5, "0")}`);
     const onKeys = names.map((name) => new WatchLog(singleKey(bytes(name)), 1));
@@ -73,7 +68,7 @@ describe("watches (F6)", function () {
     const leaves = await watching(leader);
     await stays.watch(logs.filter((log, at) => !isMoved(log, at)));
     await leaves.watch(logs.filter(isMoved));
-    expect(await metric(nodes.endpoint(leader), "raftkv_watches")).to.equal(5_050);
+    expect(await metricOf(nodes.endpoint(leader), "raftkv_watches")).to.equal(5_050);
 
     const revisions = names.map((): number[] => []);
     const round = async (): Promise<void> => {
@@ -88,15 +83,14 @@ describe("watches (F6)", function () {
       const events = revisions.flat().length + 100 * inPrefix().length;
       await until(
         "every watch saw all",
-        () => (logs.reduce((sum, log) => sum + log.revisions.length, 0) >= events ? true : null),
-        LONG_MS,
+        () => logs.reduce((sum, log) => sum + log.revisions.length, 0) >= events,
       );
     };
     // A watch that has not looked at a revision yet when that is compacted would end.
     const whenNoneIsBehind = async (): Promise<void> => {
       for (const name of [follower, other]) {
-        const behind = (): Promise<number> => metric(nodes.endpoint(name), "raftkv_watches_behind");
-        await until(`none is behind at ${name}`, async () => ((await behind()) === 0 ? true : null), LONG_MS);
+        const behind = (): Promise<number> => metricOf(nodes.endpoint(name), "raftkv_watches_behind");
+        await until(`none is behind at ${name}`, async () => (await behind()) === 0);
       }
     };
     await round();
@@ -127,10 +121,9 @@ describe("watches (F6)", function () {
     expect(end).to.deep.include({ code: "COMPACTED", floor: 20_000 });
   });
 
-  it("of a client that stops reading cost bounded memory, hold nobody up, and go on when it reads again", async function () {
-    this.timeout(4 * LONG_MS);
+  it("of a client that stops reading cost bounded memory, hold nobody up, and go on when it reads again", async () => {
     // A client that does not read answers no ping either, and must not be cut for that however long the puts take.
-    await start(1, { watchUnreadBytes: "64KiB", clientSilenceMs: String(4 * LONG_MS) });
+    await start(1, { watchUnreadBytes: "64KiB", clientSilenceMs: "3600000" });
     const [slow, quick] = [await watching("n1"), await watching("n1")];
     const [slowLog, quickLog] = [0, 1].map(() => new WatchLog(prefixRange(bytes("k")), 1)) as [
       WatchLog,
@@ -150,13 +143,13 @@ describe("watches (F6)", function () {
         )),
       );
     }
-    await until("who reads sees all", () => (quickLog.revisions.length === PUTS ? true : null), LONG_MS);
-    expect(await metric(nodes.endpoint("n1"), "raftkv_watches_behind")).to.equal(1);
+    await until("who reads sees all", () => quickLog.revisions.length === PUTS);
+    expect(await metricOf(nodes.endpoint("n1"), "raftkv_watches_behind")).to.equal(1);
     // Beside what the node holds, the kernel's buffers take some.
-    const sent = (await metric(nodes.endpoint("n1"), "raftkv_watch_events_total")) - PUTS;
+    const sent = (await metricOf(nodes.endpoint("n1"), "raftkv_watch_events_total")) - PUTS;
     expect(sent).to.be.below(PUTS / 2);
     slow.raw.socket.resume();
-    await until("it sees the rest", () => (slowLog.revisions.length >= PUTS ? true : null), LONG_MS);
+    await until("it sees the rest", () => slowLog.revisions.length >= PUTS);
     expect(slowLog.revisions).to.deep.equal(expected);
     expect(quickLog.revisions).to.deep.equal(expected);
   });
@@ -181,7 +174,7 @@ describe("watches (F6)", function () {
     const txn = await leader.one(txnRequest(3, 0, { compares: [], then: [put, gone], else: [] }));
     const last = txn.op === 5 ? txn.revision : 0;
     await leader.one(putRequest(4, 0, bytes("another"), bytes("v")));
-    await until("a mark comes", () => (all.marks.at(-1) === last + 1 ? true : null));
+    await until("a mark comes", () => all.marks.at(-1) === last + 1);
     const shown = (log: WatchLog): string[] =>
       log.events.map(({ kind, key, previous }) => {
         const before = previous === null ? "" : ` was ${Buffer.from(previous.value).toString()}`;
@@ -203,12 +196,13 @@ describe("watches (F6)", function () {
     const [cancelled] = await client.ask([watchCancelRequest(96, 0, 1)]);
     expect(cancelled).to.deep.include({ op: 18 });
     await leader.one(deleteRequest(5, 0, bytes("k2")));
-    await until("another sees it", () => (deletes.events.length === 2 ? true : null));
+    await until("another sees it", () => deletes.events.length === 2);
     expect(all.events, "cancelled").to.have.length(4);
     client.close();
     const endpoint = nodes.endpoint("n1");
-    await until("they go with their connection", async () =>
-      (await metric(endpoint, "raftkv_watches")) === 0 ? true : null,
+    await until(
+      "they go with their connection",
+      async () => (await metricOf(endpoint, "raftkv_watches")) === 0,
     );
   });
 });

@@ -5,7 +5,7 @@ import type { Client, ConnectOptions } from "@raftkv/client";
 import type { NodeStatus, RawNodeOptions } from "@raftkv/node";
 import { temporaryDirectory } from "../directory.js";
 import { closeAll, closeWithTest, forget } from "../open-things.js";
-import { PATIENCE_MS, PATIENT } from "../timings.js";
+import { ALONE, PATIENCE_MS, PATIENT } from "../timings.js";
 import { until } from "../until.js";
 import type { Patience } from "../until.js";
 
@@ -29,8 +29,9 @@ export class NodeFailure extends Error {
   override readonly name = "NodeFailure";
 }
 
-export function settingsOf({ patient = true, settings }: ClusterOptions): RawNodeOptions {
-  const all = Object.entries({ ...(patient ? PATIENT : {}), ...settings });
+export function settingsOf({ nodes, patient = true, settings }: ClusterOptions): RawNodeOptions {
+  const timings = { ...PATIENT, ...(nodes === 1 ? ALONE : {}) };
+  const all = Object.entries({ ...(patient ? timings : {}), ...settings });
   return Object.fromEntries(all.filter(([, value]) => value !== undefined));
 }
 

@@ -1,8 +1,8 @@
 import { connect } from "node:net";
 import type { Socket } from "node:net";
+import { until } from "@raftkv/kit";
 import { FLAG, FRAME, PREFACE } from "../../../dist/http2/frames.js";
 import { encodeHeaders } from "../../../dist/http2/header-encoder.js";
-import { until } from "./served-node.js";
 
 export { FLAG, FRAME };
 
@@ -69,11 +69,9 @@ export class RawClient {
   async exchange(...frames: Buffer[]): Promise<void> {
     const mark = Buffer.from(String((this.#pings += 1)).padStart(8));
     this.socket.write(Buffer.concat([...frames, frame(FRAME.ping, 0, 0, mark)]));
-    await until("the ping is answered", () => {
-      if (this.of(FRAME.ping).some(({ payload }) => payload.equals(mark))) return true;
-      if (this.socket.destroyed) throw new Error("the connection has ended");
-      return false;
-    });
+    const isAnswered = (): boolean => this.of(FRAME.ping).some(({ payload }) => payload.equals(mark));
+    await until("the ping is answered", () => isAnswered() || this.socket.destroyed);
+    if (!isAnswered()) throw new Error("the connection has ended");
   }
 
   /** Sends frames that are to end the connection, and gives the code and the text of its GOAWAY. */

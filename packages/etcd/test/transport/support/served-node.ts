@@ -1,4 +1,3 @@
-import { setTimeout as delay } from "node:timers/promises";
 import {
   EtcdServer,
   KV,
@@ -11,12 +10,14 @@ import {
   route,
 } from "@raftkv/etcd";
 import type { Call, SnapshotResponse } from "@raftkv/etcd";
-import { TestNodes } from "@raftkv/node";
+import { until } from "@raftkv/kit";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import type { LentNode, RawNodeOptions } from "@raftkv/node";
 
 /** A node whose door leads to services that only show what the transport did. */
 export class ServedNode {
-  readonly nodes: TestNodes;
+  readonly nodes: LocalNodes;
   /** The calls of Compact and Snapshot, which the test answers. */
   readonly open: Call<SnapshotResponse>[] = [];
   /** The calls of LeaseKeepAlive. */
@@ -27,22 +28,17 @@ export class ServedNode {
   readonly bugs: string[] = [];
   unhealthy: string | null = null;
 
-  /** No test here is about time, unless it says so in its settings. */
   static async start(settings: RawNodeOptions = {}): Promise<ServedNode> {
-    const nodes = await TestNodes.create(1, {
-      handshakeTimeoutMs: 60_000,
-      clientSilenceMs: 120_000,
-      ...settings,
-    });
+    const nodes = await planCluster({ nodes: 1, settings });
     const served = new ServedNode(nodes);
     nodes.parts.set("n1", {
       lendTo: (node) => ({ guest: served.#server(node), leaderChanged() {}, tick() {}, flush() {} }),
     });
-    await nodes.startAll();
+    await nodes.start();
     return served;
   }
 
-  constructor(nodes: TestNodes) {
+  constructor(nodes: LocalNodes) {
     this.nodes = nodes;
   }
 
@@ -96,9 +92,4 @@ export class ServedNode {
       ],
     });
   }
-}
-
-export async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  for (const deadlineMs = performance.now() + 40_000; !(await holds()); await delay(2))
-    if (performance.now() > deadlineMs) throw new Error(`it never happened that ${what}`);
 }

@@ -1,22 +1,20 @@
 import { existsSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { planCluster, startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { exitCodeOf } from "@raftkv/node";
 import { expect } from "chai";
 import { remedyFor } from "../../../dist/group/healing/remedy.js";
 import { ask } from "../../support/http.js";
-import { TestNodes, until } from "../../support/nodes.js";
 import { flipIn, groupDirectory, storeFiles } from "./damage.js";
 
 describe("damage that cannot heal (S12)", () => {
-  let nodes: TestNodes;
-
-  afterEach(() => nodes.close());
+  let nodes: LocalNodes;
 
   async function written(value: string): Promise<void> {
-    nodes = await TestNodes.create(1, { heartbeatMs: "20", electionTimeoutMs: "100" });
-    await nodes.startAll();
-    const client = await connect({ endpoints: nodes.endpoints, timeoutMs: 30_000 });
+    nodes = await startCluster({ nodes: 1 });
+    const client = await nodes.connect();
     await client.put("invoice/17", value);
     await client.close();
     await ask(nodes.endpoint("n1"), "/v1/admin/checkpoint", "POST");
@@ -33,8 +31,8 @@ describe("damage that cannot heal (S12)", () => {
     await nodes.stop("n1");
     expect(existsSync(join(groupDirectory(nodes, "n1"), "running"))).to.equal(false);
     expect(flipIn(nodes, "n1", "paid in full")).to.be.above(0);
-    await nodes.start("n1");
-    const client = await connect({ endpoints: nodes.endpoints, timeoutMs: 30_000 });
+    await nodes.launch("n1");
+    const client = await nodes.connect();
     const read = client.get("invoice/17").catch(() => "refused");
     const ended = failure();
     await ended.catch(() => undefined);
@@ -50,14 +48,14 @@ describe("damage that cannot heal (S12)", () => {
     await nodes.kill("n1");
     const tables = storeFiles(nodes, "n1", /\.ldb$/);
     for (const table of tables) truncateSync(table, 0);
-    await nodes.start("n1");
+    await nodes.launch("n1");
     const { message } = await failure();
     expect(tables.filter((table) => message.includes(table))).to.have.length(1);
     expect(message).to.contain("SIGBUS").and.to.contain("check the disk");
   });
 
   it("is answered with the commands that replace the member, also without its node.json", async () => {
-    nodes = await TestNodes.create(3, {}, 1);
+    nodes = await planCluster({ witnesses: 1 });
     const { dataDir, listenPeer } = nodes.option("n3");
     expect(remedyFor(nodes.option("n3"))).to.equal(
       "replace this member: run `raftkv member remove n3` and " +

@@ -1,19 +1,19 @@
 import { closeSync, openSync, readFileSync, readdirSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import type { TestNodes } from "../../support/nodes.js";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 
-export function groupDirectory(nodes: TestNodes, name: string): string {
+export function groupDirectory(nodes: LocalNodes, name: string): string {
   return join(nodes.option(name).dataDir, "groups", "1");
 }
 
 /** The number of the store that the node's checkpoint names. */
-export function generationOf(nodes: TestNodes, name: string): number {
+export function generationOf(nodes: LocalNodes, name: string): number {
   const checkpoint = readFileSync(join(groupDirectory(nodes, name), "checkpoint"), "latin1");
   return Number(/"generation":(\d+)/.exec(checkpoint)?.[1]);
 }
 
 /** The checkpoint and the files of the store that it names. Older stores are removed in the background. */
-export function storeFiles(nodes: TestNodes, name: string, pattern: RegExp): string[] {
+export function storeFiles(nodes: LocalNodes, name: string, pattern: RegExp): string[] {
   const directory = groupDirectory(nodes, name);
   const store = join(directory, `store-${generationOf(nodes, name)}`);
   const within = readdirSync(store, { recursive: true, encoding: "utf8" }).map((file) => join(store, file));
@@ -21,7 +21,7 @@ export function storeFiles(nodes: TestNodes, name: string, pattern: RegExp): str
 }
 
 /** Flips a bit in every copy of `text` in a node's store, in place, as a disk would. Returns how many there were. */
-export function flipIn(nodes: TestNodes, name: string, text: string, pattern = /\.(ldb|table)$/): number {
+export function flipIn(nodes: LocalNodes, name: string, text: string, pattern = /\.(ldb|table)$/): number {
   let flipped = 0;
   for (const path of storeFiles(nodes, name, pattern)) {
     const file = openUnlessGone(path);

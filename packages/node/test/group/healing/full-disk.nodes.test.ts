@@ -1,29 +1,26 @@
 import { existsSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
+import { until } from "@raftkv/kit";
 import { StoreCorruptError } from "@raftkv/store";
 import { expect } from "chai";
 import { LentNodes } from "../../support/lent-nodes.js";
-import { atRest, until } from "../../support/nodes.js";
 import { groupDirectory } from "./damage.js";
 
 /** Every write to it fails with ENOSPC (full(4)). */
 const FULL = "/dev/full";
-const LIMIT_MS = 40_000;
 
-describe("a damaged store on a full disk (R26, S12)", function () {
-  this.timeout(120_000);
-
+describe("a damaged store on a full disk (R26, S12)", () => {
   it(`does not end the node, which notes the damage once there is room, and heals (needs ${FULL})`, async function () {
     if (!existsSync(FULL)) this.skip();
     const cluster = await LentNodes.start(2);
     const { nodes } = cluster;
     try {
-      await atRest(nodes);
+      await nodes.start();
       // Without a source the healing lasts.
       await nodes.stop("n2");
       const note = join(groupDirectory(nodes, "n1"), "damaged.json");
       symlinkSync(FULL, `${note}.tmp`);
-      const healing = async () => (await nodes.running.get("n1")?.status({ hash: false }))?.healing;
+      const healing = async () => (await nodes.status("n1")).healing;
       const store = cluster.node("n1").data()?.store ?? expect.fail("n1 has no store");
       store.fail(new StoreCorruptError("000005.ldb", "a checksum", "another"));
       expect(await healing()).to.contain("000005.ldb");
@@ -32,8 +29,8 @@ describe("a damaged store on a full disk (R26, S12)", function () {
       rmSync(`${note}.tmp`);
       await until("the damage is noted", () => nodes.failures.get("n1") ?? (existsSync(note) || null));
       expect([...nodes.failures.values()]).to.deep.equal([]);
-      await nodes.start("n2");
-      await until("n1 is whole", async () => (await healing()) === null || null, LIMIT_MS);
+      await nodes.launch("n2");
+      await until("n1 is whole", async () => (await healing()) === null);
       expect(existsSync(note)).to.equal(false);
     } finally {
       await cluster.close();

@@ -1,68 +1,63 @@
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { PATIENCE_MS, metricOf, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { untilEqual } from "../../support/equal-replicas.js";
 import { compare, connect, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import type { NodeStatus } from "@raftkv/node";
 import { getRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { ask } from "../../support/http.js";
-import { metric } from "../../support/metric.js";
-import { CALM, TestNodes, atRest, until, untilEqual } from "../../support/nodes.js";
 import { RawClient } from "../../support/raw-client.js";
 import { flipIn, generationOf, groupDirectory, storeFiles } from "./damage.js";
 
-const LIMIT_MS = 40_000;
-
-describe("a damaged store in a cluster of three (R26, S12)", function () {
-  this.timeout(120_000);
-  let nodes: TestNodes;
+describe("a damaged store in a cluster of three (R26, S12)", () => {
+  let nodes: LocalNodes;
   let client: Client;
 
   before(async () => {
-    nodes = await TestNodes.create(3, {
-      ...CALM,
-      logKeepEntries: "1",
-      logKeepBytes: "1KiB",
-      checkpointIntervalMs: "3600000",
+    nodes = await startCluster({
+      settings: {
+        logKeepEntries: "1",
+        logKeepBytes: "1KiB",
+        checkpointIntervalMs: "3600000",
+      },
     });
-    await atRest(nodes);
-    client = await connect({ endpoints: nodes.endpoints, timeoutMs: LIMIT_MS });
+    client = await nodes.connect();
   });
 
-  after(async () => {
-    await client.close();
-    await nodes.close();
-  });
+  after(() => nodes.close());
 
   /** Puts a key whose value then lies only in the tables of the stores. Gives the leader first. */
   async function settled(key: string): Promise<readonly [string, string, string]> {
-    await atRest(nodes);
+    await nodes.start();
     await client.put(key, `the value of ${key}`);
     for (const filler of ["a", "b", "c"]) await client.put(filler, filler.repeat(1_000));
-    await atRest(nodes);
+    await nodes.start();
     for (const endpoint of nodes.endpoints) await ask(endpoint, "/v1/admin/checkpoint", "POST");
-    const { name } = await atRest(nodes);
+    const { name } = await nodes.start();
     const [second = "", third = ""] = nodes.names.filter((other) => other !== name);
     return [name, second, third];
   }
 
   const generation = (name: string): number => generationOf(nodes, name);
-  const status = async (name: string): Promise<NodeStatus | null> =>
-    (await nodes.running.get(name)?.status({ hash: false })) ?? null;
+  const status = async (name: string): Promise<NodeStatus> => nodes.status(name);
 
   /** Has all of a store read, by a snapshot, until it proves damaged. A merge under way may have copied the value unflipped. */
   async function untilNoticed(name: string, key: string, damaged: number): Promise<void> {
     const look = async (): Promise<true | null> => {
-      if (generation(name) !== damaged || (await status(name))?.healing !== null) return true;
+      if (generation(name) !== damaged || (await status(name)).healing !== null) return true;
       flipIn(nodes, name, `the value of ${key}`);
       await ask(nodes.endpoint(name), "/v1/snapshot?consistency=serializable").catch(() => null);
       return null;
     };
-    await until(`${name} notices the damage`, look, LIMIT_MS);
+    await until(`${name} notices the damage`, look);
   }
 
   async function untilHealing(name: string): Promise<void> {
-    await until(`${name} heals`, async () => (await status(name))?.healing ?? null, LIMIT_MS);
+    await until(`${name} heals`, async () => (await status(name)).healing);
   }
 
   async function untilWhole(key: string): Promise<void> {
@@ -79,7 +74,7 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
     const [leader] = await settled("watched");
     const before = generation(leader);
     flipIn(nodes, leader, "the value of watched");
-    const watcher = await connect({ endpoints: [nodes.endpoint(leader)], timeoutMs: LIMIT_MS });
+    const watcher = await connect({ endpoints: [nodes.endpoint(leader)], timeoutMs: PATIENCE_MS });
     const seen: string[] = [];
     try {
       for await (const event of watcher.watch("watched", { fromRevision: revision })) {
@@ -114,9 +109,9 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
     await nodes.stop(follower);
     flipIn(nodes, follower, "revision", /checkpoint$/);
     flipIn(nodes, leader, "the value of sent");
-    await nodes.start(follower);
-    const isWhole = async (): Promise<true | null> => ((await status(follower))?.keys === 0 ? null : true);
-    await until("the follower is whole", isWhole, LIMIT_MS);
+    await nodes.launch(follower);
+    const isWhole = async (): Promise<true | null> => ((await status(follower)).keys === 0 ? null : true);
+    await until("the follower is whole", isWhole);
     // It may have asked the third member first.
     await untilNoticed(leader, "sent", before);
     await untilWhole("sent");
@@ -134,9 +129,11 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
     await nodes.stop(first);
     // The bits flip back, so only the note on the disk keeps the store from serving.
     expect(flipIn(nodes, first, "uhe value of shared")).to.be.above(0);
-    await Promise.all([nodes.start(first), nodes.start(second)]);
+    await Promise.all([nodes.launch(first), nodes.launch(second)]);
     await Promise.all([untilHealing(first), untilHealing(second)]);
-    await nodes.leader({ knownBy: 2 });
+    await until("both know a leader", async () =>
+      (await nodes.statuses()).every(({ leader }) => leader !== null),
+    );
 
     const endpoint = nodes.endpoint(first);
     expect(await ask(endpoint, "/health")).to.have.property("status", 200);
@@ -152,7 +149,7 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
     expect([generation(first), generation(second)]).to.deep.equal(kept);
     for (const name of [first, second]) expect(storeFiles(nodes, name, /\.ldb$/), name).to.not.have.length(0);
 
-    await nodes.start(whole);
+    await nodes.launch(whole);
     await untilWhole("shared");
     expect((await client.get("on two"))?.text()).to.equal("acknowledged");
     expect((await ask(endpoint, "/metrics")).text).to.match(/^raftkv_store_healed_total\S* 1$/m);
@@ -163,16 +160,18 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
     await nodes.stop(follower);
     flipIn(nodes, follower, "raftkv", /checkpoint$/);
     const others = [...nodes.running.keys()].map((name) => nodes.endpoint(name));
-    const itsLast = Math.max(...(await nodes.statuses({ hash: false })).map(({ lastIndex }) => lastIndex));
+    const itsLast = Math.max(...(await nodes.statuses()).map(({ lastIndex }) => lastIndex));
     for (const key of ["more", "and more"]) await client.put(key, "x".repeat(2_000));
     // A follower applies a little later, and a leader keeps its log for a member until that has been silent for a while.
     const look = async (): Promise<true | null> => {
       for (const endpoint of others) await ask(endpoint, "/v1/admin/checkpoint", "POST");
-      const firsts = await Promise.all(others.map((endpoint) => metric(endpoint, "raftkv_raft_first_index")));
+      const firsts = await Promise.all(
+        others.map((endpoint) => metricOf(endpoint, "raftkv_raft_first_index")),
+      );
       return Math.min(...firsts) > itsLast + 1 ? true : null;
     };
-    await until("the others have compacted what it lacks", look, LIMIT_MS);
-    await nodes.start(follower);
+    await until("the others have compacted what it lacks", look);
+    await nodes.launch(follower);
     await untilWhole("behind");
   });
 
@@ -181,7 +180,7 @@ describe("a damaged store in a cluster of three (R26, S12)", function () {
     const [, follower] = await settled("kept");
     await nodes.stop(follower);
     flipIn(nodes, follower, "raftkv", /checkpoint$/);
-    await nodes.start(follower, { ...nodes.option(follower), maxHealings: 0 });
+    await nodes.launch(follower, { ...nodes.option(follower), maxHealings: 0 });
     const { cause } = await until("it ends", () => nodes.failures.get(follower) ?? null);
     expect(cause).to.include({ code: "STORE_CORRUPT" });
   });

@@ -1,9 +1,10 @@
 import { expect } from "chai";
-import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import { GatedDisk } from "../../support/gated-disk.js";
-import { STEADY, TestNodes, atRest, until } from "../../support/nodes.js";
 
 /** While the followers' syncs are held nothing commits, however long one waits: so any deadline shows the same. */
 const SHORT = { timeoutMs: 300 };
@@ -14,36 +15,32 @@ const outcomeOf = (call: Promise<unknown>): Promise<string> =>
     (error: { readonly code: string }) => error.code,
   );
 
-describe("a change of the members that is not committed, and may yet be truncated (R21, C8)", function () {
-  this.timeout(60_000);
+describe("a change of the members that is not committed, and may yet be truncated (R21, C8)", () => {
   const disks = new Map<string, GatedDisk>();
-  let nodes: TestNodes;
+  let nodes: LocalNodes;
   let client: Client;
   let followers: string[];
 
   before(async () => {
-    nodes = await TestNodes.create(3, { ...STEADY, walSealAfterMs: "60000" });
+    nodes = await planCluster({ settings: { walSealAfterMs: "60000" } });
     for (const { name } of nodes.options) {
       const disk = new GatedDisk();
       disks.set(name, disk);
       nodes.parts.set(name, { fileSystem: disk.fileSystem });
     }
-    await nodes.startAll();
-    client = await connect({ endpoints: nodes.endpoints, timeoutMs: 20_000 });
+    await nodes.start();
+    client = await nodes.connect();
   });
   beforeEach(async () => {
     await client.put("k", "v");
-    await atRest(nodes);
+    await nodes.start();
     const leader = (await nodes.leader()).name;
     followers = [...disks.keys()].filter((name) => name !== leader);
   });
   afterEach(() => {
     for (const disk of disks.values()) disk.release();
   });
-  after(async () => {
-    await client.close();
-    await nodes.close();
-  });
+  after(() => nodes.close());
 
   /** Has the leader append the change, asks for the list, and lets it commit only then. */
   async function isToldOnlyOnceCommitted(change: () => Promise<unknown>) {
@@ -51,8 +48,9 @@ describe("a change of the members that is not committed, and may yet be truncate
     const before = await nodes.leader();
     for (const disk of held) disk.holding = true;
     const first = outcomeOf(change());
-    await until("the change is in the leader's log", async () =>
-      (await nodes.leader()).lastIndex > before.lastIndex ? true : null,
+    await until(
+      "the change is in the leader's log",
+      async () => (await nodes.leader()).lastIndex > before.lastIndex,
     );
     const undecided = ["TIMEOUT", "UNAVAILABLE", "OUTCOME_UNKNOWN"];
     // After a stall the node refuses a list whose short deadline has passed, without beginning it.
@@ -86,7 +84,7 @@ describe("a change of the members that is not committed, and may yet be truncate
       for (const follower of followers) (disks.get(follower) as GatedDisk).holding = true;
       await until("the change is in the leader's log", async () => {
         expect(await outcomeOf(change(SHORT))).not.to.equal("answered");
-        return (await nodes.leader()).lastIndex > lastIndex ? true : null;
+        return (await nodes.leader()).lastIndex > lastIndex;
       });
       expect(await outcomeOf(change({ timeoutMs: 1_000 })), "asked again").not.to.equal("answered");
       for (const disk of disks.values()) disk.release();

@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { logIndex, serverId, term } from "raft-ts";
 import type { Message } from "raft-ts";
+import { until } from "@raftkv/kit";
 import { CommitNotices } from "../../../dist/group/outgoing/commit-notices.js";
-import { until } from "../../support/nodes.js";
 
 const SELF = serverId("a");
 
@@ -61,7 +61,7 @@ describe("notices of what is committed", () => {
       "appendRequest to b 4",
       "appendRequest to c 3",
     ]);
-    await until("the held one to leave", () => (late.length > 0 ? true : null));
+    await until("the held one to leave", () => late.length > 0);
     expect(late).to.deep.equal(["commitNotice to c 4"]);
   });
 
@@ -69,17 +69,17 @@ describe("notices of what is committed", () => {
     const { late, sift } = notices();
     sift(append("b", 9, 0), notice("b", 3));
     sift(notice("b", 4));
-    await until("the held one to leave", () => (late.length > 0 ? true : null));
+    await until("the held one to leave", () => late.length > 0);
     expect(late).to.deep.equal(["commitNotice to b 4"]);
     sift(notice("b", 5));
-    await until("the next one to leave", () => (late.length > 1 ? true : null));
+    await until("the next one to leave", () => late.length > 1);
     expect(late).to.deep.equal(["commitNotice to b 4", "commitNotice to b 5"]);
   });
 
   it("leave for every follower that one is held for, each with its own index", async () => {
     const { late, sift } = notices();
     sift(notice("b", 3), notice("c", 4), notice("d", 5));
-    await until("the held ones to leave", () => (late.length > 0 ? true : null));
+    await until("the held ones to leave", () => late.length > 0);
     expect(late).to.deep.equal(["commitNotice to b 3", "commitNotice to c 4", "commitNotice to d 5"]);
   });
 

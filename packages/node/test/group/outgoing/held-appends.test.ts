@@ -1,8 +1,8 @@
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import type { WirePeerMessage } from "@raftkv/protocol";
 import { logIndex, serverId } from "raft-ts";
 import { HeldAppends } from "../../../dist/group/outgoing/held-appends.js";
-import { until } from "../../support/nodes.js";
 
 const KIB = 1024;
 const NEVER_MS = 1e9;
@@ -25,7 +25,7 @@ describe("appends that are held for several members (C5)", () => {
   it("all leave when their time is over, each member's in their order", async () => {
     const { hold, left } = heldAppends(2);
     for (const name of ["1", "2"]) for (const peer of ["b", "c", "d"]) hold(peer, `${peer}${name}`);
-    await until("all have left", () => (left.length === 3 ? true : null));
+    await until("all have left", () => left.length === 3);
     expect(left).to.deep.equal(["b: b1 b2", "c: c1 c2", "d: d1 d2"]);
   });
 
@@ -34,7 +34,7 @@ describe("appends that are held for several members (C5)", () => {
     hold("b", "b1");
     hold("c", "c1", { lastIndex: 6 });
     try {
-      await until("one has left", () => (left.length > 0 ? true : null));
+      await until("one has left", () => left.length > 0);
       expect(left).to.deep.equal(["c: c1"]);
     } finally {
       // What is held keeps a timer running.

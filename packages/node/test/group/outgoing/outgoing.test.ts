@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { decodePeerFrame } from "@raftkv/protocol";
 import type { Lane, PeerMessage } from "@raftkv/protocol";
 import {
@@ -14,7 +15,6 @@ import {
 } from "raft-ts";
 import type { AppendRequest, Configuration, Frame, LogWriter, Message } from "raft-ts";
 import { Outgoing } from "../../../dist/group/outgoing/outgoing.js";
-import { until } from "../../support/nodes.js";
 
 const GROUP = groupId(1);
 const SELF = serverId("a");
@@ -159,7 +159,7 @@ describe("messages on their way out", () => {
     const { sent, failed, send } = outgoing(log);
     send([append("b", 1, 3, 1), append("c", 1, 3, 2)]);
     expect(sent, "nothing at once").to.deep.equal([]);
-    await until("the disk was read", () => (sent.length > 0 ? true : null));
+    await until("the disk was read", () => sent.length > 0);
     expect(sent.map(({ peer }) => peer)).to.deep.equal(["c"]);
     expect(failed).to.deep.equal([]);
   });
@@ -178,7 +178,7 @@ describe("messages on their way out", () => {
       });
       // The second append is read when the first has left or was dropped.
       send([{ ...wanted, entries: { ...wanted.entries, runs } }, append("b", 5, 6)]);
-      await until("the second leaves", () => (entriesOf(sent).at(-1) === "b: 5" ? true : null));
+      await until("the second leaves", () => entriesOf(sent).at(-1) === "b: 5");
       expect(failed).to.deep.equal([]);
       return sent.length === 2;
     };
@@ -209,11 +209,11 @@ describe("messages on their way out", () => {
       },
     });
     send([append("b", 1, 2), append("b", 2, 3), append("c", 2, 3)]);
-    await until("both peers wait for the second entry", () => (reads.length === 2 ? true : null));
+    await until("both peers wait for the second entry", () => reads.length === 2);
     send([append("b", 3, 4), append("c", 3, 4)]);
     expect(entriesOf(sent)).to.deep.equal(["b: 1"]);
     for (const read of reads) read();
-    await until("all left", () => (sent.length === 5 ? true : null));
+    await until("all left", () => sent.length === 5);
     const to = (peer: string): string[] => entriesOf(sent.filter((one) => one.peer === peer));
     expect([to("b"), to("c")]).to.deep.equal([
       ["b: 1", "b: 2", "b: 3"],
@@ -240,7 +240,7 @@ describe("messages on their way out", () => {
       ]);
     expect(shown()).to.deep.equal([["c", [1, 2]]]);
     read();
-    await until("all left", () => (sent.length === 3 ? true : null));
+    await until("all left", () => sent.length === 3);
     expect(shown()).to.deep.equal([
       ["c", [1, 2]],
       ["b", [0]],
@@ -272,10 +272,10 @@ describe("messages on their way out", () => {
     send([append("b", 1, 2)]);
     send([notice as Message]);
     send([{ ...append("b", 2, 2), commitIndex: logIndex(4) }]);
-    await until("it is told", () => (sent.length > 0 ? true : null));
+    await until("it is told", () => sent.length > 0);
     expect(sent[0]?.messages).to.deep.include({ ...notice });
     read();
-    await until("the entries leave", () => (sent.length === 2 ? true : null));
+    await until("the entries leave", () => sent.length === 2);
   });
 
   it("of an earlier term are not read any more", async () => {
@@ -289,7 +289,7 @@ describe("messages on their way out", () => {
     };
     const { sent, send } = outgoing(log);
     send([append("b", 1, 2), append("b", 2, 3), { ...append("b", 5, 6), term: term(4) }]);
-    await until("the last leaves", () => (sent.length === 1 ? true : null));
+    await until("the last leaves", () => sent.length === 1);
     expect(reads).to.deep.equal([5]);
   });
 
@@ -308,7 +308,7 @@ describe("messages on their way out", () => {
       },
     });
     send([append("b", 1, 3), append("c", 1, 3), append("d", 1, 3)]);
-    await until("the disk was read", () => (reads === gone.length ? true : null));
+    await until("the disk was read", () => reads === gone.length);
     await new Promise((resolve) => setImmediate(resolve));
     expect(failed).to.deep.equal([]);
     expect(sent).to.deep.equal([]);
@@ -319,7 +319,7 @@ describe("messages on their way out", () => {
     const log: Partial<LogWriter> = { read: async (_group, { from, to }) => onDisk.slice(from - 1, to - 1) };
     const { sent, failed, send } = outgoing(log, { cached: false });
     send([append("b", 1, 3, 1)]);
-    await until("it left", () => (sent.length > 0 ? true : null));
+    await until("it left", () => sent.length > 0);
     const message = sent[0]?.messages[0];
     expect(message?.kind === "appendRequest" && message.entries).to.deep.equal(
       Buffer.concat(onDisk.map((frame) => frame.bytes)),
@@ -366,7 +366,7 @@ describe("messages on their way out", () => {
       send(both(3, 4));
       expect(shown()).to.deep.equal(["b: 1", "b: 3"]);
       raft.commitIndex = logIndex(3);
-      await until("the others leave", () => (sent.length > 0 ? true : null));
+      await until("the others leave", () => sent.length > 0);
       expect(shown()).to.deep.equal(["c: 1 3"]);
     });
 
@@ -396,7 +396,7 @@ describe("messages on their way out", () => {
       const { acked, both, send, sent, shown } = withSpare();
       send(both(1, 3));
       shown();
-      await until("the others leave", () => (sent.length > 0 ? true : null));
+      await until("the others leave", () => sent.length > 0);
       expect(shown()).to.deep.equal(["c: 1"]);
       acked("c", 2);
       send(both(2, 3));
@@ -413,8 +413,8 @@ describe("messages on their way out", () => {
         shown();
         raft.commitIndex = logIndex(2);
         send([notice("c")]);
-        await until("all left", () => (sent.length > 0 ? true : null));
-        return shown().join() === "c: 1 commitNotice" ? true : null;
+        await until("all left", () => sent.length > 0);
+        return shown().join() === "c: 1 commitNotice";
       });
     });
   });
@@ -428,7 +428,7 @@ describe("messages on their way out", () => {
       },
     });
     send([append("b", 1, 3)]);
-    await until("the failure is told", () => (failed.length > 0 ? true : null));
+    await until("the failure is told", () => failed.length > 0);
     expect(failed).to.deep.equal([broken]);
     expect(sent).to.deep.equal([]);
   });

@@ -1,9 +1,9 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
 import { encodeFrame, groupId, logIndex, term } from "raft-ts";
+import { until } from "@raftkv/kit";
 import { Applier } from "../../../dist/group/replica/applier.js";
 import type { ApplierOptions } from "../../../dist/group/replica/applier.js";
-import { until } from "../../support/nodes.js";
 
 describe("the applier", () => {
   it("tells the answers of a batch that was cut short before there are more of them (C7)", async () => {
@@ -35,7 +35,7 @@ describe("the applier", () => {
       onFailed: (error: unknown) => told.push(String(error)),
     } as unknown as ApplierOptions);
     applier.add({ from: logIndex(1), to: logIndex(6) });
-    await until("all is applied", () => (applier.appliedIndex === 5 ? true : null));
+    await until("all is applied", () => applier.appliedIndex === 5);
     await applier.stop();
     expect(told).to.deep.equal([
       "apply 1,2,3,4,5",
@@ -149,7 +149,7 @@ describe("the applier", () => {
       const { add, applied, applier } = idle();
       add(1, 5);
       add(5, 9);
-      await until("all is applied", () => (applied.length > 0 ? true : null));
+      await until("all is applied", () => applied.length > 0);
       expect(applied).to.deep.equal([8]);
       await applier.stop();
     });

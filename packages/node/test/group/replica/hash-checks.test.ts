@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import type { Store } from "@raftkv/store";
 import { groupId, logIndex, serverId } from "raft-ts";
 import type { Configuration, ServerId } from "raft-ts";
@@ -6,7 +7,6 @@ import type { ReplicaDiffersError } from "../../../dist/errors.js";
 import { PART_LIMITS } from "../../../dist/group/replica/checked-part.js";
 import { HashChecks } from "../../../dist/group/replica/hash-checks.js";
 import { createLogger } from "../../../dist/log-lines/logger.js";
-import { until } from "../../support/nodes.js";
 
 const [A, B, C] = [serverId("a"), serverId("b"), serverId("c")];
 const OWN = "1".repeat(64);
@@ -52,7 +52,7 @@ describe("a replica that is compared with others (promise 4)", () => {
 
   async function hashed(): Promise<void> {
     checks.begin({ index: 7, revision: 3, floor: 0, start: null, state: () => [] });
-    await until("it has a hash", async () => (sent > 0 ? true : null));
+    await until("it has a hash", async () => sent > 0);
   }
 
   function tell(from: ServerId, version: string): void {

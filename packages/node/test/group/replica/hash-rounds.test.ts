@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { decodeDataMessage } from "@raftkv/protocol";
 import type { KeysPart, Store } from "@raftkv/store";
 import { groupId, serverId } from "raft-ts";
@@ -6,7 +7,6 @@ import type { ServerId } from "raft-ts";
 import type { ReplicaDiffersError } from "../../../dist/errors.js";
 import { HashChecks } from "../../../dist/group/replica/hash-checks.js";
 import { createLogger } from "../../../dist/log-lines/logger.js";
-import { until } from "../../support/nodes.js";
 
 /** Longer than any test takes. */
 const INTERVAL_MS = 1_000_000;
@@ -96,8 +96,9 @@ describe("replicas that are compared part by part (promise 4)", () => {
       starts.push(start);
       apply(start);
       const at = index;
-      await until("this part was compared", () =>
-        leader.checks.state.comparedIndex === at || leader.checks.state.alarm !== null ? true : null,
+      await until(
+        "this part was compared",
+        () => leader.checks.state.comparedIndex === at || leader.checks.state.alarm !== null,
       );
       for (let turn = 0; turn < 10; turn += 1) await new Promise((resolve) => setImmediate(resolve));
     }
@@ -136,7 +137,7 @@ describe("replicas that are compared part by part (promise 4)", () => {
     const alarms: (string | null)[] = [];
     for (const start of ["e", "", "c", "e"]) {
       apply(start);
-      await until("they are equal there", () => (leader.checks.state.comparedIndex === index ? true : null));
+      await until("they are equal there", () => leader.checks.state.comparedIndex === index);
       alarms.push(leader.checks.state.alarm);
     }
     expect(alarms).to.deep.equal([alarm, alarm, alarm, null]);

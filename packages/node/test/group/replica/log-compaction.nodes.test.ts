@@ -1,36 +1,33 @@
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { connect } from "@raftkv/client";
+import { metricOf, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { untilEqual } from "../../support/equal-replicas.js";
 import type { Client } from "@raftkv/client";
-import { metric } from "../../support/metric.js";
-import { CALM, TestNodes, until, untilEqual } from "../../support/nodes.js";
 
 /** Fifteen of them fill a segment. */
 const VALUE = Buffer.alloc(4096, "v");
 const BATCH = 12;
 
-describe("the log is cut after a checkpoint (W5, S4)", function () {
-  this.timeout(120_000);
-  let nodes: TestNodes;
+describe("the log is cut after a checkpoint (W5, S4)", () => {
+  let nodes: LocalNodes;
   let client: Client;
   let puts = 0;
 
   before(async () => {
-    nodes = await TestNodes.create(3, {
-      ...CALM,
-      walSegmentBytes: "64KiB",
-      walMemtableBytes: "16KiB",
-      checkpointEntries: "100",
-      logKeepEntries: "10",
+    nodes = await startCluster({
+      settings: {
+        walSegmentBytes: "64KiB",
+        walMemtableBytes: "16KiB",
+        checkpointEntries: "100",
+        logKeepEntries: "10",
+      },
     });
-    await nodes.startAll();
-    client = await connect({ endpoints: nodes.endpoints, timeoutMs: 30_000 });
+    client = await nodes.connect();
   });
-  after(async () => {
-    await client.close();
-    await nodes.close();
-  });
+  after(() => nodes.close());
 
   /** Numbers of the segments that a node has, ascending. */
   function segments(name: string): number[] {
@@ -64,7 +61,7 @@ describe("the log is cut after a checkpoint (W5, S4)", function () {
     await putUntilCut(nodes.names, 15);
     await equal();
     for (const name of nodes.names) await nodes.stop(name);
-    await nodes.startAll();
+    await nodes.start();
     await put();
     await equal();
   });
@@ -79,16 +76,16 @@ describe("the log is cut after a checkpoint (W5, S4)", function () {
       nodes.names.filter((name) => name !== away),
       last + 6,
     );
-    await nodes.start(away);
+    await nodes.launch(away);
     await equal();
     // A snapshot is counted a moment after its contents can be seen.
     const received = async (): Promise<number | null> =>
-      (await metric(nodes.endpoint(away), "raftkv_snapshots_received_total")) || null;
+      (await metricOf(nodes.endpoint(away), "raftkv_snapshots_received_total")) || null;
     expect(await until("the snapshot is counted", received)).to.equal(1);
     await putUntilCut([away], (segments(away).at(-1) ?? 0) + 1);
     await equal();
     await nodes.stop(away);
-    await nodes.start(away);
+    await nodes.launch(away);
     await equal();
   });
 
@@ -97,11 +94,11 @@ describe("the log is cut after a checkpoint (W5, S4)", function () {
     await putUntilCut([name], 6);
     for (const each of nodes.names) await nodes.stop(each);
     rmSync(join(nodes.option(name).dataDir, "groups", "1", "checkpoint"));
-    const node = await nodes.start(name);
+    const node = await nodes.launch(name);
     expect(await until("it heals", async () => (await node.status({ hash: false })).healing)).to.match(
       /checkpoint.*: expected a checkpoint, since the log begins behind index \d+, found none/,
     );
-    for (const other of nodes.names.slice(1)) await nodes.start(other);
+    for (const other of nodes.names.slice(1)) await nodes.launch(other);
     await equal();
   });
 });

@@ -1,12 +1,12 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { connect } from "@raftkv/client";
+import { metricOf, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
 import { getRequest } from "@raftkv/protocol";
 import type { NodeStatus } from "@raftkv/node";
 import { ask } from "../../support/http.js";
-import { metric } from "../../support/metric.js";
-import { CALM, TestNodes, until } from "../../support/nodes.js";
 import { RawClient } from "../../support/raw-client.js";
 
 interface Tables {
@@ -50,22 +50,17 @@ async function statusOf(endpoint: string): Promise<NodeStatus> {
   return JSON.parse((await ask(endpoint, "/v1/status")).text) as NodeStatus;
 }
 
-describe("replicas are compared in the background (promise 4)", function () {
-  this.timeout(120_000);
-  let nodes: TestNodes;
+describe("replicas are compared in the background (promise 4)", () => {
+  let nodes: LocalNodes;
   const settings = { hashCheckIntervalMs: "100", hashCheckPercent: "100" };
 
-  afterEach(() => nodes.close());
-
   async function started(count: number, witnesses = 0): Promise<void> {
-    nodes = await TestNodes.create(count, { ...CALM, ...settings }, witnesses);
-    await nodes.startAll();
-    await nodes.leader();
+    nodes = await startCluster({ nodes: count, witnesses, settings });
   }
 
   /** Through the client library, which asks again when leadership moves meanwhile. */
   async function put(count: number): Promise<void> {
-    const client = await connect({ endpoints: nodes.endpoints, timeoutMs: 30_000 });
+    const client = await nodes.connect();
     try {
       await Promise.all(Array.from({ length: count }, (_, at) => client.put(`key ${at}`, `value ${at}`)));
     } finally {
@@ -87,15 +82,15 @@ describe("replicas are compared in the background (promise 4)", function () {
       index = await compared("n2", index);
     }
     for (const name of ["n1", "n2", "n3"]) await compared(name, 0);
-    for (const status of await nodes.statuses({ hash: false })) {
+    for (const status of await nodes.statuses()) {
       expect(status).to.include({ hashAlarm: null, failure: null });
-      expect(await metric(nodes.endpoint(status.name), "raftkv_hash_differs")).to.equal(0);
+      expect(await metricOf(nodes.endpoint(status.name), "raftkv_hash_differs")).to.equal(0);
     }
     const bad = (await nodes.leader()).name;
     const good = ["n1", "n2", "n3"].filter((name) => name !== bad);
     await nodes.stop(bad);
     await tamper(nodes.option(bad).dataDir, "key 77");
-    await nodes.start(bad);
+    await nodes.launch(bad);
 
     const expectStopped = async (): Promise<void> => {
       const status = await until(`${bad} knows that it differs`, async () => {
@@ -110,8 +105,8 @@ describe("replicas are compared in the background (promise 4)", function () {
         expect(response.status, path).to.equal(503);
         expect(JSON.parse(response.text), path).to.include({ code: "REPLICA_DIFFERS" });
       }
-      expect(await metric(nodes.endpoint(bad), "raftkv_failed")).to.equal(1);
-      expect(await metric(nodes.endpoint(bad), "raftkv_hash_differs")).to.equal(1);
+      expect(await metricOf(nodes.endpoint(bad), "raftkv_failed")).to.equal(1);
+      expect(await metricOf(nodes.endpoint(bad), "raftkv_hash_differs")).to.equal(1);
       const client = await RawClient.greeted(nodes.endpoint(bad));
       const reply = await client.one(getRequest(1, 0, Buffer.from("key 77"), false, 0));
       expect(reply, "serializable reads too").to.include({ op: 0, code: "UNAVAILABLE", retryable: true });
@@ -126,20 +121,20 @@ describe("replicas are compared in the background (promise 4)", function () {
         return now.hashAlarm === null || now.hashAlarm.includes("no majority says yet") ? null : now;
       });
       expect(status).to.include({ hashAlarm: `${bad} differs from the majority`, failure: null });
-      expect(await metric(nodes.endpoint(name), "raftkv_hash_differs")).to.equal(1);
+      expect(await metricOf(nodes.endpoint(name), "raftkv_hash_differs")).to.equal(1);
     }
     await until("the others have a leader", async () =>
-      (await nodes.statuses({ hash: false })).some(({ role }) => role === "leader") ? true : null,
+      (await nodes.statuses()).some(({ role }) => role === "leader"),
     );
     await put(10);
 
     await nodes.stop(bad);
-    await nodes.start(bad);
+    await nodes.launch(bad);
     await expectStopped();
     const { lastIndex } = await nodes.leader();
     await nodes.stop(good[0] ?? "");
     await until("the last one leads no more: the wrong one votes for nobody", async () =>
-      (await nodes.statuses({ hash: false })).some(({ role }) => role === "leader") ? null : true,
+      (await nodes.statuses()).some(({ role }) => role === "leader") ? null : true,
     );
     expect((await statusOf(nodes.endpoint(bad))).lastIndex).to.be.at.most(lastIndex);
   });
@@ -151,7 +146,7 @@ describe("replicas are compared in the background (promise 4)", function () {
     await compared("n1", (await statusOf(nodes.endpoint("n1"))).lastIndex);
     await nodes.stop("n2");
     await tamper(nodes.option("n2").dataDir, "key 5");
-    await nodes.start("n2");
+    await nodes.launch("n2");
     for (const name of ["n1", "n2"]) {
       const status = await until(`${name} raises the alarm`, async () => {
         const now = await statusOf(nodes.endpoint(name));

@@ -1,8 +1,8 @@
 import { NO_SESSION } from "@raftkv/fsm";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { ArrivingWrites } from "../../../dist/group/writes/arriving-writes.js";
 import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
-import { until } from "../../support/nodes.js";
 
 const WAIT_MS_MAX = 5;
 
@@ -97,7 +97,7 @@ describe("writes that arrive", () => {
     expect(taken()).to.equal(null);
     target.add(write);
     expect(taken()).to.equal(null);
-    await until("somebody asks for a turn", () => (woken > 0 ? true : null));
+    await until("somebody asks for a turn", () => woken > 0);
     nowMs += 2;
     target.add(write);
     expect(taken()).to.equal(2);
@@ -173,7 +173,7 @@ describe("writes that arrive", () => {
     target.writing();
     target.add(write);
     expect(taken()).to.equal(null);
-    await until("somebody asks for a turn", () => (woken > 0 ? true : null));
+    await until("somebody asks for a turn", () => woken > 0);
   });
 
   it("those that nobody waits for any more are refused: nothing of them was begun (C1)", () => {
