@@ -47,6 +47,8 @@ export function run(program, args, options = {}) {
       console.error(`error: cannot run ${program}: ${error.message}`);
       finish(127);
     });
+    // The native compiler outlives the script that started it, and would hold up the next command.
+    child.once("exit", () => interruptedCode !== null && signalGroup(child.pid, "SIGKILL"));
     child.once("close", (code, signal) => finish(interruptedCode ?? code ?? 128 + constants.signals[signal]));
     if (child.pid !== undefined) onGroup?.(child.pid);
   });

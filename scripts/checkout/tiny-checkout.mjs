@@ -9,7 +9,7 @@ import { inTemporaryFolder, userEnvironment } from "../package/steps.mjs";
 
 const { name, version, type, bin, files, scripts, packageManager } = manifestOf(".");
 
-/** It notes each install in `installs`, and stays in the middle of it for as long as there is a file `hold`. */
+/** It notes each install in `installs`. While there is a file `hold` it stays in the middle, in a child that ignores Ctrl-C. */
 const PNPM = `#!/bin/sh
 [ "$1" = --version ] && exec echo ${packageManager.split("@")[1]}
 if [ "$1" != install ]; then
@@ -20,7 +20,8 @@ fi
 echo $$ >> installs
 [ -d node_modules/library ] && exit
 mkdir -p node_modules/library/lib packages/cli/node_modules/@raftkv
-while [ -e hold ]; do sleep 0.02; done
+while [ -e hold ]; do sleep 0.02; done &
+wait
 echo "some code" > node_modules/library/lib/index.js
 ln -s "${realpathSync("node_modules/typescript")}" node_modules/typescript
 ln -s ../../../a packages/cli/node_modules/@raftkv/a
