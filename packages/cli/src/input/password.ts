@@ -85,6 +85,8 @@ export async function newPassword(context: Context, user: string, file: string |
   const option = "--new-password-file";
   if (file !== undefined) return readPassword(context, option, unescapeText(file));
   const password = await askPassword(context, `new password of ${user}: `, option);
+  // readline turns all bytes that are no UTF-8 into this character, so different passwords would become one.
+  if (password.includes("\uFFFD")) throw usageError("the terminal does not send UTF-8: nothing was changed");
   if (password === (await askPassword(context, "once more: ", option))) return password;
   throw usageError("the two passwords differ: nothing was changed");
 }
