@@ -359,7 +359,12 @@ export class Node implements RunningNode {
     const hasFailed = (): boolean => this.#failure !== null;
     if (serving !== null && !hasFailed()) {
       const takeNoMore = (): void => this.#frontend.admission.close();
+      const { listener } = this.#frontend;
+      await listener.drainGuest(() => !hasFailed());
       await leave(serving.group, { electionTimeoutMs, transport: this.#transport, hasFailed, takeNoMore });
+      // Calls of the JSON gateway may have come over new connections meanwhile.
+      listener.stopListening();
+      await listener.drainGuest(() => !hasFailed());
       takeNoMore();
       this.#transport.tellFloor();
       await this.#frontend.forwarding.drain();

@@ -21,6 +21,7 @@ export {
   type LeaderHint,
 } from "./errors.js";
 export { HEAD_BYTES_MAX, withHead, type PackedFrame } from "./wire/frame-writer.js";
+export { ownBytes } from "./wire/own-bytes.js";
 export { LinkProgress, type ByteCounts } from "./link-progress.js";
 export {
   DEADLINE_MS_MAX,

@@ -9,6 +9,7 @@ import { kvRoutes } from "../kv/kv-service.js";
 import { leaseRoutes } from "../lease/lease-service.js";
 import { HealthProbe, healthRoutes } from "../maintenance/health.js";
 import { maintenanceRoutes } from "../maintenance/maintenance-service.js";
+import { Probes } from "../maintenance/probes.js";
 import { VERSIONS } from "../maintenance/versions.js";
 import { WatchService } from "../watch/watch-service.js";
 import { Gate } from "./gate.js";
@@ -23,6 +24,7 @@ export function etcdApi(node: LentNode): Borrower {
   const gate = new Gate(member);
   const watches = new WatchService(member);
   const probe = new HealthProbe(member);
+  const probes = new Probes(member, probe);
   const routes = [
     ...kvRoutes(member),
     ...watches.routes,
@@ -38,6 +40,7 @@ export function etcdApi(node: LentNode): Borrower {
     routes: [...routes.map((route) => gate.guard(guardLogin(member, route))), ...healthRoutes()],
     versions: () => VERSIONS,
     health: (query) => probe.whyUnhealthy(query),
+    probe: (url) => probes.answer(url),
     options: node.options,
     logger: node.logger,
   });

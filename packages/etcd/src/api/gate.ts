@@ -3,10 +3,14 @@ import type { Call, Route } from "../grpc/call.js";
 import type { Status } from "../grpc/status.js";
 import { KV, Maintenance } from "../wire/index.js";
 import type { RangeRequest } from "../wire/index.js";
+import { statusOfFailure } from "./caller.js";
 import { NOT_FOR_LEARNER, NO_LEADER } from "./errors.js";
 import type { LocalMember } from "./local-member.js";
 
-/** Streams that want a leader outlast an ordinary election. */
+/**
+ * Streams that want a leader outlast an ordinary election. That holds for new ones too: the members know of a killed leader at once, just
+ * when its clients come to them, and clientv3 gives a watch up for good when it is told "no leader".
+ */
 const ELECTIONS_WITHOUT_LEADER = 3;
 const LOOK_MS = 250;
 
@@ -15,7 +19,11 @@ export class Gate {
   readonly #member: LocalMember;
   /** Streams with `hasleader`. Their services free what they hold in `onCancel`. */
   readonly #wantLeader = new Set<Call<unknown>>();
-  #leaderSeenMs = 0;
+  /** New streams that begin with a read, which would be refused until a leader is known. */
+  readonly #deferred = new Map<Call<unknown>, () => void>();
+  /** Null before the first tick. */
+  #leaderSeenMs: number | null = null;
+  #isLeaderLost = false;
   #lookAtMs = 0;
   #isLearner = false;
   /** Spares the usual call a look at the node. */
@@ -37,10 +45,12 @@ export class Gate {
       ...route,
       handle: (request, call) => {
         const isPlain = this.#hasLeader && !this.#isLearner;
-        const refusal = isPlain ? null : this.#refusalOf(call, isForLearners(request));
+        const refusal = isPlain ? null : this.#refusalOf(call, isStream, isForLearners(request));
         if (isStream && wantsLeader(call)) this.#wantLeader.add(call);
-        if (refusal === null) handle(request, call);
-        else call.fail(refusal);
+        if (refusal !== null) call.fail(refusal);
+        else if (isStream && this.#leaderSeenMs !== null && this.#lacksLeader(call))
+          this.#deferred.set(call, () => handle(request, call));
+        else handle(request, call);
       },
     };
   }
@@ -52,23 +62,37 @@ export class Gate {
   tick(nowMs: number): void {
     const { options } = this.#member.node;
     this.leaderChanged();
-    if (this.#hasLeader) this.#leaderSeenMs = nowMs;
+    if (this.#hasLeader || this.#leaderSeenMs === null) this.#leaderSeenMs = nowMs;
+    this.#isLeaderLost = nowMs - this.#leaderSeenMs > ELECTIONS_WITHOUT_LEADER * options.electionTimeoutMs;
+    if (this.#hasLeader && this.#deferred.size > 0) this.#beginDeferred();
     if (nowMs < this.#lookAtMs) return;
     this.#lookAtMs = nowMs + LOOK_MS;
     this.#lookAtRole();
-    const isLost = nowMs - this.#leaderSeenMs > ELECTIONS_WITHOUT_LEADER * options.electionTimeoutMs;
     for (const call of this.#wantLeader) {
-      if (isLost && !call.isOver) {
+      if (this.#isLeaderLost && !call.isOver) {
         const { onCancel } = call;
         call.fail(NO_LEADER);
         onCancel?.();
       }
-      if (call.isOver) this.#wantLeader.delete(call);
+      if (!call.isOver) continue;
+      this.#wantLeader.delete(call);
+      this.#deferred.delete(call);
+    }
+  }
+
+  #beginDeferred(): void {
+    for (const [call, begin] of this.#deferred) {
+      this.#deferred.delete(call);
+      try {
+        if (!call.isOver) begin();
+      } catch (error) {
+        call.fail(statusOfFailure(this.#member, error));
+      }
     }
   }
 
   #open(open: NonNullable<Route["open"]>, call: Call<unknown>): ReturnType<typeof open> {
-    const refusal = this.#refusalOf(call, false);
+    const refusal = this.#refusalOf(call, true, false);
     if (refusal !== null) {
       call.fail(refusal);
       return { onRequest: () => undefined, onEnd: () => undefined };
@@ -77,11 +101,16 @@ export class Gate {
     return open(call);
   }
 
-  #refusalOf(call: Call<unknown>, isForLearners: boolean): Status | null {
+  #refusalOf(call: Call<unknown>, isStream: boolean, isForLearners: boolean): Status | null {
     // A learner that was just promoted must not refuse until the next look.
     if (this.#isLearner) this.#lookAtRole();
     if (this.#isLearner && !isForLearners) return NOT_FOR_LEARNER;
-    return this.#member.node.leader === null && wantsLeader(call) ? NO_LEADER : null;
+    const hasGrace = isStream && !this.#isLeaderLost;
+    return !hasGrace && this.#lacksLeader(call) ? NO_LEADER : null;
+  }
+
+  #lacksLeader(call: Call<unknown>): boolean {
+    return this.#member.node.leader === null && wantsLeader(call);
   }
 
   #lookAtRole(): void {

@@ -1,3 +1,4 @@
+import type { LentEvent } from "@raftkv/node";
 import { prefixRange, singleKey } from "@raftkv/protocol";
 import { answering, carryOut } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
@@ -13,7 +14,17 @@ import { checkKeys } from "../kv/validate.js";
 import { LeaseIds } from "../lease/lease-ids.js";
 import { Election, Lock, NO_BYTES } from "../wire/index.js";
 import type { Id, LeaderKey, LeaderResponse } from "../wire/index.js";
-import { checkedPut, createdAt, follow, inQueue, leave, prefixOf, waitForTurn, waiters } from "./queue.js";
+import {
+  checkedPut,
+  createdAt,
+  follow,
+  inQueue,
+  leave,
+  prefixOf,
+  rangeToFollow,
+  waitForTurn,
+  waiters,
+} from "./queue.js";
 
 /** The services `v3lockpb.Lock` and `v3electionpb.Election`. */
 export function concurrencyRoutes(member: LocalMember): Route[] {
@@ -38,9 +49,9 @@ export function concurrencyRoutes(member: LocalMember): Route[] {
       return { header: member.header(revision) };
     }),
     serve(member, Election.Campaign, (request, caller) =>
-      inQueue(caller, request, async (place, found) => {
+      inQueue(caller, request, async (place, hasOtherValue) => {
         const leader = { name: request.name, key: place.key, rev: place.createRevision, lease: place.lease };
-        if (found !== null && !request.value.equals(found)) await proclaim(caller, leader, request.value);
+        if (hasOtherValue) await proclaim(caller, leader, request.value);
         // etcd would call a candidate elected whose lease has ended meanwhile, beside the real leader.
         if ((await waitForTurn(caller, place)) === null) fail("election: not leader");
         return { header: member.header(place.revision), leader };
@@ -93,27 +104,28 @@ function leaderResponse(member: LocalMember, entry: Entry, revision: number) {
 async function observe(caller: Caller, prefix: Buffer, call: Call<LeaderResponse>): Promise<void> {
   const tell = (entry: Entry, revision: number): boolean =>
     call.send(leaderResponse(caller.member, entry, revision));
-  for (;;) {
+  // The entries stay in here, since they are views of whole pages with their values (C7).
+  const tellPresent = async () => {
     const { entries, revision } = await waiters(caller, prefix);
-    let leader: Uint8Array | null = entries[0]?.key ?? null;
     const [first] = entries;
-    if (first !== undefined)
-      await caller.wait<void>((resolve) => {
-        call.onDrain = resolve;
-        if (tell(first, revision)) resolve();
-      });
-    await follow(
-      caller,
-      leader === null ? prefixRange(prefix) : singleKey(leader),
-      revision + 1,
-      ({ change }) => {
-        // In an empty queue the first key to come leads.
-        leader ??= Uint8Array.from(change.key);
-        if (Buffer.compare(leader, change.key) !== 0) return false;
-        if (change.kind === "put") tell({ ...change, modRevision: change.revision }, change.revision);
-        return change.kind === "delete";
-      },
-      () => call.unsentBytes,
-    );
+    if (first === undefined) return { range: null, revision, hasRoom: true };
+    return { range: rangeToFollow(first.key), revision, hasRoom: tell(first, revision) };
+  };
+  for (;;) {
+    const { hasRoom, ...present } = await tellPresent();
+    if (!hasRoom && call.unsentBytes > 0) await caller.wait<void>((resolve) => (call.onDrain = resolve));
+    let { range, revision } = present;
+    const unsentBytes = (): number => call.unsentBytes;
+    const isDeleted = ({ change }: LentEvent): boolean => {
+      if (change.kind === "put") tell({ ...change, modRevision: change.revision }, change.revision);
+      return change.kind === "delete";
+    };
+    // In an empty queue the first key to come leads.
+    const isFirst = (event: LentEvent): boolean => {
+      if (!isDeleted(event)) [range, revision] = [rangeToFollow(event.change.key), event.change.revision];
+      return true;
+    };
+    if (range === null) await follow(caller, prefixRange(prefix), revision + 1, isFirst, unsentBytes);
+    if (range !== null) await follow(caller, range, revision + 1, isDeleted, unsentBytes);
   }
 }

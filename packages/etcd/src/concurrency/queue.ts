@@ -30,7 +30,15 @@ export interface Place {
 }
 
 export function prefixOf(name: Uint8Array): Buffer {
-  return Buffer.concat([name, Buffer.from("/")]);
+  return joined(name, "/");
+}
+
+/** A waiter keeps these for long, so they take no block of Node's pool. */
+function joined(start: Uint8Array, end: string): Buffer {
+  const bytes = Buffer.allocUnsafeSlow(start.length + end.length);
+  bytes.set(start);
+  bytes.write(end, start.length, "latin1");
+  return bytes;
 }
 
 export function createdAt(key: Uint8Array, revision: number): Compare {
@@ -46,34 +54,40 @@ export function checkedPut({ member }: Caller, key: Buffer, value: Buffer, lease
 
 /**
  * Takes a place, or finds the one that the lease has, and runs `wait`. If that fails, also because the client left, the place is given up.
- * `wait` gets the value that stood there already, or null.
+ * `wait` is told whether the place was there with another value.
  */
 export async function inQueue<Result>(
   caller: Caller,
   { lease: given, name, value }: { readonly name: Buffer; readonly lease: Id; readonly value: Buffer },
-  wait: (place: Place, found: Uint8Array | null) => Promise<Result>,
+  wait: (place: Place, hasOtherValue: boolean) => Promise<Result>,
 ): Promise<Result> {
   const lease = given === 0 ? (await grant(caller, 0, TTL_SECONDS)).ID : given;
   const prefix = prefixOf(name);
-  const key = Buffer.concat([prefix, Buffer.from(lease.toString(16))]);
-  const get: TxnGet = { ...EVERYTHING, kind: "get", range: singleKey(key) };
+  const key = joined(prefix, lease.toString(16));
   // Its answers come although the client leaves: a key that nobody knows of would block the queue while its lease lives.
   const lasting = caller.lasting();
+  const { createRevision, hasOtherValue, revision } = await enter(lasting, key, value, lease);
+  try {
+    return await wait({ prefix, key, lease, createRevision, revision }, hasOtherValue);
+  } catch (error) {
+    await leave(lasting, key, createRevision).catch(() => null);
+    throw error;
+  }
+}
+
+/** Puts the key unless it is there. Nothing of the answer outlives this, since the caller may wait for days (C7). */
+async function enter(caller: Caller, key: Buffer, value: Buffer, lease: Id) {
+  const get: TxnGet = { ...EVERYTHING, kind: "get", range: singleKey(key) };
   const then = [checkedPut(caller, key, value, lease)];
-  const { results, revision } = await lasting.write({
+  const { results, revision } = await caller.write({
     kind: "txn",
     compares: [createdAt(key, 0)],
     then,
     else: [get],
   });
-  const found = results[0]?.kind === "get" ? (results[0].entries[0] ?? null) : null;
-  const createRevision = found?.createRevision ?? revision;
-  try {
-    return await wait({ prefix, key, lease, createRevision, revision }, found?.value ?? null);
-  } catch (error) {
-    await leave(lasting, key, createRevision).catch(() => null);
-    throw error;
-  }
+  const found = results[0]?.kind === "get" ? results[0].entries[0] : undefined;
+  const hasOtherValue = found !== undefined && !value.equals(found.value);
+  return { createRevision: found?.createRevision ?? revision, hasOtherValue, revision };
 }
 
 /** Deletes the key unless it was created anew. Returns the store's revision. */
@@ -86,12 +100,24 @@ export async function leave(caller: Caller, key: Uint8Array, createRevision: num
 /** Waits until no key before the place is left. Returns the revision at which that was seen; null if the place is gone too. */
 export async function waitForTurn(caller: Caller, place: Place): Promise<number | null> {
   for (;;) {
-    const { entries, revision } = await waiters(caller, place.prefix, place.createRevision);
-    if (entries.at(-1)?.createRevision !== place.createRevision) return null;
-    const before = entries.findLast(({ createRevision }) => createRevision < place.createRevision);
-    if (before === undefined) return revision;
-    await follow(caller, singleKey(before.key), revision + 1, ({ change }) => change.kind === "delete");
+    const { before, isThere, revision } = await lookAhead(caller, place);
+    if (!isThere) return null;
+    if (before === null) return revision;
+    await follow(caller, before, revision + 1, ({ change }) => change.kind === "delete");
   }
+}
+
+/** Finds the key before a place. The entries stay here, since they are views of whole pages with their values (C7). */
+async function lookAhead(caller: Caller, place: Place) {
+  const { entries, revision } = await waiters(caller, place.prefix, place.createRevision);
+  const before = entries.findLast(({ createRevision }) => createRevision < place.createRevision);
+  const isThere = entries.at(-1)?.createRevision === place.createRevision;
+  return { before: before === undefined ? null : rangeToFollow(before.key), isThere, revision };
+}
+
+export function rangeToFollow(key: Uint8Array): KeyRange {
+  const end = joined(key, "\0");
+  return { start: end.subarray(0, -1), end };
 }
 
 /** The first and the last two keys of a queue, among those created up to `maxCreateRevision`. */

@@ -34,7 +34,10 @@ export function fromJson<Message>(type: MessageType<Message>, json: unknown, nam
     const field = fields.get(key);
     if (field === undefined || value === null) continue;
     if (field.isOneOf) {
-      if (chosen !== null) message[chosen.name] = null;
+      if (chosen !== null)
+        throw new WireError(
+          `${name} has both ${chosen.name} and ${field.name}, but may have only one of them`,
+        );
       chosen = field;
     }
     if (!field.isList) message[field.name] = valueOf(field, value);

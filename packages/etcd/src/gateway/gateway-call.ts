@@ -1,12 +1,12 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { ServedCall } from "../grpc/served-call.js";
+import type { ServedConnection } from "../grpc/served-connection.js";
 import type { ServedRoute } from "../grpc/served-route.js";
 import { STATUS, messageTooLarge } from "../grpc/status.js";
 import type { Status } from "../grpc/status.js";
 import { encodeBorrowed } from "../wire/encode.js";
 import { WireError } from "../wire/schema.js";
 import { fromJson } from "./from-json.js";
-import type { GatewayConnection } from "./gateway-connection.js";
 import { JSON_TYPE, answerError, answerJson, httpStatusOf, streamError } from "./json-errors.js";
 import { JsonPieces } from "./json-pieces.js";
 import { JsonReader } from "./json-reader.js";
@@ -18,9 +18,17 @@ const MESSAGE_WORK_BYTES = 1024;
 /** JSON may be so many times as long as protobuf; base64 alone makes it a third longer. */
 const JSON_FACTOR = 2;
 
-/** One call as a request of HTTP/1.1. A stream is a row of JSON objects in the body, and a line and a chunk for each response. */
+/** A connection of either version of HTTP, as a call of the gateway needs it. */
+export interface GatewayCarrier extends ServedConnection {
+  /** Bytes of a body have come. */
+  came(bytes: number, workBytes: number): void;
+  /** Says whether more of a request's body is wanted now. */
+  read(request: IncomingMessage, isWanted: boolean): void;
+}
+
+/** One call as a request with JSON. A stream is a row of JSON objects in the body, and a line and a chunk for each response. */
 export class GatewayCall extends ServedCall {
-  readonly connection: GatewayConnection;
+  readonly connection: GatewayCarrier;
   readonly isGateway = true;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
@@ -29,7 +37,7 @@ export class GatewayCall extends ServedCall {
   #wantsRequests = true;
 
   constructor(
-    connection: GatewayConnection,
+    connection: GatewayCarrier,
     request: IncomingMessage,
     response: ServerResponse,
     served: ServedRoute,

@@ -2,11 +2,8 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { performance } from "@raftkv/protocol/timers";
 import { ServedConnection } from "../grpc/served-connection.js";
 import type { ServedRoute } from "../grpc/served-route.js";
-import { STATUS } from "../grpc/status.js";
-import type { Status } from "../grpc/status.js";
-import { timeoutMsOf } from "../grpc/timeout.js";
-import { GatewayCall } from "./gateway-call.js";
-import { answerError } from "./json-errors.js";
+import type { GatewayCall } from "./gateway-call.js";
+import { gatewayCallOf } from "./gateway-request.js";
 
 /** Makes calls of the requests on one connection of HTTP/1.1. */
 export class GatewayConnection extends ServedConnection {
@@ -41,32 +38,13 @@ export class GatewayConnection extends ServedConnection {
     this.nowMs = performance.now();
     this.#owesSinceMs = this.nowMs;
     this.#request = request;
-    this.#call = null;
     this.#responses.add(response);
     response.once("finish", () => this.#sent(response));
-    const timeoutMs = timeoutMsOf((request.headers["grpc-timeout"] as string | undefined) ?? null);
-    if (request.headers.origin !== undefined) {
-      // Any page that somebody looks at could come in through their browser, from within the network and with their certificate.
-      this.#refuse(response, 403, {
-        code: STATUS.permissionDenied,
-        message: "requests from web pages are not served",
-      });
-    } else if (served === undefined)
-      this.#refuse(response, 404, { code: STATUS.notFound, message: "Not Found" });
-    else if (request.method !== "POST") {
-      response.setHeader("allow", "POST");
-      this.#refuse(response, 405, { code: STATUS.unimplemented, message: "Method Not Allowed" });
-    } else if (Number.isNaN(timeoutMs))
-      this.#refuse(response, 400, { code: STATUS.invalidArgument, message: "malformed grpc-timeout" });
-    else {
-      this.#call = new GatewayCall(this, request, response, served, this.nowMs + timeoutMs);
-      this.began(this.#call);
-      this.#call.start();
-    }
+    this.#call = gatewayCallOf(this, request, response, served);
+    this.#call?.start();
     this.read(request, true);
   }
 
-  /** Bytes of a body have come. */
   came(bytes: number, workBytes: number): void {
     this.nowMs = performance.now();
     if (this.#call?.isOver === false) this.#owesSinceMs = this.nowMs;
@@ -74,7 +52,6 @@ export class GatewayConnection extends ServedConnection {
     this.worked(workBytes);
   }
 
-  /** Says whether more of a request's body is wanted now. */
   read(request: IncomingMessage, isWanted: boolean): void {
     if (request === this.#request) this.#wantsBody = isWanted;
     if (isWanted && !(this.isHeld && request === this.#request)) request.resume();
@@ -98,11 +75,6 @@ export class GatewayConnection extends ServedConnection {
     this.#isLeaving = true;
     super.goAway();
     if (this.#responses.size === 0) this.socket.destroySoon();
-  }
-
-  #refuse(response: ServerResponse, httpStatus: number, status: Status): void {
-    response.req.on("data", (chunk: Buffer) => this.came(chunk.length, chunk.length));
-    answerError(response, status, httpStatus);
   }
 
   #sent(response: ServerResponse): void {

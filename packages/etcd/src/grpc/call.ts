@@ -37,6 +37,8 @@ export interface Call<Response> {
   onCancel: (() => void) | null;
   /** There is room again after `send` returned false. */
   onDrain: (() => void) | null;
+  /** A request of a stream was dropped, for its size or for want of room. Without this the call ends with the status. */
+  onRefused: ((status: Status) => void) | null;
   /** The value of a header, by its name in lower case. */
   metadata(name: string): string | null;
   /** Sends the only or last response and ends the call. It is encoded before this returns. */

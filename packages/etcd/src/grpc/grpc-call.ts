@@ -214,6 +214,6 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     if (bytes === this.#keptBytes) return;
     const grown = bytes - this.#keptBytes;
     this.#keptBytes = bytes;
-    this.connection.kept(grown);
+    this.connection.buffered(grown);
   }
 }

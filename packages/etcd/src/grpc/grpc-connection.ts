@@ -1,10 +1,13 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { GuestHost } from "@raftkv/node";
+import type { GatewayCall } from "../gateway/gateway-call.js";
+import { gatewayCallOf } from "../gateway/gateway-request.js";
+import { Http2Exchange } from "../gateway/http2-exchange.js";
 import { Http2Connection } from "../http2/connection.js";
 import type { Http2Events } from "../http2/connection.js";
 import { ERROR } from "../http2/errors.js";
 import type { ConnectionError } from "../http2/errors.js";
-import { encodeHeaders } from "../http2/header-encoder.js";
 import { headerValue } from "../http2/header-field.js";
 import type { RequestHead } from "../http2/request-head.js";
 import type { Stream, StreamListener } from "../http2/stream.js";
@@ -13,7 +16,7 @@ import { GrpcCall } from "./grpc-call.js";
 import { LongMessages } from "./long-messages.js";
 import { trailersOf } from "./response-headers.js";
 import { UNSHARED_WORK_BYTES } from "./served-call.js";
-import { ServedConnection } from "./served-connection.js";
+import { CANCELED, ServedConnection } from "./served-connection.js";
 import type { Shared } from "./served-connection.js";
 import type { ServedRoute } from "./served-route.js";
 import { SERVER_STOPPED, STATUS } from "./status.js";
@@ -24,27 +27,28 @@ import { timeoutMsOf } from "./timeout.js";
 const CALLS_MIN = 64;
 const TOO_MANY_CALLS: Status = { code: STATUS.resourceExhausted, message: "etcdserver: too many requests" };
 const GRPC = /^application\/grpc(?:$|[+;])/i;
-const NOT_GRPC_HEADERS = encodeHeaders({ ":status": "415", "content-type": "text/plain" });
-const NOT_GRPC_TEXT = Buffer.from("HTTP/2 is for gRPC here: pages and JSON are served over HTTP/1.1\n");
-const NOT_GRPC_TRAILERS = encodeHeaders({ "grpc-status": String(STATUS.invalidArgument) });
 
 export interface GrpcConnectionOptions {
   readonly shared: Shared;
   readonly host: GuestHost;
   /** By their paths. */
   readonly routes: ReadonlyMap<string, ServedRoute>;
+  /** Null: the path is a page's. Undefined: it is the gateway's, and nothing is served there. */
+  readonly jsonRoute: (url: string) => ServedRoute | undefined | null;
   /** Every call ends with this, unless it is null. */
   readonly refusal: Status | null;
   /** It has frames that wait for `flush`. */
   readonly onDirty: (connection: GrpcConnection) => void;
 }
 
-/** Makes calls of the requests on one connection of HTTP/2. */
+/** Makes calls of the requests on one connection of HTTP/2, and passes those for pages on to the node. */
 export class GrpcConnection extends ServedConnection implements Http2Events {
   readonly streams: Streams;
   readonly longMessages: LongMessages;
   readonly #options: GrpcConnectionOptions;
   readonly #http2: Http2Connection;
+  /** The requests that are no gRPC, with their calls if they are the gateway's. */
+  readonly #exchanges = new Map<Http2Exchange, GatewayCall | null>();
   /** By its calls: requests that were not handed over, and long headers. */
   #keptBytes = 0;
 
@@ -62,7 +66,13 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
   }
 
   get partialBytes(): number {
-    return this.socket.destroyed ? 0 : this.#keptBytes + this.#http2.partialBytes;
+    let bytes = this.#keptBytes + this.#http2.partialBytes;
+    for (const [exchange, call] of this.#exchanges) bytes += exchange.keptBytes + (call?.keptBytes ?? 0);
+    return this.socket.destroyed ? 0 : bytes;
+  }
+
+  override get isAnswering(): boolean {
+    return super.isAnswering || [...this.#exchanges.keys()].some(({ hasBegun }) => !hasBegun);
   }
 
   protected get backlogBytes(): number {
@@ -78,9 +88,20 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     this.#http2.flush();
   }
 
-  kept(grownBytes: number): void {
+  buffered(grownBytes: number): void {
     this.#keptBytes += grownBytes;
     if (grownBytes > 0) this.host.received(grownBytes);
+  }
+
+  came(bytes: number, workBytes: number): void {
+    this.nowMs = Math.max(this.nowMs, this.#http2.heardAtMs);
+    this.host.received(bytes);
+    this.worked(workBytes);
+  }
+
+  read(request: IncomingMessage, isWanted: boolean): void {
+    if (isWanted) request.resume();
+    else request.pause();
   }
 
   override hold(isHeld: boolean): void {
@@ -149,15 +170,34 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     return null;
   }
 
-  /** Answers when the request has ended or has filled its window. Some clients take an earlier answer for a failure. */
-  #notGrpc(stream: Stream, { method }: RequestHead): StreamListener {
+  #notGrpc(stream: Stream, head: RequestHead): StreamListener {
     this.worked(UNSHARED_WORK_BYTES);
-    const onData = (): void => {
-      if (!stream.hasRequestEnded && stream.receiveWindow > 0) return;
-      this.streams.respond(stream, NOT_GRPC_HEADERS);
-      if (method !== "HEAD") this.streams.write(stream, NOT_GRPC_TEXT, false);
-      this.streams.end(stream, NOT_GRPC_TRAILERS);
+    const served = this.#options.jsonRoute(head.path);
+    const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
+      const { refusal } = this.#options;
+      if (refusal !== null)
+        response.writeHead(403, { "content-type": "text/plain" }).end(`${refusal.message}\n`);
+      else if (served !== null) this.#serveJson(exchange, gatewayCallOf(this, request, response, served));
+      // A page gives its place up once it is queued, so a client that reads none gets no more.
+      else if (this.backlogBytes >= this.shared.limits.backlogBytes) response.destroy();
+      else this.host.page(request.resume(), response);
     };
-    return { onData, onWritable() {}, onReset() {} };
+    const { socket, streams } = this;
+    const { windowBytes } = this.shared.limits.http2;
+    const exchange = new Http2Exchange({ socket, streams, windowBytes, onRequest }, stream, head);
+    this.nowMs = Math.max(this.nowMs, this.#http2.heardAtMs);
+    this.#exchanges.set(exchange, null);
+    exchange.response.once("close", () => {
+      this.#exchanges.get(exchange)?.cancel(CANCELED);
+      this.#exchanges.delete(exchange);
+    });
+    this.host.received(head.bytes);
+    exchange.begin();
+    return exchange;
+  }
+
+  #serveJson(exchange: Http2Exchange, call: GatewayCall | null): void {
+    this.#exchanges.set(exchange, call);
+    call?.start();
   }
 }

@@ -7,7 +7,18 @@ const OVERHEAD_BYTES = 512 * 1024;
 /** A transaction within another takes two levels, and services allow far fewer. This only guards the stack. */
 const DEPTH_MAX = 256;
 
+/** Names of users, passwords and URLs have far lower limits of their own, which their services name. */
+const TEXT_BYTES_MAX = 64 * 1024;
+
+export interface FieldLimits {
+  /** Of all bytes but values. A range may begin or end right behind the longest key, which is one byte more. */
+  readonly keyBytes: number;
+  readonly valueBytes: number;
+  readonly textBytes: number;
+}
+
 export interface ServerLimits {
+  readonly fields: FieldLimits;
   readonly http2: Http2Limits;
   readonly decode: DecodeLimits;
   /** Of one request, as protobuf. */
@@ -18,10 +29,16 @@ export interface ServerLimits {
   readonly backlogBytes: number;
   readonly allCalls: number;
   readonly silenceMs: number;
+  readonly requestTimeoutMs: number;
 }
 
 export function serverLimits(options: ResolvedNodeOptions): ServerLimits {
   return {
+    fields: {
+      keyBytes: options.maxKeyBytes + 1,
+      valueBytes: options.maxValueBytes,
+      textBytes: TEXT_BYTES_MAX,
+    },
     http2: {
       streams: options.grpcConnectionCalls,
       headerBytes: options.http2HeaderBytes,
@@ -35,5 +52,6 @@ export function serverLimits(options: ResolvedNodeOptions): ServerLimits {
     backlogBytes: options.maxUnreadBytes / 8,
     allCalls: options.grpcAllCalls,
     silenceMs: options.clientSilenceMs,
+    requestTimeoutMs: options.requestTimeoutMs,
   };
 }

@@ -1,5 +1,8 @@
+import { setTimeout } from "@raftkv/protocol/timers";
+import { REQUEST_TOO_LARGE, ownError } from "../api/errors.js";
 import type { Method } from "../wire/method.js";
 import type { Call, RequestListener } from "./call.js";
+import { KeptRequest } from "./kept-request.js";
 import type { ServedConnection } from "./served-connection.js";
 import type { ServedRoute } from "./served-route.js";
 import { DEADLINE_EXCEEDED, STATUS, StatusError } from "./status.js";
@@ -10,6 +13,9 @@ const STREAM_UNSENT_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The node's shares hold back requests, but not the calls that are canceled, refused or opened as streams. So these count as this much work. */
 export const UNSHARED_WORK_BYTES = 8 * 1024;
+
+/** A request of this size is worth a timer when its call is canceled. */
+const LINGERING_BYTES_MIN = 4 * 1024;
 
 /** What a call is by gRPC and through the gateway alike: it hands requests to its handler, and ends once. */
 export abstract class ServedCall implements Call<unknown> {
@@ -25,9 +31,12 @@ export abstract class ServedCall implements Call<unknown> {
   context: unknown = null;
   onCancel: (() => void) | null = null;
   onDrain: (() => void) | null = null;
+  onRefused: ((status: Status) => void) | null = null;
   readonly #served: ServedRoute;
   #listener: RequestListener<unknown> | null = null;
   #isPaused = false;
+  /** The size of the latest request. It is counted until the call ends or has another. */
+  #requestKeptBytes = 0;
 
   constructor(served: ServedRoute, deadlineMs: number) {
     this.#served = served;
@@ -81,6 +90,7 @@ export abstract class ServedCall implements Call<unknown> {
     if (this.isOver) return;
     const { onCancel } = this;
     this.connection.worked(UNSHARED_WORK_BYTES);
+    this.#letGoLater();
     this.#close(status);
     if (onCancel !== null) this.#run(onCancel);
   }
@@ -105,6 +115,7 @@ export abstract class ServedCall implements Call<unknown> {
       return;
     }
     try {
+      if (!this.#keep(request)) return;
       const { handle } = this.#served.route;
       if (handle === null) this.#listener?.onRequest(request);
       else handle(request, this);
@@ -122,6 +133,37 @@ export abstract class ServedCall implements Call<unknown> {
   protected drained(): void {
     if (this.onDrain !== null) this.#run(this.onDrain);
     if (this.#listener !== null) this.pump();
+  }
+
+  /** Every request passes here before any service sees it (C7). False: it was refused. */
+  #keep(request: unknown): boolean {
+    const { kept, shared } = this.connection;
+    const { bytes, isTooLarge } = new KeptRequest(this.method, request, shared.limits.fields);
+    this.#letGo();
+    const whyNoRoom = isTooLarge ? null : kept.whyNoRoom(bytes);
+    if (!isTooLarge && whyNoRoom === null) {
+      kept.take(bytes);
+      this.#requestKeptBytes = bytes;
+      return true;
+    }
+    const status = whyNoRoom === null ? REQUEST_TOO_LARGE : ownError(STATUS.resourceExhausted, whyNoRoom);
+    if (this.onRefused === null) this.cancel(status);
+    else this.onRefused(status);
+    return false;
+  }
+
+  #letGo(): void {
+    this.connection.kept.give(this.#requestKeptBytes);
+    this.#requestKeptBytes = 0;
+  }
+
+  /** The request of a canceled call may stay in the node's queues until its time is over there. */
+  #letGoLater(): void {
+    const bytes = this.#requestKeptBytes;
+    if (bytes < LINGERING_BYTES_MIN) return;
+    this.#requestKeptBytes = 0;
+    const { kept, shared } = this.connection;
+    setTimeout(() => kept.give(bytes), shared.limits.requestTimeoutMs).unref();
   }
 
   #run(callback: () => unknown): void {
@@ -146,6 +188,7 @@ export abstract class ServedCall implements Call<unknown> {
     this.onCancel = null;
     this.onDrain = null;
     this.#listener = null;
+    this.#letGo();
     this.#served.ended(status?.code ?? STATUS.ok);
     this.connection.ended(this);
     this.finish(status);

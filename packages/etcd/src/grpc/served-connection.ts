@@ -4,6 +4,7 @@ import { LinkProgress } from "@raftkv/protocol";
 import { performance, setImmediate } from "@raftkv/protocol/timers";
 import { Roster } from "../http2/roster.js";
 import type { StreamCount } from "../http2/streams.js";
+import { Election, Lock } from "../wire/index.js";
 import type { Connection } from "./call.js";
 import type { ServerLimits } from "./limits.js";
 import type { ServedCall } from "./served-call.js";
@@ -35,6 +36,8 @@ export abstract class ServedConnection implements Connection, GuestConnection {
   readonly remote: string;
   readonly shared: Shared;
   readonly host: GuestHost;
+  /** It counts the requests of the calls that are open. */
+  readonly kept: ReturnType<GuestHost["kept"]["account"]>;
   context: unknown = null;
   turn = 0;
   turnBytes = 0;
@@ -59,11 +62,19 @@ export abstract class ServedConnection implements Connection, GuestConnection {
     this.remote = `${socket.remoteAddress}:${socket.remotePort}`;
     this.shared = shared;
     this.host = host;
+    this.kept = host.kept.account();
     socket.once("close", () => this.#closed());
   }
 
   /** Unsent bytes that no handler holds back for. */
   protected abstract readonly backlogBytes: number;
+
+  /** See `Guest.isAnswering`. */
+  get isAnswering(): boolean {
+    return [...this.calls.all()].some(
+      ({ method }) => method.kind === "unary" && method !== Lock.Lock && method !== Election.Campaign,
+    );
+  }
 
   setFull(isFull: boolean): void {
     this.#isFull = isFull;

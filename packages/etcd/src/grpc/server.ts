@@ -14,12 +14,19 @@ import { STATUS } from "./status.js";
 
 const GATEWAY_PATH = /^\/v3(?:beta)?\/([^?]*)/;
 
+export interface ProbeAnswer {
+  readonly status: number;
+  readonly text: string;
+}
+
 export interface EtcdServerOptions {
   readonly routes: readonly Route[];
   /** The answer of `/version`. */
   readonly versions: () => object;
   /** Why etcd would call this member unhealthy; null if it would not. It is asked without a limit, so it must cost next to nothing. */
   readonly health: (query: URLSearchParams) => string | null;
+  /** Answers `/livez` and `/readyz`; null for any other page. */
+  readonly probe?: (url: URL) => Promise<ProbeAnswer> | null;
   /** Without it connections are served from the first moment. */
   readonly early?: EarlyConnections;
   readonly options: ResolvedNodeOptions;
@@ -56,7 +63,9 @@ export class EtcdServer implements Guest {
 
   connect(socket: Socket, head: Buffer, host: GuestHost, refusal: string | null): void {
     const { early } = this.#options;
-    if (early === undefined || refusal !== null) this.#serve(socket, head, host, refusal);
+    // A probe must be answered while the node starts.
+    if (early === undefined || refusal !== null || host.mayWantPages(socket))
+      this.#serve(socket, head, host, refusal);
     else early.whenStarted(socket, () => this.#serve(socket, head, host, null));
   }
 
@@ -67,6 +76,7 @@ export class EtcdServer implements Guest {
       routes: this.#byPath,
       refusal: refusal === null ? null : { code: STATUS.unauthenticated, message: refusal },
       onDirty: (dirty) => this.#flushSoon(dirty),
+      jsonRoute: (url) => this.#jsonRoute(url),
     });
     this.#enter(connection).start(head);
   }
@@ -75,24 +85,28 @@ export class EtcdServer implements Guest {
     return GATEWAY_PATH.test(url);
   }
 
+  get isAnswering(): boolean {
+    for (const connection of this.#connections.values()) if (connection.isAnswering) return true;
+    return false;
+  }
+
   call(request: IncomingMessage, response: ServerResponse, host: GuestHost): void {
     const { socket, url = "" } = request;
     const known = this.#connections.get(socket) as GatewayConnection | undefined;
     const connection = known ?? this.#enter(new GatewayConnection(socket, this.#shared, host));
-    connection.serve(request, response, this.#byJsonPath.get(GATEWAY_PATH.exec(url)?.[1] ?? ""));
+    connection.serve(request, response, this.#jsonRoute(url) ?? undefined);
   }
 
-  page({ url = "" }: IncomingMessage, response: ServerResponse): boolean {
-    const [path, query] = url.split("?");
-    if (path === "/version") answerJson(response, 200, JSON.stringify(this.#options.versions()));
-    else if (path === "/livez" || path === "/readyz") {
-      const reason = this.#options.health(
-        new URLSearchParams(path === "/livez" ? "serializable=true&exclude=NOSPACE" : query),
-      );
-      response.writeHead(reason === null ? 200 : 503, { "content-type": "text/plain" });
-      response.end(`${reason ?? "ok"}\n`);
-    } else return false;
-    return true;
+  page(url: URL, response: ServerResponse): boolean {
+    if (url.pathname === "/version") {
+      answerJson(response, 200, JSON.stringify(this.#options.versions()));
+      return true;
+    }
+    const answer = this.#options.probe?.(url) ?? null;
+    answer
+      ?.then(({ status, text }) => response.writeHead(status, { "content-type": "text/plain" }).end(text))
+      .catch((error: unknown) => this.#shared.onBug(error));
+    return answer !== null;
   }
 
   health(query: URLSearchParams): Record<string, string> {
@@ -116,6 +130,12 @@ export class EtcdServer implements Guest {
     if (dirty.length === 0) return;
     this.#dirty = [];
     for (const connection of dirty) connection.flush();
+  }
+
+  /** Null: the path is none of the gateway's. Undefined: it is, and nothing is served there. */
+  #jsonRoute(url: string): ServedRoute | undefined | null {
+    const path = GATEWAY_PATH.exec(url)?.[1];
+    return path === undefined ? null : this.#byJsonPath.get(path);
   }
 
   #flushSoon(connection: GrpcConnection): void {

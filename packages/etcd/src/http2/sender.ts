@@ -1,7 +1,7 @@
 import type { ControlBudget } from "./control-budget.js";
 import { ConnectionError, ERROR } from "./errors.js";
 import type { FrameWriter } from "./frame-writer.js";
-import { FIRST_WINDOW_BYTES, FRAME, FRAME_BYTES_MAX, WINDOW_BYTES_MAX } from "./frames.js";
+import { FIRST_WINDOW_BYTES, FLAG, FRAME, FRAME_BYTES_MAX, WINDOW_BYTES_MAX } from "./frames.js";
 import type { Stream } from "./stream.js";
 
 /** No more data is framed while so much waits for the socket. It stays with its streams, which take turns and can be reset. */
@@ -145,7 +145,8 @@ export class Sender {
   }
 
   #finish(stream: Stream, trailers: Buffer): void {
-    this.#writer.headers(stream.id, trailers, true);
+    if (trailers.length > 0) this.#writer.headers(stream.id, trailers, true);
+    else this.#writer.frame(FRAME.data, FLAG.endStream, stream.id, trailers);
     this.#budget.earn(CONTROL_FRAMES_FOR_END);
     this.#onSent(stream);
   }

@@ -69,10 +69,17 @@ export class Streams {
     return stream.isClosed || this.sender.write(stream, bytes, isBorrowed);
   }
 
-  /** Ends the response with trailers, or with its only headers. The stream's listener hears no more. */
+  /** Ends the response with trailers, which may be empty, or with its only headers. The stream's listener hears no more. */
   end(stream: Stream, headers: Buffer): void {
     stream.listener = null;
     if (!stream.isClosed) this.sender.end(stream, headers);
+  }
+
+  /** Breaks the response off. */
+  abort(stream: Stream): void {
+    if (stream.isClosed) return;
+    this.#reset(stream.id, ERROR.internal);
+    this.#close(stream);
   }
 
   /** Lets the client send so many bytes from now on. */

@@ -21,7 +21,7 @@ export function healthRoutes(): Route[] {
   ];
 }
 
-/** Answers probes from what is known already, since they are not limited and must cost nothing. */
+/** Answers `/health` from what is known already, since that is not limited and must cost nothing. */
 export class HealthProbe {
   readonly #member: LocalMember;
   #found: FoundAlarms = { diskFull: false, hashAlarm: null };
@@ -39,6 +39,10 @@ export class HealthProbe {
       (status) => (this.#found = status),
       (error: unknown) => node.fail(error),
     );
+  }
+
+  get isCorrupt(): boolean {
+    return alarmsOf(this.#member, this.#found).some(({ alarm }) => alarm === ALARM_TYPE.CORRUPT);
   }
 
   /** In etcd's words; null when the member is healthy. The query may have `exclude` and `serializable`. */

@@ -1,6 +1,6 @@
 import type { LentEvent, LentOutlet, LentWatches, RequestRefusal } from "@raftkv/node";
 import { queueMicrotask } from "@raftkv/protocol/timers";
-import { COMPACTED, statusOf } from "../api/errors.js";
+import { COMPACTED, REQUEST_TOO_LARGE, statusOf } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
 import { LOG_IN_AGAIN, PERMISSION_LOST, reasonOfDenial } from "./denials.js";
 import type { Call, RequestListener } from "../grpc/call.js";
@@ -82,6 +82,9 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
     this.#watches = host.member.linkOf(call).watches(this);
     this.#wasAdmitted = !host.member.node.auth.enabled || host.member.identityOf(call).proof === "token";
     call.onCancel = () => this.#close();
+    // Only a request to create a watch can be large.
+    call.onRefused = (status) =>
+      this.#refuse(status === REQUEST_TOO_LARGE ? this.#keyTooLong : status.message);
     call.onDrain = () => {
       if (this.#isPaused && !this.#isWaiting) call.resume();
       this.#isPaused = false;
@@ -188,43 +191,31 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
 
   #create(request: WatchCreateRequest, hasWaited = false, behind: RequestRefusal | null = null): void {
     const { member } = this.#host;
-    const refuse = (cancel_reason: string): void =>
-      this.#answer({
-        header: member.header(),
-        watch_id: NO_WATCH,
-        created: true,
-        canceled: true,
-        cancel_reason,
-      });
     const key = request.key.length === 0 ? FIRST_KEY : request.key;
     const range = rangeOf({ key, range_end: request.range_end });
     const reason = this.#whyNot(request);
     if (range === null || reason !== null) {
-      refuse(range === null || reason === null ? "mvcc: watcher range is empty" : reason);
+      this.#refuse(range === null || reason === null ? "mvcc: watcher range is empty" : reason);
       return;
     }
     const number = this.#nextNumber++;
     const startRevision = clamped(request.start_revision);
     const opened = this.#watches.open(number, {
-      // The request's bytes are views of a much larger buffer.
-      range: {
-        start: Uint8Array.from(range.start),
-        end: range.end === null ? null : Uint8Array.from(range.end),
-      },
+      range,
       fromRevision: startRevision,
       wantPrevious: request.prev_kv,
       noPut: request.filters.includes(FILTER_TYPE.NOPUT),
       noDelete: request.filters.includes(FILTER_TYPE.NODELETE),
     });
     if (typeof opened !== "number") {
-      if (opened.code === "TOO_LARGE") refuse(`raftkv: ${opened.message}`);
+      if (opened.code === "TOO_LARGE") this.#refuse(`raftkv: ${opened.message}`);
       else if (
         behind === null &&
         (opened.code === "UNAUTHENTICATED" || opened.code === "PERMISSION_DENIED")
       ) {
         if (!hasWaited) this.#createLater(request);
         else if (!this.#endsForLogin(opened.code))
-          refuse(reasonOfDenial(opened.code, member.identityOf(this.#call)));
+          this.#refuse(reasonOfDenial(opened.code, member.identityOf(this.#call)));
       } else {
         // Clients give a canceled watch up, but open a broken stream again at another member, unless they are told "no leader".
         this.#call.fail(statusOf(behind ?? opened, true));
@@ -250,6 +241,15 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
     if (startRevision > opened) this.#early.add(watch);
     if (watch.wantsProgress) this.#host.notifies(this);
     this.#answer({ header: member.header(opened), watch_id: watch.id, created: true });
+  }
+
+  #refuse(cancel_reason: string): void {
+    const header = this.#host.member.header();
+    this.#answer({ header, watch_id: NO_WATCH, created: true, canceled: true, cancel_reason });
+  }
+
+  get #keyTooLong(): string {
+    return `raftkv: a key has at most ${this.#host.member.node.limits.keyBytes} bytes`;
   }
 
   /** The leader may have acknowledged a permission that this member has yet to apply. */
@@ -282,7 +282,7 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
     const { keyBytes } = this.#host.member.node.limits;
     if (start < 0) return COMPACTED.message;
     if (id !== 0 && this.#byId.has(id)) return "mvcc: duplicate watch ID provided on the WatchStream";
-    return Math.max(key.length, end.length) > keyBytes ? `raftkv: a key has at most ${keyBytes} bytes` : null;
+    return Math.max(key.length, end.length) > keyBytes ? this.#keyTooLong : null;
   }
 
   #freeId(): number {

@@ -70,10 +70,7 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   watches("E2", "a revision is cut into several responses", ["if (moreOfRevision) return;", ""]),
-  queue("E3", "a waiter whose lease has ended gets the lock", [
-    "if (entries.at(-1)?.createRevision !== place.createRevision) return null;",
-    "",
-  ]),
+  queue("E3", "a waiter whose lease has ended gets the lock", ["if (!isThere) return null;", ""]),
   queue("E3", "a waiter that left keeps its place", [
     "await leave(lasting, key, createRevision).catch(() => null);",
     "",

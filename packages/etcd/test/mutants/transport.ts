@@ -53,7 +53,7 @@ export const TRANSPORT_MUTANTS: readonly Mutant[] = [
   ...mutants("E6", "gateway", [
     [
       "the gateway serves web pages",
-      "gateway/gateway-connection.ts",
+      "gateway/gateway-request.ts",
       "request.headers.origin !== undefined",
       "false",
     ],

@@ -124,10 +124,8 @@ describe("the JSON gateway", () => {
 
   it("adds etcd's verdict to /health, whose status stays the node's own", async () => {
     expect(await ask("/health")).to.equal('200 {"status":"ok","health":"true","reason":""}\n');
-    expect(await ask("/readyz")).to.equal("200 ok\n");
     node.unhealthy = "RAFT NO LEADER";
     expect(await ask("/health")).to.equal('200 {"status":"ok","health":"false","reason":"RAFT NO LEADER"}\n');
-    expect(await ask("/readyz")).to.equal("503 RAFT NO LEADER\n");
   });
 
   it("finds the same objects in a body that comes byte by byte", () => {

@@ -20,11 +20,13 @@ import { isDenial } from "../auth/refusals.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { ClientTraffic } from "../metrics/client-traffic.js";
 import type { RepeatedLines } from "../log-lines/repeated-lines.js";
+import type { KeptAccount, KeptBytes } from "../pace/kept-bytes.js";
 import type { WatchOutlet } from "../watch/watcher.js";
 import type { Requester } from "./requester.js";
 import type { RequestScheduler } from "./scheduling/request-scheduler.js";
 import { Inbox } from "./inbox.js";
 import { KeepAlive } from "./keep-alive.js";
+import { KeptRequests } from "./kept-requests.js";
 import type { KeyValueService } from "./services/key-value-service.js";
 import { Outbox } from "./outbox.js";
 import type { Throttled } from "./scheduling/request-throttle.js";
@@ -49,6 +51,7 @@ export interface ConnectionHost {
   readonly traffic: ClientTraffic;
   readonly scheduler: RequestScheduler;
   readonly socketThrottle: SocketThrottle;
+  readonly kept: KeptBytes;
   readonly lines: RepeatedLines;
   readonly handshakeMs: number;
   /** Replies that a client does not read pile up in memory; past this it is cut (C7). */
@@ -67,6 +70,7 @@ export interface ConnectionHost {
 /** One client: decodes what it sends, collects the replies of a turn, and sends them as one frame. */
 export class ClientConnection implements Requester, Throttled, ThrottledSocket, WatchOutlet {
   readonly socket: Socket;
+  readonly kept: KeptAccount;
   login: Login;
   turn = 0;
   turnBytes = 0;
@@ -77,6 +81,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   readonly #helloTimer: Timer;
   readonly #keepAlive: KeepAlive;
   readonly #inbox: Inbox;
+  readonly #keptRequests: KeptRequests;
   #greeted = false;
   /** Leaves at the end of the turn, in one write: that takes as long as a dozen small frames. */
   readonly #outbox: Outbox;
@@ -97,10 +102,16 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#remote = remote;
     this.#keepAlive = new KeepAlive(webSocket, socket);
     this.#outbox = new Outbox(host.service.limits.frameBytes);
+    this.kept = host.kept.account();
+    this.#keptRequests = new KeptRequests(this.kept);
     this.#inbox = new Inbox({
       limits: host.service.limits,
       scheduler: host.scheduler,
-      serve: (request, session) => host.service.serve(request, session, this),
+      serve: (request, session, pinsFrame) => {
+        const refusal = pinsFrame ? this.#keptRequests.keep(request) : null;
+        if (refusal === null) host.service.serve(request, session, this);
+        else this.refused(request.requestId, refusal);
+      },
       refuse: (requestId, refusal) => this.refused(requestId, refusal),
       onFull: (isFull) => {
         this.#isFull = isFull;
@@ -194,6 +205,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   answer(reply: WireReply, bytes: number): void {
     if (this.#closed) return;
     this.#host.traffic.replied(reply);
+    this.#keptRequests.answered(reply[0]);
     this.#wantTurnEnd();
     this.#answers += 1;
     this.#outbox.reply(reply, bytes);
@@ -345,6 +357,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#closed = true;
     this.#outbox.clear();
     this.#inbox.close();
+    this.#keptRequests.close();
   }
 
   #tellOfCut(kind: string, why: string): void {

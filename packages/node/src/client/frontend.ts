@@ -13,10 +13,17 @@ import { memberAddresses } from "../peer/formation.js";
 import type { Formation } from "../peer/formation.js";
 import type { Group } from "../group/group.js";
 import { inflightBytesMax } from "../group/inflight-bytes.js";
-import { clientLimits, commandLimits, listenerLimits, unreadBytesMax } from "../settings/limits.js";
+import {
+  clientLimits,
+  commandLimits,
+  keptBytesMax,
+  listenerLimits,
+  unreadBytesMax,
+} from "../settings/limits.js";
 import type { Logger } from "../log-lines/logger.js";
 import type { ClientTraffic } from "../metrics/client-traffic.js";
 import type { Timings } from "../metrics/timings.js";
+import { KeptBytes } from "../pace/kept-bytes.js";
 import type { NodeOptions } from "../settings/options.js";
 import { LiveCertificates } from "../tls/live-certificates.js";
 import { noWatches } from "../watch/refusal.js";
@@ -51,6 +58,7 @@ export interface FrontendOptions extends Pick<LenderOptions, "authority" | "serv
  */
 export class Frontend {
   readonly admission: WriteAdmission;
+  readonly kept: KeptBytes;
   readonly watches: Watches;
   readonly service: KeyValueService;
   readonly listener: ClientListener;
@@ -71,6 +79,7 @@ export class Frontend {
       space: () => space,
     });
     const limits = clientLimits(options);
+    this.kept = new KeptBytes(keptBytesMax(options));
     this.watches = new Watches({
       unsentBytesMax: Math.min(options.watchUnreadBytes, unreadBytesMax(options) >> 1),
       watchesPerConnection: limits.watchesPerConnection,
@@ -101,8 +110,10 @@ export class Frontend {
     });
     this.listener = new ClientListener({
       listen: options.listenClient,
+      listenMetrics: options.listenMetrics ?? null,
       certificates: LiveCertificates.ofClientAddress(options, logger),
       limits: listenerLimits(options),
+      kept: this.kept,
       logRepeatMs: options.logRepeatMs,
       service: this.service,
       logger,
@@ -127,6 +138,7 @@ export class Frontend {
       admission,
       deferred: service.deferredReads,
       forwarder,
+      kept: this.kept,
       limits,
       scheduler,
       watches,

@@ -4,6 +4,7 @@ import { performance } from "@raftkv/protocol/timers";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { RequestScheduler, RequestWindow } from "./scheduling/request-scheduler.js";
 import type { Throttled } from "./scheduling/request-throttle.js";
+import { isBulkWrite } from "./kept-requests.js";
 import { withTimeLeft } from "./time-left.js";
 
 /** A refusal costs more than a request and is of no use to anybody, so the throttle counts it as so many requests. */
@@ -21,8 +22,11 @@ const TOO_LATE: RequestRefusal = {
 export interface InboxOptions {
   readonly limits: Limits;
   readonly scheduler: RequestScheduler;
-  /** Exactly one answer follows, now or later; `sent` tells of it. The request has the deadline that its wait has left. */
-  readonly serve: (request: ClientRequest, session: SessionPlace | null) => void;
+  /**
+   * Exactly one answer follows, now or later; `sent` tells of it. The request has the deadline that its wait has left.
+   * `pinsFrame`: its bytes are views of a large frame, which it might keep alive long after the others there are answered.
+   */
+  readonly serve: (request: ClientRequest, session: SessionPlace | null, pinsFrame: boolean) => void;
   readonly refuse: (requestId: number, refusal: RequestRefusal) => void;
   /** Whether anything waits: then the socket is not to be read on. */
   readonly onFull: (isFull: boolean) => void;
@@ -39,6 +43,7 @@ interface Begun {
   readonly cameMs: number;
   /** Of the frame, for each of its requests. */
   readonly bytesEach: number;
+  readonly pinsFrame: boolean;
   next: number;
 }
 
@@ -102,11 +107,14 @@ export class Inbox {
     this.#window.frameCame(bytes.length);
     if (refused.length > 0) this.#window.beginThrottling();
     const bytesEach = bytes.length / (requests.length + refused.length);
-    this.#begun = { requests, refused, session, cameMs, bytesEach, next: 0 };
+    // The writes of a frame are answered together, so a frame of nothing else is not kept for one of them.
+    const pinsFrame =
+      bytes.length >= LARGE_FRAME_BYTES && (refused.length > 0 || !requests.every(isBulkWrite));
+    this.#begun = { requests, refused, session, cameMs, bytesEach, pinsFrame, next: 0 };
   }
 
   #beginNext(begun: Begun): void {
-    const { bytesEach, cameMs, refused, requests, session } = begun;
+    const { bytesEach, cameMs, refused, requests } = begun;
     const number = begun.next;
     begun.next += 1;
     if (begun.next === requests.length + refused.length) this.#begun = null;
@@ -117,15 +125,15 @@ export class Inbox {
       this.#options.refuse(refusal.requestId, refusal);
     } else {
       this.#window.began(bytesEach, cameMs, 1);
-      this.#serve(request, session, cameMs);
+      this.#serve(request, begun);
     }
   }
 
-  #serve(request: ClientRequest, session: SessionPlace | null, cameMs: number): void {
+  #serve(request: ClientRequest, { cameMs, pinsFrame, session }: Begun): void {
     const { deadlineMs, requestId } = request;
     const waitedMs = performance.now() - cameMs;
     if (deadlineMs > 0 && waitedMs > deadlineMs) this.#options.refuse(requestId, TOO_LATE);
-    else this.#options.serve(withTimeLeft(request, waitedMs), session);
+    else this.#options.serve(withTimeLeft(request, waitedMs), session, pinsFrame);
   }
 
   #tell(isFull: boolean): void {

@@ -16,15 +16,16 @@ import {
 import { Door, remoteOf } from "../door/door.js";
 import { GuestEntrance } from "../door/guest-entrance.js";
 import type { Guest } from "../door/guest.js";
-import { PROTOCOLS } from "../door/preface.js";
 import { openFilesMax, withinFiles } from "../settings/file-limit.js";
 import type { HostPort } from "../settings/host-port.js";
 import { createHttpServer } from "../http/http-server.js";
+import { MetricsListener } from "../http/metrics-listener.js";
 import { listen } from "../door/listen.js";
 import { refuseUpgrade } from "../door/refuse-upgrade.js";
 import { RepeatedLines } from "../log-lines/repeated-lines.js";
 import type { Logger } from "../log-lines/logger.js";
 import type { ClientTraffic } from "../metrics/client-traffic.js";
+import type { KeptBytes } from "../pace/kept-bytes.js";
 import type { LiveCertificates } from "../tls/live-certificates.js";
 import { ClientConnection } from "./connection.js";
 import type { ConnectionHost } from "./connection.js";
@@ -55,9 +56,12 @@ export interface ClientListenerLimits {
 
 export interface ClientListenerOptions {
   readonly listen: HostPort;
+  /** Null: the metrics and the probes have no address of their own. */
+  readonly listenMetrics: HostPort | null;
   /** Null: without TLS. */
   readonly certificates: LiveCertificates | null;
   readonly limits: ClientListenerLimits;
+  readonly kept: KeptBytes;
   readonly logRepeatMs: number;
   readonly service: KeyValueService;
   readonly logger: Logger;
@@ -81,6 +85,7 @@ export class ClientListener {
   /** Null until it listens. */
   #http: Server | null = null;
   #entrance: GuestEntrance | null = null;
+  #metrics: MetricsListener | null = null;
   #toFlush: ClientConnection[] = [];
   #flushScheduled = false;
   #looker: Timer | null = null;
@@ -145,6 +150,10 @@ export class ClientListener {
     return this.#monitor.isCrowded;
   }
 
+  get keptBytes(): number {
+    return this.#options.kept.bytes;
+  }
+
   get waiting(): number {
     return this.#door.waiting;
   }
@@ -169,22 +178,21 @@ export class ClientListener {
     this.#entrance = new GuestEntrance(guest, {
       monitor: this.#monitor,
       monitored: this.#monitored,
+      kept: this.#options.kept,
       throttle: this.#host.socketThrottle,
       lines: this.#lines,
-      admits: (socket) => {
-        const hasRoom = this.connections < this.#options.limits.connections;
-        if (!hasRoom) this.#turnAway("too many clients", remoteOf(socket));
-        return hasRoom;
-      },
+      hasRoom: () => this.connections < this.#options.limits.connections,
+      onNoRoom: (socket) => this.#turnAway("too many clients", remoteOf(socket)),
+      onPage: (request, response) => this.#door.page(request, response),
       onCut: () => (this.#cut += 1),
     });
   }
 
   /** Returns the address that it is bound to. */
   async listen(): Promise<HostPort> {
-    const { certificates, limits } = this.#options;
-    const protocols = this.#entrance === null ? undefined : PROTOCOLS;
-    this.#http = createHttpServer(limits.handshakeMs, certificates, protocols);
+    const { certificates, limits, listenMetrics, onRequest } = this.#options;
+    const chooseProtocol = this.#entrance?.chooseProtocol.bind(this.#entrance) ?? null;
+    this.#http = createHttpServer(limits.handshakeMs, certificates, chooseProtocol);
     this.#door.guard(this.#http, this.#entrance);
     const bound = await listen(this.#http, this.#options.listen);
     this.#looker = setInterval(() => {
@@ -192,7 +200,16 @@ export class ClientListener {
       this.#options.certificates?.look(nowMs);
       this.#monitor.look(nowMs, LOOK_MS);
       this.#door.look(nowMs);
+      this.#metrics?.look(nowMs);
     }, LOOK_MS);
+    if (listenMetrics !== null) {
+      this.#metrics = new MetricsListener(limits, {
+        lines: this.#lines,
+        onTurnedAway: () => (this.#refused += 1),
+        onRequest: (request, response) => onRequest(request, response, this.guest),
+      });
+      await this.#metrics.listen(listenMetrics);
+    }
     return bound;
   }
 
@@ -208,6 +225,7 @@ export class ClientListener {
     this.#entrance?.terminate();
     this.#http?.closeAllConnections();
     this.#door.close();
+    this.#metrics?.close();
   }
 
   tellMembers(members: readonly MemberAddress[]): void {
@@ -220,6 +238,16 @@ export class ClientListener {
     this.flush();
     this.guest?.goAway();
     for (const socket of this.#sockets.clients) socket.close(CLOSE_GOING_AWAY, "the node does not serve");
+  }
+
+  /** Begins a planned stop for the guest's clients, who never send a write twice: they are sent away before any is refused (E4). */
+  async drainGuest(mayAnswer: () => boolean): Promise<void> {
+    await this.#entrance?.drain(mayAnswer);
+  }
+
+  /** A client that comes from now on cannot connect, and so knows that nothing was done. */
+  stopListening(): void {
+    this.#http?.close();
   }
 
   /** Sends what is answered, says goodbye, and waits a moment for those who listen. */
@@ -245,12 +273,14 @@ export class ClientListener {
     this.#entrance?.terminate();
     this.#http?.closeAllConnections();
     this.#door.close();
+    this.#metrics?.close();
     this.#lines.close();
   }
 
   #hostOf(service: KeyValueService): ConnectionHost {
-    const { limits, traffic } = this.#options;
+    const { kept, limits, traffic } = this.#options;
     return {
+      kept,
       service,
       traffic,
       scheduler: new RequestScheduler({ requests: limits.inflightRequests, bytes: limits.inflightBytes }),

@@ -114,7 +114,6 @@ export class Door {
 
   #request(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
-    const { lines, onRequest, onTurnedAway, requestsMax } = this.#options;
     if (!this.#isInTurn(socket, response)) return;
     const refusal = this.#certificateRefusal(socket);
     if (refusal !== null) {
@@ -122,12 +121,16 @@ export class Door {
       response.end(`${refusal}\n`);
       return;
     }
-    if (this.#entrance?.guest.isCall(request) === true) {
-      this.#call(this.#entrance, request, response);
-      return;
-    }
+    if (this.#entrance?.guest.isCall(request) === true) this.#call(this.#entrance, request, response);
+    else this.page(request, response);
+  }
+
+  /** Serves a request for a page in its turn, whichever version of HTTP has brought it. */
+  page(request: IncomingMessage, response: ServerResponse): void {
+    const { socket } = request;
+    const { lines, onRequest, onTurnedAway, requestsMax } = this.#options;
     // Whoever watches over the process must not end it for what others ask; this costs no more than a refusal.
-    const isHealth = request.url === "/health";
+    const isHealth = request.url === "/health" || request.url === "/livez";
     if (this.#requests >= requestsMax && !isHealth) {
       const why = "too many HTTP requests";
       onTurnedAway();
@@ -165,7 +168,7 @@ export class Door {
     if (refusal !== null) {
       const timer = setTimeout(() => socket.destroy(), this.#options.handshakeMs);
       socket.once("close", () => clearTimeout(timer));
-    } else if (entrance.admit(socket)) this.admitted(socket);
+    } else if (!entrance.isStopping && entrance.admit(socket)) this.admitted(socket);
     else {
       // A connection that fails sends a client of gRPC to another node; one that answers with errors would keep it.
       socket.destroy();
@@ -258,7 +261,8 @@ export class Door {
     asking.requests -= 1;
     if (asking.requests > 0) return;
     this.#asking.delete(socket);
-    if (!socket.destroyed) this.#waiting.add(socket);
+    // A connection of HTTP/2 stays a client between its pages.
+    if (!socket.destroyed && !this.#withoutHttp.has(socket)) this.#waiting.add(socket);
   }
 
   #left(socket: Socket): void {

@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { MonitoredConnection } from "../client/connection-monitor.js";
 import type { ThrottledSocket } from "../client/scheduling/socket-throttle.js";
+import type { KeptBytes } from "../pace/kept-bytes.js";
 
 /** Another protocol on the client address. It gets the connections of HTTP/2, and the requests of HTTP/1.1 that it claims. */
 export interface Guest {
@@ -14,13 +15,15 @@ export interface Guest {
   isCall(request: IncomingMessage): boolean;
   call(request: IncomingMessage, response: ServerResponse, host: GuestHost): void;
   /** Answers a request for a page. False: the guest has no such page. */
-  page(request: IncomingMessage, response: ServerResponse): boolean;
+  page(url: URL, response: ServerResponse): boolean;
   /** What it adds to the answer of `/health`. */
   health(query: URLSearchParams): Readonly<Record<string, string>>;
   /** How many calls have ended, by method and by the name of their status. */
   callCounts(): Iterable<{ readonly method: string; readonly code: string; readonly count: number }>;
   /** Sends its clients elsewhere. Their connections close when their last calls are answered. */
   goAway(): void;
+  /** Whether a call is open that will soon have its answer, unlike a stream or the wait for a lock. */
+  readonly isAnswering: boolean;
 }
 
 export interface GuestConnection extends MonitoredConnection, ThrottledSocket {
@@ -32,6 +35,12 @@ export interface GuestConnection extends MonitoredConnection, ThrottledSocket {
 export interface GuestHost {
   /** Clients together have so much unread that those who are behind should get no more. */
   readonly isCrowded: boolean;
+  /** It counts the requests that calls keep while they last. */
+  readonly kept: KeptBytes;
+  /** Whether the client offered HTTP/1.1 too. Probes, browsers and proxies do, and clients of gRPC do not. */
+  mayWantPages(socket: Socket): boolean;
+  /** Serves a request for a page that came over HTTP/2, within the limits of those over HTTP/1.1. */
+  page(request: IncomingMessage, response: ServerResponse): void;
   /** It is watched from now until its socket closes. */
   enter(connection: GuestConnection): void;
   sent(bytes: number): void;

@@ -6,12 +6,6 @@ import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 /** A client of HTTP/2 begins with this (RFC 9113, 3.4). */
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 
-/**
- * What TLS agrees on, the first by preference. Clients of gRPC offer HTTP/2 alone. Those that offer both, as curl and Prometheus do,
- * want pages or JSON, which are served over HTTP/1.1.
- */
-export const PROTOCOLS = ["http/1.1", "h2"];
-
 export interface PrefaceOptions {
   readonly withinMs: number;
   /** `head` is all that was read. */

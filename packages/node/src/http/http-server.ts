@@ -1,5 +1,6 @@
 import { IncomingMessage, createServer } from "node:http";
 import type { Server } from "node:http";
+import type { Socket } from "node:net";
 import type { LiveCertificates } from "../tls/live-certificates.js";
 
 /** A machine that vanished is found out by its kernel's silence, also while nobody looks at the connection. */
@@ -30,7 +31,7 @@ class Request extends IncomingMessage {
 export function createHttpServer(
   handshakeMs: number,
   certificates: LiveCertificates | null,
-  protocols = ["http/1.1"],
+  chooseProtocol: ((socket: Socket, offered: readonly string[]) => string | undefined) | null = null,
 ): Server {
   const options = {
     IncomingMessage: Request,
@@ -39,5 +40,12 @@ export function createHttpServer(
     connectionsCheckingInterval: Math.max(50, handshakeMs >> 2),
   };
   if (certificates === null) return createServer(options);
-  return certificates.createServer({ ...options, handshakeTimeout: handshakeMs, ALPNProtocols: protocols });
+  const secure = { ...options, handshakeTimeout: handshakeMs };
+  if (chooseProtocol === null) return certificates.createServer({ ...secure, ALPNProtocols: ["http/1.1"] });
+  return certificates.createServer({
+    ...secure,
+    ALPNCallback(this: Socket, { protocols }) {
+      return chooseProtocol(this, protocols);
+    },
+  });
 }

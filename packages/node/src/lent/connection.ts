@@ -15,6 +15,7 @@ import { ClientProposal } from "../group/writes/client-proposal.js";
 import { entryBytes } from "../group/writes/entry-bodies.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import { unavailable } from "../group/writes/refusals.js";
+import type { KeptAccount, KeptBytes } from "../pace/kept-bytes.js";
 import type { Watches } from "../watch/watches.js";
 import { ClientShare } from "./client-share.js";
 import type { LentClient, LentOutlet, LentRead, LentWatches, WriteAnswer } from "./lent-node.js";
@@ -31,6 +32,7 @@ export interface ConnectionOptions extends LentReadsOptions {
   readonly forwarder: Forwarder;
   readonly scheduler: RequestScheduler;
   readonly watches: Watches;
+  readonly kept: KeptBytes;
   readonly limits: Limits;
   readonly requestTimeoutMs: number;
   readonly unreadBytesMax: number;
@@ -46,11 +48,13 @@ export class Connection implements Caller, Reader {
   readonly #share: ClientShare;
   readonly #reads: LentReads;
   readonly #watchSets = new Set<WatchSet>();
+  readonly #kept: KeptAccount;
   #watches = 0;
 
   constructor(options: ConnectionOptions, client: LentClient) {
     this.#options = options;
     this.#client = client;
+    this.#kept = options.kept.account();
     this.#share = new ClientShare(options.scheduler, (isFull) => client.onFull(isFull));
     this.#reads = new LentReads(options, this);
   }
@@ -105,6 +109,7 @@ export class Connection implements Caller, Reader {
         watches,
         answered,
         login,
+        kept: this.#kept,
         onDenied: (denial) => authority.audit.refused(login, denial),
         whyNoMore: () => this.#whyNoMoreWatches(),
         onCount: (change) => (this.#watches += change),

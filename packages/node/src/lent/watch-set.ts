@@ -3,6 +3,7 @@ import type { Login } from "../auth/login.js";
 import type { AnsweredWrites } from "../forward/answered-writes.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import { STOPPING } from "../group/writes/refusals.js";
+import type { KeptAccount } from "../pace/kept-bytes.js";
 import { lentBytes } from "../watch/change-events.js";
 import type { EventForm } from "../watch/event-form.js";
 import type { Outlet, Watcher } from "../watch/watcher.js";
@@ -12,6 +13,7 @@ import type { LentEvent, LentOutlet, LentWatch, LentWatches } from "./lent-node.
 export interface WatchSetOptions {
   readonly watches: Watches;
   readonly login: Login;
+  readonly kept: KeptAccount;
   readonly onDenied: (denial: RequestRefusal) => void;
   readonly answered: Pick<AnsweredWrites, "revision">;
   /** Why the client may have no more watches over all of its sets; null when it may. */
@@ -43,6 +45,10 @@ export class WatchSet implements LentWatches, Outlet {
     return this.#options.login;
   }
 
+  get kept(): KeptAccount {
+    return this.#options.kept;
+  }
+
   open(watchId: number, watch: LentWatch): number | RequestRefusal {
     const { answered, onCount, watches, whyNoMore } = this.#options;
     if (this.#closed) return STOPPING;
@@ -50,7 +56,7 @@ export class WatchSet implements LentWatches, Outlet {
       return { code: "INVALID_ARGUMENT", message: `watch ${watchId} is open already` };
     const denial = watches.denialOf(watch.range, this.login);
     if (denial !== null) this.#options.onDenied(denial);
-    const refusal = denial ?? whyNoMore() ?? watches.whyNot();
+    const refusal = denial ?? whyNoMore() ?? watches.whyNot() ?? watches.whyNoRoom(watch.range, this);
     if (refusal !== null) return refusal;
     this.#lastId += 1;
     const now = Math.max(watches.told, answered.revision);

@@ -38,6 +38,7 @@ export interface MetricsSource {
   } | null;
   readonly clients: () => ShownCertificate & {
     readonly connections: number;
+    readonly keptBytes: number;
     readonly waiting: number;
     readonly cut: number;
     readonly refused: number;
@@ -286,6 +287,12 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
     return source.space().admits ? 0 : 1;
   });
   const { clients } = source;
+  gauge(
+    registry,
+    "raftkv_kept_bytes",
+    "Bytes that watches and waiting requests keep",
+    () => clients().keptBytes,
+  );
   gauge(registry, "raftkv_client_connections", "Open client connections", () => clients().connections);
   gauge(
     registry,

@@ -39,6 +39,14 @@ export const CLIENT_KNOBS = {
     unit: "bytes",
     description: "bytes of clients' frames that are not whole yet, before those are cut that have most of it",
   },
+  maxKeptBytes: {
+    default: 256 * MIB,
+    min: 1 * MIB,
+    max: 64 * GIB,
+    unit: "bytes",
+    description:
+      "keys, names and values that watches and waiting requests of over 1 KiB keep; a connection gets half",
+  },
   maxInflightRequests: {
     default: 1_024,
     min: 1,

@@ -13,6 +13,7 @@ type LaterKnob =
   | "logExitWaitMs"
   | "logUnreadBytes"
   | "maxHealings"
+  | "maxKeptBytes"
   | "walSpareSegments";
 
 /** A node's options as a program writes them out. One that was written for an earlier version lacks the later knobs. */

@@ -61,6 +61,11 @@ export function unreadBytesMax(options: NodeOptions): number {
   return Math.max(options.maxUnreadBytes, 2 * clientFrameBytes(options));
 }
 
+/** One connection gets half of it, which must hold the largest request of either protocol twice (C2). */
+export function keptBytesMax(options: NodeOptions): number {
+  return Math.max(options.maxKeptBytes, 4 * Math.max(clientFrameBytes(options), options.etcdRequestBytes));
+}
+
 /** Segments are whole pages. */
 export function segmentBytes({ walSegmentBytes }: NodeOptions): number {
   return Math.ceil(walSegmentBytes / PAGE_BYTES) * PAGE_BYTES;

@@ -47,6 +47,8 @@ export interface NodeOptions extends KnobValues, TlsOptions {
   /** Optional likewise; `anybody` where it is missing. */
   readonly statusAccess?: (typeof STATUS_ACCESSES)[number];
   readonly authWithoutPeerTls?: boolean;
+  /** Where the metrics and the probes are served too, without TLS. */
+  readonly listenMetrics?: HostPort;
 }
 
 const STATUS_ACCESSES = ["anybody", "login", "root"] as const;
@@ -187,7 +189,10 @@ function readAddresses(settings: Settings, insecure: boolean, tls: TlsOptions) {
       "another address than --listen-client",
     );
   }
+  // Nothing is read or written there, so any address will do without certificates.
+  const listenMetrics = settings.parsed("listenMetrics", HOST_PORT_ALLOWED, parseHostPort);
   return {
+    ...(listenMetrics === null ? {} : { listenMetrics }),
     listenClient,
     listenPeer,
     advertiseClient: advertise("advertiseClient", listenClient),

@@ -37,6 +37,9 @@ export const SETTINGS = {
   witness: onOff("vote and store the log, without data; the list of members must say so too"),
   listenClient: address(`where clients and HTTP connect: ${HOST_PORT_ALLOWED}`),
   listenPeer: address("where the other nodes connect"),
+  listenMetrics: address(
+    "where /metrics and the probes are served too, over plain HTTP and without certificates",
+  ),
   advertiseClient: address("what clients are told instead of --listen-client", {
     fallback: "--listen-client",
   }),

@@ -3,6 +3,7 @@ import type { EncodedEvent, KeyRange, PackedFrame, WatchRequest, WireReply } fro
 import type { Change } from "@raftkv/store";
 import type { Login } from "../auth/login.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
+import type { KeptAccount } from "../pace/kept-bytes.js";
 import type { ChangeEvents } from "./change-events.js";
 import type { EventForm } from "./event-form.js";
 import type { WatchedKeys } from "./watch-index.js";
@@ -16,6 +17,8 @@ export interface Outlet {
   readonly unsentBytes: number;
   /** Whose watches begin now; nobody's if it is absent. */
   readonly login?: Login;
+  /** It counts the keys of the watches. */
+  readonly kept?: KeptAccount;
 }
 
 /** What a watch asks for. */
@@ -45,6 +48,7 @@ export class Watcher {
   readonly outlet: Outlet;
   readonly login: Login | undefined;
   readonly keys: WatchedKeys;
+  readonly keptBytes: number;
   readonly wantsProgress: boolean;
   readonly #form: EventForm;
   readonly #wantsPut: boolean;
@@ -71,6 +75,7 @@ export class Watcher {
     this.outlet = outlet;
     this.login = outlet.login;
     this.keys = keysOf(request.range);
+    this.keptBytes = keptBytesOf(request.range);
     this.wantsProgress = request.progress;
     this.#wantsPut = !request.noPut;
     this.#wantsDelete = !request.noDelete;
@@ -167,6 +172,10 @@ export class Watcher {
     this.#promised = revision;
     this.#form.tell(piece, moreOfRevision);
   }
+}
+
+export function keptBytesOf(range: KeyRange): number {
+  return range.start.length + (isSingleKey(range) ? 0 : (range.end?.length ?? 0));
 }
 
 function keysOf(range: KeyRange): WatchedKeys {

@@ -12,7 +12,7 @@ import { WireForm } from "./event-form.js";
 import type { EventForm } from "./event-form.js";
 import { ProgressMarks } from "./progress-marks.js";
 import { WatchIndex } from "./watch-index.js";
-import { Watcher } from "./watcher.js";
+import { Watcher, keptBytesOf } from "./watcher.js";
 import type { Outlet, WatchOutlet, WatchWish } from "./watcher.js";
 
 /** Changes whose watches are looked up at one time. */
@@ -123,7 +123,8 @@ export class Watches {
     const refusal =
       this.#options.whyNot() ??
       this.denialOf(request.range, outlet.login) ??
-      this.#refusalOf(watchId, outlet);
+      this.#refusalOf(watchId, outlet) ??
+      this.whyNoRoom(request.range, outlet);
     if (refusal !== null) {
       outlet.refused(requestId, refusal);
       return;
@@ -175,6 +176,13 @@ export class Watches {
   /** Why no watch can begin; null when one can. */
   whyNot(): RequestRefusal | null {
     return this.#options.whyNot();
+  }
+
+  /** Why the keys of one more watch cannot be kept; null when they can (C7). */
+  whyNoRoom(range: KeyRange, { kept }: Outlet): RequestRefusal | null {
+    if (kept === undefined) return null;
+    const message = kept.whyNoRoom(keptBytesOf(range));
+    return message === null ? null : { code: "TOO_LARGE", message, limit: kept.bytesMax };
   }
 
   /** Why a login may not watch a range now; null when it may. */
@@ -233,6 +241,7 @@ export class Watches {
     }
     watchers.set(watcher.watchId, watcher);
     this.#size += 1;
+    outlet.kept?.take(watcher.keptBytes);
     this.#progress.add(watcher, performance.now());
     this.#attach();
     this.#place(watcher);
@@ -340,7 +349,10 @@ export class Watches {
     watcher.state = "ended";
     this.#progress.remove(watcher);
     const watchers = this.#ofOutlet.get(watcher.outlet);
-    if (watchers?.delete(watcher.watchId) === true) this.#size -= 1;
+    if (watchers?.delete(watcher.watchId) === true) {
+      this.#size -= 1;
+      watcher.outlet.kept?.give(watcher.keptBytes);
+    }
     if (watchers?.size === 0) this.#ofOutlet.delete(watcher.outlet);
     this.#attach();
   }

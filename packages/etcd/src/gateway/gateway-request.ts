@@ -1,0 +1,34 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { ServedRoute } from "../grpc/served-route.js";
+import { STATUS } from "../grpc/status.js";
+import { timeoutMsOf } from "../grpc/timeout.js";
+import { GatewayCall } from "./gateway-call.js";
+import type { GatewayCarrier } from "./gateway-call.js";
+import { answerError } from "./json-errors.js";
+
+/** Makes a call of a request to the gateway, or refuses it and returns null. `served` is undefined when nothing is served at its path. */
+export function gatewayCallOf(
+  connection: GatewayCarrier,
+  request: IncomingMessage,
+  response: ServerResponse,
+  served: ServedRoute | undefined,
+): GatewayCall | null {
+  const refuse = (httpStatus: number, code: number, message: string): null => {
+    request.on("data", (chunk: Buffer) => connection.came(chunk.length, chunk.length));
+    answerError(response, { code, message }, httpStatus);
+    return null;
+  };
+  // Any page that somebody looks at could come in through their browser, from within the network and with their certificate.
+  if (request.headers.origin !== undefined)
+    return refuse(403, STATUS.permissionDenied, "requests from web pages are not served");
+  if (served === undefined) return refuse(404, STATUS.notFound, "Not Found");
+  if (request.method !== "POST") {
+    response.setHeader("allow", "POST");
+    return refuse(405, STATUS.unimplemented, "Method Not Allowed");
+  }
+  const timeoutMs = timeoutMsOf((request.headers["grpc-timeout"] as string | undefined) ?? null);
+  if (Number.isNaN(timeoutMs)) return refuse(400, STATUS.invalidArgument, "malformed grpc-timeout");
+  const call = new GatewayCall(connection, request, response, served, connection.nowMs + timeoutMs);
+  connection.began(call);
+  return call;
+}

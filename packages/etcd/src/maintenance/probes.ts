@@ -1,0 +1,96 @@
+import type { LentConnection } from "@raftkv/node";
+import type { LocalMember } from "../api/local-member.js";
+import { isLearnerToEtcd } from "../cluster/cluster-service.js";
+import type { ProbeAnswer } from "../grpc/server.js";
+import type { HealthProbe } from "./health.js";
+
+/** Kubernetes waits as long for a probe by default. */
+const READ_MS = 1_000;
+const PATH = /^\/(livez|readyz)(?:\/(\w+))?$/;
+
+/** Says why it fails; null if it passes. */
+type Check = (query: URLSearchParams) => string | null | Promise<string | null>;
+
+/** `/livez` and `/readyz` with the checks, names and answers of etcd 3.6. */
+export class Probes {
+  readonly #member: LocalMember;
+  readonly #checks: Readonly<Record<string, ReadonlyMap<string, Check>>>;
+  /** Probes have a share of the node to themselves, so that they wait behind no client. */
+  #link: LentConnection | null = null;
+
+  constructor(member: LocalMember, health: HealthProbe) {
+    const { node } = member;
+    this.#member = member;
+    this.#checks = {
+      // A restart helps no node that starts, heals or has an alarm, and one whose store has failed ends by itself.
+      livez: new Map([["serializable_read", () => null]]),
+      readyz: new Map<string, Check>([
+        [
+          "data_corruption",
+          (query) =>
+            health.isCorrupt && !query.getAll("exclude").includes("CORRUPT")
+              ? "alarm activated: CORRUPT"
+              : null,
+        ],
+        [
+          "serializable_read",
+          () => (node.options.witness || node.data() !== null ? null : "this node has no data to serve now"),
+        ],
+        ["linearizable_read", (query) => (query.get("serializable") === "true" ? null : this.#whyNoRead())],
+        [
+          "non_learner",
+          () =>
+            node.members().some((one) => one.serverId === node.serverId && isLearnerToEtcd(one))
+              ? "not supported for learner"
+              : null,
+        ],
+      ]),
+    };
+  }
+
+  /** Null: no probe has this path. */
+  answer({ pathname, searchParams: query }: URL): Promise<ProbeAnswer> | null {
+    const [, probe = "", only] = PATH.exec(pathname) ?? [];
+    const all = [...(this.#checks[probe] ?? [])];
+    const named = all.filter(([name]) => name === (only ?? name));
+    if (named.length === 0) return null;
+    const excluded = only === undefined ? query.getAll("exclude") : [];
+    return run(
+      named.filter(([name]) => !excluded.includes(name)),
+      query,
+    );
+  }
+
+  #whyNoRead(): ReturnType<Check> {
+    const { node } = this.#member;
+    if (node.leader === null) return "RAFT NO LEADER";
+    if (node.options.witness) return null;
+    const link = (this.#link ??= node.connect({ unsentBytes: 0, onFull: () => undefined }));
+    return new Promise((resolve) => {
+      link.read({
+        needs: "anybody",
+        linearizable: true,
+        isLarge: false,
+        deadlineMs: READ_MS,
+        run(_data, leave) {
+          if (!leave.holds()) return null;
+          resolve(null);
+          return 0;
+        },
+        refused: () => resolve("no leader confirmed a read"),
+      });
+    });
+  }
+}
+
+async function run(checks: readonly [string, Check][], query: URLSearchParams): Promise<ProbeAnswer> {
+  let lines = "";
+  let isWell = true;
+  for (const [name, check] of checks) {
+    const why = await check(query);
+    lines += why === null ? `[+]${name} ok\n` : `[-]${name} failed: ${why}\n`;
+    isWell &&= why === null;
+  }
+  if (!isWell) return { status: 503, text: `${lines}\n` };
+  return { status: 200, text: `${query.has("verbose") ? lines : ""}ok\n` };
+}

@@ -1,0 +1,139 @@
+import { once } from "node:events";
+import { connect, constants } from "node:http2";
+import {
+  Election,
+  GrpcClient,
+  KV,
+  Maintenance,
+  Watch,
+  duplexRoute,
+  encode,
+  etcdApi,
+  route,
+} from "@raftkv/etcd";
+import type { Call, Status } from "@raftkv/etcd";
+import { closeWithTest, httpGet, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { expect } from "chai";
+import { Gate } from "../../dist/api/gate.js";
+import type { LocalMember } from "../../dist/api/local-member.js";
+import { bytes, failureOf } from "../support/served.js";
+import { begin, outcomeOf, prefixed } from "../transport/support/node-http2.js";
+
+const HASLEADER = { metadata: { hasleader: "true" } };
+
+describe("a new stream that wants a leader while there is none (E4)", () => {
+  const node = { leader: null as object | null, options: { electionTimeoutMs: 1_000 }, members: () => [] };
+  let gate: Gate;
+  let seen: string[];
+
+  function open(kind: "watch" | "observe"): void {
+    const call = {
+      isOver: false,
+      onCancel: null,
+      metadata: () => "true",
+      fail({ message }: Status) {
+        call.isOver = true;
+        seen.push(`${kind}: ${message}`);
+      },
+    };
+    const served = () => {
+      seen.push(`${kind} is served`);
+      return { onRequest() {}, onEnd() {} };
+    };
+    const guarded = gate.guard(
+      kind === "watch" ? duplexRoute(Watch.Watch, served) : route(Election.Observe, served),
+    );
+    guarded.open?.(call as unknown as Call<unknown>);
+    guarded.handle?.({}, call as unknown as Call<unknown>);
+  }
+
+  beforeEach(() => {
+    seen = [];
+    gate = new Gate({ node } as unknown as LocalMember);
+    node.leader = {};
+    gate.tick(10_000);
+    node.leader = null;
+    gate.tick(12_900);
+    open("watch");
+    open("observe");
+  });
+
+  it("is served at once, or with the next leader if it begins with a read", () => {
+    expect(seen).to.deep.equal(["watch is served"]);
+    node.leader = {};
+    gate.tick(12_950);
+    gate.tick(20_000);
+    expect(seen).to.deep.equal(["watch is served", "observe is served"]);
+  });
+
+  it("ends three election timeouts after the last leader, and is refused from then on", () => {
+    gate.tick(13_200);
+    open("watch");
+    const ended = ["watch", "observe", "watch"].map((kind) => `${kind}: etcdserver: no leader`);
+    expect(seen).to.deep.equal(["watch is served", ...ended]);
+  });
+});
+
+describe("a planned stop (E4)", () => {
+  let cluster: LocalNodes;
+  before(async () => {
+    cluster = await startCluster({ nodes: 3, parts: { lendTo: etcdApi } });
+  });
+
+  for (const role of ["follower", "leader"]) {
+    it(`of a ${role} sends clients away first, and answers every put that it has taken`, async () => {
+      const leader = (await cluster.settled()).name;
+      const name = role === "leader" ? leader : (cluster.names.find((one) => one !== leader) as string);
+      const session = connect(`http://${cluster.endpoint(name)}`).on("error", () => undefined);
+      closeWithTest({ close: () => session.destroy() });
+      const body = prefixed(encode(KV.Put.request, { key: bytes(role) }));
+      const outcomes: string[] = [];
+      let isSentAway = false;
+      // This put is taken before the stop, and its message comes only behind the GOAWAY.
+      const slow = begin(session, KV.Put);
+      session.once("goaway", () => {
+        isSentAway = true;
+        slow.end(body);
+      });
+      const note = async (stream: typeof slow): Promise<void> => {
+        const { code, message } = await outcomeOf(stream, KV.Put);
+        const isUntouched =
+          stream !== slow && (stream.rstCode === constants.NGHTTP2_REFUSED_STREAM || Number.isNaN(code));
+        if (!isUntouched || !isSentAway) outcomes.push(`${code} ${message}`);
+      };
+      const write = async (): Promise<void> => {
+        while (!session.closed) await note(begin(session, KV.Put).end(body));
+      };
+      const writers = [note(slow), ...Array.from({ length: 8 }, write)];
+      await until("puts are under way", () => outcomes.length > 50);
+      await Promise.all([once(session, "goaway"), cluster.stop(name), ...writers]);
+      expect([...new Set(outcomes)]).to.deep.equal(["0 "]);
+      await cluster.start(name);
+    });
+  }
+
+  it("of two members leaves the third alive and not ready", async () => {
+    const leader = (await cluster.settled()).name;
+    const [last = "", other = ""] = cluster.names.filter((one) => one !== leader);
+    const client = closeWithTest(new GrpcClient(`http://${cluster.endpoint(last)}`));
+    await cluster.stop(other);
+    await cluster.stop(leader);
+    await until("no leader is known", async () => (await client.call(Maintenance.Status, {})).leader === 0);
+    expect(await failureOf(client.call(KV.Put, { key: bytes("k") }, HASLEADER))).to.equal(
+      "14: etcdserver: no leader",
+    );
+    const probe = (path: string) => httpGet(cluster.endpoint(last), path);
+    expect((await probe("/readyz")).body).to.include("[-]linearizable_read failed: RAFT NO LEADER\n");
+    const paths = [
+      "/readyz",
+      "/livez",
+      "/readyz/serializable_read",
+      "/readyz?exclude=linearizable_read",
+      "/readyz?serializable=true",
+    ];
+    const answers = await Promise.all(paths.map(probe));
+    expect(answers.map(({ ok }) => ok)).to.deep.equal([false, true, true, true, true]);
+  });
+});

@@ -1,0 +1,203 @@
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { get } from "node:http";
+import type { IncomingMessage } from "node:http";
+import { connect } from "node:http2";
+import type { ClientHttp2Session, IncomingHttpHeaders, OutgoingHttpHeaders } from "node:http2";
+import { createInterface } from "node:readline";
+import { buffer, text } from "node:stream/consumers";
+import { connect as connectTls } from "node:tls";
+import type { TLSSocket } from "node:tls";
+import { fileURLToPath } from "node:url";
+import { connect as connectClient } from "@raftkv/client";
+import { ALARM_ACTION, ALARM_TYPE, KV, Maintenance, etcdApi } from "@raftkv/etcd";
+import { closeWithTest, metricOf, until } from "@raftkv/kit";
+import { planCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { freePorts } from "@raftkv/node";
+import { expect } from "chai";
+import { call } from "./support/node-http2.js";
+
+const pem = (name: string): string =>
+  fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
+const TLS = {
+  certFile: pem("server"),
+  keyFile: pem("server-key"),
+  trustedCaFile: pem("ca"),
+  clientCertAuth: "true",
+};
+const STRANGER = { ca: readFileSync(pem("ca")) };
+const KNOWN = { ...STRANGER, cert: readFileSync(pem("client")), key: readFileSync(pem("client-key")) };
+const base64 = (value: string | Buffer): string => Buffer.from(value).toString("base64");
+
+/** Offers both protocols, as curl, kubelet and Traefik do. */
+async function offerBoth(cluster: LocalNodes, tls: object = KNOWN): Promise<TLSSocket> {
+  const socket = connectTls({
+    ...cluster.option("n1").listenClient,
+    ...tls,
+    ALPNProtocols: ["h2", "http/1.1"],
+  });
+  closeWithTest({ close: () => socket.destroy() });
+  await once(socket, "secureConnect");
+  return socket;
+}
+
+async function sessionOf(cluster: LocalNodes, tls?: object): Promise<ClientHttp2Session> {
+  const socket = await offerBoth(cluster, tls);
+  expect(socket.alpnProtocol).to.equal("h2");
+  return connect("https://n1", { createConnection: () => socket }).on("error", () => undefined);
+}
+
+/** Returns the status and the body. A request with a body is a POST. */
+async function ask(
+  session: ClientHttp2Session,
+  path: string,
+  body?: string,
+  more: OutgoingHttpHeaders = {},
+): Promise<string> {
+  const post = body === undefined ? {} : { ":method": "POST", "content-length": body.length };
+  const stream = session.request({ ":path": path, ...post, ...more });
+  if (body !== undefined) stream.end(body);
+  const [headers] = (await once(stream, "response")) as [IncomingHttpHeaders];
+  return `${String(headers[":status"])} ${await text(stream)}`;
+}
+
+describe("a node that wants client certificates, and clients that offer both versions of HTTP (E6)", () => {
+  let cluster: LocalNodes;
+  let plain: string;
+  const probe = async (path: string): Promise<string> => {
+    const [host, port] = plain.split(":");
+    const [response] = (await once(get({ host, port, path, agent: false }), "response")) as [IncomingMessage];
+    return `${String(response.statusCode)} ${await text(response)}`;
+  };
+
+  before(async () => {
+    plain = `127.0.0.1:${String((await freePorts(1))[0])}`;
+    const settings = { ...TLS, listenMetrics: plain, maxConnections: 4 };
+    cluster = await planCluster({ nodes: 1, settings, parts: { lendTo: etcdApi } });
+    await cluster.start("n1");
+  });
+  beforeEach(() =>
+    until("no client is left", async () => (await metricOf(plain, "raftkv_client_connections")) === 0),
+  );
+
+  it("serves gRPC, JSON and pages over one connection, and its own client beside it", async () => {
+    const session = await sessionOf(cluster);
+    const value = base64(Buffer.alloc(600_000, "v"));
+    expect(await ask(session, "/v3/kv/put", JSON.stringify({ key: base64("large"), value }))).to.match(
+      /^200 /,
+    );
+    const { responses } = await call(session, KV.Range, { key: Buffer.from("large") });
+    expect(responses[0]?.kvs[0]?.value).to.have.length(600_000);
+    const range = JSON.stringify({ key: base64("l"), range_end: base64("m") });
+    expect((await ask(session, "/v3/kv/range", range)).includes(`"value":"${value}"`)).to.equal(true);
+    const pages = await Promise.all(Array.from({ length: 20 }, () => ask(session, "/ready")));
+    expect(new Set(pages)).to.deep.equal(new Set(['200 {"status":"ready"}\n']));
+    expect(await ask(session, "/metrics")).to.match(/^200 [^]*raftkv_connections_waiting\S* [01]\n/);
+    expect(await ask(session, "/health", undefined, { ":method": "HEAD" })).to.equal("200 ");
+    const snapshot = await buffer(session.request({ ":path": "/v1/snapshot" }));
+    expect(snapshot.length).to.be.above(1_000);
+    const client = closeWithTest(await connectClient({ endpoints: [cluster.endpoint("n1")], tls: KNOWN }));
+    expect(await client.get("large")).to.not.equal(null);
+  });
+
+  it("refuses over HTTP/2 what it refuses over HTTP/1.1", async () => {
+    const session = await sessionOf(cluster);
+    const answers = [
+      await ask(session, "/v3/kv/put", "{}", { origin: "https://example.org" }),
+      await ask(session, "/v1/admin/checkpoint", "", { origin: "https://example.org" }),
+      await ask(session, "/v3/nothing", "{}"),
+      await ask(session, "/nothing"),
+      await ask(session, "/v3/kv/put"),
+      await ask(session, "/v3/kv/put", "{"),
+      await ask(await sessionOf(cluster, STRANGER), "/metrics"),
+      await ask(await sessionOf(cluster, STRANGER), "/v3/kv/range", '{"key":"YQ=="}'),
+    ];
+    expect(answers.map((answer) => answer.slice(0, 3)).join(" ")).to.equal("403 403 404 404 405 400 403 403");
+  });
+
+  it("streams a watch as JSON, and ends it when its stream is reset", async () => {
+    const session = await sessionOf(cluster);
+    const stream = session.request({ ":method": "POST", ":path": "/v3/watch" });
+    const lines = createInterface(stream)[Symbol.asyncIterator]();
+    for (const key of ["first", "second"]) {
+      stream.write(JSON.stringify({ create_request: { key: base64(key) } }));
+      expect((await lines.next()).value).to.include('"created":true');
+    }
+    await call(session, KV.Put, { key: Buffer.from("second") });
+    expect((await lines.next()).value).to.include(base64("second"));
+    stream.on("error", () => undefined).close(8);
+    await until("the watches have ended", async () => (await metricOf(plain, "raftkv_watches")) === 0);
+  });
+
+  it("refuses JSON with two members of a oneof, wherever they stand", async () => {
+    const session = await sessionOf(cluster);
+    const key = base64("key");
+    const requests = [
+      [
+        "kv/txn",
+        { failure: [{ request_txn: { success: [{ requestPut: { key }, request_range: { key } }] } }] },
+      ],
+      ["kv/txn", { success: [{ requestPut: { key }, request_put: { key } }] }],
+      ["kv/txn", { compare: [{ key, version: 0, value: key }] }],
+      ["watch", { create_request: { key }, progress_request: {} }],
+    ] as const;
+    for (const [path, request] of requests)
+      expect(await ask(session, `/v3/${path}`, JSON.stringify(request))).to.match(/^400 .*only one of them/);
+    const oneIsNull = { success: [{ request_put: null, request_range: { key } }] };
+    expect(await ask(session, "/v3/kv/txn", JSON.stringify(oneIsNull))).to.match(/^200 /);
+  });
+
+  it("answers a probe over HTTP/1.1 when it has no room for another client", async () => {
+    for (let clients = 0; clients < 4; clients += 1) await ask(await sessionOf(cluster), "/livez");
+    const socket = await offerBoth(cluster);
+    socket.write("GET /livez HTTP/1.1\r\nhost: n1\r\nconnection: close\r\n\r\n");
+    expect(await text(socket)).to.match(/^HTTP\/1.1 200 /);
+  });
+
+  it("has only the metrics and the probes at --listen-metrics", async () => {
+    const served = ["/metrics", "/health", "/ready", "/livez", "/readyz/non_learner"];
+    const others = [
+      "/v1/snapshot",
+      "/v1/status",
+      "/v3/kv/range",
+      "/readyz/../v1/snapshot",
+      "/livez/non_learner",
+    ];
+    const statuses = await Promise.all(
+      [...served, ...others].map(async (path) => (await probe(path)).slice(0, 3)),
+    );
+    expect(statuses).to.deep.equal([...served.map(() => "200"), ...others.map(() => "404")]);
+  });
+
+  it("is ready under NOSPACE, and alive under CORRUPT, as etcd is", async () => {
+    const session = await sessionOf(cluster);
+    const raise = (alarm: number) =>
+      call(session, Maintenance.Alarm, { action: ALARM_ACTION.ACTIVATE, alarm, memberID: 1 });
+    const others = "[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\n";
+    await raise(ALARM_TYPE.NOSPACE);
+    expect(await probe("/readyz?verbose")).to.equal(`200 [+]data_corruption ok\n${others}ok\n`);
+    await raise(ALARM_TYPE.CORRUPT);
+    expect(await probe("/readyz")).to.equal(
+      `503 [-]data_corruption failed: alarm activated: CORRUPT\n${others}\n`,
+    );
+    for (const path of [
+      "/livez",
+      "/readyz/linearizable_read",
+      "/readyz?exclude=data_corruption",
+      "/readyz?exclude=CORRUPT",
+    ])
+      expect(await probe(path), path).to.equal("200 ok\n");
+  });
+});
+
+describe("a node whose cluster has not formed", () => {
+  it("answers a probe over HTTP/2 at once, while it lets clients of gRPC wait", async () => {
+    const settings = { ...TLS, requestTimeoutMs: 3_600_000 };
+    const cluster = await planCluster({ nodes: 2, settings, parts: { lendTo: etcdApi } });
+    await cluster.launch("n1");
+    const session = await sessionOf(cluster);
+    expect(await ask(session, "/livez")).to.equal("200 ok\n");
+    expect(await ask(session, "/readyz")).to.match(/^503 [^]*\[-\]serializable_read failed/);
+  });
+});
