@@ -9,6 +9,18 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer: the cluster is one loss nearer to standing still"
 
+      - alert: RaftkvNodeFailed
+        expr: raftkv_failed == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.node }} has failed and serves nothing, although its process answers: /health says why"
+
+      - alert: RaftkvStoreHealing
+        expr: raftkv_store_healing == 1 or increase(raftkv_store_healed_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "the store of {{ $labels.node }} was found damaged, and is replaced by a snapshot: check its disk"
+
       - alert: RaftkvNoLeader
         expr: raftkv_raft_has_leader == 0
         for: 10s
@@ -21,6 +33,20 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.node }} knows of replicas that hold different things: docs/operating.md says what to do"
+
+      - alert: RaftkvClockOff
+        expr: raftkv_clock_alarm == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.node }} finds a member's wall clock off: raftkv status names it"
+
+      - alert: RaftkvExpiryHeld
+        expr: raftkv_expiry_held == 1
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: "since its restore {{ $labels.node }} lets no key expire and trims no stream"
 
       - alert: RaftkvCertificateExpires
         expr: raftkv_certificate_expiry_timestamp_seconds - time() < 7 * 24 * 3600
@@ -69,6 +95,21 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "clients of {{ $labels.node }} get {{ $labels.code }}"
+
+      - alert: RaftkvEtcdErrors
+        expr: sum by (node, code) (rate(raftkv_etcd_calls_total{code=~"unavailable|resourceExhausted|internal|dataLoss"}[5m])) > 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "etcd's clients of {{ $labels.node }} get {{ $labels.code }}"
+
+      # Watches, locks and campaigns end by their deadlines all the time, so only requests about keys count.
+      - alert: RaftkvEtcdDeadlines
+        expr: sum by (node) (rate(raftkv_etcd_calls_total{code="deadlineExceeded",method=~"etcdserverpb.KV/.*"}[5m])) > 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "etcd's clients of {{ $labels.node }} get no answers within their deadlines"
 
       - alert: RaftkvDiskFills
         expr: predict_linear(raftkv_disk_free_bytes[6h], 24 * 3600) < 0
