@@ -77,6 +77,9 @@ export const ALL_PROGRAMS: readonly Program[] = [
   { name: "clientv3", language: GO, file: "clientv3.go" },
 ];
 
+/** It runs against raftkv alone; see `restarts.ts`. */
+export const RESTARTS: Program = { name: "restarts", language: GO, file: "restarts.go" };
+
 /** Why the program cannot run here, or null. */
 export function languageMissing({ language }: Program): string | null {
   const [program, ...args] = language.probe;

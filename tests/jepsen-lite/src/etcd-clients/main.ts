@@ -11,10 +11,12 @@ import { atExit } from "@raftkv/kit";
 import { etcdMissing, versionOf } from "../etcd/etcd-processes.js";
 import { leaderAmong, startEtcd, startRaftkv } from "./clusters.js";
 import type { Cluster } from "./clusters.js";
-import { ALL_PROGRAMS, languageMissing, prepare } from "./installs.js";
+import { ALL_PROGRAMS, RESTARTS, languageMissing, prepare } from "./installs.js";
 import type { Program } from "./installs.js";
+import { checkRestarts } from "./restarts.js";
 
-const NAMES = ALL_PROGRAMS.map(({ name }) => name);
+const PROGRAMS = [...ALL_PROGRAMS, RESTARTS];
+const NAMES = PROGRAMS.map(({ name }) => name);
 const USAGE = `usage: npm run check:etcd-clients -- [--etcd PROGRAM] [--only ${NAMES.join("|")}]… [--verbose]`;
 const KILL = "kill the leader";
 const RUN_MS_MAX = 180_000;
@@ -80,6 +82,7 @@ async function runAgainst(
 
 async function check(program: Program, { etcd, verbose }: Settings): Promise<boolean> {
   const command = await prepare(program, log);
+  if (program === RESTARTS) return checkRestarts(command[0], log);
   const [theirs, ours] = await Promise.all([
     runAgainst(startEtcd(etcd), command),
     runAgainst(startRaftkv(), command),
@@ -110,14 +113,10 @@ async function main(): Promise<number> {
     return 2;
   }
   const noEtcd = etcdMissing(settings.etcd);
-  if (noEtcd !== null) {
-    log(`skipped: ${noEtcd}`);
-    return 77;
-  }
-  log(`beside etcd ${versionOf(settings.etcd)}`);
+  if (noEtcd === null) log(`beside etcd ${versionOf(settings.etcd)}`);
   const results: boolean[] = [];
-  for (const program of ALL_PROGRAMS.filter(({ name }) => settings.only.includes(name))) {
-    const missing = languageMissing(program);
+  for (const program of PROGRAMS.filter(({ name }) => settings.only.includes(name))) {
+    const missing = (program === RESTARTS ? null : noEtcd) ?? languageMissing(program);
     if (missing === null) results.push(await check(program, settings));
     else log(`${program.name}: skipped, ${missing}`);
   }
