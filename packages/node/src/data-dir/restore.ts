@@ -209,7 +209,7 @@ async function readInto(options: RestoreOptions, making: readonly Making[]): Pro
 async function changedHead(
   head: Checkpoint,
   { bumpRevision, holdExpiry, markCompacted }: RestoreOptions,
-): Checkpoint {
+): Promise<Checkpoint> {
   const revision = head.revision + bumpRevision;
   if (revision > REVISION_MAX)
     throw new ConfigurationError(
