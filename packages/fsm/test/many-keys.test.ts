@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import type { Command, Delete, OpResult } from "@raftkv/fsm";
+import { itLong } from "@raftkv/kit";
 import { TestLog } from "./support/log.js";
 import {
   bytes,
@@ -65,7 +66,7 @@ describe("An entry that deletes many keys", () => {
     return { most, seen };
   }
 
-  it("C5: lets others have their turn in between, and takes effect in one", async () => {
+  itLong("C5: lets others have their turn in between, and takes effect in one", async () => {
     const all = delRange("k", "l");
     for (const kind of ["delete", "txn", "leaseRevoke"] as const) {
       const lease = await log.grantLease();

@@ -35,10 +35,11 @@ import {
 } from "@raftkv/protocol";
 import type { KeyValue, Txn, TxnResult, WatchEvent } from "@raftkv/protocol";
 import { expect } from "chai";
+import { byTier } from "@raftkv/kit";
 import type { Random } from "./support/random.js";
 import { withSeed } from "./support/random.js";
 
-const ROUNDS = 20_000;
+const ROUNDS = byTier(4_000, 20_000);
 const leader = { name: "n2", address: "127.0.0.1:7402", term: 9 };
 
 /** Frames of every kind, as both sides make them. */

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { byTier, until } from "@raftkv/kit";
+import { byTier, itLong, until } from "@raftkv/kit";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { PACK_REVISIONS } from "../../dist/record/change-place.js";
 import { readCheckpoint, writeCheckpoint } from "../../dist/checkpoint/checkpoint-file.js";
@@ -293,7 +293,7 @@ describe("The collection of compacted history", () => {
     await store.close();
   });
 
-  it("S8: gives back the room of what was there before an opening, too", async () => {
+  itLong("S8: gives back the room of what was there before an opening, too", async () => {
     const directory = await makeDirectory();
     const options = { tableBytes: 16 * 1024, writeBufferBytes: 64 * 1024 };
     const operations: Operation[] = [];

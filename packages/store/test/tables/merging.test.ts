@@ -2,7 +2,7 @@ import { readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { StoreClosedError, StoreCorruptError } from "../../dist/bytes/errors.js";
 import { nodeFileSystem } from "../../dist/disk/file-system.js";
 import type { FileSystem } from "../../dist/disk/file-system.js";
@@ -102,47 +102,50 @@ describe("Merging tables", () => {
     await tables.close();
   });
 
-  it("C5: small tables are merged while a large merge is under way, and writers do not wait for its end", async () => {
-    const location = await makeDirectory();
-    /** Each write of the large merge waits for a flush, so it lasts as long as this needs, on whatever machine. */
-    const large = { writes: 0, flushes: 0, mayEnd: false, hasEnded: false };
-    const fileSystem: FileSystem = {
-      ...nodeFileSystem,
-      createFile: async (path) => {
-        const file = await nodeFileSystem.createFile(path);
-        if (basename(path) !== "9.table") return file;
-        return {
-          write: async (bytes) => {
-            large.writes += 1;
-            await until("another flush", () => large.mayEnd || large.flushes >= large.writes);
-            await file.write(bytes);
-          },
-          sync: () => file.sync(),
-          close: () => file.close(),
-        };
-      },
-      remove: (path) => {
-        if (basename(path) === "1.table") large.hasEnded = true;
-        return nodeFileSystem.remove(path);
-      },
-    };
-    const model: TablesModel = new Map();
-    const tables = await open(location, true, fileSystem);
-    for (let i = 0; i < 8; i++)
-      await flushTable(tables, model, { keys: 9_000, valueBytes: 490, fill: i, from: 8_000 * i });
-    await until("the large merge writes", () => large.writes > 0);
-    for (; large.flushes < 60; large.flushes += 1) {
-      await flushTable(tables, model, { keys: 5, valueBytes: 10, fill: large.flushes });
-      await until("the large merge goes on", () => large.hasEnded || large.writes > large.flushes);
-      // Eight large ones, some small ones, and those that are being written.
-      expect((await tableNames(location)).length, `${large.flushes}`).to.be.below(40);
-      expect(large.hasEnded, `${large.flushes}`).to.equal(false);
-    }
-    large.mayEnd = true;
-    await until("the large merge ends", () => large.hasEnded);
-    await expectSame(tables, model, new Random(1));
-    await tables.close();
-  });
+  itLong(
+    "C5: small tables are merged while a large merge is under way, and writers do not wait for its end",
+    async () => {
+      const location = await makeDirectory();
+      /** Each write of the large merge waits for a flush, so it lasts as long as this needs, on whatever machine. */
+      const large = { writes: 0, flushes: 0, mayEnd: false, hasEnded: false };
+      const fileSystem: FileSystem = {
+        ...nodeFileSystem,
+        createFile: async (path) => {
+          const file = await nodeFileSystem.createFile(path);
+          if (basename(path) !== "9.table") return file;
+          return {
+            write: async (bytes) => {
+              large.writes += 1;
+              await until("another flush", () => large.mayEnd || large.flushes >= large.writes);
+              await file.write(bytes);
+            },
+            sync: () => file.sync(),
+            close: () => file.close(),
+          };
+        },
+        remove: (path) => {
+          if (basename(path) === "1.table") large.hasEnded = true;
+          return nodeFileSystem.remove(path);
+        },
+      };
+      const model: TablesModel = new Map();
+      const tables = await open(location, true, fileSystem);
+      for (let i = 0; i < 8; i++)
+        await flushTable(tables, model, { keys: 9_000, valueBytes: 490, fill: i, from: 8_000 * i });
+      await until("the large merge writes", () => large.writes > 0);
+      for (; large.flushes < 60; large.flushes += 1) {
+        await flushTable(tables, model, { keys: 5, valueBytes: 10, fill: large.flushes });
+        await until("the large merge goes on", () => large.hasEnded || large.writes > large.flushes);
+        // Eight large ones, some small ones, and those that are being written.
+        expect((await tableNames(location)).length, `${large.flushes}`).to.be.below(40);
+        expect(large.hasEnded, `${large.flushes}`).to.equal(false);
+      }
+      large.mayEnd = true;
+      await until("the large merge ends", () => large.hasEnded);
+      await expectSame(tables, model, new Random(1));
+      await tables.close();
+    },
+  );
 
   it("S3: a merge keeps removals while an older table has the keys", async () => {
     const location = await makeDirectory();

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
-import { byTier, itLong } from "@raftkv/kit";
+import { itLong } from "@raftkv/kit";
 import { WATCHED_ENV, watchOverChanges } from "../watches/watched.js";
 import { killAll, killLeader } from "./kills.js";
 import type { Verdict } from "./verdict.js";
@@ -47,10 +47,10 @@ describe("real processes, killed with SIGKILL", () => {
     expect(verdict.floor).to.be.above(KEYS);
   });
 
-  it("nothing acknowledged is lost when the leader is killed again and again", async () => {
+  itLong("nothing acknowledged is lost when the leader is killed again and again", async () => {
     const verdict = await killLeader(nodes, {
       puts: PUTS,
-      kills: byTier(1, 2),
+      kills: 2,
       startPauseMs: 100,
       log: silent,
     });
