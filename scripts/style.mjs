@@ -1,6 +1,7 @@
 // The rules of this house that no tool has: small files, boundaries between the packages, a pure core, rules that are defined.
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
+import { kitProblems } from "./kit-rules.mjs";
 import { ruleProblems } from "./rule-names.mjs";
 
 const SOURCE_LINES_MAX = 400;
@@ -79,6 +80,7 @@ function fileProblems(root) {
       if (lines.length - 1 > limit)
         problems.push(`${path} has ${lines.length - 1} lines, allowed are ${limit}`);
       if (isCompiled(root, path)) problems.push(`${path} is compiled output among sources`);
+      problems.push(...kitProblems(path, lines, TEST_FILE.test(path)));
       // This file spells the forbidden words out.
       if (path !== "scripts/style.mjs" && path !== "scripts/style.test.mjs")
         problems.push(...commentProblems(path, lines));

@@ -7,7 +7,7 @@ import { Cluster, ELECTION_TICKS, configurationOf } from "./support/cluster.js";
 import type { Server } from "./support/server.js";
 import { TICK_MICROS } from "./support/server.js";
 
-const SEEDS = seeds(Number(process.env["RAFT_RANDOM_SEEDS"] ?? 30), 1);
+const SEEDS = seeds(Number(process.env["RAFT_RANDOM_RUNS"] ?? 30), 1);
 const STEPS = Number(process.env["RAFT_RANDOM_STEPS"] ?? 1500);
 const LEASE = { electionTimeoutMicros: ELECTION_TICKS * TICK_MICROS, marginPercent: 25 };
 const NAMES = ["a", "b", "c", "d", "e"];

@@ -5,7 +5,7 @@ import { byTier, givenSeed, seeds } from "@raftkv/kit";
 import { LOSE_ALL, SimulatedDisk, systemError } from "./simulated-disk.js";
 import { batch, entries, GROUP, openLog, random, readAll, settle } from "./support.js";
 
-const SEEDS = seeds(Number(process.env["WAL_SEEDS"] ?? byTier(20, 80)), 1);
+const SEEDS = seeds(Number(process.env["WAL_RUNS"] ?? byTier(20, 80)), 1);
 const IN_FLIGHT = 32;
 const APPENDS = 150;
 

@@ -7,7 +7,7 @@ import { SimulatedDisk } from "./simulated-disk.js";
 import type { CrashPlan, Mount } from "./simulated-disk.js";
 import { base, batch, DIR, durable, entries, hardState, random, readAll, sizesOf } from "./support.js";
 
-const SEEDS = seeds(Number(process.env["WAL_SEEDS"] ?? byTier(8, 30)), 1);
+const SEEDS = seeds(Number(process.env["WAL_RUNS"] ?? byTier(8, 30)), 1);
 const STEPS = 120;
 
 /** One run: a log on a disk that crashes at random, beside a model that does not. */

@@ -7,7 +7,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { etcdApi } from "@raftkv/etcd";
 import { Random, metricOf, until } from "@raftkv/kit";
-import { startTestCluster } from "@raftkv/node";
+import { startCluster } from "@raftkv/kit/cluster";
 import type { Target } from "../raw-socket.js";
 import { FAULTS, fuzz } from "./fuzz.js";
 import type { FuzzCounts } from "./fuzz.js";
@@ -29,9 +29,9 @@ const pem = (name: string): string =>
 
 async function withNode(isSecure: boolean, check: (target: Target) => Promise<boolean>): Promise<boolean> {
   const settings = isSecure ? { certFile: pem("server"), keyFile: pem("server-key") } : {};
-  const cluster = await startTestCluster({ nodes: 1, settings }, { lendTo: etcdApi });
+  const cluster = await startCluster({ nodes: 1, patient: false, settings, parts: { lendTo: etcdApi } });
   try {
-    const [host = "", port = ""] = (cluster.node("n1")?.endpoint ?? "").split(":");
+    const [host = "", port = ""] = cluster.endpoint("n1").split(":");
     return await check({ host, port: Number(port) });
   } finally {
     await cluster.close();

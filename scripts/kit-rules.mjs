@@ -1,0 +1,43 @@
+// Tests wait, draw seeds and start clusters in one way, that of tests/kit. A repair that is made beside it mends one test only.
+
+const PRODUCT = /^packages\/[^/]+\/(?:src|bin)\//;
+/** The kit is the one exception, and the rules' own test spells out what they refuse. */
+const EXEMPT = /^(?:tests\/kit\/|scripts\/kit-rules\.)/;
+/** These test the clusters that the product offers to its users. */
+const OF_PRODUCT_CLUSTERS =
+  /\/test\/testing\/|^(?:examples|scripts\/package|tests\/jepsen-lite\/src\/released)\//;
+
+const TEST_RULES = [
+  {
+    refused:
+      /\b(?:function (?:until|eventually|waitFor|waitUntil)\b|const (?:until|eventually|waitFor|waitUntil) = (?:async |function|[(<]))/,
+    says: "defines a way to wait: take `until` of @raftkv/kit",
+  },
+  {
+    refused: /\benv(?:\.|\[["'])\w*SEED/,
+    says: "reads a seed variable: take `seed` or `seeds` of @raftkv/kit",
+  },
+  {
+    refused: /\.retries\(|--retries\b/,
+    says: "runs a failed test again: find the cause of the failure",
+  },
+  {
+    refused: /\b(?:startTestCluster|TestNodes\.create)\(/,
+    says: "starts a cluster of its own kind: take `startCluster` of @raftkv/kit/cluster",
+    except: OF_PRODUCT_CLUSTERS,
+  },
+];
+const PRODUCT_RULES = [
+  { refused: /["']@raftkv\/kit|\/tests\/kit\//, says: "imports the tests' kit into the product" },
+];
+
+/** Gives a line for each place of a file that goes round the kit. */
+export function kitProblems(path, lines, isTest) {
+  if (EXEMPT.test(path)) return [];
+  const rules = PRODUCT.test(path) ? PRODUCT_RULES : isTest ? TEST_RULES : [];
+  return rules
+    .filter(({ except }) => except?.test(path) !== true)
+    .flatMap(({ refused, says }) =>
+      lines.flatMap((line, index) => (refused.test(line) ? [`${path}:${index + 1} ${says}`] : [])),
+    );
+}
