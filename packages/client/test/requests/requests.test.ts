@@ -1,5 +1,5 @@
 import { KeyValue, connect } from "@raftkv/client";
-import { PATIENCE_MS, until } from "@raftkv/kit";
+import { PATIENCE_MS, byTier, until } from "@raftkv/kit";
 import { Op, encodeReplies, memberChangeReply, memberListReply } from "@raftkv/protocol";
 import { expect } from "chai";
 import { FakeNode, keyOf, servingScript } from "../support/fake-node.js";
@@ -220,11 +220,12 @@ describe("requests", () => {
     await Promise.all(pushed);
   });
 
-  it("100,000 requests at once are all answered", async () => {
+  it("a flood of requests is all answered", async () => {
+    const count = byTier(10_000, 100_000);
     const node = await leader();
     const client = await connected({ endpoints: [node.address] });
-    const results = await Promise.all(Array.from({ length: 100_000 }, (_, i) => client.put(`k${i}`, "v")));
-    expect(new Set(results.map((result) => result.revision)).size).to.equal(100_000);
-    await until("everything is answered", () => node.requests.length === 100_000);
+    const results = await Promise.all(Array.from({ length: count }, (_, i) => client.put(`k${i}`, "v")));
+    expect(new Set(results.map((result) => result.revision)).size).to.equal(count);
+    await until("everything is answered", () => node.requests.length === count);
   });
 });

@@ -1,5 +1,5 @@
 import { put } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { byTier, until } from "@raftkv/kit";
 import { Op, encodeMembersNotice } from "@raftkv/protocol";
 import { expect } from "chai";
 import type { PendingRequest } from "../../dist/requests/pending-request.js";
@@ -291,10 +291,10 @@ describe("sessions (F3)", () => {
     await failure(client.put("k", "v", { timeoutMs: 50 }), "NO_SPACE");
   });
 
-  it("50,000 writes at once stay within what the cluster remembers", async () => {
+  it("more writes at once than the cluster remembers stay within that bound", async () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect();
-    await Promise.all(Array.from({ length: 50_000 }, (_, i) => client.put(`k${i}`, "")));
+    await Promise.all(Array.from({ length: byTier(20_000, 50_000) }, (_, i) => client.put(`k${i}`, "")));
     for (const { session, requests } of leader.frames) {
       if (session === null) continue;
       const highest = Math.max(...requests.map(({ requestId }) => requestId));

@@ -1,7 +1,7 @@
 import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { expect } from "chai";
-import { PATIENT, closeWithTest, metricOf, until } from "@raftkv/kit";
+import { PATIENT, closeWithTest, itLong, metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { CLOSE_PROTOCOL_ERROR, CLOSE_TRY_LATER, getRequest, putRequest } from "@raftkv/protocol";
@@ -204,19 +204,22 @@ describe("what strangers may take of a node (C7)", () => {
 describe("a client behind a slow link", () => {
   let nodes: LocalNodes;
 
-  it("is not taken for gone while an answer is on its way, which the node's pings wait behind", async () => {
-    const value = Buffer.alloc(24 * 1024 * 1024);
-    const sizes = { maxValueBytes: "24MiB", maxFrameBytes: "28MiB" };
-    nodes = await startCluster({ nodes: 1, settings: { ...sizes, clientSilenceMs: "2000" } });
-    const client = await RawClient.greeted(nodes.endpoint("n1"));
-    expect((await client.one(putRequest(1, 0, Buffer.from("k"), value))).op).to.equal(1);
-    const socket = under(client);
-    socket.on("data", () => {
-      socket.pause();
-      setTimeout(() => socket.resume(), 10);
-    });
-    const reply = await client.one(getRequest(2, 0, Buffer.from("k"), true));
-    expect(reply.op === 2 && reply.value?.length).to.equal(value.length);
-    client.close();
-  });
+  itLong(
+    "is not taken for gone while an answer is on its way, which the node's pings wait behind",
+    async () => {
+      const value = Buffer.alloc(24 * 1024 * 1024);
+      const sizes = { maxValueBytes: "24MiB", maxFrameBytes: "28MiB" };
+      nodes = await startCluster({ nodes: 1, settings: { ...sizes, clientSilenceMs: "2000" } });
+      const client = await RawClient.greeted(nodes.endpoint("n1"));
+      expect((await client.one(putRequest(1, 0, Buffer.from("k"), value))).op).to.equal(1);
+      const socket = under(client);
+      socket.on("data", () => {
+        socket.pause();
+        setTimeout(() => socket.resume(), 10);
+      });
+      const reply = await client.one(getRequest(2, 0, Buffer.from("k"), true));
+      expect(reply.op === 2 && reply.value?.length).to.equal(value.length);
+      client.close();
+    },
+  );
 });

@@ -1,13 +1,13 @@
-import { chmodSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { temporaryDirectory } from "@raftkv/kit";
 import { exitCodeOf, forceNewCluster } from "@raftkv/node";
 import { expect } from "chai";
 import { asNobody } from "../support/as-nobody.js";
 
 describe("a new cluster of a survivor", () => {
   it("is not said to be impossible for want of data by a user who may not look at it", async () => {
-    const dataDir = mkdtempSync(join(tmpdir(), "raftkv-force-"));
+    const dataDir = temporaryDirectory();
     try {
       mkdirSync(join(dataDir, "wal"));
       chmodSync(dataDir, 0);

@@ -1,7 +1,7 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
+import { temporaryDirectory } from "@raftkv/kit";
 import { openRecordOf } from "../../dist/data-dir/identity.js";
 
 const MEMBER = { name: "n1", serverId: "1111111111111111", peer: "127.0.0.1:7501", client: null };
@@ -18,7 +18,7 @@ describe("a node.json of another version (R25)", () => {
   let directory: string;
 
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), "raftkv-record-"));
+    directory = temporaryDirectory();
   });
   afterEach(() => rmSync(directory, { recursive: true }));
 

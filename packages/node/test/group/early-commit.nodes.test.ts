@@ -19,7 +19,7 @@ describe("whose sync counts for a commit (§10.2.1, C8)", () => {
 
   before(async () => {
     // Nobody seals and nobody campaigns meanwhile: the only syncs are those of the entry.
-    nodes = await planCluster({ settings: { walSealAfterMs: "60000" } });
+    nodes = await planCluster({ disk: true, settings: { walSealAfterMs: "60000" } });
     for (const { name } of nodes.options) {
       disks.set(name, new GatedDisk());
       nodes.parts.set(name, { fileSystem: disk(name).fileSystem });

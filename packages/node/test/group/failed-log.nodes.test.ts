@@ -15,7 +15,7 @@ describe("a log whose sync failed (W1)", () => {
   const disks = new Map<string, GatedDisk>();
 
   async function start(count: number, settings: Record<string, string> = {}): Promise<string> {
-    nodes = await planCluster({ nodes: count, settings });
+    nodes = await planCluster({ disk: true, nodes: count, settings });
     for (const { name } of nodes.options) {
       const disk = new GatedDisk();
       disks.set(name, disk);

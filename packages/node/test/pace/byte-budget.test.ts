@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { logIndex, term } from "raft-ts";
-import { seeds } from "@raftkv/kit";
+import { byTier, seeds } from "@raftkv/kit";
 import { ByteBudget } from "../../dist/pace/byte-budget.js";
 import type { Permitted } from "../../dist/pace/byte-budget.js";
 import type { ClientProposal } from "../../dist/group/writes/client-proposal.js";
@@ -244,8 +244,8 @@ function life(seed: number): void {
 }
 
 describe("permits come back on every path (C2)", () => {
-  it("answered, expired, disconnected, led by another, written over, abandoned: 200 lives", () => {
-    for (const seed of seeds(200, 1)) {
+  it("answered, expired, disconnected, led by another, written over, abandoned: many lives", () => {
+    for (const seed of seeds(byTier(40, 200), 1)) {
       try {
         life(seed);
       } catch (error) {

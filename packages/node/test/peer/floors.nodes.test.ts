@@ -1,8 +1,7 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { until } from "@raftkv/kit";
+import { temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { forceNewCluster } from "@raftkv/node";
@@ -38,7 +37,7 @@ describe("floors (R27)", () => {
   let directory: string;
 
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), "raftkv-floors-"));
+    directory = temporaryDirectory();
   });
   afterEach(() => rmSync(directory, { recursive: true }));
 

@@ -1,7 +1,7 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
+import { temporaryDirectory } from "@raftkv/kit";
 import { parseNodeOptions } from "@raftkv/node";
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
 import { serverId } from "raft-ts";
@@ -21,7 +21,7 @@ describe("what a node knows of the members (R21, R25)", () => {
   let events: string[];
 
   beforeEach(() => {
-    dir = mkdtempSync(join(tmpdir(), "raftkv-formation-"));
+    dir = temporaryDirectory();
     events = [];
   });
   afterEach(() => rmSync(dir, { recursive: true, force: true }));

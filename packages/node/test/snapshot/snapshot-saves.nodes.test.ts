@@ -5,7 +5,7 @@ import { connect } from "node:net";
 import { Writable } from "node:stream";
 import { setTimeout as pause } from "node:timers/promises";
 import { expect } from "chai";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import { putRequest } from "@raftkv/protocol";
 import type { SnapshotReader } from "@raftkv/store";
@@ -95,25 +95,28 @@ describe("snapshots that are saved (C7)", () => {
     }
   });
 
-  it("come to their end for who reads slowly, also where one value takes longer than anybody may be idle", async () => {
-    const bytesMin = 24 * 1024 * 1024;
-    const sizes = { maxValueBytes: "32MiB", maxFrameBytes: "36MiB" };
-    const nodes = await startCluster({
-      nodes: 1,
-      settings: { ...sizes, snapshotIdleMs: "1000", clientSilenceMs: "2000" },
-    });
-    const endpoint = nodes.endpoint("n1");
-    const client = await RawClient.greeted(endpoint);
-    expect((await client.one(putRequest(1, 0, Buffer.from("k"), Buffer.alloc(bytesMin)))).op).to.equal(1);
-    client.close();
-    const [response] = (await once(get(`http://${endpoint}/v1/snapshot`), "response")) as [IncomingMessage];
-    let bytes = 0;
-    for await (const piece of response) {
-      bytes += (piece as Buffer).length;
-      await pause(10);
-    }
-    expect(bytes).to.be.greaterThan(bytesMin);
-  });
+  itLong(
+    "come to their end for who reads slowly, also where one value takes longer than anybody may be idle",
+    async () => {
+      const bytesMin = 24 * 1024 * 1024;
+      const sizes = { maxValueBytes: "32MiB", maxFrameBytes: "36MiB" };
+      const nodes = await startCluster({
+        nodes: 1,
+        settings: { ...sizes, snapshotIdleMs: "1000", clientSilenceMs: "2000" },
+      });
+      const endpoint = nodes.endpoint("n1");
+      const client = await RawClient.greeted(endpoint);
+      expect((await client.one(putRequest(1, 0, Buffer.from("k"), Buffer.alloc(bytesMin)))).op).to.equal(1);
+      client.close();
+      const [response] = (await once(get(`http://${endpoint}/v1/snapshot`), "response")) as [IncomingMessage];
+      let bytes = 0;
+      for await (const piece of response) {
+        bytes += (piece as Buffer).length;
+        await pause(10);
+      }
+      expect(bytes).to.be.greaterThan(bytesMin);
+    },
+  );
 
   it("are as many at one time as --max-snapshot-saves says, each of which keeps memory and disk; another is told so", async () => {
     const nodes = await planCluster({

@@ -1,8 +1,6 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { rmSync } from "node:fs";
 import { expect } from "chai";
-import { until } from "@raftkv/kit";
+import { temporaryDirectory, until } from "@raftkv/kit";
 import type { SnapshotBody } from "@raftkv/protocol";
 import { Store } from "@raftkv/store";
 import { groupId, logIndex, serverId, term } from "raft-ts";
@@ -41,7 +39,7 @@ describe("snapshots on their way to several followers (S10, R23)", () => {
 
   /** Each follower has a stream of its own then: b of index 1, c of 2, d of 3. */
   beforeEach(async () => {
-    root = mkdtempSync(join(tmpdir(), "raftkv-sender-"));
+    root = temporaryDirectory();
     store = await Store.open(root);
     store.attachGroup({ smallState: () => new Map() });
     [reports, closed, transfers] = [[], [], new Map<string, number>()];

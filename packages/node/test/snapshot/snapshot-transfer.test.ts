@@ -1,8 +1,7 @@
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { until } from "@raftkv/kit";
+import { temporaryDirectory, until } from "@raftkv/kit";
 import { decodeSnapshotMessage, encodeSnapshotMessage } from "@raftkv/protocol";
 import type { SnapshotMessage } from "@raftkv/protocol";
 import { Store, installSnapshot } from "@raftkv/store";
@@ -59,7 +58,7 @@ class CountingThrottle extends CpuThrottle {
 
 /** A leader and a follower with real stores, and a connection between them that a test can cut, damage and read. */
 class Link {
-  readonly root = mkdtempSync(join(tmpdir(), "raftkv-snapshot-"));
+  readonly root = temporaryDirectory();
   readonly directory = join(this.root, "target");
   readonly sender: SnapshotSender;
   receiver: SnapshotReceiver;

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { metricOf, until } from "@raftkv/kit";
+import { byTier, itLong, metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
@@ -17,6 +17,7 @@ import { RawClient } from "../support/raw-client.js";
 import { WatchLog, WatchingClient } from "../support/watching-client.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
+const KEYS = byTier(1_400, 10_000);
 
 describe("watches (F6)", () => {
   let nodes: LocalNodes;
@@ -55,9 +56,9 @@ describe("watches (F6)", () => {
     return revisions;
   }
 
-  it("10,000 on keys and 100 on a prefix see each event once and in order, over a leader change and a compaction", async () => {
+  it(`${KEYS} on keys and 100 on a prefix see each event once and in order, over a leader change and a compaction`, async () => {
     await start(3);
-    const names = Array.from({ length: 10_000 }, (_, i) => `key/${String(i).padStart(5, "0")}`);
+    const names = Array.from({ length: KEYS }, (_, i) => `key/${String(i).padStart(5, "0")}`);
     const onKeys = names.map((name) => new WatchLog(singleKey(bytes(name)), 1));
     const onPrefix = Array.from({ length: 100 }, () => new WatchLog(prefixRange(bytes("key/012")), 1));
     const logs = [...onKeys, ...onPrefix];
@@ -68,7 +69,7 @@ describe("watches (F6)", () => {
     const leaves = await watching(leader);
     await stays.watch(logs.filter((log, at) => !isMoved(log, at)));
     await leaves.watch(logs.filter(isMoved));
-    expect(await metricOf(nodes.endpoint(leader), "raftkv_watches")).to.equal(5_050);
+    expect(await metricOf(nodes.endpoint(leader), "raftkv_watches")).to.equal((KEYS + 100) / 2);
 
     const revisions = names.map((): number[] => []);
     const round = async (): Promise<void> => {
@@ -118,41 +119,44 @@ describe("watches (F6)", () => {
     const late = new WatchLog(prefixRange(bytes("key/012")), 1);
     await back.watch([late]);
     const end = await until("it ends", () => late.end);
-    expect(end).to.deep.include({ code: "COMPACTED", floor: 20_000 });
+    expect(end).to.deep.include({ code: "COMPACTED", floor: 2 * KEYS });
   });
 
-  it("of a client that stops reading cost bounded memory, hold nobody up, and go on when it reads again", async () => {
-    // A client that does not read answers no ping either, and must not be cut for that however long the puts take.
-    await start(1, { watchUnreadBytes: "64KiB", clientSilenceMs: "3600000" });
-    const [slow, quick] = [await watching("n1"), await watching("n1")];
-    const [slowLog, quickLog] = [0, 1].map(() => new WatchLog(prefixRange(bytes("k")), 1)) as [
-      WatchLog,
-      WatchLog,
-    ];
-    await slow.watch([slowLog]);
-    await quick.watch([quickLog]);
-    slow.raw.socket.pause();
-    const PUTS = 300;
-    const value = Buffer.alloc(100_000, "v");
-    const expected: number[] = [];
-    for (let i = 0; i < PUTS; i += 20) {
-      expected.push(
-        ...(await putAll(
-          Array.from({ length: 20 }, (_, j) => `k${i + j}`),
-          value,
-        )),
-      );
-    }
-    await until("who reads sees all", () => quickLog.revisions.length === PUTS);
-    expect(await metricOf(nodes.endpoint("n1"), "raftkv_watches_behind")).to.equal(1);
-    // Beside what the node holds, the kernel's buffers take some.
-    const sent = (await metricOf(nodes.endpoint("n1"), "raftkv_watch_events_total")) - PUTS;
-    expect(sent).to.be.below(PUTS / 2);
-    slow.raw.socket.resume();
-    await until("it sees the rest", () => slowLog.revisions.length >= PUTS);
-    expect(slowLog.revisions).to.deep.equal(expected);
-    expect(quickLog.revisions).to.deep.equal(expected);
-  });
+  itLong(
+    "of a client that stops reading cost bounded memory, hold nobody up, and go on when it reads again",
+    async () => {
+      // A client that does not read answers no ping either, and must not be cut for that however long the puts take.
+      await start(1, { watchUnreadBytes: "64KiB", clientSilenceMs: "3600000" });
+      const [slow, quick] = [await watching("n1"), await watching("n1")];
+      const [slowLog, quickLog] = [0, 1].map(() => new WatchLog(prefixRange(bytes("k")), 1)) as [
+        WatchLog,
+        WatchLog,
+      ];
+      await slow.watch([slowLog]);
+      await quick.watch([quickLog]);
+      slow.raw.socket.pause();
+      const PUTS = 300;
+      const value = Buffer.alloc(100_000, "v");
+      const expected: number[] = [];
+      for (let i = 0; i < PUTS; i += 20) {
+        expected.push(
+          ...(await putAll(
+            Array.from({ length: 20 }, (_, j) => `k${i + j}`),
+            value,
+          )),
+        );
+      }
+      await until("who reads sees all", () => quickLog.revisions.length === PUTS);
+      expect(await metricOf(nodes.endpoint("n1"), "raftkv_watches_behind")).to.equal(1);
+      // Beside what the node holds, the kernel's buffers take some.
+      const sent = (await metricOf(nodes.endpoint("n1"), "raftkv_watch_events_total")) - PUTS;
+      expect(sent).to.be.below(PUTS / 2);
+      slow.raw.socket.resume();
+      await until("it sees the rest", () => slowLog.revisions.length >= PUTS);
+      expect(slowLog.revisions).to.deep.equal(expected);
+      expect(quickLog.revisions).to.deep.equal(expected);
+    },
+  );
 
   it("show what was before, in their filter, transactions in one piece, and marks when it is quiet", async () => {
     await start(1, { watchProgressMs: "50", maxConnectionWatches: "4" });

@@ -1,9 +1,8 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { rmSync } from "node:fs";
 import { expect } from "chai";
 import { LogWriter, encodeConfiguration, encodeFrame, groupId, logIndex, serverId, term } from "raft-ts";
 import type { Configuration, LogBase, RaftRestart } from "raft-ts";
+import { temporaryDirectory } from "@raftkv/kit";
 import { recover } from "../../../dist/group/replica/recovery.js";
 import { newRecord } from "../../../dist/data-dir/identity.js";
 
@@ -26,7 +25,7 @@ const baseAt = (index: number, configuration: Configuration): LogBase => ({
 describe("a member that was killed while it got the log (R25)", () => {
   let dir: string;
 
-  beforeEach(() => (dir = mkdtempSync(join(tmpdir(), "raftkv-recovery-"))));
+  beforeEach(() => (dir = temporaryDirectory()));
   afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
   /**
