@@ -48,6 +48,20 @@ groups:
         annotations:
           summary: "since its restore {{ $labels.node }} lets no key expire and trims no stream"
 
+      - alert: RaftkvClockOff
+        expr: raftkv_clock_alarm == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.node }} finds a member's wall clock off: raftkv status names it"
+
+      - alert: RaftkvExpiryHeld
+        expr: raftkv_expiry_held == 1
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: "nothing expires or is trimmed since a restore: raftkv admin resume-expiry ends that"
+
       - alert: RaftkvCertificateExpires
         expr: raftkv_certificate_expiry_timestamp_seconds - time() < 7 * 24 * 3600
         for: 1h

@@ -48,6 +48,7 @@ export {
   PROTOCOL_VERSION_MIN,
   VERSION_OF_SHARED_EVENTS,
   VERSION_OF_STREAMS,
+  VERSION_OF_WARNINGS,
   answerHello,
   decodeHello,
   decodeHelloAnswer,

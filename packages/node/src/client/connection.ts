@@ -6,9 +6,11 @@ import {
   CLOSE_TRY_LATER,
   ProtocolError,
   VERSION_OF_SHARED_EVENTS,
+  VERSION_OF_WARNINGS,
   answerHello,
   decodeHello,
   encodeLeaderNotice,
+  encodeWarning,
   replyBytes,
 } from "@raftkv/protocol";
 import type { EncodedEvent, LeaderHint, PackedFrame, WireReply } from "@raftkv/protocol";
@@ -83,6 +85,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   readonly #inbox: Inbox;
   readonly #keptRequests: KeptRequests;
   #greeted = false;
+  #takesWarnings = false;
   /** Leaves at the end of the turn, in one write: that takes as long as a dozen small frames. */
   readonly #outbox: Outbox;
   #isTurnEndWanted = false;
@@ -176,6 +179,11 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
 
   tellMembers(notice: PackedFrame): void {
     if (this.#greeted && !this.#closed) this.#send(notice);
+  }
+
+  warn(code: string, message: string): void {
+    this.#host.lines.warn(code, { remote: this.#remote, code }, message);
+    if (this.#takesWarnings && !this.#closed) this.#send(encodeWarning(code, message));
   }
 
   get closed(): boolean {
@@ -311,6 +319,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     if (login !== null) this.login = login;
     this.#send(reply);
     if (answer.version >= VERSION_OF_SHARED_EVENTS) this.#outbox.shareEvents();
+    this.#takesWarnings = answer.version >= VERSION_OF_WARNINGS;
     this.#greeted = true;
   }
 
