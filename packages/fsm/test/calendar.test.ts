@@ -68,7 +68,7 @@ describe("the calendar in the log (F11)", () => {
     await log.apply(txn([], [putFor("minute", 60_000), putFor("hour", 3_600_000)]));
     await tell(-YEAR_MS);
     await afterDowntime(-YEAR_MS + 61_000);
-    await tell(61_000);
+    await tell(50_000);
     expect(await surviving("minute", "hour")).to.deep.equal(["hour"]);
   });
 

@@ -56,9 +56,11 @@ export class Calendar {
   agree(originMs: number): void {
     let gapMs = this.originMs === 0 ? 0 : originMs - this.originMs;
     if (gapMs < -CLOCK_TOLERANCE_MS) this.#setBackMs -= gapMs;
-    else if (gapMs >= this.#setBackMs - CLOCK_TOLERANCE_MS) {
-      gapMs -= this.#setBackMs;
-      this.#setBackMs = 0;
+    // Clocks seldom return to exactly where they were.
+    else if (gapMs >= this.#setBackMs / 2) {
+      const returnedMs = Math.min(gapMs, this.#setBackMs);
+      gapMs -= returnedMs;
+      this.#setBackMs -= returnedMs;
     }
     if (this.#state !== "forfeited") this.skippedMs += Math.max(0, gapMs - CLOCK_TOLERANCE_MS);
     this.originMs = originMs;

@@ -1,9 +1,10 @@
 import type { Command, Op } from "@raftkv/fsm";
 
-/** The gaps in log time (F11), for origins that never fall. */
+/** The gaps in log time (F11). */
 export class ModelCalendar {
   skippedMs = 0;
   #originMs = 0;
+  #setBackMs = 0;
   #isLapsed = true;
   #isForfeited = false;
 
@@ -20,8 +21,10 @@ export class ModelCalendar {
   tell(originMs: number): void {
     this.#isLapsed = originMs === 0;
     if (this.#isLapsed) return;
-    if (this.#originMs !== 0 && !this.#isForfeited)
-      this.skippedMs += Math.max(0, originMs - this.#originMs - 1_000);
+    const riseMs = this.#originMs === 0 ? 0 : originMs - this.#originMs;
+    const returnMs = 2 * riseMs >= this.#setBackMs ? Math.min(riseMs, this.#setBackMs) : 0;
+    this.#setBackMs += riseMs < -1_000 ? -riseMs : -returnMs;
+    if (!this.#isForfeited) this.skippedMs += Math.max(0, riseMs - returnMs - 1_000);
     this.#originMs = originMs;
     this.#isForfeited = false;
   }

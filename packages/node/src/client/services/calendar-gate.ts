@@ -24,7 +24,8 @@ export class CalendarGate {
   }
 
   readonly pass = (proposal: ClientProposal): void => {
-    if (this.#waiting.length === 0 && !needsCalendar(proposal.command)) this.#admit(proposal);
+    const { command } = proposal;
+    if (this.#waiting.length === 0 ? !needsCalendar(command) : isRenewal(command)) this.#admit(proposal);
     else if (this.#waiting.length === 0 && this.#isOpen()) this.#release(proposal);
     else if (this.#waitingBytes > WAITING_BYTES_MAX)
       proposal.refused(overloaded("too many writes wait for the leader to learn the time"));
@@ -65,6 +66,11 @@ export class CalendarGate {
     }
     this.#admit(proposal);
   }
+}
+
+/** A renewal never waits, or a wall clock could end a lease (F5). */
+function isRenewal({ kind }: Command): boolean {
+  return kind === "leaseKeepAlive" || kind === "sessionKeepAlive";
 }
 
 function needsCalendar(command: Command | Op): boolean {

@@ -21,12 +21,16 @@ export function agreedOffset(
   for (const offsetMs of [ownMs, ...offsets.sort((a, b) => a - b)]) {
     const agrees = (voter: ServerId): boolean => {
       const reading = readings.get(voter);
-      return reading !== undefined && Math.abs(errorOf(reading, offsetMs)) <= CLOCK_TOLERANCE_MS;
+      return reading !== undefined && !isOff(reading, offsetMs);
     };
     const isMajority = (half: readonly ServerId[]): boolean => 2 * half.filter(agrees).length > half.length;
     if (isMajority(voters) && (outgoing.length === 0 || isMajority(outgoing))) return offsetMs;
   }
   return null;
+}
+
+export function isOff(reading: ClockReading, offsetMs: number): boolean {
+  return Math.abs(errorOf(reading, offsetMs)) > CLOCK_TOLERANCE_MS;
 }
 
 /** By how much a clock is certainly ahead of `offsetMs`; negative if it is behind. */

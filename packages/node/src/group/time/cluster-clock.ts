@@ -2,8 +2,8 @@ import { CALENDAR_FORMAT, CLOCK_TOLERANCE_MS } from "@raftkv/fsm";
 import type { ClockMessage } from "@raftkv/protocol";
 import type { Configuration, GroupId, ServerId } from "raft-ts";
 import type { Logger } from "../../log-lines/logger.js";
-import { agreedOffset, describeError, errorOf } from "./clock-readings.js";
-import type { ClockReading } from "./clock-readings.js";
+import { agreedOffset, describeError, errorOf, isOff } from "./clock-readings.js";
+import type { ClockReading, ClockReadings } from "./clock-readings.js";
 
 /** The leader asks for all clocks this often. An answer that comes after the next question is not used. */
 const ROUND_MS = 1_000;
@@ -42,6 +42,8 @@ export class ClusterClock {
   #round = { startMs: -Infinity, askedMs: -Infinity, ownOffsetMs: 0, isDecided: false };
   /** The answers of this round. */
   readonly #readings = new Map<ServerId, ClockReading>();
+  /** The answers of the round before stand in for those that are under way. */
+  #earlierReadings: ClockReadings = new Map();
   /** The last offset that was agreed; null before the first. */
   #offsetMs: number | null = null;
   #isAgreed = false;
@@ -112,6 +114,7 @@ export class ClusterClock {
   #beginRound(nowMs: number): void {
     const ownOffsetMs = this.#ownOffsetMs();
     this.#round = { startMs: nowMs, askedMs: nowMs, ownOffsetMs, isDecided: false };
+    this.#earlierReadings = new Map(this.#readings);
     this.#readings.clear();
     this.#readings.set(this.#options.self, { lowMs: ownOffsetMs, highMs: ownOffsetMs });
     this.#ask(nowMs);
@@ -140,7 +143,11 @@ export class ClusterClock {
       // Answers of newer members are still to come unless this one is the only voter, and they count for more.
       const isWaiting = (voter: ServerId): boolean =>
         !this.#readings.has(voter) && (logFormatOf(voter) ?? 0) >= CALENDAR_FORMAT;
-      if (!voters.some(isWaiting)) this.#settle(this.#believedOwnOffset());
+      const contradicts = (voter: ServerId): boolean => {
+        const reading = this.#readings.get(voter);
+        return reading !== undefined && isOff(reading, this.#round.ownOffsetMs);
+      };
+      if (!voters.some(isWaiting)) this.#settle(voters.some(contradicts) ? null : this.#believedOwnOffset());
     } else if (offsetMs !== null || voters.every((voter) => this.#readings.has(voter)))
       this.#settle(offsetMs);
   }
@@ -191,7 +198,8 @@ export class ClusterClock {
   #guess(nowMs: number, ownMs: number, notBeforeMs: number): number {
     // A cluster that has never agreed has nothing to judge the clocks by.
     if (notBeforeMs === 0) return ownMs;
-    const times = [...this.#readings.values()].map(({ lowMs }) => nowMs + lowMs);
+    const readings = new Map([...this.#earlierReadings, ...this.#readings]);
+    const times = [...readings.values()].map(({ lowMs }) => nowMs + lowMs);
     const plausible = times.filter((timeMs) => timeMs >= notBeforeMs - CLOCK_TOLERANCE_MS);
     return plausible.length === 0 ? notBeforeMs : Math.min(...plausible);
   }

@@ -139,7 +139,7 @@ describe("the time on which a majority of the voters agree (F11)", () => {
       const members = new Members("abc");
       members.down.add("c");
       Object.assign(members.errors, errors);
-      members.pass(2_100);
+      while (!members.clock.isSettled) members.pass(10);
       expect([members.clock.isSettled, members.isAgreed]).to.deep.equal([true, false]);
       expect(members.errorMs(START_MS - 86_400_000), JSON.stringify(errors)).to.be.within(-10, 0);
     }
@@ -160,6 +160,16 @@ describe("the time on which a majority of the voters agree (F11)", () => {
     members.older.add("b").add("c");
     expect(members.pass(3_000)).to.equal(0);
     expect([members.isAgreed, members.asked.size]).to.deep.equal([true, 0]);
+  });
+
+  it("is not the leader's own beside an older voter while a newer one contradicts it", () => {
+    const members = new Members("abcde");
+    members.older.add("e");
+    members.errors["a"] = YEAR_MS;
+    members.pass(6 * 60_000);
+    members.down.add("d");
+    expect(members.pass(3_000)).to.be.at.most(10);
+    expect(members.isAgreed).to.equal(false);
   });
 
   describe("in a cluster of one", () => {
