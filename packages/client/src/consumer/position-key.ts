@@ -84,7 +84,7 @@ export class PositionKey {
   /** Gives the stored position if it is one in this stream. If it is one in an earlier stream, nothing of this one is consumed. */
   async #within(stream: StreamInfo, stored: Stored): Promise<Position> {
     if (stored.isOriginal && stored.stream !== null)
-      return stored.stream === stream.id ? stored : atFirst(stream);
+      return stored.stream === stream.id ? stored : this.#anew(stream, stored);
     const knowsRecord = stored.timestampMs !== null;
     if (knowsRecord && stream.next < stored.next) return atFirst(stream);
     const record = await this.#recordBefore(stream, stored.next);
@@ -92,6 +92,16 @@ export class PositionKey {
     if (record === null) return { ...stored, stream: stream.id };
     if (knowsRecord && !isRecordOf(stored, record)) return atFirst(stream);
     return { ...behind(record, stream.id), fromTimestampMs: stored.fromTimestampMs };
+  }
+
+  /** A stream that was imported without its position is a new one too. Its records count again, which must not go unsaid. */
+  async #anew(stream: StreamInfo, stored: Stored): Promise<Position> {
+    const record = stored.digest === null ? null : await this.#recordBefore(stream, stored.next);
+    if (record !== null && isRecordOf(stored, record)) {
+      const message = `a consumer begins anew in ${this.#source().shownName}, which is a new one, although it has the record ${record.seq} that was consumed last`;
+      process.emitWarning(message, { code: "RAFTKV_NEW_STREAM" });
+    }
+    return atFirst(stream);
   }
 
   async #at(stream: StreamInfo, next: number): Promise<Position> {

@@ -54,7 +54,8 @@ describe("a consumer (C12)", () => {
       await drain(stream);
       await recreate(stream);
       await fill(stream, 0, 3, 1);
-      expect(await drain(stream)).to.equal("0,1,2");
+      const warnings = await warningsOf(async () => expect(await drain(stream)).to.equal("0,1,2"));
+      expect(warnings.join()).to.include("although it has the record 1");
     });
 
     for (const trimmed of [0, 2, 3]) {
@@ -66,8 +67,8 @@ describe("a consumer (C12)", () => {
         expect(await drain(copy, { end: { seq: 3 } })).to.equal("");
         expect(await drain(await imported(copy, 0))).to.equal("3,4");
         await recreate(copy);
-        await fill(copy, 0, 4, 1);
-        expect(await drain(copy)).to.equal("0,1,2,3");
+        await fill(copy, 0, 4, 1, "n");
+        expect(await drain(copy)).to.equal("n0,n1,n2,n3");
       });
     }
 
@@ -278,6 +279,25 @@ describe("a consumer (C12)", () => {
       });
       expect(await textAt(`${stream.name}/by`)).to.equal("slow");
     });
+  });
+
+  it("outlasts an outage that its handler meets through the transaction", async () => {
+    const stream = await filled(1);
+    const met: unknown[] = [];
+    let restarted = Promise.resolve();
+    const handler: RecordHandler = async (_record, tx) => {
+      if (met.length > 0) return;
+      await real.cluster.stop("n1");
+      await tx.get("any").catch((error: unknown) => {
+        met.push(error);
+        restarted = real.cluster.restart("n1");
+        throw error;
+      });
+    };
+    await consume(stream, handler, { follow: true, end: { seq: 1 }, timeoutMs: 1_000 });
+    await restarted;
+    expect(met).to.have.length(1);
+    expect(await drain(stream)).to.equal("");
   });
 
   it("takes no field of the program's own for an option of its reading", async () => {

@@ -19,6 +19,7 @@ import { FIRST_GROUP } from "../group/open-group.js";
 import { createDirectory, newRecord, saveRecord } from "./identity.js";
 import type { InitialMember } from "../settings/options.js";
 import { ConfigurationError } from "../settings/settings.js";
+import { warnOfUnknown } from "../settings/unknown-settings.js";
 import { demandWritable } from "./writable-directory.js";
 
 const READ_BYTES = 1024 * 1024;
@@ -42,6 +43,17 @@ export interface RestoreOptions {
   readonly control: boolean;
   readonly onProgress: (bytes: number, total: number) => void;
 }
+
+const OPTION_NAMES = Object.keys({
+  file: true,
+  members: true,
+  targets: true,
+  bumpRevision: true,
+  markCompacted: true,
+  holdExpiry: true,
+  control: true,
+  onProgress: true,
+} satisfies Record<keyof RestoreOptions, true>);
 
 export interface Restored {
   readonly about: SnapshotAbout;
@@ -81,6 +93,7 @@ interface Making {
  * @throws {SnapshotFileError} the snapshot is damaged. @throws {DataDirectoryError} FOREIGN_DATA: something is there already.
  */
 export async function restoreSnapshot(options: RestoreOptions): Promise<Restored> {
+  warnOfUnknown("restoreSnapshot()", options, OPTION_NAMES);
   const { members, targets } = options;
   for (const { name } of targets) {
     if (members.some((member) => member.name === name)) continue;

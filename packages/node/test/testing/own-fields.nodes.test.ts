@@ -1,5 +1,5 @@
 import { setImmediate } from "node:timers/promises";
-import { parseNodeOptions, startTestCluster } from "@raftkv/node";
+import { parseNodeOptions, restoreSnapshot, startTestCluster } from "@raftkv/node";
 import { expect } from "chai";
 import { withDefaults } from "../../dist/settings/given-options.js";
 
@@ -27,7 +27,12 @@ describe("a program's own fields among the options of a node", () => {
   });
 
   it("are warned of by parseNodeOptions and startNode, which know all of their own", async () => {
-    const raw = { name: "n1", dataDir: "/nowhere", listenClient: "127.0.0.1:7401", listenPeer: "127.0.0.1:7501" };
+    const raw = {
+      name: "n1",
+      dataDir: "/nowhere",
+      listenClient: "127.0.0.1:7401",
+      listenPeer: "127.0.0.1:7501",
+    };
     const options = withDefaults(parseNodeOptions(raw, {}));
     await setImmediate();
     expect(warnings).to.deep.equal([]);
@@ -36,5 +41,14 @@ describe("a program's own fields among the options of a node", () => {
     await setImmediate();
     expect(warnings[0]).to.equal('parseNodeOptions() ignores "tickMS": did you mean "tickMs"?');
     expect(warnings[1]).to.include('startNode() ignores "certFile"');
+  });
+
+  it("are warned of by restoreSnapshot", async () => {
+    const options = { file: "none", members: [], targets: [], markCompact: true };
+    await restoreSnapshot(options as never).catch(() => {});
+    await setImmediate();
+    expect(warnings).to.deep.equal([
+      'restoreSnapshot() ignores "markCompact": did you mean "markCompacted"?',
+    ]);
   });
 });

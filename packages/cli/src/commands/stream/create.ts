@@ -84,7 +84,10 @@ export function createCommand(parser: Argv, context: Context, chosen: Chosen): A
         .option("keep", textOption("trim records that are older: 12h, 7d"))
         .option("keep-bytes", textOption("trim the oldest beyond this size: 500MB, 1GiB"))
         .option("keep-records", textOption("trim the oldest beyond this number"))
-        .option("delete-empty", textOption("delete the stream once it has been empty for so long"))
+        .option(
+          "delete-empty",
+          textOption("delete the stream, with its limits and fence, once it has been empty for so long"),
+        )
         .option("require-fence", {
           type: "boolean",
           describe: "while a fence is set, refuse appends without one",
