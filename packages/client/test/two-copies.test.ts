@@ -133,6 +133,6 @@ describe("arguments from another vm context, as under Jest", () => {
   it("are refused for the same faults as others", async () => {
     const client = await (await fakeCluster()).connect();
     await failure(client.put("k", foreign("new Uint16Array(1)")), "INVALID_ARGUMENT");
-    await failure(client.put("k", "v", foreign("({ previous: true, colour: 1 })")), "INVALID_ARGUMENT");
+    await failure(client.put("k", "v", foreign("({ previous: true, ttl: 1 })")), "INVALID_ARGUMENT");
   });
 });
