@@ -238,11 +238,8 @@ export class Client {
   async stm<Result>(body: StmBody<Result>, options: RequestOptions = NO_OPTIONS): Promise<Result> {
     REQUEST_OPTIONS.check("stm", options);
     const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#settings.timeoutMs);
-    return transact(this.#streams.stm, body, {
-      timeoutMs,
-      requestMsMin: 0,
-      signal: toSignal(options.signal),
-    });
+    const signal = toSignal(options.signal);
+    return transact(this.#streams.stm, body, { timeoutMs, requestMsMin: 0, signal });
   }
 
   /** An ordered, pipelined stream of batches. */

@@ -164,7 +164,7 @@ describe("a consumer (C12)", () => {
       const stream = await filled(1);
       const warnings = await warningsOf(async () => {
         for (const thrown of ["text", undefined, Object.freeze(new Error("frozen"))])
-          expect(await thrownBy(consume(stream, () => Promise.reject(thrown as Error)))).to.equal(thrown);
+          expect(await thrownBy(consume(stream, () => Promise.reject(thrown)))).to.equal(thrown);
       });
       expect(warnings).to.have.length(3);
       expect(warnings[0]).to.include("the record 0 has failed");
@@ -284,13 +284,13 @@ describe("a consumer (C12)", () => {
   it("outlasts an outage that its handler meets through the transaction", async () => {
     const stream = await filled(1);
     const met: unknown[] = [];
-    let restarted = Promise.resolve();
+    let restarted: Promise<unknown> = Promise.resolve();
     const handler: RecordHandler = async (_record, tx) => {
       if (met.length > 0) return;
       await real.cluster.stop("n1");
       await tx.get("any").catch((error: unknown) => {
         met.push(error);
-        restarted = real.cluster.restart("n1");
+        restarted = real.cluster.start("n1");
         throw error;
       });
     };
