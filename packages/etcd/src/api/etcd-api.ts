@@ -40,7 +40,7 @@ export function etcdApi(node: LentNode): Borrower {
     routes: [...routes.map((route) => gate.guard(guardLogin(member, route))), ...healthRoutes()],
     versions: () => VERSIONS,
     health: (query) => probe.whyUnhealthy(query),
-    probe: (url) => probes.answer(url),
+    probe: (path, query) => probes.answer(path, query),
     options: node.options,
     logger: node.logger,
   });

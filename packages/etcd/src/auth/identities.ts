@@ -29,6 +29,7 @@ export class Identities {
       get unsentBytes() {
         return connection.unsentBytes;
       },
+      kept: connection.kept,
       onFull: (isFull) => connection.setFull(isFull),
     });
     connection.whenClosed(() => link.close());

@@ -19,6 +19,8 @@ export interface ExchangeHost {
   readonly socket: Socket;
   readonly streams: Streams;
   readonly windowBytes: number;
+  /** Its body may be a row of requests without end. */
+  readonly mayStream: boolean;
   /** The request may be answered now. */
   onRequest(request: IncomingMessage, response: ServerResponse): void;
 }
@@ -49,10 +51,11 @@ export class Http2Exchange implements StreamListener {
     return this.#headBytes + this.#received.capacity + this.request.readableLength;
   }
 
-  /** A short body of known length is waited for, since some clients take an answer that overtakes it for a failure. */
+  /** A short body is waited for unless it may be a stream, since some clients take an answer that overtakes it for a failure. */
   begin(): void {
     const { bodyBytesLeft, hasRequestEnded, receiveWindow } = this.#stream;
-    if (this.hasBegun || (bodyBytesLeft !== null && !hasRequestEnded && receiveWindow > 0)) return;
+    const isStream = this.#host.mayStream && bodyBytesLeft === null;
+    if (this.hasBegun || (!isStream && !hasRequestEnded && receiveWindow > 0)) return;
     this.hasBegun = true;
     this.#host.onRequest(
       this.request as unknown as IncomingMessage,

@@ -1,5 +1,6 @@
 /** How a service gets its calls, by gRPC and through the JSON gateway alike. No callback here runs within a method of `Call`. */
 import type { Socket } from "node:net";
+import type { KeptAccount } from "@raftkv/node";
 import type { Method } from "../wire/method.js";
 import type { Encoded, Init } from "../wire/schema.js";
 import type { Status } from "./status.js";
@@ -12,6 +13,8 @@ export interface Connection {
   readonly socket: Socket;
   /** What was sent on all of its calls and is still in this process. */
   readonly unsentBytes: number;
+  /** It counts what its calls and their watches keep. */
+  readonly kept: KeptAccount;
   /** The services keep their own things here; null at first. */
   context: unknown;
   /** While it is full, none of its requests is handed over, and its client soon has to wait. Pings and cancels go on. */

@@ -184,7 +184,11 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     };
     const { socket, streams } = this;
     const { windowBytes } = this.shared.limits.http2;
-    const exchange = new Http2Exchange({ socket, streams, windowBytes, onRequest }, stream, head);
+    const exchange = new Http2Exchange(
+      { socket, streams, windowBytes, mayStream: served !== null, onRequest },
+      stream,
+      head,
+    );
     this.nowMs = Math.max(this.nowMs, this.#http2.heardAtMs);
     this.#exchanges.set(exchange, null);
     exchange.response.once("close", () => {

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import type { GuestConnection, GuestHost } from "@raftkv/node";
+import type { GuestConnection, GuestHost, KeptAccount } from "@raftkv/node";
 import { LinkProgress } from "@raftkv/protocol";
 import { performance, setImmediate } from "@raftkv/protocol/timers";
 import { Roster } from "../http2/roster.js";
@@ -36,8 +36,7 @@ export abstract class ServedConnection implements Connection, GuestConnection {
   readonly remote: string;
   readonly shared: Shared;
   readonly host: GuestHost;
-  /** It counts the requests of the calls that are open. */
-  readonly kept: ReturnType<GuestHost["kept"]["account"]>;
+  readonly kept: KeptAccount;
   context: unknown = null;
   turn = 0;
   turnBytes = 0;

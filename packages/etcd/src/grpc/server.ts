@@ -26,7 +26,7 @@ export interface EtcdServerOptions {
   /** Why etcd would call this member unhealthy; null if it would not. It is asked without a limit, so it must cost next to nothing. */
   readonly health: (query: URLSearchParams) => string | null;
   /** Answers `/livez` and `/readyz`; null for any other page. */
-  readonly probe?: (url: URL) => Promise<ProbeAnswer> | null;
+  readonly probe?: (path: string, query: URLSearchParams) => Promise<ProbeAnswer> | null;
   /** Without it connections are served from the first moment. */
   readonly early?: EarlyConnections;
   readonly options: ResolvedNodeOptions;
@@ -97,12 +97,13 @@ export class EtcdServer implements Guest {
     connection.serve(request, response, this.#jsonRoute(url) ?? undefined);
   }
 
-  page(url: URL, response: ServerResponse): boolean {
-    if (url.pathname === "/version") {
+  page({ url = "" }: IncomingMessage, response: ServerResponse): boolean {
+    const [path = "", query] = url.split("?");
+    if (path === "/version") {
       answerJson(response, 200, JSON.stringify(this.#options.versions()));
       return true;
     }
-    const answer = this.#options.probe?.(url) ?? null;
+    const answer = this.#options.probe?.(path, new URLSearchParams(query)) ?? null;
     answer
       ?.then(({ status, text }) => response.writeHead(status, { "content-type": "text/plain" }).end(text))
       .catch((error: unknown) => this.#shared.onBug(error));

@@ -49,8 +49,8 @@ export class Probes {
   }
 
   /** Null: no probe has this path. */
-  answer({ pathname, searchParams: query }: URL): Promise<ProbeAnswer> | null {
-    const [, probe = "", only] = PATH.exec(pathname) ?? [];
+  answer(path: string, query: URLSearchParams): Promise<ProbeAnswer> | null {
+    const [, probe = "", only] = PATH.exec(path) ?? [];
     const all = [...(this.#checks[probe] ?? [])];
     const named = all.filter(([name]) => name === (only ?? name));
     if (named.length === 0) return null;

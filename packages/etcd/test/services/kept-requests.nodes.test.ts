@@ -111,7 +111,8 @@ describe("what a call of etcd's API makes a node keep (C7)", () => {
     expect(await ask({ key: Buffer.alloc(MIB) })).to.equal("raftkv: a key has at most 65536 bytes");
     let open = 0;
     while (open < 200 && (await ask({ key })) === "") open += 1;
-    expect(open).to.equal(64);
+    // The request for the next one counts too.
+    expect(open).to.equal(62);
     expect(await ask({ key })).to.match(/^raftkv: .*--max-kept-bytes/);
     expect(await ask({ key: bytes("usual") })).to.equal("");
     await newClient().call(KV.Put, { key: bytes("other"), value: Buffer.alloc(MIB) });

@@ -117,7 +117,8 @@ export class GuestEntrance implements GuestHost {
     this.#isStopping = true;
     this.guest.goAway();
     const endMs = performance.now() + DRAIN_MS;
-    while (this.guest.isAnswering && mayAnswer() && performance.now() < endMs) await delay(DRAIN_LOOK_MS);
+    while (this.guest.isAnswering === true && mayAnswer() && performance.now() < endMs)
+      await delay(DRAIN_LOOK_MS);
   }
 
   /** Resolves when all that are connected now have closed. */

@@ -15,7 +15,7 @@ export interface Guest {
   isCall(request: IncomingMessage): boolean;
   call(request: IncomingMessage, response: ServerResponse, host: GuestHost): void;
   /** Answers a request for a page. False: the guest has no such page. */
-  page(url: URL, response: ServerResponse): boolean;
+  page(request: IncomingMessage, response: ServerResponse): boolean;
   /** What it adds to the answer of `/health`. */
   health(query: URLSearchParams): Readonly<Record<string, string>>;
   /** How many calls have ended, by method and by the name of their status. */
@@ -23,7 +23,7 @@ export interface Guest {
   /** Sends its clients elsewhere. Their connections close when their last calls are answered. */
   goAway(): void;
   /** Whether a call is open that will soon have its answer, unlike a stream or the wait for a lock. */
-  readonly isAnswering: boolean;
+  readonly isAnswering?: boolean;
 }
 
 export interface GuestConnection extends MonitoredConnection, ThrottledSocket {

@@ -96,7 +96,7 @@ async function answer(
       response.end(await options.metrics.metrics());
       return;
     default:
-      if (guest?.page(url, response) === true) return;
+      if (guest?.page(request, response) === true) return;
       json(response, 404, {
         error: `there is no ${url.pathname}: /health, /ready, /metrics, /v1/status, /v1/snapshot and /v1/admin/checkpoint are`,
       });

@@ -54,7 +54,7 @@ export class Connection implements Caller, Reader {
   constructor(options: ConnectionOptions, client: LentClient) {
     this.#options = options;
     this.#client = client;
-    this.#kept = options.kept.account();
+    this.#kept = client.kept ?? options.kept.account();
     this.#share = new ClientShare(options.scheduler, (isFull) => client.onFull(isFull));
     this.#reads = new LentReads(options, this);
   }

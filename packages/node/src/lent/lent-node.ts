@@ -20,9 +20,10 @@ import type { ReadLeave } from "../group/pending-reads.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import type { NodeStatus } from "../http/status.js";
 import type { Logger } from "../log-lines/logger.js";
+import type { KeptAccount } from "../pace/kept-bytes.js";
 import type { NodeOptions } from "../settings/options.js";
 
-export type { Logger, NodeStatus, ReadLeave, RequestRefusal };
+export type { KeptAccount, Logger, NodeStatus, ReadLeave, RequestRefusal };
 
 /** The store and the state machine of this moment. They are not kept over a turn, since a snapshot may take their place (S10). */
 export type LentData = Pick<ServingData, "store" | "machine">;
@@ -76,6 +77,8 @@ export interface Borrower {
 export interface LentClient {
   /** Bytes that were sent to the client and are still in this process. With too many its reads are refused. */
   readonly unsentBytes: number;
+  /** It counts the keys of the client's watches. Without it the client gets a new one. */
+  readonly kept?: KeptAccount;
   /** True: requests wait for the client's share, and nothing more should be read from it until this is called with false. */
   onFull(isFull: boolean): void;
 }
