@@ -93,6 +93,7 @@ function compareIn(value: unknown, where: string, warn: Warn): ComparePlan {
   const keys = keysIn(fields, where);
   if (target === "value") return { target, keys, relation, operand: required(fields, "operand", where) };
   if (fields["operand"] === undefined) throw badTxn(where, "operand is missing");
+  if (fields["operand"] === null) warn(`${where}: operand is null, which is taken for 0`);
   if ((fields["operandBase64"] ?? null) !== null)
     warn(`${where}: operandBase64 is ignored, since only a value is compared with bytes`);
   return { target, keys, relation, operand: numberIn(fields, "operand", where) };

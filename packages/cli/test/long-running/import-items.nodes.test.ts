@@ -144,7 +144,13 @@ describe("what an import says of its file", () => {
     );
   });
 
-  it("is told by a transaction too, of the one field that it takes and does not use", async () => {
+  it("warns of a transaction's operand that is null, as from a variable that was not set", async () => {
+    const compare = { key: "none", target: "version", relation: "=", operand: null };
+    const { said } = await run("kv txn", JSON.stringify({ if: [compare] }));
+    expect(said).to.match(/^warning: if\[0\]: operand is null.*\nSUCCESS/);
+  });
+
+  it("warns of a transaction's bytes that are compared with no value", async () => {
     const compare = { key: "none", target: "version", relation: "=", operand: 0, operandBase64: "AQ==" };
     const { said } = await run("kv txn", JSON.stringify({ then: [{ op: "txn", if: [compare] }] }));
     expect(said).to.match(/^warning: then\[0\]\.if\[0\]: operandBase64 is ignored.*\nSUCCESS/);
