@@ -173,7 +173,7 @@ describe("a listing of expiring keys (A2)", () => {
         logTimeMs: 0,
         read: (read: ReadRequest) => read.granted(LASTING_LEAVE),
       },
-      machine: { users: { enabled: true, rightsOf }, expiring: { between } },
+      machine: { users: { enabled: true, rightsOf }, expiring: { between }, calendar: { skippedMs: 0 } },
     };
     const reads = new StateReads(
       { serving: () => data, requestTimeoutMs: 1 } as never,
