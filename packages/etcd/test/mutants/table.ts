@@ -29,8 +29,22 @@ const queue = mutantsIn("concurrency/queue.ts", "services/leases");
 const gate = mutantsIn("api/gate.ts", "services/cluster");
 const starting = (file: string) => mutantsIn(file, "services/starting");
 const guarded = (file: string) => mutantsIn(file, "services/auth");
+const lagging = (file: string) => mutantsIn(file, "services/lagging-member");
 
 export const MUTANTS: readonly Mutant[] = [
+  lagging("auth/login-gate.ts")("A2", "a member that did not catch up denies a call", [
+    "behind === null ? refusal",
+    "behind === null || auth.enabled ? refusal",
+  ]),
+  lagging("watch/watch-stream.ts")("A2", "a member that did not catch up cancels a watch", [
+    "this.#create(request, true, behind);",
+    "this.#create(request, true, behind && null);",
+  ]),
+  mutantsIn("lease/lease-ids.ts", "services/lease-ids")(
+    "C10",
+    "a member that did not catch up shows a handle",
+    ["refuse(ID_NOT_KNOWN)", "[refuse, ID_NOT_KNOWN]"],
+  ),
   guarded("auth/login-gate.ts")("A1", "any user may do what is for root", [
     "auth.refusalOf(login, need)",
     'auth.refusalOf(login, "login")',
