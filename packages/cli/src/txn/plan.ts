@@ -97,8 +97,10 @@ function operationOf(client: ClientPackage, plan: OperationPlan): Operation<Uint
         plan.stream,
         plan.records.map((body) => ({ body })),
       );
-    case "get":
-      return client.get(plan.keys, plan);
+    case "get": {
+      const { op: _op, keys, ...options } = plan;
+      return client.get(keys, options);
+    }
     case "del":
       return client.del(plan.keys, { previous: plan.previous });
     case "txn":

@@ -8,6 +8,17 @@ import { PARTS } from "./surface/parts.js";
 describe("today's build still has what a program written against a release uses", function () {
   this.timeout(180_000);
 
+  // The command runs in this process, so the warnings that its user would see come here.
+  const warnings: string[] = [];
+  const note = ({ code, message }: Error & { code?: string }): void => {
+    if (code?.startsWith("RAFTKV_") === true) warnings.push(message);
+  };
+  before(() => void process.on("warning", note));
+  after(() => {
+    process.off("warning", note);
+    expect(warnings, "warnings that a release did not give").to.deep.equal([]);
+  });
+
   for (const { what, file, read } of PARTS) {
     describe(what, () => {
       let today: Facts;
