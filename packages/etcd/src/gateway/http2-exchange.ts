@@ -44,7 +44,7 @@ export class Http2Exchange implements StreamListener {
       this.#isWanted = true;
       this.#feed();
     });
-    this.response = new Response(this.request, host.streams, stream);
+    this.response = new Response(this.request, host, stream);
   }
 
   get keptBytes(): number {
@@ -64,6 +64,11 @@ export class Http2Exchange implements StreamListener {
   }
 
   onData(bytes: Buffer, from: number, to: number): void {
+    if (this.response.isHeldBack) {
+      this.#received.clear();
+      this.response.bodyWasDropped();
+      return;
+    }
     this.#received.append(bytes, from, to);
     this.#feed();
     this.begin();
@@ -113,17 +118,35 @@ class Response extends EventEmitter {
   destroyed = false;
   readonly #streams: Streams;
   readonly #stream: Stream;
+  readonly #windowBytes: number;
   readonly #headers: OutgoingHttpHeaders = {};
+  /** A refusal waits here for the end of a body of known length: curl reports a broken stream in its place otherwise. */
+  #heldBack: (() => unknown)[] | null = null;
 
-  constructor(request: Request, streams: Streams, stream: Stream) {
+  constructor(request: Request, { streams, windowBytes }: ExchangeHost, stream: Stream) {
     super();
     this.req = request;
     this.#streams = streams;
+    this.#windowBytes = windowBytes;
     this.#stream = stream;
   }
 
   get writableLength(): number {
     return this.#stream.queuedBytes;
+  }
+
+  get isHeldBack(): boolean {
+    return this.#heldBack !== null;
+  }
+
+  /** Asks for the rest of a refused request, or sends the refusal behind it. */
+  bodyWasDropped(): void {
+    const stream = this.#stream;
+    if (2 * stream.receiveWindow < this.#windowBytes) this.#streams.grant(stream, this.#windowBytes);
+    if (!stream.hasRequestEnded) return;
+    const acts = this.#heldBack ?? [];
+    this.#heldBack = null;
+    for (const act of acts) act();
   }
 
   setHeader(name: string, value: string): void {
@@ -135,26 +158,36 @@ class Response extends EventEmitter {
     const all = Object.entries({ ...this.#headers, ...headers }).filter(([name]) => name !== "connection");
     const texts = Object.fromEntries(all.map(([name, value]) => [name, String(value)]));
     this.headersSent = true;
-    this.#streams.respond(this.#stream, encodeHeaders({ ":status": String(status), ...texts }));
+    const stream = this.#stream;
+    if (status >= 400 && stream.bodyBytesLeft !== null && !stream.hasRequestEnded) {
+      this.#heldBack = [];
+      this.bodyWasDropped();
+    }
+    this.#send(() => this.#streams.respond(stream, encodeHeaders({ ":status": String(status), ...texts })));
     return this;
   }
 
   write(chunk: string | Uint8Array): boolean {
     if (this.writableEnded || this.req.method === "HEAD" || chunk.length === 0) return true;
-    return this.#streams.write(this.#stream, typeof chunk === "string" ? Buffer.from(chunk) : chunk, false);
+    const bytes = typeof chunk === "string" ? Buffer.from(chunk) : chunk;
+    return this.#send(() => this.#streams.write(this.#stream, bytes, false)) !== false;
   }
 
   end(chunk: string | Uint8Array = ""): void {
     if (this.writableEnded) return;
     this.write(chunk);
     this.writableEnded = true;
-    this.#streams.end(this.#stream, NO_TRAILERS);
+    this.#send(() => this.#streams.end(this.#stream, NO_TRAILERS));
     this.#close();
   }
 
   destroy(): void {
     this.#streams.abort(this.#stream);
     this.#close();
+  }
+
+  #send(act: () => unknown): unknown {
+    return this.#heldBack === null ? act() : this.#heldBack.push(act);
   }
 
   #close(): void {

@@ -116,6 +116,15 @@ describe("a node that wants client certificates, and clients that offer both ver
     expect(answers.map((answer) => answer.slice(0, 3)).join(" ")).to.equal("403 403 404 404 405 400 403 403");
   });
 
+  it("reads a long request to its end before it refuses it", async () => {
+    const body = Buffer.alloc(5_000_000, " ").fill("{", 0, 1);
+    const headers = { ":method": "POST", ":path": "/v3/kv/put", "content-length": body.length };
+    const stream = (await sessionOf(cluster)).request(headers).end(body);
+    await once(stream, "response");
+    expect(stream.writableLength).to.equal(0);
+    expect(await text(stream)).to.include("larger than max");
+  });
+
   it("streams a watch as JSON, and ends it when its stream is reset", async () => {
     const session = await sessionOf(cluster);
     const stream = session.request({ ":method": "POST", ":path": "/v3/watch" });
