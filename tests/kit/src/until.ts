@@ -21,7 +21,7 @@ export interface Patience {
  * except for a failed assertion. Faked timers do not hold the wait up.
  * @throws {Error} the time is over. The message names `what` and the last error of `look`.
  */
-export async function until<T extends NonNullable<unknown>>(
+export async function until<T extends boolean | number | bigint | string | object>(
   what: string,
   look: () => Promise<T | null | false> | T | null | false,
   { limitMs = PATIENCE_MS, everyMs }: Patience = {},
