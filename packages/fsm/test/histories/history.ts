@@ -295,7 +295,7 @@ const RAISE: EntrySpec = {
 };
 /** The origin rises with an entry's place in the history, by steps that lie around the times to live. */
 const withCalendar = (entries: EntrySpec[]): EntrySpec[] => [
-  { ...RAISE, command: { kind: "settingsChange", settings: { logFormat: 7 } } } as EntrySpec,
+  { ...RAISE, command: { kind: "settingsChange", settings: { logFormat: 7 } } },
   ...entries.map((entry, at): EntrySpec =>
     entry.kind === "command" && entry.command.kind === "calendar" && entry.command.originMs !== 0
       ? { ...entry, command: { kind: "calendar", originMs: 1_800_000_000_000 + 300 * at } }

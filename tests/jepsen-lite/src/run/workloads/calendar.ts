@@ -56,7 +56,8 @@ export const calendar: Workload = {
     await lookAtAll(load, made.keys(), async (own, key) => {
       const { isThere, lifeMs } = made.get(key) as Made;
       const look = () => load.insist(NAME, own, asking(load, key), () => answer(load, isThere));
-      while ((await look()).alive && lifeMs === SHORT_MS) {
+      while ((await look()).alive) {
+        if (lifeMs === LONG_MS) return;
         if (load.nowMs() > deadline)
           throw new Error(`${key} is still there ${HEALED_MS_MAX} ms after the last fault`);
         await pause(500);
