@@ -2,7 +2,6 @@ import { readFileSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { startNode } from "@raftkv/etcd/node";
 import { LOG_FORMAT } from "@raftkv/fsm";
 import { temporaryDirectory, until } from "@raftkv/kit";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
@@ -204,6 +203,7 @@ function storedTests(release: Release): void {
         logLevel: "silent",
         walSegmentBytes: "1MiB",
       };
+      const { startNode } = await TODAY.load("@raftkv/etcd/node");
       const node = await startNode(parseNodeOptions(settings, {}));
       try {
         await expectLogins(node.endpoint, expected.snapshot);
