@@ -102,8 +102,8 @@ export const MUTANTS: readonly Mutant[] = [
     "node.leader === null || isLate",
   ]),
   starting("watch/watch-stream.ts")("E4", "a watch that wants no leader is told that there is none", [
-    "statusOf(opened, true)",
-    "statusOf(opened, false)",
+    "statusOf(behind ?? opened, true)",
+    "statusOf(behind ?? opened, false)",
   ]),
   ...TRANSPORT_MUTANTS,
 ];
