@@ -56,8 +56,8 @@ export const FORMAT_6_MUTANTS: readonly Mutant[] = [
     "(this.#keyOfNewStream() && null) ?? ",
   ]),
   mutant("F9", "a key expires because the leader names it", "apply/evaluate.ts", [
-    "lease <= dueMark(state.logTimeMs)",
-    "lease <= dueMark(state.logTimeMs + 1)",
+    "lease <= dueMark(state.elapsedMs)",
+    "lease <= dueMark(state.elapsedMs + 1)",
   ]),
   mutant("F9", "an increment renews the due time", "apply/key-writes.ts", [
     "before?.lease ?? (ttlMs === 0 ? 0 :",

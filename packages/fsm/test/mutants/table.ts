@@ -131,8 +131,8 @@ export const MUTANTS: readonly Mutant[] = [
     "          results.push(null);",
   ]),
   mutant("F2", "a command of a session that is gone does not move the applied index", "state-machine.ts", [
-    "    this.#begin(batch, entry);\n    if (reader.stampMs",
-    "    if (reader.session === 0 || state.sessions.find(reader.session) !== null) this.#begin(batch, entry);\n    if (reader.stampMs",
+    "    this.#begin(batch, entry);\n    state.advance(reader.stampMs, batch.revision);\n    if (reader.session === 0) return",
+    "    if (reader.session === 0 || state.sessions.find(reader.session) !== null) this.#begin(batch, entry);\n    state.advance(reader.stampMs, batch.revision);\n    if (reader.session === 0) return",
   ]),
   mutant("F3", "a number below one that was seen is taken for carried out", "state/sessions.ts", [
     "    if (first !== null) return first;\n",
@@ -232,13 +232,13 @@ export const MUTANTS: readonly Mutant[] = [
     "      this.#store.fail(error);\n",
     "",
   ]),
-  mutant("F5", "log time is a wall clock", "state-machine.ts", [
-    "if (reader.stampMs > state.logTimeMs) state.logTimeMs = reader.stampMs;",
-    "state.logTimeMs = Date.now();",
+  mutant("F5", "log time is a wall clock", "state/machine-state.ts", [
+    "this.logTimeMs = stampMs;",
+    "this.logTimeMs = Date.now();",
   ]),
-  mutant("F5", "log time goes back", "state-machine.ts", [
-    "if (reader.stampMs > state.logTimeMs) state.logTimeMs = reader.stampMs;",
-    "state.logTimeMs = reader.stampMs;",
+  mutant("F5", "log time goes back", "state/machine-state.ts", [
+    "if (stampMs <= this.logTimeMs) return;",
+    "if (stampMs === this.logTimeMs) return;",
   ]),
   mutant("F5", "log time is not in the checkpoint", "state/machine-state.ts", [
     "writer.varint(this.logTimeMs)",
