@@ -99,7 +99,7 @@ export class KeepAlives {
         const lease = leaseNumberOf(id);
         // The result leaves out the leases that the user may not renew (A4).
         const ttlMs = lease === 0 ? 0 : ttlsMs.get(lease);
-        if (ttlMs === undefined) stream.call.fail(PERMISSION_DENIED);
+        if (ttlMs === undefined) stream.deny();
         else stream.answer({ header, ID: id, TTL: Math.ceil(ttlMs / 1_000) });
       });
     };
@@ -124,6 +124,7 @@ class KeepAliveStream {
   #hasRoom = true;
   #isPaused = false;
   #hasEnded = false;
+  #isDenied = false;
 
   constructor(call: Call<LeaseKeepAliveResponse>) {
     this.call = call;
@@ -144,6 +145,13 @@ class KeepAliveStream {
     this.#regulate();
   }
 
+  /** The stream fails when the other requests that were read have their answers, since clientv3 renews all its leases over one. */
+  deny(): void {
+    this.#unanswered -= 1;
+    this.#isDenied = true;
+    this.#regulate();
+  }
+
   /** The client sends no more. */
   ended(): void {
     this.#hasEnded = true;
@@ -151,8 +159,9 @@ class KeepAliveStream {
   }
 
   #regulate(): void {
-    if (this.#hasEnded && this.#unanswered === 0) this.call.end();
-    const mustPause = !this.#hasRoom || this.#unanswered >= UNANSWERED_MAX;
+    if (this.#isDenied && this.#unanswered === 0) this.call.fail(PERMISSION_DENIED);
+    else if (this.#hasEnded && this.#unanswered === 0) this.call.end();
+    const mustPause = this.#isDenied || !this.#hasRoom || this.#unanswered >= UNANSWERED_MAX;
     if (mustPause === this.#isPaused) return;
     this.#isPaused = mustPause;
     if (mustPause) this.call.pause();

@@ -104,6 +104,12 @@ describe("users at a follower, in both protocols and at the gateway", () => {
       return failureOf(stream.next());
     });
     expect(await Promise.all(renewals)).to.deep.equal([FINE, DENIED, FINE]);
+    // These are more than one batch takes.
+    const shared = grpc.open(Lease.LeaseKeepAlive, ann);
+    for (const ID of [foreign, ...Array.from({ length: 200 }, () => own)]) shared.send({ ID });
+    for (let answers = 0; answers < 200; answers += 1)
+      expect(await shared.next()).to.include({ ID: own, TTL: 600 });
+    expect(await failureOf(shared.next())).to.equal(DENIED);
     expect(await post("lease/keepalive", `{"ID":${foreign}}`, ann)).to.contain("permission denied");
     const client = await cluster.connect({ user: "ann", password: "secret" });
     expect(await client.attachLease(Number(foreign)).catch((error: unknown) => error)).to.include({
