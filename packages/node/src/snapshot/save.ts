@@ -75,8 +75,12 @@ class Receiver {
     const progress = new LinkProgress();
     // Looks are counted, not time: while the node itself stands still it sends nothing, and the receiver is not to blame.
     let idleLooks = 0;
+    let unsentBytes = this.#response.writableLength;
     const looker = setInterval(() => {
-      idleLooks = progress.hasMoved(this.#connection) ? 0 : idleLooks + 1;
+      // Over HTTP/2 the bytes wait for the stream's window, and the socket has no backlog that could move.
+      const hasShrunk = this.#response.writableLength < unsentBytes;
+      unsentBytes = this.#response.writableLength;
+      idleLooks = progress.hasMoved(this.#connection) || hasShrunk ? 0 : idleLooks + 1;
       if (idleLooks < LOOKS) return;
       this.#leave();
       this.#response.destroy();
