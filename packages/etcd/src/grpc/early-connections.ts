@@ -34,13 +34,11 @@ export class EarlyConnections {
       clearTimeout(timer);
       this.#waiting.delete(goOn);
       socket.off("close", goOn);
-      if (socket.destroyed) return;
-      socket.resume();
-      serve();
+      if (!socket.destroyed) serve();
     };
     const timer = setTimeout(goOn, this.#times.requestTimeoutMs);
     this.#waiting.add(goOn);
-    socket.pause().on("close", goOn);
+    socket.on("close", goOn);
   }
 
   /** Ticks begin when the node has its data. */

@@ -51,6 +51,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
   readonly #exchanges = new Map<Http2Exchange, GatewayCall | null>();
   /** By its calls: requests that were not handed over, and long headers. */
   #keptBytes = 0;
+  #areCallsHeld = false;
 
   constructor(socket: Socket, options: GrpcConnectionOptions) {
     super(socket, options.shared, options.host);
@@ -82,6 +83,19 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
   start(head: Buffer): void {
     this.socket.setNoDelay(true);
     this.#http2.start(head);
+  }
+
+  /** Lets the calls of gRPC wait until the returned function is called. Pages and JSON are served meanwhile. */
+  holdCalls(): () => void {
+    this.#areCallsHeld = true;
+    return () => {
+      this.#areCallsHeld = false;
+      for (const call of this.calls.all()) {
+        if (call.isGateway || call.isOver) continue;
+        call.resume();
+        call.open();
+      }
+    };
   }
 
   flush(): void {
@@ -138,7 +152,8 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     this.nowMs = Math.max(this.nowMs, this.#http2.heardAtMs);
     const call = new GrpcCall(this, stream, head, served, this.nowMs + timeoutMs);
     this.began(call);
-    call.open();
+    if (this.#areCallsHeld) call.pause();
+    else call.open();
     return call;
   }
 

@@ -63,13 +63,16 @@ export class EtcdServer implements Guest {
 
   connect(socket: Socket, head: Buffer, host: GuestHost, refusal: string | null): void {
     const { early } = this.#options;
-    // A probe must be answered while the node starts.
-    if (early === undefined || refusal !== null || host.mayWantPages(socket))
-      this.#serve(socket, head, host, refusal);
-    else early.whenStarted(socket, () => this.#serve(socket, head, host, null));
+    if (early === undefined || refusal !== null) this.#open(socket, host, refusal).start(head);
+    else if (host.mayWantPages(socket)) {
+      // A probe must be answered while the node starts, and a proxy's gRPC comes over the same kind of connection.
+      const connection = this.#open(socket, host, null);
+      early.whenStarted(socket, connection.holdCalls());
+      connection.start(head);
+    } else early.whenStarted(socket.pause(), () => this.#open(socket.resume(), host, null).start(head));
   }
 
-  #serve(socket: Socket, head: Buffer, host: GuestHost, refusal: string | null): void {
+  #open(socket: Socket, host: GuestHost, refusal: string | null): GrpcConnection {
     const connection = new GrpcConnection(socket, {
       shared: this.#shared,
       host,
@@ -78,7 +81,7 @@ export class EtcdServer implements Guest {
       onDirty: (dirty) => this.#flushSoon(dirty),
       jsonRoute: (url) => this.#jsonRoute(url),
     });
-    this.#enter(connection).start(head);
+    return this.#enter(connection);
   }
 
   isCall({ url = "" }: IncomingMessage): boolean {

@@ -70,7 +70,7 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
   #nextNumber = 1;
   #isPaused = false;
   #isLookWanted = false;
-  /** A refused watch waits for this member to catch up, and the requests behind it wait too. */
+  /** A new watch waits for this member to catch up, and the requests behind it wait too. */
   #isWaiting = false;
   /** It needed no login when it was opened, or had one. */
   readonly #wasAdmitted: boolean;
@@ -97,7 +97,7 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
 
   onRequest({ cancel_request, create_request, progress_request }: WatchRequest): void {
     this.#sendCaughtUp();
-    if (create_request !== null) this.#create(create_request);
+    if (create_request !== null) this.#createAfterReplay(create_request);
     else if (cancel_request !== null) this.#cancel(cancel_request.watch_id);
     else if (progress_request !== null && this.#progressWanted.length < PROGRESS_REQUESTS_MAX) {
       this.#progressWanted.push(this.#host.member.node.revision);
@@ -216,11 +216,7 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
         if (!hasWaited) this.#createLater(request);
         else if (!this.#endsForLogin(opened.code))
           this.#refuse(reasonOfDenial(opened.code, member.identityOf(this.#call)));
-      } else {
-        // Clients give a canceled watch up, but open a broken stream again at another member, unless they are told "no leader".
-        this.#call.fail(statusOf(behind ?? opened, true));
-        this.#close();
-      }
+      } else this.#breakOff(behind ?? opened);
       return;
     }
     const watch: OpenWatch = {
@@ -252,22 +248,34 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
     return `raftkv: a key has at most ${this.#host.member.node.limits.keyBytes} bytes`;
   }
 
-  /** The leader may have acknowledged a permission that this member has yet to apply. */
-  #createLater(request: WatchCreateRequest): void {
-    const { node } = this.#host.member;
-    this.#isWaiting = true;
-    this.#call.pause();
-    node.auth
-      .catchUp()
-      .then((behind) => this.#goOn(request, behind))
-      .catch((error: unknown) => node.fail(error));
+  /** A restarted member stands at its checkpoint, and would tell writes that it has answered as new events (C10). */
+  #createAfterReplay(request: WatchCreateRequest): void {
+    const replay = this.#watches.replay();
+    if (replay === null) this.#create(request);
+    else this.#waitFor(replay, (late) => (late === null ? this.#create(request) : this.#breakOff(late)));
   }
 
-  #goOn(request: WatchCreateRequest, behind: RequestRefusal | null): void {
-    this.#isWaiting = false;
-    if (this.#call.isOver) return;
-    this.#create(request, true, behind);
-    if (!this.#isPaused) this.#call.resume();
+  /** The leader may have acknowledged a permission that this member has yet to apply. */
+  #createLater(request: WatchCreateRequest): void {
+    this.#waitFor(this.#host.member.node.auth.catchUp(), (behind) => this.#create(request, true, behind));
+  }
+
+  #waitFor(caughtUp: Promise<RequestRefusal | null>, goOn: (behind: RequestRefusal | null) => void): void {
+    this.#isWaiting = true;
+    this.#call.pause();
+    caughtUp
+      .then((behind) => {
+        this.#isWaiting = false;
+        if (!this.#call.isOver) goOn(behind);
+        return this.#isPaused || this.#isWaiting ? undefined : this.#call.resume();
+      })
+      .catch((error: unknown) => this.#host.member.node.fail(error));
+  }
+
+  /** Clients give a canceled watch up, but open a broken stream again at another member, unless they are told "no leader". */
+  #breakOff(refusal: RequestRefusal): void {
+    this.#call.fail(statusOf(refusal, true));
+    this.#close();
   }
 
   /** A stream keeps the token that it was opened with. Clients open a broken one again with a new token, and resume its watches. */

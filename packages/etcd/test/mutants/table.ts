@@ -37,8 +37,8 @@ export const MUTANTS: readonly Mutant[] = [
     "behind === null || auth.enabled ? refusal",
   ]),
   lagging("watch/watch-stream.ts")("A2", "a member that did not catch up cancels a watch", [
-    "this.#create(request, true, behind);",
-    "this.#create(request, true, behind && null);",
+    "this.#create(request, true, behind)",
+    "this.#create(request, true, behind && null)",
   ]),
   mutantsIn("lease/lease-ids.ts", "services/lease-ids")(
     "C10",
@@ -102,8 +102,8 @@ export const MUTANTS: readonly Mutant[] = [
     "node.leader === null || isLate",
   ]),
   starting("watch/watch-stream.ts")("E4", "a watch that wants no leader is told that there is none", [
-    "statusOf(behind ?? opened, true)",
-    "statusOf(behind ?? opened, false)",
+    "statusOf(refusal, true)",
+    "statusOf(refusal, false)",
   ]),
   ...TRANSPORT_MUTANTS,
 ];

@@ -1,4 +1,4 @@
-import { Auth, GrpcClient, Watch, etcdApi } from "@raftkv/etcd";
+import { Auth, GrpcClient, KV, Maintenance, Watch, etcdApi } from "@raftkv/etcd";
 import { closeWithTest, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
@@ -20,10 +20,12 @@ describe("a member that hears its leader and gets no entries", () => {
     cluster.parts.set("n3", { lendTo: etcdApi, statfs });
     await cluster.start();
     current = new GrpcClient(`http://${cluster.endpoint("n1")}`);
-    lagging = new GrpcClient(`http://${cluster.endpoint("n3")}`);
-    for (const client of [current, lagging]) closeWithTest(client);
+    closeWithTest(current);
   });
-  beforeEach(() => feed());
+  beforeEach(async () => {
+    await feed();
+    lagging = closeWithTest(new GrpcClient(`http://${cluster.endpoint("n3")}`));
+  });
 
   async function feed(): Promise<void> {
     isFull = false;
@@ -38,6 +40,29 @@ describe("a member that hears its leader and gets no entries", () => {
       return diskFull && leader !== null && leader !== "n3";
     });
   }
+
+  it("begins a watch behind the writes that it answered before it was killed (C10)", async () => {
+    const key = bytes("restarted");
+    await starve();
+    const before = await lagging.call(KV.Put, { key, value: bytes("old") });
+    await cluster.kill("n3");
+    await cluster.launch("n3");
+    await until("n3 follows", async () => (await cluster.status("n3")).leader);
+    lagging = closeWithTest(new GrpcClient(`http://${cluster.endpoint("n3")}`));
+    const stream = lagging.open(Watch.Watch);
+    stream.send({ create_request: { key } });
+    stream.send({ create_request: { key: bytes("other"), start_revision: 1 } });
+    // This call follows on the same connection, so the member has seen the watches by its end.
+    await lagging.call(Maintenance.Status, {});
+    await feed();
+    for (const watch_id of [0, 1]) {
+      const created = await stream.next();
+      expect(created).to.include({ created: true, watch_id });
+      expect(created?.header?.revision).to.equal(before.header?.revision);
+    }
+    await current.call(KV.Put, { key, value: bytes("new") });
+    expect((await stream.next())?.events.map(({ kv }) => String(kv?.value))).to.deep.equal(["new"]);
+  });
 
   it("gives no final denial for what may have been granted meanwhile (A2)", async () => {
     const login = async (name: string) => {

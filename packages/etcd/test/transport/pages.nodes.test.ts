@@ -10,13 +10,14 @@ import { connect as connectTls } from "node:tls";
 import type { TLSSocket } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { connect as connectClient } from "@raftkv/client";
-import { ALARM_ACTION, ALARM_TYPE, KV, Maintenance, etcdApi } from "@raftkv/etcd";
+import { ALARM_ACTION, ALARM_TYPE, KV, Maintenance, Watch, encode, etcdApi } from "@raftkv/etcd";
 import { closeWithTest, metricOf, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
+import type { Borrower, Guest, LentNode } from "@raftkv/node";
 import { expect } from "chai";
-import { call } from "./support/node-http2.js";
+import { begin, call, outcomeOf, prefixed } from "./support/node-http2.js";
 
 const pem = (name: string): string =>
   fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
@@ -28,6 +29,7 @@ const TLS = {
 };
 const STRANGER = { ca: readFileSync(pem("ca")) };
 const KNOWN = { ...STRANGER, cert: readFileSync(pem("client")), key: readFileSync(pem("client-key")) };
+const [SETTINGS, GOAWAY] = [4, 7];
 const base64 = (value: string | Buffer): string => Buffer.from(value).toString("base64");
 
 /** Offers both protocols, as curl, kubelet and Traefik do. */
@@ -164,6 +166,15 @@ describe("a node that wants client certificates, and clients that offer both ver
     expect(await text(socket)).to.match(/^HTTP\/1.1 200 /);
   });
 
+  it("says that it took no request when the last place went during a handshake", async () => {
+    const socket = await offerBoth(cluster);
+    for (let clients = 0; clients < 4; clients += 1) await ask(await sessionOf(cluster), "/livez");
+    socket.write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
+    const frames = await buffer(socket);
+    const [first, second, lastStream] = [frames[3], frames[12], frames.readUInt32BE(18)];
+    expect({ first, second, lastStream }).to.deep.equal({ first: SETTINGS, second: GOAWAY, lastStream: 0 });
+  });
+
   it("has only the metrics and the probes at --listen-metrics", async () => {
     const served = ["/metrics", "/health", "/ready", "/livez", "/readyz/non_learner"];
     const others = [
@@ -208,5 +219,67 @@ describe("a node whose cluster has not formed", () => {
     const session = await sessionOf(cluster);
     expect(await ask(session, "/livez")).to.equal("200 ok\n");
     expect(await ask(session, "/readyz")).to.match(/^503 [^]*\[-\]serializable_read failed/);
+    const key = Buffer.from("early");
+    const put = call(session, KV.Put, { key });
+    const watch = begin(session, Watch.Watch);
+    watch.write(prefixed(encode(Watch.Watch.request, { create_request: { key } })));
+    const watched = outcomeOf(watch, Watch.Watch);
+    const hasAnswer = once(watch, "response");
+    // The page follows on the same connection, so the node has seen both calls by its end.
+    expect(await ask(session, "/livez")).to.equal("200 ok\n");
+    await cluster.launch("n2");
+    expect(await put).to.include({ code: 0 });
+    await hasAnswer;
+    await cluster.stop("n1");
+    expect((await watched).responses[0]).to.include({ created: true, canceled: false });
+  });
+});
+
+describe("a node that has begun a planned stop", () => {
+  it("serves probes, JSON and a proxy's gRPC over new connections that offer both versions of HTTP", async () => {
+    let entrance: unknown;
+    const lendTo = (node: LentNode): Borrower => {
+      const api = etcdApi(node);
+      const guest = api.guest as Guest;
+      const serve = guest.connect.bind(guest);
+      guest.connect = (socket, head, host, refusal) => {
+        entrance = host;
+        serve(socket, head, host, refusal);
+      };
+      return api;
+    };
+    const cluster = await planCluster({ nodes: 1, settings: TLS, parts: { lendTo } });
+    await cluster.start("n1");
+    await ask(await sessionOf(cluster), "/livez");
+    // Only the first step of a stop is taken, since a whole one would be over before the next connection.
+    await (entrance as { drain(mayAnswer: () => boolean): Promise<void> }).drain(() => false);
+    const session = await sessionOf(cluster);
+    expect(await ask(session, "/livez")).to.equal("200 ok\n");
+    expect(await ask(session, "/v3/kv/put", '{"key":"YQ=="}')).to.match(/^200 /);
+    expect(await call(session, KV.Put, { key: Buffer.from("b") })).to.include({ code: 0 });
+  });
+});
+
+describe("--listen-metrics at a node with users and closed metrics", () => {
+  it("answers the same to a right password, a wrong one and none (C9)", async () => {
+    const plain = `127.0.0.1:${String((await freePorts(1))[0])}`;
+    const settings = { listenMetrics: plain, statusAccess: "login", passwordCost: 2 };
+    const cluster = await planCluster({ nodes: 1, settings, parts: { lendTo: etcdApi } });
+    await cluster.start("n1");
+    const { auth } = await cluster.connect({ user: "root", password: "secret" });
+    await auth.addUser("root", "secret");
+    await auth.grant("root", "root");
+    await auth.enable();
+    const statusOf = async (url: string, pair: string): Promise<number> => {
+      const headers = pair === "" ? {} : { authorization: `Basic ${base64(pair)}` };
+      const [response] = (await once(get(url, { headers, agent: false }), "response")) as [IncomingMessage];
+      return response.resume().statusCode ?? 0;
+    };
+    const paths = ["/readyz/other", "/livez/non_learner", "/metrics", "/metrics?a=b", "/readyz?verbose"];
+    for (const pair of ["root:secret", "root:wrong", ""]) {
+      const statuses = await Promise.all(paths.map((path) => statusOf(`http://${plain}${path}`, pair)));
+      expect(statuses, pair).to.deep.equal([404, 404, 403, 403, 200]);
+    }
+    expect(await statusOf(`http://${cluster.endpoint("n1")}/metrics`, "root:secret")).to.equal(200);
   });
 });

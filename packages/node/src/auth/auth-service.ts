@@ -15,6 +15,7 @@ import { readRefusal, readableData } from "../client/serving.js";
 import type { ServingGroup } from "../client/serving.js";
 import { expiryOf } from "../client/time-left.js";
 import { TOO_MUCH_UNREAD } from "../client/reads/deferred-reads.js";
+import type { AnsweredWrites } from "../forward/answered-writes.js";
 import type { WriteOrigin } from "../group/writes/client-proposal.js";
 import type { RequestRefusal } from "../group/writes/log-proposal.js";
 import { NOT_SHOWN, notLeader, overloaded, rejected } from "../group/writes/refusals.js";
@@ -29,6 +30,7 @@ import { NOT_CURRENT, NO_LOGIN, WRONG_TICKET } from "./refusals.js";
 export interface AuthServiceOptions {
   readonly authority: Authority;
   readonly watches: Watches;
+  readonly replay: AnsweredWrites["replay"];
   readonly requestTimeoutMs: number;
   readonly serving: () => ServingGroup | null;
   readonly whyNot: () => string;
@@ -39,7 +41,7 @@ export interface AuthServiceOptions {
 export class AuthService {
   readonly #options: AuthServiceOptions;
   readonly #loggingIn = new WeakSet<Requester>();
-  /** Settles when the watches of a connection that wait for a second judgement have had it. */
+  /** Settles when the watches of a connection that wait for this node to catch up are answered. */
   readonly #watchesWaiting = new WeakMap<Requester, Promise<void>>();
 
   constructor(options: AuthServiceOptions) {
@@ -142,19 +144,25 @@ export class AuthService {
     }
   }
 
-  /** A refused watch is final, so a member that lags must not refuse what was granted a moment ago. Cancellations keep their place behind it. */
+  /**
+   * A refused watch is final, so a member that lags must not refuse what was granted a moment ago. A watch from now on waits while a
+   * restarted member applies its log again. Cancellations keep their place behind both.
+   */
   watch(request: WatchRequest | WatchCancelRequest, requester: Requester & WatchOutlet): void {
     const { authority, onFailed, watches } = this.#options;
     const before = this.#watchesWaiting.get(requester);
     const isDenied = (): boolean =>
       request.op === Op.watch && watches.denialOf(request.range, requester.login) !== null;
-    if (before === undefined && !isDenied()) {
+    const isFromNow = request.op === Op.watch && request.fromRevision === 0;
+    const replay = isFromNow ? this.#options.replay(expiryOf(request.deadlineMs, this.#options)) : null;
+    if (before === undefined && replay === null && !isDenied()) {
       watches.serve(request, requester);
       return;
     }
-    const served: Promise<void> = Promise.all([before, isDenied() ? authority.catchUp() : null])
-      .then(([, behind]) => {
+    const served: Promise<void> = Promise.all([before, isDenied() ? authority.catchUp() : null, replay])
+      .then(([, behind, late]) => {
         if (this.#watchesWaiting.get(requester) === served) this.#watchesWaiting.delete(requester);
+        if (late !== null) return requester.refused(request.requestId, late);
         if (behind !== null && isDenied()) return requester.refused(request.requestId, behind);
         return watches.serve(request, requester);
       })

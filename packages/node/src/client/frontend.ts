@@ -103,6 +103,7 @@ export class Frontend {
       authority,
       admission: this.admission,
       watches: this.watches,
+      replay: (expiresAtMs) => this.forwarding.forwarder.answered.replay(expiresAtMs),
       serving,
       whyNot,
       timings,
@@ -111,6 +112,7 @@ export class Frontend {
     this.listener = new ClientListener({
       listen: options.listenClient,
       listenMetrics: options.listenMetrics ?? null,
+      areMetricsOpen: (options.statusAccess ?? "anybody") === "anybody",
       certificates: LiveCertificates.ofClientAddress(options, logger),
       limits: listenerLimits(options),
       kept: this.kept,

@@ -58,6 +58,7 @@ export interface ClientListenerOptions {
   readonly listen: HostPort;
   /** Null: the metrics and the probes have no address of their own. */
   readonly listenMetrics: HostPort | null;
+  readonly areMetricsOpen: boolean;
   /** Null: without TLS. */
   readonly certificates: LiveCertificates | null;
   readonly limits: ClientListenerLimits;
@@ -204,6 +205,7 @@ export class ClientListener {
     }, LOOK_MS);
     if (listenMetrics !== null) {
       this.#metrics = new MetricsListener(limits, {
+        areMetricsOpen: this.#options.areMetricsOpen,
         lines: this.#lines,
         onTurnedAway: () => (this.#refused += 1),
         onRequest: (request, response) => onRequest(request, response, this.guest),

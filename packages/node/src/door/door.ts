@@ -50,6 +50,9 @@ const HEAD_ERRORS: Readonly<Record<string, string>> = {
 const TOO_MANY_CONNECTIONS =
   "HTTP/1.1 503 Too Many Connections\r\nconnection: close\r\nretry-after: 1\r\n\r\n";
 
+/** Empty SETTINGS, and a GOAWAY whose last stream is 0: every request may be sent again (RFC 9113, 6.8). */
+const NOTHING_TAKEN = Buffer.from("000000040000000000" + "000008070000000000" + "0000000000000000", "hex");
+
 /** Requests of one connection that may wait for their answers: most clients wait for each one before they send the next. */
 const PIPELINED_MAX = 16;
 
@@ -168,10 +171,12 @@ export class Door {
     if (refusal !== null) {
       const timer = setTimeout(() => socket.destroy(), this.#options.handshakeMs);
       socket.once("close", () => clearTimeout(timer));
-    } else if (!entrance.isStopping && entrance.admit(socket)) this.admitted(socket);
+    } else if (entrance.admitHttp2(socket)) this.admitted(socket);
     else {
+      // The last place was taken during its handshake. It may ask again, and is then given HTTP/1.1.
+      if (entrance.mayWantPages(socket)) refuseUpgrade(socket, NOTHING_TAKEN);
       // A connection that fails sends a client of gRPC to another node; one that answers with errors would keep it.
-      socket.destroy();
+      else socket.destroy();
       return;
     }
     entrance.guest.connect(socket, head, entrance, refusal);

@@ -48,9 +48,9 @@ export class GuestEntrance implements GuestHost {
     return this.#options.monitor.isCrowded;
   }
 
-  /** The node stops, and takes no more connections of HTTP/2. */
-  get isStopping(): boolean {
-    return this.#isStopping;
+  /** A node that stops takes no more clients of gRPC. It serves probes and proxies as long as it listens, as it does over HTTP/1.1. */
+  admitHttp2(socket: Socket): boolean {
+    return (!this.#isStopping || this.mayWantPages(socket)) && this.admit(socket);
   }
 
   /**

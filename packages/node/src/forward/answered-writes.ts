@@ -1,7 +1,11 @@
 import type { ServingGroup } from "../client/serving.js";
+import type { RequestRefusal } from "../group/writes/log-proposal.js";
+import { unavailable } from "../group/writes/refusals.js";
+
+const NOT_REPLAYED = unavailable("this node has not caught up with its leader since it started");
 
 interface Waiting {
-  /** This is 0 if no write was answered since the start. */
+  /** This is 0 if only the writes from before the start are waited for. */
   readonly index: number;
   readonly expiresAtMs: number;
   readonly onApplied: () => void;
@@ -40,6 +44,19 @@ export class AnsweredWrites {
     }
     this.#waiting.push({ index: this.#index, expiresAtMs, onApplied, onLate });
     this.#serving()?.group.willRead();
+  }
+
+  /**
+   * Null if this node has applied all that it may have answered before its start, or knows no leader. Otherwise the promise gives null
+   * once that holds, or a refusal when the time is over. A watch that began earlier would get old writes as new events.
+   */
+  replay(expiresAtMs: number): Promise<RequestRefusal | null> | null {
+    if (this.#mayShow(0)) return null;
+    return new Promise((resolve) => {
+      const onLate = (): void => resolve(NOT_REPLAYED);
+      this.#waiting.push({ index: 0, expiresAtMs, onApplied: () => resolve(null), onLate });
+      this.#serving()?.group.willRead();
+    });
   }
 
   /** Ends the waits that are over. `nowMs` is left out when only the applied index has changed. */

@@ -1,4 +1,5 @@
 import type { Server } from "node:http";
+import { NEEDS } from "../auth/needs.js";
 import { Door } from "../door/door.js";
 import type { DoorOptions } from "../door/door.js";
 import { listen } from "../door/listen.js";
@@ -6,10 +7,19 @@ import { refuseUpgrade } from "../door/refuse-upgrade.js";
 import type { HostPort } from "../settings/host-port.js";
 import { createHttpServer } from "./http-server.js";
 
-/** Nothing else is served here, since nobody shows a certificate (C9). */
-const PAGES = /^\/(?:metrics|health|ready|(?:livez|readyz)(?:\/\w+)?)(?:\?|$)/;
+/** Nobody shows a certificate here (C9), so only pages that need no login pass, and no password is ever checked. */
+const PROBES = new Set(
+  Object.keys(NEEDS.http).filter((path) => NEEDS.http[path] === "anybody" && path !== "/version"),
+);
+const CLOSED = "--status-access closes /metrics here: ask the client address, which takes a login\n";
+const NOT_HERE = "this address has only /metrics, /health, /ready, /livez and /readyz\n";
 /** Connections, and requests under way. Only scrapers and probes come. */
 const VISITORS_MAX = 32;
+
+interface MetricsListenerOptions extends Pick<DoorOptions, "lines" | "onRequest" | "onTurnedAway"> {
+  /** Whether `--status-access` lets anybody see the metrics. */
+  readonly areMetricsOpen: boolean;
+}
 
 /** The address of `--listen-metrics`: plain HTTP for Prometheus and for probes, which may have no client certificate. */
 export class MetricsListener {
@@ -18,7 +28,7 @@ export class MetricsListener {
 
   constructor(
     { handshakeMs, silenceMs }: { readonly handshakeMs: number; readonly silenceMs: number },
-    { lines, onRequest, onTurnedAway }: Pick<DoorOptions, "lines" | "onRequest" | "onTurnedAway">,
+    { areMetricsOpen, lines, onRequest, onTurnedAway }: MetricsListenerOptions,
   ) {
     this.#http = createHttpServer(handshakeMs, null);
     this.#door = new Door({
@@ -30,9 +40,11 @@ export class MetricsListener {
       lines,
       onTurnedAway,
       onRequest(request, response) {
-        if (PAGES.test(request.url ?? "")) return onRequest(request, response);
-        response.writeHead(404, { "content-type": "text/plain" });
-        return void response.end("this address has only /metrics, /health, /ready, /livez and /readyz\n");
+        const [path = ""] = (request.url ?? "").split("?");
+        const isMetrics = path === "/metrics";
+        if (isMetrics ? areMetricsOpen : PROBES.has(path)) return onRequest(request, response);
+        response.writeHead(isMetrics ? 403 : 404, { "content-type": "text/plain" });
+        return void response.end(isMetrics ? CLOSED : NOT_HERE);
       },
       onUpgrade: (_request, socket) =>
         refuseUpgrade(socket, "HTTP/1.1 404 Not Found\r\nconnection: close\r\n\r\n"),

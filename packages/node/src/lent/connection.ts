@@ -103,11 +103,12 @@ export class Connection implements Caller, Reader {
   }
 
   watches(outlet: LentOutlet, login: Login): LentWatches {
-    const { answered, authority, watches } = this.#options;
+    const { answered, authority, requestTimeoutMs, watches } = this.#options;
     const set = new WatchSet(
       {
         watches,
         answered,
+        replay: () => answered.replay(performance.now() + requestTimeoutMs),
         login,
         kept: this.#kept,
         onDenied: (denial) => authority.audit.refused(login, denial),

@@ -159,6 +159,8 @@ export interface LentOutlet {
 }
 
 export interface LentWatches {
+  /** Null unless the node is still applying its log after a start. Then `open` should wait for the promise, which may give a refusal (C10). */
+  replay(): Promise<RequestRefusal | null> | null;
   /** Returns the revision behind which a watch from now on begins, or why there is no watch. The id is free in this set. */
   open(watchId: number, watch: LentWatch): number | RequestRefusal;
   /** Nothing more is told of it, and its id is free. */

@@ -16,6 +16,7 @@ export interface WatchSetOptions {
   readonly kept: KeptAccount;
   readonly onDenied: (denial: RequestRefusal) => void;
   readonly answered: Pick<AnsweredWrites, "revision">;
+  readonly replay: LentWatches["replay"];
   /** Why the client may have no more watches over all of its sets; null when it may. */
   readonly whyNoMore: () => RequestRefusal | null;
   /** The number of watches has changed by so much. */
@@ -47,6 +48,10 @@ export class WatchSet implements LentWatches, Outlet {
 
   get kept(): KeptAccount {
     return this.#options.kept;
+  }
+
+  replay(): Promise<RequestRefusal | null> | null {
+    return this.#options.replay();
   }
 
   open(watchId: number, watch: LentWatch): number | RequestRefusal {

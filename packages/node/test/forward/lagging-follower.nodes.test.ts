@@ -7,6 +7,7 @@ import { watchRequest } from "@raftkv/protocol";
 import { WATCH } from "../auth/requests.js";
 import { loggedIn, outcome, passwordOf } from "../auth/support.js";
 import { put, write } from "../support/lent-nodes.js";
+import { RawClient } from "../support/raw-client.js";
 import { SmallDisk } from "../support/small-disk.js";
 
 const GIB = 1024 ** 3;
@@ -105,8 +106,17 @@ describe("a follower that hears its leader and gets no entries", () => {
     await cluster.launch("n3");
     await until("n3 follows", () => lent.leader);
     expect(await ownValue("restarted", SHORT_MS)).to.equal("TIMEOUT");
+    const client = await RawClient.greeted(cluster.endpoint("n3"));
+    const watch = (watchId: number, deadlineMs: number, fromRevision = 0) =>
+      client.one(watchRequest(watchId, deadlineMs, { ...WATCH, watchId, fromRevision }));
+    expect(outcome(await watch(1, SHORT_MS))).to.equal("UNAVAILABLE");
+    expect(outcome(await watch(2, SHORT_MS, 1))).to.equal("ok");
+    const fromNow = watch(3, PATIENCE_MS);
+    await ownValue("restarted", SHORT_MS);
     await feed();
     expect(await ownValue("restarted", PATIENCE_MS)).to.equal("new");
+    expect(await fromNow).to.include({ revision: lent.revision });
+    client.close();
   });
 
   it("gives no final denial for what may have been granted meanwhile (A2)", async () => {

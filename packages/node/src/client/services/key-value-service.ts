@@ -27,6 +27,7 @@ import type { DeferredReads } from "../reads/deferred-reads.js";
 import { Reads } from "../reads/reads.js";
 import type { Timings } from "../../metrics/timings.js";
 import type { ServingGroup } from "../serving.js";
+import type { AnsweredWrites } from "../../forward/answered-writes.js";
 import type { WatchOutlet } from "../../watch/watcher.js";
 import type { Watches } from "../../watch/watches.js";
 
@@ -38,6 +39,7 @@ export interface KeyValueServiceOptions {
   readonly authority: Authority;
   readonly admission: WriteAdmission;
   readonly watches: Watches;
+  readonly replay: AnsweredWrites["replay"];
   /** What serves; null while the cluster has not formed, and once this node is broken. */
   readonly serving: () => ServingGroup | null;
   /** Why nothing serves now. */
