@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 
-const FORWARDED = ["SIGINT", "SIGTERM", "SIGHUP"];
+export const FORWARDED = ["SIGINT", "SIGTERM", "SIGHUP"];
 
 export function signalGroup(pid, signal) {
   try {

@@ -2,7 +2,7 @@
 // A command that counts its own checks adds those. Any other is one check.
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { run } from "./child.mjs";
+import { FORWARDED, run } from "./child.mjs";
 import { TEST_COMMAND } from "./readme/readme.mjs";
 import { sumUp } from "./test.mjs";
 
@@ -13,6 +13,9 @@ const SUMMARY = /(?:^(?<skipped>\d+) skipped\n)?^(?<passed>\d+) passed, (?<faile
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 const totals = { passed: 0, skipped: 0, failed: [] };
+let interrupt = null;
+// `run` passes the signal on to the command, whose exit code need not tell of it.
+for (const signal of FORWARDED) process.on(signal, () => (interrupt = signal));
 
 async function installPrograms() {
   const has = (program) => spawnSync(program, ["--version"]).error === undefined;
@@ -21,11 +24,14 @@ async function installPrograms() {
   const names = missing.map((program) => PACKAGES[program]).join(" ");
   const command = `apt-get update && apt-get install --yes --no-install-recommends ${names}`;
   const mayInstall = process.env.CI === "true" && process.getuid() === 0 && has("apt-get");
-  if (!mayInstall || (await run("sh", ["-c", command], { onOutput: () => undefined })) !== 0)
-    console.error(`not installed: ${missing.join(", ")}; the checks that need them are skipped`);
+  const chunks = [];
+  if (mayInstall && (await run("sh", ["-c", command], { onOutput: (chunk) => chunks.push(chunk) })) === 0)
+    return;
+  process.stderr.write(Buffer.concat(chunks));
+  console.error(`not installed: ${missing.join(", ")}; the checks that need them are skipped`);
 }
 
-/** Runs a command in front of the user, adds its result to the totals, and resolves with its exit code. */
+/** Runs a command in front of the user, and adds its result to the totals. */
 async function check(command) {
   console.log(`\n$ ${command}`);
   const chunks = [];
@@ -51,14 +57,14 @@ async function check(command) {
   else if (!COUNTING.includes(command)) totals.passed += 1;
   else if (Number(passed) + Number(skipped) === 0)
     totals.failed.push({ title: command, error: "it counted no check" });
-  return code;
 }
 
 try {
   await import("./node-version.mjs");
   await installPrograms();
   // Lint also runs when the tests have failed. Only an interrupt ends the round early.
-  for (const command of [...COUNTING, "npm run lint"]) if ((await check(command)) === 130) break;
+  for (const command of [...COUNTING, "npm run lint"]) if (interrupt === null) await check(command);
+  if (interrupt !== null) totals.failed.push({ title: ".ci/run", error: `it was ended by ${interrupt}` });
 } catch (error) {
   totals.failed.push({ title: ".ci/run", error: error.stack ?? String(error) });
 }

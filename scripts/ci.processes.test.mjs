@@ -34,6 +34,13 @@ describe(".ci/run", () => {
     expect(result.stdout.split("npm run lint")[1]).to.match(/failed: a\nwhy\n+failed: b\nwhy not\n/);
   });
 
+  it("runs no further command after a signal, and fails", async () => {
+    for (const signal of ["INT", "TERM", "HUP"]) {
+      const result = await ciWith(`kill -${signal} $PPID; exec sleep 600`);
+      expect(result).to.include({ status: 1, last: "0 passed, 2 failed", calls: "test\n" });
+    }
+  });
+
   it("fails for a command that ends badly or counts nothing, whatever it printed", async () => {
     for (const test of ['echo "0 passed, 0 failed"', "true", 'echo "1 passed, 0 failed"; exit 3']) {
       const { status, last } = await ciWith(test);

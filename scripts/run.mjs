@@ -59,9 +59,9 @@ const TASKS = {
   "check:group-commit": (args) => compiled("tests/jepsen-lite/dist/group-commit/main.js", args),
   "power-loss": (args) => compiled("tests/jepsen-lite/dist/power-loss/main.js", args),
   "power-loss:disk": (args) => compiled("tests/jepsen-lite/dist/power-loss/disk-main.js", args),
-  "check:packages": async (args) => (await import("./package/check.mjs")).checkPackages(args),
-  "check:readme": async (args) => (await import("./readme/check.mjs")).checkReadme(args),
-  "check:node-versions": async (args) => (await import("./package/node-versions.mjs")).checkVersions(args),
+  "check:packages": (args) => check("./package/check.mjs", "checkPackages", args),
+  "check:readme": (args) => check("./readme/check.mjs", "checkReadme", args),
+  "check:node-versions": (args) => check("./package/node-versions.mjs", "checkVersions", args),
   test: async (args) => (await import("./test.mjs")).test(args),
   "test:tools": async (args) => (await import("./test.mjs")).testTools(args),
   lint: async () => (await import("./lint.mjs")).lint(),
@@ -78,6 +78,12 @@ const PRODUCT_ONLY = ["demo", "check:packages", "check:node-versions", "check:re
 
 async function mutants(name, args) {
   return (await import("./mutants.mjs")).mutants(name, args);
+}
+
+/** These checks have temporary folders and nodes to remove when they are interrupted. */
+async function check(path, name, args) {
+  const { interruptible } = await import("./package/steps.mjs");
+  return interruptible(async () => (await import(path))[name](args));
 }
 
 function compiled(path, args) {

@@ -2,7 +2,8 @@
 //
 // A claim is a file that is named after its process, and says what the user typed. It counts for as long as that process runs, so
 // a killed command blocks nobody. A command has the lock when it has written its claim and then finds no other.
-import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { uptime } from "node:os";
 import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { run } from "../child.mjs";
@@ -15,6 +16,8 @@ const CLAIMS = join(STATE, "claims");
 const POLL_MS = 100;
 /** A wait for a command that has nothing to build is over by then, and is not worth a line. */
 const QUIET_MS = 1000;
+/** The children of a killed install or build have ended by then. */
+const ORPHANS_MS_MAX = 10 * 60_000;
 
 /** @typedef {"lock" | "group" | "start"} Kind A `group` is a program that the lock's holder started; `start` is a cluster that is coming up. */
 const DOING = { lock: "installs or builds", group: "installs or builds", start: "starts the cluster" };
@@ -52,6 +55,12 @@ function unlessMissing(read, otherwise) {
   }
 }
 
+/** A group without its leader is known only by its number, which a later group may have. So only a recent claim of this boot counts. */
+function isRecent(path) {
+  const ageMs = Date.now() - unlessMissing(() => statSync(path).mtimeMs, 0);
+  return Math.abs(ageMs) < Math.min(ORPHANS_MS_MAX, uptime() * 1000);
+}
+
 /** Describes a claim of one of `kinds` by another running process than `pid`, or returns null. Removes the claims of the dead. */
 function rivalOf(kinds, pid) {
   const own = basename(pathOf("lock", pid));
@@ -61,7 +70,7 @@ function rivalOf(kinds, pid) {
     const [kind, identity] = name.split(".");
     if (name === own || !kinds.includes(kind)) continue;
     const path = join(CLAIMS, name);
-    if (isRunning(identity, { asGroup: kind === "group" })) {
+    if (isRunning(identity, { asGroup: kind === "group" && isRecent(path) })) {
       const command = unlessMissing(() => readFileSync(path, "utf8"), "") || "another command";
       return `${command} (process ${Number.parseInt(identity, 10)}), which ${DOING[kind]} in this checkout`;
     }
@@ -117,7 +126,10 @@ export async function withLock(command, work) {
  * Runs a program that changes the checkout, as `run` does. The program and its children keep other commands waiting even if
  * this process is killed, since they would go on writing.
  */
-export function runUnderLock(program, args, options = {}) {
+export async function runUnderLock(program, args, options = {}) {
   const onGroup = (pid) => claim("group", "a program of an earlier command", pid);
-  return run(program, args, { ...options, onGroup });
+  const code = await run(program, args, { ...options, onGroup });
+  // This removes the claim, unless the program was killed and its children still write.
+  rivalOf(["group"], process.pid);
+  return code;
 }

@@ -6,7 +6,7 @@ import { makeReady } from "../checkout/ready.mjs";
 import { findPnpm, manifestOf } from "../install.mjs";
 import { withProgress } from "../progress.mjs";
 import { codeFiles, makeImportsRelative, packagesIn, partsIn } from "./parts.mjs";
-import { Failure, inTemporaryFolder, step, userEnvironment } from "./steps.mjs";
+import { Failure, inTemporaryFolder, interruptible, step, userEnvironment } from "./steps.mjs";
 
 /** These fields serve the checkout and the install from git. */
 const NOT_PACKED = ["scripts", "devDependencies", "bundleDependencies", "packageManager"];
@@ -99,8 +99,11 @@ export async function packPackages(args) {
     refuseOtherVersions(to);
     return await withLock("`npm run pack`", async () => {
       const code = await makeReady({ productOnly: true });
-      if (code === 0) console.log((await withProgress("packing", () => packAll(to))).join("\n"));
-      return code;
+      if (code !== 0) return code;
+      return interruptible(async () => {
+        console.log((await withProgress("packing", () => packAll(to))).join("\n"));
+        return 0;
+      });
     });
   } catch (error) {
     if (!(error instanceof Failure) && error.syscall === undefined) throw error;

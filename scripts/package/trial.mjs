@@ -14,7 +14,7 @@ export async function withCluster(shell, command, use) {
     if (nodes.length !== 3) throw new Failure(`${nodes.length} nodes were started, not three`);
     await use(nodes.map(({ client }) => client));
   } finally {
-    await step([...command, "cluster", "stop"], shell);
+    await step([...command, "cluster", "stop"], { ...shell, isCleanUp: true });
   }
 }
 

@@ -1,8 +1,5 @@
 // Takes the code blocks out of a page of the manual, and runs them as they are printed.
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { signalGroup } from "../child.mjs";
-import { Failure, STEP_MS_MAX, step } from "../package/steps.mjs";
+import { Failure, startGroup, step } from "../package/steps.mjs";
 
 /** This stands for the reader's clone. Nothing else in a block is replaced. */
 const CLONE_PLACEHOLDER = "/path/to/raftkv";
@@ -48,12 +45,11 @@ export function runBlock(block, { clone, ...options }) {
 }
 
 /**
- * Runs a command line that stays, as in a terminal of its own, while `use` does. Then it gets `signal`, and is waited for.
+ * Runs a command line that stays, as in a terminal of its own, while `use` does. Then it gets `options.signal`, and is waited for.
  * `use` is given a function that resolves once the command has printed a pattern.
  */
-export async function whileRunning([program, ...args], { signal, ...options }, use) {
-  const child = spawn(program, args, { ...options, detached: true, stdio: ["ignore", "pipe", "pipe"] });
-  const closed = once(child, "close");
+export async function whileRunning(line, options, use) {
+  const { child, stop, ended } = startGroup(line, options);
   let output = "";
   const hasPrinted = new Set();
   for (const stream of [child.stdout, child.stderr]) {
@@ -67,23 +63,16 @@ export async function whileRunning([program, ...args], { signal, ...options }, u
       const look = () => pattern.test(output) && resolve();
       hasPrinted.add(look);
       look();
-      void closed.then(() => reject(new Failure(`it ended before it printed ${pattern}`)));
+      void ended.then(() => reject(new Failure(`it ended before it printed ${pattern}`)));
     });
-  const stop = () => {
-    if (child.exitCode === null && child.signalCode === null) signalGroup(child.pid, signal);
-  };
-  const limit = setTimeout(stop, STEP_MS_MAX);
-  for (const ending of ["SIGINT", "SIGTERM"]) process.on(ending, stop);
   try {
     await use(printed);
   } catch (error) {
     if (error instanceof Failure)
-      error.message += `\nmeanwhile \`${args.at(-1).trim()}\` printed:\n${output}`;
+      error.message += `\nmeanwhile \`${line.at(-1).trim()}\` printed:\n${output}`;
     throw error;
   } finally {
     stop();
-    await closed;
-    clearTimeout(limit);
-    for (const ending of ["SIGINT", "SIGTERM"]) process.off(ending, stop);
+    await ended;
   }
 }

@@ -82,7 +82,7 @@ function serve(machine, { entryPoint, healthCheck, env, ...where }, andThen = as
         (error) => error,
       );
       if (failure === null) return andThen();
-      if (tries === HEALTH_TRIES) throw failure;
+      if (tries === HEALTH_TRIES || !(failure instanceof Failure)) throw failure;
       await sleep(250);
     }
   });

@@ -24,8 +24,18 @@ read -r _ || true`;
 const CLEAN_UP = `
 rm -rf /src /packed /tmp/raftkv /etc/raftkv /var/lib/raftkv /usr/local/bin/raftkv /usr/local/lib/node_modules/raftkv
 sed --in-place /^raftkv:/d /etc/passwd /etc/shadow /etc/group /etc/gshadow || true
-chmod a+x /root
-npm view ws version`;
+chmod a+x /root`;
+
+/** The system says this when it lacks or forbids a namespace or an overlay. Every other complaint is a failure. */
+const ABSENT =
+  /^spawn unshare ENOENT$|^(?:unshare|mount): .*(?:not permitted|permission denied|not implemented|unknown filesystem type)/im;
+
+/** Returns the error for a machine that could not be set up. */
+export function setUpError(complaint) {
+  return ABSENT.test(complaint)
+    ? new Skipped(`it needs a mount namespace with an overlay: ${complaint}`)
+    : new Failure(`the machine could not be set up: ${complaint}`);
+}
 
 /**
  * Calls `use` with a new machine: `line(commandLine, { cwd, user })` runs a command line there, with the variables `env`,
@@ -36,7 +46,9 @@ export async function withMachine(folder, use) {
   if (process.platform !== "linux" || process.getuid() !== 0) throw new Skipped("it needs root on Linux");
   const place = mkdtempSync(join(folder, "machine-"));
   const root = join(place, "root");
-  const holder = spawn("unshare", ["--mount", "--propagation", "private", "sh", "-ec", SET_UP, "sh", place]);
+  const holder = spawn("unshare", ["--mount", "--propagation", "private", "sh", "-ec", SET_UP, "sh", place], {
+    env: { ...process.env, LC_ALL: "C" },
+  });
   let complaint = "";
   holder.stderr.on("data", (text) => (complaint += text));
   const closed = once(holder, "close").catch((error) => (complaint = error.message));
@@ -44,7 +56,7 @@ export async function withMachine(folder, use) {
     once(holder.stdout, "data").then(() => true),
     closed.then(() => false),
   ]);
-  if (!isReady) throw new Skipped(`it needs a mount namespace with an overlay: ${complaint.trim()}`);
+  if (!isReady) throw setUpError(complaint.trim());
   const { PATH, ...inherited } = userEnvironment();
   const machine = {
     env: {
@@ -61,11 +73,7 @@ export async function withMachine(folder, use) {
     outside: (path) => join(`/proc/${holder.pid}/root`, root, path),
   };
   try {
-    await step(machine.line(["sh", "-ec", CLEAN_UP]), { env: machine.env }).catch((error) => {
-      throw error instanceof Failure
-        ? new Skipped(`npm does not work under an overlay: ${error.message}`)
-        : error;
-    });
+    await step(machine.line(["sh", "-ec", CLEAN_UP]), { env: machine.env });
     return await use(machine);
   } finally {
     holder.stdin.end();

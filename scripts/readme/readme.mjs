@@ -14,6 +14,7 @@ const BLOCKS = {
 };
 /** `kv get` adds no line break where its output is no terminal. */
 const HELLO = /^hello/m;
+const LOAD_ENTRY_POINTS = 'import "raftkv"; import "raftkv/node"; import "raftkv/testing";';
 
 /** @throws {Failure} the README has other blocks than those that are run. */
 export function readmeBlocks(text) {
@@ -29,7 +30,7 @@ export async function useInProject(blocks, shell) {
   try {
     await runBlock(blocks.inProject, { ...shell, expected: /^hello\s*hello$/m });
   } catch (error) {
-    await step(["npx", "raftkv", "cluster", "stop"], shell).catch(() => undefined);
+    await step(["npx", "raftkv", "cluster", "stop"], { ...shell, isCleanUp: true }).catch(() => undefined);
     throw error;
   }
 }
@@ -63,6 +64,13 @@ export async function followReadme(blocks, { shell, folder, check }) {
   await check("a project with the tarball", async () => {
     await runBlock(blocks.pack, shell);
     await install("from-tarball", blocks.fromTarball);
+  });
+  await check("a project with the tarball of a plain npm pack", async () => {
+    const project = { ...newProject(join(folder, "from-npm-pack")), env: shell.env };
+    const name = await step(["npm", "pack", "--silent", "--pack-destination", project.cwd], shell);
+    await step(["npm", "install", `./${name.trim().split("\n").at(-1)}`], project);
+    await step(["npx", "raftkv", "--version"], project);
+    await step(["node", "--input-type=module", "--eval", LOAD_ENTRY_POINTS], project);
   });
   await check("a project with the git URL", async () => {
     const version = (await step(["npm", "--version"], shell)).trim();

@@ -2,9 +2,10 @@ import { chmodSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { write } from "../checkout/tiny-checkout.mjs";
-import { Failure, inTemporaryFolder, userEnvironment } from "../package/steps.mjs";
+import { Failure, Skipped, inTemporaryFolder, userEnvironment } from "../package/steps.mjs";
 import { runBlock } from "./blocks.mjs";
 import { contribBlocks, stagesOf } from "./contrib.mjs";
+import { setUpError } from "./machine.mjs";
 import { followReadme, readmeBlocks } from "./readme.mjs";
 
 const README = readFileSync("README.md", "utf8");
@@ -75,6 +76,21 @@ describe("the check of the README", () => {
   it("sees a failure that a shell would pass over", async () => {
     for (const block of ["false && true\ntrue\n", "false | true\n", "false\ntrue\n"])
       expect(await runBlock(block, {}).catch((error) => error), block).to.be.instanceOf(Failure);
+  });
+
+  it("skips contrib only where the system has no namespace or overlay for it", () => {
+    const absent = [
+      "unshare: unshare failed: Operation not permitted",
+      "mount: /x: unknown filesystem type 'overlay'.",
+    ];
+    const broken = [
+      "",
+      "cp: cannot open '/etc/hosts': Permission denied",
+      "mount: root/proc: mount point does not exist.",
+    ];
+    expect([...absent, ...broken].filter((said) => setUpError(said) instanceof Skipped)).to.deep.equal(
+      absent,
+    );
   });
 
   it("reads a Dockerfile's stages, with their continued lines", () => {
