@@ -7,6 +7,7 @@ import { fakeCluster } from "./support/fake-cluster.js";
 import type { FakeState } from "./support/fake-state.js";
 import { holdBack } from "./support/held-requests.js";
 import { cleanUp, failure } from "./support/help.js";
+import { hidePauses, skipTime } from "./support/steady-clock.js";
 
 const NO_SUCH_LEASE = 999;
 
@@ -59,17 +60,14 @@ describe("batches behind one that ends with OUTCOME_UNKNOWN (C1, F3)", () => {
     const client = await cluster.connect();
     await client.put("k", "0");
     const batches = holdBack(cluster, Op.txn);
+    hidePauses();
     const appender = client.appender({ pipelineSize: 3, batchTimeoutMs: 1_000 });
     const outcomes = [outcomeOf(appender, "1")];
     await batches.arrived(1);
     // All batches of an appender have the same time, so those that are to outlive the first need a clock that is ahead.
-    const now = performance.now.bind(performance);
-    performance.now = () => now() + 600_000;
-    try {
-      outcomes.push(...["2", "3", "4"].map((value) => outcomeOf(appender, value)));
-    } finally {
-      Reflect.deleteProperty(performance, "now");
-    }
+    skipTime(600_000);
+    outcomes.push(...["2", "3", "4"].map((value) => outcomeOf(appender, value)));
+    skipTime(-600_000);
     await batches.arrived(3);
     expect(await outcomes[0]).to.equal("OUTCOME_UNKNOWN");
     return { cluster, appender, batches, outcomes };

@@ -76,6 +76,7 @@ describe("the margin of a lease", () => {
     [50, 45],
   ] as const) {
     it(`one of ${marginPercent} % leaves another try when ${spentPercent} % of the time is spent`, async () => {
+      hidePauses();
       const ttlMs = 1_000;
       const sentAt = performance.now() - (ttlMs * spentPercent) / 100;
       // Timers fire in their order however late they are, so this judges no time.

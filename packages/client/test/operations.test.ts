@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import { FakeNode, refusal } from "./support/fake-node.js";
 import { FakeState } from "./support/fake-state.js";
-import { cleanUp, connected, failure, surfacing } from "./support/help.js";
+import { cleanUp, connected, failure, surfacing, withEnoughTime } from "./support/help.js";
 import { hidePauses } from "./support/steady-clock.js";
 
 describe("ranges", () => {
@@ -419,10 +419,16 @@ describe("leases and locks", () => {
     // Longer than a test may take.
     const client = await connect({ timeoutMs: 3_600_000 });
     await client.lock("seat");
-    const waiting = failure(client.lock("seat", { timeoutMs: 2_000 }), "TIMEOUT");
-    await until("it waits for its turn", () => state.watchers.length > 0);
-    leader.freeze();
-    await waiting;
+    const giveUp = async (timeoutMs: number): Promise<boolean> => {
+      let isOver = false;
+      const waiting = failure(client.lock("seat", { timeoutMs }), "TIMEOUT").finally(() => (isOver = true));
+      await until("it waits for its turn", () => isOver || state.watchers.length > 0);
+      const isInTime = !isOver;
+      if (isInTime) leader.freeze();
+      await waiting;
+      return isInTime;
+    };
+    expect(await withEnoughTime(500, giveUp, (isInTime) => isInTime)).to.equal(true);
   });
 
   it("a lock whose lease is lost says so", async () => {

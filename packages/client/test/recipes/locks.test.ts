@@ -7,7 +7,7 @@ import { getEventListeners } from "node:events";
 import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeCluster } from "../support/fake-cluster.js";
 import { refusal } from "../support/fake-node.js";
-import { cleanUp, failure } from "../support/help.js";
+import { cleanUp, failure, withEnoughTime } from "../support/help.js";
 import { hidePauses, skipTime } from "../support/steady-clock.js";
 
 /** No node serves until the returned function is called: it leads again then, in another term. */
@@ -40,7 +40,7 @@ describe("waiting for a lock", () => {
   it("goes on while no node serves, however long the client waits for other things", async () => {
     hidePauses();
     const cluster = await fakeCluster();
-    const client = await cluster.connect({ timeoutMs: 1_000 });
+    const client = await cluster.connectImpatient();
     const over = outage(cluster);
     const waiting = client.lock("job");
     await timedOut(client);
@@ -53,7 +53,7 @@ describe("waiting for a lock", () => {
     hidePauses();
     const cluster = await fakeCluster();
     const { state } = cluster;
-    const [holder, client] = [await cluster.connect(), await cluster.connect({ timeoutMs: 1_000 })];
+    const [holder, client] = [await cluster.connect(), await cluster.connectImpatient()];
     const held = await holder.lock("job");
     const waiting = client.lock("job", { ttlSeconds: 0.3 });
     await until("it has its place", () => state.keys.size === 2);
@@ -165,7 +165,7 @@ describe("waiting for a lock", () => {
     hidePauses();
     const cluster = await fakeCluster();
     const { state } = cluster;
-    const [holder, client] = [await cluster.connect(), await cluster.connect({ timeoutMs: 1_000 })];
+    const [holder, client] = [await cluster.connect(), await cluster.connectImpatient()];
     await holder.lock("job");
     const stop = new AbortController();
     const aborted = client.lock("job", { signal: stop.signal }).catch((error: unknown) => error);
@@ -174,8 +174,12 @@ describe("waiting for a lock", () => {
     stop.abort(new Error("enough"));
     expect(await aborted).to.equal(stop.signal.reason);
     await timedOut(client);
-    const late = await failure(client.lock("other", { timeoutMs: 1_500 }), "TIMEOUT");
-    expect(late.message).to.match(/^lock "other" was not free within 1500 ms: no node could serve/);
+    const late = await withEnoughTime(
+      1_500,
+      (timeoutMs) => failure(client.lock("other", { timeoutMs }), "TIMEOUT"),
+      ({ message }) => message.includes("no node could serve"),
+    );
+    expect(late.message).to.match(/^lock "other" was not free within \d+00 ms: no node could serve/);
     over();
     await until("its place is gone", () => state.keys.size === 1);
   });
@@ -200,7 +204,7 @@ describe("a lock", () => {
   it("with `wait: false` fails when no node serves", async () => {
     hidePauses();
     const cluster = await fakeCluster();
-    const client = await cluster.connect({ timeoutMs: 1_000 });
+    const client = await cluster.connectImpatient();
     outage(cluster);
     await failure(client.lock("job", { wait: false }), "UNAVAILABLE");
   });

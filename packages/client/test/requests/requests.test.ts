@@ -167,22 +167,26 @@ describe("requests", () => {
   });
 
   it("the node is told how long the client will wait, less what its last word takes, and how it reads (C1)", async () => {
-    hidePauses();
     const node = await leader();
-    const client = await connected({ endpoints: [node.address], timeoutMs: 3000, clientName: "tester" });
+    const client = await connected({ endpoints: [node.address], clientName: "tester" });
     await Promise.all([
       client.get("k", { consistency: "serializable" }),
-      client.get("k", { timeoutMs: 500 }),
+      client.get("k", { timeoutMs: 20_000 }),
       client.put("k", "v"),
     ]);
     const [serializable, linearizable, put] = node.requests;
     expect(serializable).to.include({ op: Op.get, linearizable: false });
     expect(linearizable).to.include({ op: Op.get, linearizable: true });
-    expect(serializable?.deadlineMs).to.be.within(1, 2900);
-    expect(linearizable?.deadlineMs).to.be.within(1, 450);
-    expect(put?.deadlineMs).to.be.within(1, 2900);
+    expect(serializable?.deadlineMs).to.be.within(1, PATIENCE_MS - 100);
+    expect(linearizable?.deadlineMs).to.be.within(1, 19_900);
+    expect(put?.deadlineMs).to.be.within(1, PATIENCE_MS - 100);
     expect(new Set(node.requests.map((request) => request.requestId)).size).to.equal(3);
     expect(node.hellos[0]).to.include({ clientName: "tester", clusterId: null });
+    const brief = await until("a get with little time has arrived", async () => {
+      await client.get("k", { timeoutMs: 500 }).catch(() => null);
+      return node.requests[3] ?? null;
+    });
+    expect(brief.deadlineMs).to.be.within(1, 450);
   });
 
   it("a full socket makes requests wait unsent, and none is lost (J)", async () => {

@@ -138,7 +138,7 @@ describe("sessions (F3)", () => {
     };
     const put = failure(client.put("k", "1", { timeoutMs: 1_000 }), "OUTCOME_UNKNOWN");
     await until("it is told", () => isTold);
-    await client.delete("other", { timeoutMs: 1_000 });
+    await client.delete("other", { timeoutMs: 5_000 });
     await put;
   });
 

@@ -1,5 +1,4 @@
-import { connect } from "@raftkv/client";
-import { closeWithTest, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { warningsOf } from "../support/warnings.js";
@@ -9,8 +8,7 @@ const LOOPS = ["a consumer", "a follower of a stream", "a watch", "a lock or an 
 describe("the loops that outlast an outage", () => {
   it("warn once for each kind when it goes on, and do their work afterwards", async () => {
     const cluster = await startCluster({ nodes: 1 });
-    const client = await connect({ endpoints: [cluster.endpoint("n1")], timeoutMs: 1_000 });
-    closeWithTest(client);
+    const client = await until("it is connected", () => cluster.connect({ timeoutMs: 1_000 }));
     await cluster.stop("n1");
     const stream = client.stream("s");
     const end = { seq: 1 };

@@ -125,6 +125,7 @@ describe("endpoints", () => {
   });
 
   it("a node that vanished without a word is given up after the silence timeout", async () => {
+    hidePauses();
     const node = await lone();
     const other = await FakeNode.start({ name: "n2", leader: node.leader, script: followingScript() });
     const client = await connected({

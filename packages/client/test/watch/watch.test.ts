@@ -321,8 +321,8 @@ describe("watch (F6)", () => {
 
   it("tells of an outage once it lasts, and when it is over; not of a change of the leader", async () => {
     hidePauses();
-    const { state, nodes, connect } = await fakeCluster(2);
-    const client = await connect({ timeoutMs: 1_000 });
+    const { state, nodes, connectImpatient } = await fakeCluster(2);
+    const client = await connectImpatient();
     const told: string[] = [];
     const watch = client.watch("k", {
       onDisconnected: ({ code }) => told.push(code),
@@ -351,8 +351,8 @@ describe("watch (F6)", () => {
 
   it("one at a node that has lost the leader is cut off", async () => {
     hidePauses();
-    const { state, leader, connect } = await fakeCluster();
-    const client = await connect({ timeoutMs: 1_000 });
+    const { state, leader, connectImpatient } = await fakeCluster();
+    const client = await connectImpatient();
     const told: string[] = [];
     const watch = client.watch("k", {
       onDisconnected: ({ code }) => told.push(code),

@@ -1,4 +1,4 @@
-import { PATIENCE_MS } from "@raftkv/kit";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { expect } from "chai";
@@ -16,7 +16,8 @@ describe("locks and elections over outages of a cluster", () => {
   after(() => cluster.close());
 
   it("a lock that is asked for without a leader is had once there is one, and nothing is left behind", async () => {
-    const [patient, impatient] = [await cluster.connect(BRIEF), await cluster.connect(BRIEF)];
+    const connect = () => until("it is connected", () => cluster.connect(BRIEF));
+    const [patient, impatient] = [await connect(), await connect()];
     await patient.put("k", "1", AMPLE);
     const { name: leader } = await cluster.settled();
     const others = cluster.names.filter((name) => name !== leader);

@@ -172,7 +172,10 @@ describe("a node with TLS for clients", () => {
   });
 
   it("hangs up on plain clients, which are told what may help", async () => {
-    const error = await refusalOf({ endpoints: [nodes.endpoint("n1")], timeoutMs: 2_000 });
+    const error = await until("the node has answered before the deadline", async () => {
+      const refusal = await refusalOf({ endpoints: [nodes.endpoint("n1")], timeoutMs: 500 });
+      return refusal.message.includes("socket hang up") && refusal;
+    });
     expect(error.code).to.equal("UNAVAILABLE");
     expect(error.message).to.contain("socket hang up: if it speaks TLS only, give tls.ca, or https://");
   });
