@@ -17,9 +17,7 @@ const untilInstalling = ({ cwd }) =>
   until("the install has begun", () => existsSync(join(cwd, "node_modules/library")));
 const untilTold = (command, pattern) => until(`it says ${pattern}`, () => pattern.test(command.err));
 
-describe("commands of one checkout", function () {
-  this.timeout(300_000);
-
+describe("commands of one checkout", () => {
   it("wait for the first install, say for whom, and `npx raftkv` waits for the cluster too", () =>
     inTinyCheckout(async ({ shell, type }) => {
       write(shell.cwd, { hold: "", slow: "" });
@@ -112,9 +110,7 @@ describe("commands of one checkout", function () {
     }));
 });
 
-describe("packing", function () {
-  this.timeout(300_000);
-
+describe("packing", () => {
   async function expectToRun(tarball, shell) {
     const project = { ...newProject(join(shell.cwd, "..", "project")), env: shell.env };
     await step(["npm", "install", "--offline", join(shell.cwd, tarball)], project);

@@ -28,9 +28,7 @@ describe("a tarball", () => {
   });
 });
 
-describe("the package raftkv, laid out", function () {
-  this.timeout(120_000);
-
+describe("the package raftkv, laid out", () => {
   it("finds every import within itself or among its dependencies, and its command runs", () =>
     inTemporaryFolder(async (folder) => {
       layOut(".", folder);

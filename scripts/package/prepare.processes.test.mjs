@@ -6,9 +6,7 @@ import { write, writeTinyCheckout } from "../checkout/tiny-checkout.mjs";
 import { removeLinkToClone } from "./global-link.mjs";
 import { inTemporaryFolder, userEnvironment } from "./steps.mjs";
 
-describe("prepare", function () {
-  this.timeout(120_000);
-
+describe("prepare", () => {
   const prepare = (root, env = userEnvironment()) =>
     spawnSync(process.execPath, [join(root, "scripts/package/prepare.mjs")], {
       encoding: "utf8",

@@ -5,7 +5,7 @@ import { packageFolders } from "../install.mjs";
 import { marksOf } from "./marks.mjs";
 
 const TIMES = new URL("times.json", import.meta.url);
-/** A file that is not in times.json is taken to need this long. Those that need less are not recorded. */
+/** A file that is not in times.json is taken to need half as long as this. Only longer ones are recorded. */
 const USUAL_SECONDS = 1;
 /** A process spends about a second on loading the packages, and more on warming up. So files share one, up to this much time together. */
 const BATCH_SECONDS = 36;
@@ -64,7 +64,7 @@ export function batchesOf(files, times) {
   const batches = [];
   let open = null;
   for (const file of files.toSorted((left, right) => kindOf(left).localeCompare(kindOf(right)))) {
-    const seconds = times[file] ?? USUAL_SECONDS;
+    const seconds = times[file] ?? USUAL_SECONDS / 2;
     if (seconds >= BATCH_SECONDS / 2) {
       batches.push({ files: [file], seconds });
       continue;

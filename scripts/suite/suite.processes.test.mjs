@@ -43,7 +43,7 @@ describe("the plan of a test run", () => {
     ];
     expect(batchesOf([a, b, c, d, e], { [b]: 20, [e]: 40 })).to.deep.equal([[e], [b], [a, c], [d]]);
     const many = Array.from({ length: 80 }, (_, at) => `p/a/dist-test/${at}`);
-    expect(batchesOf(many, {}).map((batch) => batch.length)).to.deep.equal([36, 36, 8]);
+    expect(batchesOf(many, {}).map((batch) => batch.length)).to.deep.equal([72, 8]);
   });
 });
 

@@ -10,7 +10,8 @@ describe("Any history of state machines", () => {
       runs: RUNS,
       seed: seed(),
       path: null,
-      shrink: true,
+      // Shrinking takes many minutes, so it is left to the line that the failure prints.
+      shrink: false,
       onRun: () => undefined,
     });
   });

@@ -36,7 +36,7 @@ describe("the examples", () => {
     });
   }
 
-  it("counter.test passes without a cluster that runs", async () => {
+  itLong("counter.test passes without a cluster that runs", async () => {
     // A test runner that finds itself within another one reports in another way.
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
     const { stdout } = await run(process.execPath, ["--test", programOf("counter.test")], { env });

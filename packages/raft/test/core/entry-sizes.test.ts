@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { byTier } from "@raftkv/kit";
 import { logIndex, term } from "../../dist/core/index.js";
 import { LogShape } from "../../dist/core/log-shape.js";
 import { createRandom } from "../../dist/core/random.js";
@@ -42,7 +43,7 @@ describe("the sizes of entries", () => {
     expect(sums.before(last + 1) - sums.before(1)).to.equal(100_000 * last);
   });
 
-  for (const seed of [1, 2, 3]) {
+  for (const seed of byTier([1], [1, 2, 3])) {
     it(`make messages of about the right size, whatever was truncated and compacted (seed ${seed})`, () => {
       const random = createRandom(seed);
       const log = emptyLog();
