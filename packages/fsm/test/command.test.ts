@@ -172,8 +172,8 @@ describe("A command's bytes", () => {
     const cases: [number[], RegExp][] = [
       [[], /it ends after 0 bytes/],
       [[0, 1], /no command: format 0/],
-      [[1, 0], /kind 0 is none of 1 to 23/],
-      [[1, 24], /kind 24 is none of 1 to 23/],
+      [[1, 0], /kind 0 is none of 1 to 25/],
+      [[1, 26], /kind 26 is none of 1 to 25/],
       [[1, 1, ...stamp, 0, 0, 9, 1], /9 bytes are announced at byte 11 of 12/],
       [[1, 12, ...stamp, 0, 1], /1 bytes follow behind its end at byte 9/],
       [[1, 10, ...stamp, 0, 255, 255, 255, 255, 255, 255, 255, 255, 1], /above 2\^53 - 1/],

@@ -29,7 +29,7 @@ describe("raftkv lock", () => {
     const token = (output: string): number => Number(/token (\d+)/.exec(output)?.[1]);
     expect(token(readFileSync(join(cwd(), "second"), "utf8"))).to.be.greaterThan(token(first.output()));
     expect(await lock("token", "--", "sh", "-c", "kill -KILL $$")).to.include({ code: 137 });
-    expect(await lock("token", "--", "no-such-program")).to.include({ code: 127 });
+    expect(await lock("token", "--", "./no-such-program")).to.include({ code: 127 });
   });
 
   it("keeps others out as long as it is held, with 3 after --wait and 5 with --no-wait, and hands SIGTERM on", async () => {

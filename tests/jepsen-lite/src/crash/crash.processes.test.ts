@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
-import { itLong } from "@raftkv/kit";
+import { byTier, itLong } from "@raftkv/kit";
 import { WATCHED_ENV, watchOverChanges } from "../watches/watched.js";
 import { killAll, killLeader } from "./kills.js";
 import type { Verdict } from "./verdict.js";
@@ -24,7 +24,7 @@ describe("real processes, killed with SIGKILL", () => {
   let failed = false;
 
   before(async () => {
-    nodes = await planCluster({ processes: true, disk: true, nodes: 3, env: WATCHED_ENV });
+    nodes = await planCluster({ processes: true, disk: true, nodes: byTier(1, 3), env: WATCHED_ENV });
   });
   beforeEach(async () => {
     await nodes.start();

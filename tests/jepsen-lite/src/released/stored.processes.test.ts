@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { temporaryDirectory, until } from "@raftkv/kit";
+import { itLong, temporaryDirectory, until } from "@raftkv/kit";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { freePorts, parseNodeOptions } from "@raftkv/node";
 import { decodeNodeFrame } from "@raftkv/protocol";
@@ -149,7 +149,7 @@ function storedTests(release: Release): void {
       });
     }
 
-    it("takes writes and a checkpoint, and has old and new after another kill", async () => {
+    itLong("takes writes and a checkpoint, and has old and new after another kill", async () => {
       const endpoint = await start();
       const { revision, hashes } = expected.directory.contents;
       await withClient(endpoint, (client) => client.put("key/0001", "in today's checkpoint"));

@@ -48,7 +48,7 @@ export class LocalNodes extends Cluster {
   }
 
   get runningNames(): string[] {
-    return [...this.running.keys()];
+    return this.names.filter((name) => this.running.has(name));
   }
 
   /** The nodes that were started and not stopped or killed, those that failed too. */
