@@ -79,11 +79,11 @@ describe("the root hook (J: nothing that fails may vanish)", () => {
     it("node", async () => (await (await import(${testing})).startNode()).close());
     it("spawnSync", () => void spawnSync("true"));
     it("execFile", (done) => void execFile("true", done));`;
-  for (const [mark, lacking] of [
-    ["", ["nodes", "processes", "processes"]],
-    [".nodes", ["processes", "processes"]],
-    [".long.processes", []],
-  ]) {
+  for (const [mark, lacking] of Object.entries({
+    "": ["nodes", "processes", "processes"],
+    ".nodes": ["processes", "processes"],
+    ".long.processes": [],
+  })) {
     it(`fails the tests that start more than the name *${mark}.test.mjs says`, () => {
       const { status, output } = runSpec(starts, {}, `child${mark}.test.mjs`);
       expect(output.match(/(?<=must be named \*\.)\w+/g) ?? []).to.deep.equal(lacking);
