@@ -25,6 +25,8 @@ const LOOK_MS = 200;
 
 /** A command that talks to the cluster several times asks for the password once. */
 const FOUND = new WeakMap<LoginArguments, Promise<Login | null>>();
+/** A password file is missing for a moment while it is replaced, so a command remembers that it had a regular one. */
+const HAD_FILE = new WeakSet<LoginArguments>();
 
 /** Who the command logs in as; null for nobody, or for whom its certificate names. @throws {CliError} USAGE. */
 export function findLogin(argv: LoginArguments, context: Context): Promise<Login | null> {
@@ -70,9 +72,11 @@ export function hasPasswordFile(argv: LoginArguments, context: Context): boolean
   const file = passwordFileOf(argv, context);
   if (file === null || file.text === "-") return false;
   try {
-    return statSync(fileArgument(context, file.setting, file.text)).isFile();
+    const isFile = statSync(fileArgument(context, file.setting, file.text)).isFile();
+    if (isFile) HAD_FILE.add(argv);
+    return isFile;
   } catch {
-    return false;
+    return HAD_FILE.has(argv);
   }
 }
 
@@ -83,6 +87,8 @@ async function readLogin(argv: LoginArguments, context: Context): Promise<Login 
     throw usageError("--password-file goes with --user, or RAFTKV_USER");
   if (named === null) return null;
   const user = withoutPassword(named.setting, named.text);
+  // This notes the file's kind while it is there.
+  hasPasswordFile(argv, context);
   const password =
     file === null
       ? await askPassword(context, `password of ${user}: `, "--password-file or RAFTKV_PASSWORD_FILE")

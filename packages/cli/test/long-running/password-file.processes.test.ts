@@ -88,6 +88,18 @@ describe("a password file that is renewed while commands run", () => {
     expect(await follower.ended(), follower.said).to.equal(0);
   });
 
+  it("is waited for if it is missing when the password is refused", async () => {
+    const append = new Command("stream append replaced --timeout 50s", env());
+    append.input.write("one\n");
+    await until("the first line is there", () => root.stream("replaced").info());
+    rmSync(file);
+    await root.auth.setPassword("job", "second");
+    append.input.end("two\n");
+    await append.printed(/is refused; waiting/);
+    writeFileSync(file, "second\n");
+    expect(await append.ended(), append.said).to.equal(0);
+  });
+
   it("does not wait with a password that has never worked", async () => {
     writeFileSync(file, "wrong\n");
     const watch = new Command("kv watch key --timeout 50s", env());
