@@ -84,7 +84,7 @@ async function* piecesOf(
 }
 
 /** Lets go of the input when nobody wants more: standard input that stays open would keep the process. */
-export async function* chunksOf(input: Readable): AsyncGenerator<Buffer, void, undefined> {
+export async function* chunksOf(input: AsyncIterable<unknown>): AsyncGenerator<Buffer, void, undefined> {
   const chunks: AsyncIterator<unknown> = input[Symbol.asyncIterator]();
   try {
     for (let chunk = await next(chunks); chunk !== null; chunk = await next(chunks)) yield chunk;

@@ -41,11 +41,25 @@ describe("stream append from a pipe that stays open", () => {
     expect(await limited.ended()).to.be.oneOf([3, 4]);
     expect(limited.said).to.include("the first line was appended");
     write(100);
-    patient.input.end();
     await cluster.restart();
+    await until("all lines are there", async () => (await client.stream("log").tail()).next === lines.length);
+    patient.input.end();
 
     expect(await patient.ended(), patient.said).to.equal(0);
     expect(await linesIn(client, "log")).to.deep.equal(lines);
+  });
+
+  it("gives up in an outage once its producer has ended, even with megabytes unread", async () => {
+    const cluster = await startCluster({ nodes: 1 });
+    const client = await cluster.connect();
+    const append = new Command("stream append log", { RAFTKV_ENDPOINTS: cluster.endpoint("n1") });
+    append.input.write("one\n");
+    await until("the first line is there", () => client.stream("log").info());
+    await cluster.stop("n1");
+    for (let pieces = 0; pieces < 100; pieces += 1) append.input.write(`${"x".repeat(65_535)}\n`);
+    append.input.end();
+    expect(await append.ended(), append.said).to.be.oneOf([3, 4]);
+    expect(append.said).to.include("the input has ended").and.include("the first line was appended");
   });
 
   it("works on a cluster that allows no long session", async () => {

@@ -8,6 +8,7 @@ import type { Ahead } from "./read-ahead.js";
 
 /** Lines that wait for so long are told of. */
 const STALLED_MS = 5_000;
+const LOOK_MS = 250;
 
 /** Hands the lines of an input to a writer, counts what the cluster has acknowledged, and keeps the first failure. */
 export class LineAppender {
@@ -32,8 +33,16 @@ export class LineAppender {
     return this.#taken - this.records;
   }
 
+  /** The end of an error's message, which says how many lines were appended. */
+  get progress(): string {
+    const { records } = this;
+    return records === 0
+      ? ""
+      : `; the first ${records === 1 ? "line was" : `${records} lines were`} appended`;
+  }
+
   /**
-   * Reads no further before the first lines are acknowledged, so that another appender can begin with the same `Ahead`.
+   * Takes no further lines before the first lines are acknowledged, so that another appender can begin with the same `Ahead`.
    * @throws the first failure, with the number of lines that were appended in its message.
    */
   async run({ first, rest }: Ahead): Promise<void> {
@@ -49,9 +58,7 @@ export class LineAppender {
     await this.#writer.close();
     const failure = this.#failure ?? stopped;
     if (failure === null) return;
-    const { records } = this;
-    if (failure instanceof Error && records > 0)
-      failure.message += `; the first ${records === 1 ? "line was" : `${records} lines were`} appended`;
+    if (failure instanceof Error) failure.message += this.progress;
     throw failure;
   }
 
@@ -69,6 +76,17 @@ export class LineAppender {
       isTold = isStalled;
       before = { records, waiting };
     }, STALLED_MS);
+  }
+
+  /** Calls `giveUp` when the input has ended, and no line is taken for `timeoutMs` behind that. The caller clears the timer. */
+  limitBehindEnd({ isLive }: Ahead, timeoutMs: number, giveUp: () => void): NodeJS.Timeout {
+    let [before, stalledMs] = [0, 0];
+    return setInterval(() => {
+      const isStalled = !isLive() && this.waiting > 0 && this.records === before;
+      stalledMs = isStalled ? stalledMs + LOOK_MS : 0;
+      before = this.records;
+      if (stalledMs > timeoutMs) giveUp();
+    }, LOOK_MS);
   }
 
   async #append(lines: readonly Buffer[]): Promise<void> {

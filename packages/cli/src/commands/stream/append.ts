@@ -53,6 +53,36 @@ function runToEnd(context: Context, client: Client, appender: LineAppender, ahea
   });
 }
 
+/** As `runToEnd`, for a writer without a deadline. Outages are outlasted only while the producer is there. */
+async function runOutlasting(
+  context: Context,
+  client: Client,
+  appender: LineAppender,
+  ahead: Ahead,
+): Promise<void> {
+  let hasGivenUp = false;
+  const giveUp = (): void => {
+    hasGivenUp = true;
+    void client.close();
+  };
+  const timers = [
+    appender.tellOutages(),
+    appender.limitBehindEnd(ahead, parseDuration("--timeout", TIMEOUT), giveUp),
+  ];
+  try {
+    await runToEnd(context, client, appender, ahead);
+  } catch (error) {
+    const { code } = error as { readonly code?: unknown };
+    if (!hasGivenUp || (code !== "CLOSED" && code !== "OUTCOME_UNKNOWN")) throw error;
+    const { RaftKvError } = await import("@raftkv/client");
+    const what = `the input has ended, and the cluster has taken no line for ${TIMEOUT}${appender.progress}`;
+    if (code === "CLOSED") throw new RaftKvError("UNAVAILABLE", what);
+    throw new RaftKvError(code, `${what}; lines that were sent without an answer may be appended too`);
+  } finally {
+    for (const timer of timers) clearInterval(timer);
+  }
+}
+
 async function append(context: Context, argv: AppendArguments): Promise<ExitCode> {
   const name = filledText("NAME", argv.name);
   const cluster = { ...argv, timeout: argv.timeout ?? TIMEOUT };
@@ -67,12 +97,11 @@ async function append(context: Context, argv: AppendArguments): Promise<ExitCode
     if (ahead === null && (input as { isTTY?: boolean }).isTTY === true)
       context.err.write("each line is a record; Ctrl-D ends it\n");
     ahead ??= await readAhead(input, argv.verbatim);
-    const outlasts = ahead.isLive && argv.timeout === undefined;
+    const outlasts = ahead.isLive() && argv.timeout === undefined;
     const batchTimeoutMs = outlasts ? OUTLAST_MS : timeoutMs;
     const writer = client.stream(name).writer({ ...conditions, batchTimeoutMs });
     const appender = new LineAppender(context, writer, argv.valueEncoding);
-    const timer = outlasts ? appender.tellOutages() : undefined;
-    await runToEnd(context, client, appender, ahead).finally(() => clearInterval(timer));
+    await (outlasts ? runOutlasting : runToEnd)(context, client, appender, ahead);
     return appender;
   };
   const { first, next, records } = await withClient(context, cluster, appendAll, LONG_SESSION)
@@ -102,7 +131,7 @@ export function appendCommand(parser: Argv, context: Context, chosen: Chosen): A
           "timeout",
           textOption(
             "how long to try, for each batch of lines: 500ms, 5s, 1m",
-            `${TIMEOUT}; a pipe that stays open outlasts outages`,
+            `${TIMEOUT}; no limit while a pipe stays open`,
           ),
         )
         .option("json", jsonOption)

@@ -1,4 +1,5 @@
 import { ReadStream } from "node:fs";
+import { finished } from "node:stream";
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { recordLines } from "./record-lines.js";
@@ -7,6 +8,10 @@ import { recordLines } from "./record-lines.js";
 const ENDS_WITHIN_MS = 100;
 /** A pipe hands over up to 64 KiB at a time. */
 const PIECES_MAX = 16;
+/** Only reading a pipe to its end tells that its producer has gone, so this much of it is kept in memory. */
+const AHEAD_BYTES = 64 * 1024 * 1024;
+/** A piece takes about this much memory beside its bytes. */
+const PIECE_BYTES = 256;
 
 type Lines = readonly Buffer[];
 
@@ -15,13 +20,52 @@ export interface Ahead {
   readonly first: Lines;
   /** Gives the others. @throws as `recordLines`. */
   readonly rest: AsyncGenerator<Lines, void, undefined>;
-  /** The input is a pipe or a terminal that stays open, so what was read from it cannot be had again. */
-  readonly isLive: boolean;
+  /** Whether the input is a pipe or a terminal that is still open, so that more may come. */
+  readonly isLive: () => boolean;
+}
+
+/** Reads a pipe ahead of those who take its pieces, also while they wait for the cluster. */
+class Backlog {
+  hasEnded = false;
+  readonly #input: Readable;
+  readonly #pieces: Buffer[] = [];
+  #bytes = 0;
+  #failure: Error | null = null;
+  #wake = (): void => {};
+
+  constructor(input: Readable) {
+    this.#input = input;
+    input.on("data", (piece: Buffer) => {
+      this.#pieces.push(piece);
+      this.#bytes += piece.length + PIECE_BYTES;
+      if (this.#bytes >= AHEAD_BYTES) input.pause();
+      this.#wake();
+    });
+    finished(input, { writable: false }, (error) => {
+      this.hasEnded = true;
+      this.#failure = error ?? null;
+      this.#wake();
+    });
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<Buffer, void, undefined> {
+    while (!this.hasEnded || this.#pieces.length > 0) {
+      if (this.#pieces.length === 0) await new Promise<void>((resolve) => (this.#wake = resolve));
+      const taken = this.#pieces.splice(0).toReversed();
+      for (let piece = taken.pop(); piece !== undefined; piece = taken.pop()) {
+        this.#bytes -= piece.length + PIECE_BYTES;
+        if (this.#bytes < AHEAD_BYTES) this.#input.resume();
+        yield piece;
+      }
+    }
+    if (this.#failure !== null) throw this.#failure;
+  }
 }
 
 /** Waits for the first lines of an input, and finds out whether it ends behind them. */
 export async function readAhead(input: Readable, isVerbatim: boolean): Promise<Ahead> {
-  const lines = recordLines(input, isVerbatim);
+  const backlog = input instanceof ReadStream ? null : new Backlog(input);
+  const lines = recordLines(backlog ?? input, isVerbatim);
   const pieces: Lines[] = [];
   let next = lines.next();
   // A failure is thrown in its turn, by `rest`.
@@ -41,6 +85,6 @@ export async function readAhead(input: Readable, isVerbatim: boolean): Promise<A
   return {
     first: pieces.flat(),
     rest: rest(),
-    isLive: piece?.done !== true && !(input instanceof ReadStream),
+    isLive: () => backlog?.hasEnded === false,
   };
 }

@@ -1,4 +1,3 @@
-import type { Readable } from "node:stream";
 import { CliError, usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import { chunksOf } from "../../input/json-lines.js";
@@ -22,7 +21,7 @@ const MARKS = [
  * @throws {CliError} BAD_INPUT: it cannot be read, or is not what its byte-order mark says; TOO_LARGE: a line has no end.
  */
 export async function* recordLines(
-  input: Readable,
+  input: AsyncIterable<unknown>,
   isVerbatim: boolean,
   bytesMax: number = LINE_BYTES_MAX,
 ): AsyncGenerator<readonly Buffer[], void, undefined> {
