@@ -1,5 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 import type { Lease } from "../lease.js";
 import type { RequestOptions } from "../options/options.js";
@@ -10,6 +10,12 @@ const TTL_SECONDS = 3;
 /** A consumer without records gives its lease up, so that it costs the cluster nothing, and its restart waits for nothing. */
 const IDLE_MS = 10_000;
 const REVOKE_MS = 1_000;
+/** Records wait while a lease is asked for, and one that comes later has lost half of its time. */
+const GRANT_MS = 1_500;
+/** A copy that got no lease works without one for this long before it asks again. */
+const UNCLAIMED_MS = 30_000;
+/** These say that a grant was late, as in an election, so it is tried once more. */
+const LATE = new Set(["LEASE_NOT_FOUND", "OUTCOME_UNKNOWN", "TIMEOUT", "UNAVAILABLE"]);
 
 /**
  * The lease by which one copy of a consumer tells the others that it works. Its id stands in the position, so that a consumer
@@ -21,7 +27,9 @@ export class Claim {
   #lease: Lease | null = null;
   #timer: Timer | null = null;
   #revoked: Promise<void> = Promise.resolve();
-  /** The id of this copy's latest lease, even if that is given up; 0 before the first. */
+  #unclaimedUntilMs = 0;
+  #hasWarned = false;
+  /** The id of this copy's latest lease, even if that is given up; 0 before the first, and while it works without one. */
   id = 0;
 
   constructor(client: RecipeClient, options: RequestOptions) {
@@ -29,8 +37,9 @@ export class Claim {
     this.#options = options;
   }
 
-  get isHeld(): boolean {
-    return this.#lease !== null && this.#lease.remainingMs > 0;
+  /** Whether this copy has its lease, or goes without one for now. */
+  get mayWork(): boolean {
+    return this.#lease === null ? performance.now() < this.#unclaimedUntilMs : this.#lease.remainingMs > 0;
   }
 
   /** Whether `worker` is the lease of another copy, and alive. */
@@ -45,13 +54,34 @@ export class Claim {
     }
   }
 
+  /** Takes a lease if the cluster gives one. A consumer does not depend on it. */
   async hold(): Promise<void> {
-    if (!this.isHeld) {
+    if (!this.mayWork) {
       void this.release();
-      this.#lease = await this.#client.lease({ ...this.#options, ttlSeconds: TTL_SECONDS });
-      this.id = this.#lease.id;
+      this.#lease = await this.#grant()
+        .catch((error: unknown) => {
+          if (error instanceof RaftKvError && LATE.has(error.code)) return this.#grant();
+          throw error;
+        })
+        .catch((error: unknown) => this.#goWithout(error));
+      this.id = this.#lease?.id ?? 0;
     }
     this.idle();
+  }
+
+  #grant(): Promise<Lease> {
+    return this.#client.lease({ ...this.#options, timeoutMs: GRANT_MS, ttlSeconds: TTL_SECONDS });
+  }
+
+  #goWithout(error: unknown): null {
+    this.#options.signal?.throwIfAborted();
+    if (!(error instanceof RaftKvError) || error.code === "CLOSED") throw error;
+    this.#unclaimedUntilMs = performance.now() + UNCLAIMED_MS;
+    if (this.#hasWarned) return null;
+    this.#hasWarned = true;
+    const message = `a consumer works without a lease, so its other copies do not stand by: ${error.code}: ${error.message}`;
+    process.emitWarning(message, { code: "RAFTKV_NO_LEASE" });
+    return null;
   }
 
   idle(): void {

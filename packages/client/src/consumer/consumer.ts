@@ -1,8 +1,8 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { delay, performance } from "@raftkv/protocol/timers";
+import { delay } from "@raftkv/protocol/timers";
 import type { Attempt, Stm } from "../recipes/stm-attempt.js";
 import { LostTransactionError, transact } from "../recipes/stm.js";
-import { QUIET_MS, Setbacks } from "../requests/setbacks.js";
+import { Setbacks } from "../requests/setbacks.js";
 import type { ReadPlan, Start } from "../stream/read-plan.js";
 import { StreamReading } from "../stream/reading.js";
 import type { StreamRecord } from "../stream/records.js";
@@ -30,8 +30,6 @@ export interface Job {
 const AGAIN_MS = 100;
 /** A copy that stands by looks this often while records wait. */
 const STANDBY_MS = 250;
-/** A record whose transactions lose to other writers so many times in a row, each for all its time, ends the consumer. */
-const LOST_TRANSACTIONS_MAX = 3;
 const FIRST: Start = { by: "first", at: 0 };
 
 /** Carries an error that ends the consumer, whatever its class and code, past the retries. */
@@ -53,8 +51,6 @@ export class Consumer {
   readonly #setbacks: Setbacks;
   #endSeq: number;
   #hasWarnedOfHandler = false;
-  /** The transactions that one record has lost in a row. */
-  #lost = { seq: -1, count: 0, sinceMs: 0 };
 
   constructor(job: Job) {
     this.#job = job;
@@ -78,7 +74,7 @@ export class Consumer {
           if (error instanceof RecordFailure) throw error.cause;
           // The position tells whether a commit of unknown outcome was carried out.
           if (!plan.follow || !mayPass(error)) throw error;
-          this.#setbacks.failed(error);
+          this.#setbacks.failed(error as RaftKvError);
           await delay(AGAIN_MS, {});
         }
       }
@@ -100,7 +96,7 @@ export class Consumer {
     let hasTurn = false;
     for await (const records of new StreamReading(context, name, onwards).batches()) {
       for (let at = 0; at < records.length;) {
-        if (!(hasTurn && this.#claim.isHeld) && !(await this.#takeTurn(position))) return false;
+        if (!(hasTurn && this.#claim.mayWork) && !(await this.#takeTurn(position))) return false;
         hasTurn = true;
         const batch = records.slice(at, at + this.#limit.records);
         const moved = await this.#commit(batch, position);
@@ -189,22 +185,13 @@ export class Consumer {
   /** Returns if another try at the batch's records may succeed, and throws otherwise. */
   #refused(batch: readonly StreamRecord[], error: unknown): void {
     const [first] = batch as [StreamRecord];
-    if (error instanceof LostTransactionError) {
-      if (!this.#job.plan.follow || this.#keepsLosing(first)) throw new RecordFailure(error, first);
-      this.#limit.lowerTo(1);
-      return;
-    }
-    const code = error instanceof RaftKvError ? error.code : null;
-    if (code === null || mayPass(error)) throw error;
-    if (code !== "TOO_LARGE" || batch.length === 1) throw new RecordFailure(error, first);
-    this.#limit.lowerTo(Math.ceil(batch.length / 2));
-  }
-
-  #keepsLosing({ seq }: StreamRecord): boolean {
-    const nowMs = performance.now();
-    if (this.#lost.seq !== seq) this.#lost = { seq, count: 0, sinceMs: nowMs };
-    this.#lost.count += 1;
-    return this.#lost.count >= LOST_TRANSACTIONS_MAX && nowMs - this.#lost.sinceMs >= QUIET_MS;
+    const isLost: boolean = error instanceof LostTransactionError;
+    if (!(error instanceof RaftKvError) || (!isLost && mayPass(error))) throw error;
+    // A refusal does not say which record it is about, so only a single one is blamed.
+    if (batch.length > 1) this.#limit.lowerTo(isLost ? 1 : Math.ceil(batch.length / 2));
+    else if (isLost && this.#job.plan.follow)
+      this.#setbacks.failed(new RaftKvError("TIMEOUT", `at the record ${first.seq}, ${error.message}`));
+    else throw new RecordFailure(error, first);
   }
 }
 
@@ -213,7 +200,7 @@ function startOf({ fromTimestampMs, next }: Position): Start {
   return fromTimestampMs === 0 ? FIRST : { by: "timestampMs", at: fromTimestampMs };
 }
 
-function mayPass(error: unknown): error is RaftKvError {
+function mayPass(error: unknown): boolean {
   return error instanceof RaftKvError && (error.retryable || !error.outcomeKnown);
 }
 

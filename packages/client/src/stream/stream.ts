@@ -94,7 +94,7 @@ export class Stream<K extends Bytes = Bytes> {
    * through that transaction is written exactly once for each record, however many consumers run or crash (C12).
    * Of the consumers with one position, one works and the others stand by.
    * @throws what the handler throws, with the record's number as `recordSeq`; as `read`; {RaftKvError} NOT_A_NUMBER: the key
-   *   holds no position; TIMEOUT: a record's transaction keeps losing to other writers.
+   *   holds no position; TIMEOUT, unless it follows: a record's transaction has lost to other writers.
    */
   consume(
     position: Bytes,

@@ -238,8 +238,8 @@ export const MUTANTS: readonly Mutant[] = [
     rule: "C12",
     says: "a consumer keeps its position in a new stream of the same name",
     file: "consumer/position-key.ts",
-    original: "stored.stream === stream.id ?",
-    replacement: "stored.stream <= stream.id ?",
+    original: "stored.stream === stream.id) return stored;",
+    replacement: "stored.stream <= stream.id) return stored;",
     tests: ["stream/consumer"],
   },
   {

@@ -49,13 +49,53 @@ describe("a consumer (C12)", () => {
   }
 
   describe("knows its stream", () => {
-    it("from a new one with the very same records and times", async () => {
+    it("when it is deleted and imported again, while the position stays", async () => {
       const stream = await filled(2);
       await drain(stream);
       await recreate(stream);
       await fill(stream, 0, 3, 1);
-      const warnings = await warningsOf(async () => expect(await drain(stream)).to.equal("0,1,2"));
-      expect(warnings.join()).to.include("although it has the record 1");
+      expect(await drain(stream)).to.equal("2");
+    });
+
+    for (const [what, body, timestampMs] of [
+      ["the same times", "other", 1001],
+      ["the same records at earlier times", "1", 900],
+      ["the same records at later times", "1", 1002],
+    ] as const) {
+      it(`from a new one with ${what}`, async () => {
+        const stream = await filled(2);
+        await drain(stream);
+        await recreate(stream);
+        await stream.append(["0", body, "2"].map((text) => ({ body: text, timestampMs })));
+        const warnings = await warningsOf(async () => expect(await drain(stream)).to.equal(`0,${body},2`));
+        expect(warnings).to.have.length(timestampMs > 1001 ? 0 : 1);
+      });
+    }
+
+    it("while it is imported, whether the position has stayed or come along", async () => {
+      const [stream, copy] = [await filled(3), real.fresh()];
+      await drain(stream);
+      await real.client.put(keyOf(copy), await textAt(keyOf(stream)));
+      await Promise.all([recreate(stream), copy.create()]);
+      for (const importing of [stream, copy]) {
+        expect(await drain(importing)).to.equal("");
+        await fill(importing, 0, 1, 1);
+        await warningsOf(async (soFar) => {
+          const drained = drain(importing);
+          await until("it waits", () => soFar.join().includes("may be under import"));
+          await fill(importing, 1, 4, 1);
+          expect(await drained).to.equal("3");
+        });
+      }
+    });
+
+    it("from a shorter one with old times, once that has stopped growing", async () => {
+      const stream = await filled(3);
+      await drain(stream);
+      await recreate(stream);
+      await fill(stream, 0, 2, 1, "n");
+      const warnings = await warningsOf(async () => expect(await drain(stream)).to.equal("n0,n1"));
+      expect(warnings.join()).to.match(/begins anew .* position 3/);
     });
 
     for (const trimmed of [0, 2, 3]) {
@@ -68,7 +108,7 @@ describe("a consumer (C12)", () => {
         expect(await drain(await imported(copy, 0))).to.equal("3,4");
         await recreate(copy);
         await fill(copy, 0, 4, 1, "n");
-        expect(await drain(copy)).to.equal("n0,n1,n2,n3");
+        await warningsOf(async () => expect(await drain(copy)).to.equal("n0,n1,n2,n3"));
       });
     }
 
@@ -77,7 +117,7 @@ describe("a consumer (C12)", () => {
       await drain(stream);
       await fill(other, 0, 3, 1, "new");
       await real.client.put(keyOf(other), await textAt(keyOf(stream)));
-      expect(await drain(other)).to.equal("new0,new1,new2");
+      await warningsOf(async () => expect(await drain(other)).to.equal("new0,new1,new2"));
     });
 
     it("by a position of 0.2.0, also after an import, and writes one that 0.2.0 reads", async () => {
@@ -87,11 +127,14 @@ describe("a consumer (C12)", () => {
       await ofRelease(1, 1000);
       await ofRelease(2, 1001);
       expect(await drain(await imported(stream, 500))).to.equal("2,3");
+      const twice = await imported(stream, 500);
+      await real.client.put(keyOf(twice), await textAt(keyOf(stream)));
+      expect(await drain(twice)).to.equal("2,3");
       expect(await drain(stream)).to.equal("2,3");
       expect(JSON.parse(await textAt(keyOf(stream)))).to.include({ next: 4, timestampMs: 1003 });
       for (const ofEarlierStream of [900, 2000]) {
         await ofRelease(2, ofEarlierStream);
-        expect(await drain(stream)).to.equal("0,1,2,3");
+        await warningsOf(async () => expect(await drain(stream)).to.equal("0,1,2,3"));
       }
     });
   });
@@ -135,6 +178,21 @@ describe("a consumer (C12)", () => {
       expect(error).to.include({ code: "TOO_LARGE", recordSeq: 39 });
       expect(await real.client.count({ prefix: `${stream.name}/index/` })).to.equal(3 * 39);
     });
+
+    const refusals: Record<string, RecordHandler> = {
+      APPEND_CONDITION: (_record, tx) => tx.append("elsewhere", [{ body: "" }], { matchSeq: 99 }),
+      LEASE_NOT_FOUND: (_record, tx) => tx.put("leased", "", { lease: 987_654 }),
+    };
+    for (const [code, refused] of Object.entries(refusals)) {
+      it(`that is refused with ${code}, and names the record that causes it`, async () => {
+        const stream = real.fresh();
+        await stream.append(numbered(0, 50));
+        const handler: RecordHandler = (record, tx) => record.seq === 37 && refused(record, tx);
+        const error = await thrownBy(consume(stream, handler, { batchSize: 50 }));
+        expect(error).to.include({ code, recordSeq: 37 });
+        expect(JSON.parse(await textAt(keyOf(stream)))).to.include({ next: 37 });
+      });
+    }
 
     it("that has too many bytes", async () => {
       const stream = real.fresh();
@@ -198,15 +256,19 @@ describe("a consumer (C12)", () => {
       expect(seen).to.deep.equal(["1,1"]);
     });
 
-    it("ends when other writers always come first", async () => {
+    it("goes on with a warning while other writers come first, if it follows", async () => {
       const [stream, hot] = [await filled(1), "hot"];
-      const handler: RecordHandler = async (_record, tx) => {
-        await tx.get(hot);
-        await real.client.put(hot, "");
-        await new Promise((resolve) => setTimeout(resolve, 300));
-      };
-      const error = await thrownBy(consume(stream, handler, { follow: true, timeoutMs: 1_000 }));
-      expect(error).to.include({ code: "TIMEOUT", recordSeq: 0 });
+      await warningsOf(async (soFar) => {
+        const handler: RecordHandler = async (_record, tx) => {
+          await tx.get(hot);
+          if (soFar.length === 0) await real.client.put(hot, "");
+          await new Promise((resolve) => setTimeout(resolve, 300));
+        };
+        const error = await thrownBy(consume(stream, handler, { timeoutMs: 1_000 }));
+        expect(error).to.include({ code: "TIMEOUT", recordSeq: 0 });
+        await consume(stream, handler, { follow: true, end: { seq: 1 }, timeoutMs: 1_000 });
+        expect(soFar.join()).to.include("keeps trying: TIMEOUT: at the record 0");
+      });
     });
   });
 
