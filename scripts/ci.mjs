@@ -13,9 +13,9 @@ const SUMMARY = /(?:^(?<skipped>\d+) skipped\n)?^(?<passed>\d+) passed, (?<faile
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 const totals = { passed: 0, skipped: 0, failed: [] };
-let interrupt = null;
+let isInterrupted = false;
 // `run` passes the signal on to the command, whose exit code need not tell of it.
-for (const signal of FORWARDED) process.on(signal, () => (interrupt = signal));
+for (const signal of FORWARDED) process.on(signal, () => (isInterrupted = true));
 
 async function installPrograms() {
   const has = (program) => spawnSync(program, ["--version"]).error === undefined;
@@ -63,8 +63,8 @@ try {
   await import("./node-version.mjs");
   await installPrograms();
   // Lint also runs when the tests have failed. Only an interrupt ends the round early.
-  for (const command of [...COUNTING, "npm run lint"]) if (interrupt === null) await check(command);
-  if (interrupt !== null) totals.failed.push({ title: ".ci/run", error: `it was ended by ${interrupt}` });
+  for (const command of [...COUNTING, "npm run lint"]) if (!isInterrupted) await check(command);
+  if (isInterrupted) totals.failed.push({ title: ".ci/run", error: "a signal has ended it" });
 } catch (error) {
   totals.failed.push({ title: ".ci/run", error: error.stack ?? String(error) });
 }

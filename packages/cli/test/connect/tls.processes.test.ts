@@ -2,7 +2,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
-import { itLong, temporaryDirectory } from "@raftkv/kit";
+import { itLong, temporaryDirectory, until } from "@raftkv/kit";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { startLine } from "../../dist/output/member-start.js";
@@ -72,7 +72,10 @@ describe("the commands on a cluster that speaks TLS", () => {
   }
 
   it("say what is missing, in terms of their options", async () => {
-    const plain = await run(["kv", "get", "greeting", "--timeout", "2s"]);
+    const plain = await until("the node has answered before the deadline", async () => {
+      const result = await run(["kv", "get", "greeting", "--timeout", "1s"]);
+      return result.err.includes("TLS") && result;
+    });
     expect(plain).to.include({ code: 3 });
     expect(plain.err).to.match(/if it speaks TLS only, give --cacert, or https:\/\/ .*\(UNAVAILABLE\)\n$/);
     expect((await run(["status"])).err).to.contain("if it speaks TLS only, give --cacert");
