@@ -51,7 +51,7 @@ const TOO_MANY_CONNECTIONS =
   "HTTP/1.1 503 Too Many Connections\r\nconnection: close\r\nretry-after: 1\r\n\r\n";
 
 /** Empty SETTINGS, and a GOAWAY whose last stream is 0: every request may be sent again (RFC 9113, 6.8). */
-const NOTHING_TAKEN = Buffer.from("000000040000000000" + "000008070000000000" + "0000000000000000", "hex");
+const NOTHING_TAKEN = Buffer.from("0000000400000000000000080700000000000000000000000000", "hex");
 
 /** Requests of one connection that may wait for their answers: most clients wait for each one before they send the next. */
 const PIPELINED_MAX = 16;
