@@ -1,4 +1,4 @@
-// What .ci/run runs: the documented commands, one after the other. The last line is `N passed, N failed`, whatever came before it.
+// .ci/run calls this to run the documented commands, one after the other. The last line is `N passed, N failed`, whatever came before it.
 // A command that counts its own checks adds those. Any other is one check.
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";

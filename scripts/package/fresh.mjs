@@ -1,4 +1,4 @@
-// What the checks begin with: a fresh clone, the tarballs, and a machine on which no cluster runs.
+// The checks begin with a fresh clone, the tarballs, and a machine on which no cluster runs.
 import { once } from "node:events";
 import { cpSync, existsSync } from "node:fs";
 import { createServer } from "node:net";

@@ -7,7 +7,7 @@ import { Failure, step } from "../package/steps.mjs";
 import { namedBlocks, shellLine, whileRunning } from "./blocks.mjs";
 import { withMachine } from "./machine.mjs";
 
-/** Those that are not run need systemd, three machines, Prometheus or an engine. */
+/** The blocks that are not run need systemd, three machines, Prometheus or an engine. */
 const BLOCKS = {
   "The command": ["command"],
   systemd: ["unit", "withoutInit"],

@@ -1,4 +1,4 @@
-// What a reader of README.md does, block by block. A `shell` is `{ cwd, env }`.
+// This follows README.md as a reader would, block by block. A `shell` is `{ cwd, env }`.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Failure, Skipped, newProject, step } from "../package/steps.mjs";

@@ -39,7 +39,7 @@ export function everydayFiles() {
   return testFiles().filter((file) => !marksOf(file).isLong);
 }
 
-/** What `npm run test:tools` runs: the long files, and those of which `npm test` ran only a part. */
+/** `npm run test:tools` runs the long files, and those of which `npm test` ran only a part. */
 export function longFiles() {
   return testFiles().filter((file) => marksOf(file).isLong || HAS_TIERS.test(readFileSync(file, "utf8")));
 }

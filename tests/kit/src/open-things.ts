@@ -4,7 +4,7 @@ interface Closable {
   close(): unknown;
 }
 
-/** What is open, with the test or the file that it belongs to. Null stands for the file whose next test is about to begin. */
+/** Each open thing is kept with the test or the file that it belongs to. Null stands for the file whose next test is about to begin. */
 const owners = new Map<Closable, Mocha.Test | string | null>();
 let runningTest: Mocha.Test | null = null;
 

@@ -10,7 +10,7 @@ export class PasswordSource {
   readonly #argv: LoginArguments;
   readonly #context: Context;
   readonly #closed = new AbortController();
-  /** What the client was given last. */
+  /** The client was last given this login. */
   #given: Login;
   #logIn: ((login: Login) => Promise<void>) | null = null;
   /** All connections of the client share one wait. */

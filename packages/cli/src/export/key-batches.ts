@@ -55,7 +55,7 @@ export class KeyBatches {
     this.#bytes += change.bytes;
   }
 
-  /** What follows gets a later revision. */
+  /** Ends the batch, so that the next change gets a later revision. */
   async endTransaction(): Promise<void> {
     const changes = this.#changes;
     if (this.#failed === null && changes.length > 0) {

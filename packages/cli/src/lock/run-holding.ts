@@ -32,7 +32,7 @@ export interface HoldingOptions {
   readonly graceMs: number;
   /** As the lock was taken with. */
   readonly marginPercent: number;
-  /** What the command starts is neither waited for nor signalled. */
+  /** Processes that the command starts are neither waited for nor signalled. */
   readonly isCommandOnly: boolean;
 }
 

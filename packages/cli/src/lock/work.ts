@@ -7,7 +7,7 @@ export interface WorkPlan {
   readonly mark: string;
   /** That of whoever started raftkv, when the command stays in it. Null: it leads a session and a group that were made for it. */
   readonly sharedSession: number | null;
-  /** What the command starts is no part of the work. The command stays in the shared session then. */
+  /** Processes that the command starts are no part of the work. The command stays in the shared session then. */
   readonly isCommandOnly?: boolean;
 }
 

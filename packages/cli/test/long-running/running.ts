@@ -14,7 +14,7 @@ export const RAFTKV = [
 
 /** A command that goes on beside the test. */
 abstract class Running {
-  /** What it has printed, on either stream. */
+  /** Gives the output of both streams so far. */
   said = "";
   /** Its exit code or the signal that ended it, and null while it runs. */
   end: number | string | null = null;

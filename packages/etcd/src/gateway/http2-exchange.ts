@@ -110,7 +110,7 @@ class Request extends Readable {
   }
 }
 
-/** What is written goes to the connection's sender at once, where it is counted with all that the client has not read. */
+/** The bytes of a response go to the connection's sender at once, where they are counted with all that the client has not read. */
 class Response extends EventEmitter {
   readonly req: Request;
   headersSent = false;

@@ -11,7 +11,7 @@ const DEPTH_MAX = 256;
 const TEXT_BYTES_MAX = 64 * 1024;
 
 export interface FieldLimits {
-  /** Of all bytes but values. A range may begin or end right behind the longest key, which is one byte more. */
+  /** This limit holds for every field of bytes except values. A range may begin or end right behind the longest key, which is one byte more. */
   readonly keyBytes: number;
   readonly valueBytes: number;
   readonly textBytes: number;

@@ -18,7 +18,7 @@ export class KeptBytes {
   }
 }
 
-/** What one client keeps. It gets half of the limit at most, so that it cannot shut the others out. */
+/** Counts the bytes that one client keeps. A client gets half of the limit at most, so that it cannot shut the others out. */
 export class KeptAccount {
   readonly #all: KeptBytes;
   #bytes = 0;

@@ -14,7 +14,7 @@ const TAKE_OBJECTS: ReadonlySet<string> = new Set(["tls", "headers", "from", "en
 /** Gives the option for which a field of `given` plainly stands; null if it may be the program's own. */
 export function misspeltOption(given: object, field: string, names: readonly string[]): string | null {
   const meant = mistakenName(field, names);
-  // Whoever gives the option too knows how it is spelt.
+  // A program that also gives the real option has not misspelt it.
   if (meant === null || Reflect.get(given, meant) !== undefined) return null;
   const value: unknown = Reflect.get(given, field);
   // Each vm context has its own Object, so a plain object is known by the name of its class.

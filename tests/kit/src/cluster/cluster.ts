@@ -14,7 +14,7 @@ export interface ClusterOptions {
   readonly nodes?: number;
   /** The last so many of them are witnesses. */
   readonly witnesses?: number;
-  /** What every node is told beside `PATIENT`, as in `{ maxKeyBytes: 64 }`. `undefined` stands for the product's default. */
+  /** Every node gets these settings beside `PATIENT`, as in `{ maxKeyBytes: 64 }`. `undefined` stands for the product's default. */
   readonly settings?: RawNodeOptions;
   /** False leaves `PATIENT` out. */
   readonly patient?: boolean;
@@ -35,7 +35,7 @@ export function settingsOf({ nodes, patient = true, settings }: ClusterOptions):
   return Object.fromEntries(all.filter(([, value]) => value !== undefined));
 }
 
-/** What a test does with a cluster, wherever its nodes run. */
+/** A test uses a cluster through this class, wherever its nodes run. */
 export abstract class Cluster {
   readonly dir: string;
   protected readonly patience: Patience = {};

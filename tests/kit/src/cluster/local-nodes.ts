@@ -9,7 +9,7 @@ type NodeOptions = ReturnType<TestNodes["option"]>;
 
 export interface LocalNodesOptions extends ClusterOptions {
   readonly processes?: false;
-  /** What every node stands on. `{ lendTo: etcdApi }` makes them serve etcd's API. */
+  /** Every node is built from these parts. `{ lendTo: etcdApi }` makes them serve etcd's API. */
   readonly parts?: NodeParts;
 }
 
@@ -56,7 +56,7 @@ export class LocalNodes extends Cluster {
     return this.#nodes.running;
   }
 
-  /** What each node stands on at its next start. */
+  /** Each node is built from these parts at its next start. */
   get parts(): Map<string, NodeParts> {
     return this.#nodes.parts;
   }

@@ -20,7 +20,7 @@ export interface UnconfirmedWrite {
   readonly answer: string;
 }
 
-/** What a node showed. The last two are null for a release without streams and users. */
+/** A node showed these contents. The last two fields are null for a release without streams and users. */
 export interface Shown {
   readonly contents: Contents;
   readonly more: StreamsAndUsers | null;
@@ -28,7 +28,7 @@ export interface Shown {
   readonly logins: Readonly<Record<string, unknown>> | null;
 }
 
-/** What a release said of its own data, before it was killed. */
+/** A release said this of its own data, before it was killed. */
 export interface Expected {
   readonly directory: Shown & {
     readonly clusterId: string | null;

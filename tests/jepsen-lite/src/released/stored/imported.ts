@@ -3,7 +3,7 @@ import type { Build } from "../build.js";
 import { readStreams } from "./streams-and-users.js";
 import type { StreamsAndUsers } from "./streams-and-users.js";
 
-/** What an empty cluster holds once it has imported an export. Revisions and the ids of leases and streams are its own. */
+/** An empty cluster holds this once it has imported an export. Revisions and the ids of leases and streams are its own. */
 export interface Imported {
   /** Key and value in hex digits, and whether there is a lease. The batches of streams are left out. */
   readonly keys: readonly string[];

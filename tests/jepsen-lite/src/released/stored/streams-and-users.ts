@@ -21,7 +21,7 @@ export interface Stream {
   readonly records: readonly string[];
 }
 
-/** What clients can see beside keys and leases, in a form that JSON keeps. */
+/** Clients can see this beside keys and leases. The form survives JSON. */
 export interface StreamsAndUsers {
   readonly streams: readonly Stream[];
   /** The time that is left, in milliseconds, by the key. */

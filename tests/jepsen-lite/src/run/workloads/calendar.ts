@@ -36,7 +36,7 @@ interface Made {
   readonly isThere: () => Promise<boolean>;
 }
 
-/** What each run has made, by name. */
+/** The last look needs the keys and records that its run has made. */
 const MADE = new WeakMap<Load, Map<string, Made>>();
 
 /** Keys with a time to live and records with an age limit are judged as leases that nobody renews (F11). */
