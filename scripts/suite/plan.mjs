@@ -8,7 +8,7 @@ const TIMES = new URL("times.json", import.meta.url);
 /** A file that is not in times.json is taken to need half as long as this. Only longer ones are recorded. */
 const USUAL_SECONDS = 1;
 /** A process spends about a second on loading the packages, and more on warming up. So files share one, up to this much time together. */
-const BATCH_SECONDS = 36;
+const BATCH_SECONDS = 72;
 /** These come from tests/kit/src/tier.ts. */
 const HAS_TIERS = /\b(?:byTier|itLong)\b/;
 

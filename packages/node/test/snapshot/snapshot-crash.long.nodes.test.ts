@@ -1,7 +1,7 @@
 import { cpSync, existsSync, readFileSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { itLong, metricOf, until } from "@raftkv/kit";
+import { metricOf, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { untilEqual } from "../support/equal-replicas.js";
@@ -190,7 +190,7 @@ describe("a node that was killed while a snapshot was being installed (S10)", ()
     expect(existsSync(incoming)).to.equal(false);
   });
 
-  itLong("looks at its disk when what it takes in may have used up the rest (W12)", async () => {
+  it("looks at its disk when what it takes in may have used up the rest (W12)", async () => {
     const disk = new SmallDisk(1_024 * MIB);
     // Writes are taken as long as 64 MiB and a segment are free.
     disk.freeBytes = 64.25 * MIB;

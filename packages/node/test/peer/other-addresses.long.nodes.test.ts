@@ -1,5 +1,5 @@
 import type { Client } from "@raftkv/client";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { formatHostPort, freePorts } from "@raftkv/node";
@@ -103,7 +103,7 @@ describe("members that come back with their data under other addresses (R25)", (
     await allServe();
   });
 
-  itLong("can swap their addresses, with the new list or the old one, and be updated to them", async () => {
+  it("can swap their addresses, with the new list or the old one, and be updated to them", async () => {
     await comeBack({ n2: placeOf("n3"), n3: placeOf("n2") }, "new");
     await allServe();
     await updateAll();

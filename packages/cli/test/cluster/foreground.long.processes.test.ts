@@ -1,7 +1,6 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { itLong } from "@raftkv/kit";
 import { isAlive } from "../../dist/cluster/process.js";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
 import { startCommand } from "../support/process.js";
@@ -17,23 +16,20 @@ describe("a cluster in the foreground", () => {
   const start = (options: string, env: Readonly<Record<string, string>> = {}): CommandProcess =>
     startCommand(`cluster start ${options} ${FREE_PORTS}`.split(" "), here.cwd, env);
 
-  itLong(
-    "tells of a node that dies and of one that comes back, and stops them all, once, however often it is told",
-    async () => {
-      const command = start("--nodes 2");
-      await command.printed(/Ctrl-C stops it/);
-      expect(await here.runningNames()).to.deep.equal(["n1", "n2"]);
-      await here.must("cluster kill n2");
-      await command.printed(/n2 is gone \(killed by SIGKILL\), was pid \d+;.*start-node n2/);
-      expect(await here.runningNames(), "nobody restarts it").to.deep.equal(["n1"]);
-      await here.must("cluster start-node n2");
-      await command.printed(/n2 runs again, pid \d+/);
-      for (let press = 0; press < 3; press++) command.child.kill("SIGINT");
-      expect(await command.ended()).to.equal(0);
-      expect(command.output().match(/^stopping/gm)).to.have.length(1);
-      expect(await here.runningNames()).to.deep.equal([]);
-    },
-  );
+  it("tells of a node that dies and of one that comes back, and stops them all, once, however often it is told", async () => {
+    const command = start("--nodes 2");
+    await command.printed(/Ctrl-C stops it/);
+    expect(await here.runningNames()).to.deep.equal(["n1", "n2"]);
+    await here.must("cluster kill n2");
+    await command.printed(/n2 is gone \(killed by SIGKILL\), was pid \d+;.*start-node n2/);
+    expect(await here.runningNames(), "nobody restarts it").to.deep.equal(["n1"]);
+    await here.must("cluster start-node n2");
+    await command.printed(/n2 runs again, pid \d+/);
+    for (let press = 0; press < 3; press++) command.child.kill("SIGINT");
+    expect(await command.ended()).to.equal(0);
+    expect(command.output().match(/^stopping/gm)).to.have.length(1);
+    expect(await here.runningNames()).to.deep.equal([]);
+  });
 
   it("is stopped where it is not up yet, and then does not end as if it were", async () => {
     // It elects no leader, however late the signal comes.
@@ -45,7 +41,7 @@ describe("a cluster in the foreground", () => {
     expect(await here.runningNames()).to.deep.equal([]);
   });
 
-  itLong("stops its nodes when its directory is removed under them, and ends with an error", async () => {
+  it("stops its nodes when its directory is removed under them, and ends with an error", async () => {
     const command = start("--nodes 2");
     await command.printed(/Ctrl-C stops it/);
     const pids = here.nodes().map(({ pid }) => pid ?? 0);

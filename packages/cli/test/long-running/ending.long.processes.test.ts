@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Client } from "@raftkv/client";
-import { itLong, temporaryDirectory, until } from "@raftkv/kit";
+import { temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { PATIENTLY } from "../support/captured.js";
@@ -59,7 +59,7 @@ describe("how a command ends that runs for days", () => {
       expect(await client.count({ prefix: "office/" })).to.equal(0);
     });
 
-    itLong("stream append ends although its input stays open", async () => {
+    it("stream append ends although its input stays open", async () => {
       const box = new Program([...CONTAINER, ...words("stream append sidecar")], env);
       box.child.stdin.write("one\n");
       await until("the line is there", () => client.stream("sidecar").info());
@@ -80,13 +80,13 @@ describe("how a command ends that runs for days", () => {
       });
     }
 
-    itLong("kv watch ends behind a named pipe, although it has never printed", async () => {
+    it("kv watch ends behind a named pipe, although it has never printed", async () => {
       const fifo = join(temporaryDirectory(), "fifo");
       const script = shell(`mkfifo ${fifo}; true < ${fifo} & "$@" > ${fifo}`, "kv watch quiet");
       expect([await script.ended(), script.said]).to.deep.equal([0, ""]);
     });
 
-    itLong("kv watch goes on while it is read, and ends behind a socket", async () => {
+    it("kv watch goes on while it is read, and ends behind a socket", async () => {
       const watch = new Program(words("kv watch key --from-revision 1"), env);
       await watch.printed(/there/);
       await client.put("key", "again");
@@ -128,7 +128,7 @@ describe("how a command ends that runs for days", () => {
       expect(await client.count({ prefix: "alone/" })).to.equal(0);
     });
 
-    itLong("hands a signal to the command alone with --command-only", async () => {
+    it("hands a signal to the command alone with --command-only", async () => {
       const { pid, run } = await lock("told --command-only", `${SCRIPT} wait`);
       run.child.kill("SIGTERM");
       expect([await run.ended(), isRunning(pid)]).to.deep.equal([143, true]);

@@ -41,9 +41,9 @@ describe("the plan of a test run", () => {
       "p/b/dist/4",
       "p/b/dist/5",
     ];
-    expect(batchesOf([a, b, c, d, e], { [b]: 20, [e]: 40 })).to.deep.equal([[e], [b], [a, c], [d]]);
-    const many = Array.from({ length: 80 }, (_, at) => `p/a/dist-test/${at}`);
-    expect(batchesOf(many, {}).map((batch) => batch.length)).to.deep.equal([72, 8]);
+    expect(batchesOf([a, b, c, d, e], { [b]: 40, [e]: 80 })).to.deep.equal([[e], [b], [a, c], [d]]);
+    const many = Array.from({ length: 160 }, (_, at) => `p/a/dist-test/${at}`);
+    expect(batchesOf(many, {}).map((batch) => batch.length)).to.deep.equal([144, 16]);
   });
 });
 

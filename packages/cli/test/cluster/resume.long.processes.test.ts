@@ -1,7 +1,6 @@
 import { closeSync, mkdirSync, openSync, renameSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { itLong } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { writeCluster } from "../../dist/cluster/directory.js";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
@@ -40,7 +39,7 @@ describe("a cluster of real processes that was stopped", () => {
     expect((await here.rows()).map(({ mode }) => mode)).to.deep.equal(["sync", "sync", "sync"]);
   });
 
-  itLong("does not make a wiped node anew (R25)", async () => {
+  it("does not make a wiped node anew (R25)", async () => {
     await here.must("cluster kill n3");
     rmSync(join(here.directory, "n3"), { recursive: true });
     const { code, err } = await here.run("cluster start-node n3");
@@ -51,7 +50,7 @@ describe("a cluster of real processes that was stopped", () => {
     expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
   });
 
-  itLong("resumes without a member that is lost, says so, and does not list it as running", async () => {
+  it("resumes without a member that is lost, says so, and does not list it as running", async () => {
     await here.must("cluster stop");
     const down = await here.run("kv get greeting --timeout 1s");
     expect(down.err).to.match(/within 1s .*`raftkv cluster start` resumes it \(UNAVAILABLE\)\n$/);
@@ -70,28 +69,25 @@ describe("a cluster of real processes that was stopped", () => {
     expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
   });
 
-  itLong("has its nodes log JSON where it was started with --json, which is how a program starts it", () => {
+  it("has its nodes log JSON where it was started with --json, which is how a program starts it", () => {
     for (const node of ["n1", "n2"])
       expect(JSON.parse(here.logLines(node).at(-1) ?? "")).to.include({ node, group: 1 });
   });
 
-  itLong(
-    "gives the exit code of a node whose log is damaged, in one line without what it wrote before (76)",
-    async () => {
-      await here.must("cluster kill n2");
-      const dump = (await here.must(`wal dump ${join(here.directory, "n2")} --json`)).out.toString();
-      const record = JSON.parse(dump.split("\n", 1)[0] ?? "") as { file: string; offset: number };
-      const file = openSync(record.file, "r+");
-      writeSync(file, Buffer.alloc(8, 0xa5), 0, 8, record.offset);
-      closeSync(file);
-      const { code, err } = await here.run("cluster start-node n2");
-      expect(err).to.match(
-        /^error: n2 does not listen: exit code 76: .*; its log is .*node\.log \(START_FAILED\)\n$/,
-      );
-      expect(err).to.contain(record.file).and.not.to.contain("listening");
-      expect(code).to.equal(76);
-    },
-  );
+  it("gives the exit code of a node whose log is damaged, in one line without what it wrote before (76)", async () => {
+    await here.must("cluster kill n2");
+    const dump = (await here.must(`wal dump ${join(here.directory, "n2")} --json`)).out.toString();
+    const record = JSON.parse(dump.split("\n", 1)[0] ?? "") as { file: string; offset: number };
+    const file = openSync(record.file, "r+");
+    writeSync(file, Buffer.alloc(8, 0xa5), 0, 8, record.offset);
+    closeSync(file);
+    const { code, err } = await here.run("cluster start-node n2");
+    expect(err).to.match(
+      /^error: n2 does not listen: exit code 76: .*; its log is .*node\.log \(START_FAILED\)\n$/,
+    );
+    expect(err).to.contain(record.file).and.not.to.contain("listening");
+    expect(code).to.equal(76);
+  });
 });
 
 describe("a cluster of real processes that has removed all members but one", () => {
@@ -101,7 +97,7 @@ describe("a cluster of real processes that has removed all members but one", () 
   });
   after(() => here.close());
 
-  itLong("resumes with that one, although it is no majority of those that it began with", async () => {
+  it("resumes with that one, although it is no majority of those that it began with", async () => {
     await here.must(`cluster start --detach --nodes 2 ${FREE_PORTS}`);
     await here.must("kv put k v");
     await here.must("member remove n2");

@@ -4,7 +4,7 @@ import { crc32 } from "node:zlib";
 import { connect } from "@raftkv/client";
 import { exitCodeOf } from "@raftkv/node";
 import { expect } from "chai";
-import { PATIENCE_MS, itLong } from "@raftkv/kit";
+import { PATIENCE_MS } from "@raftkv/kit";
 import { raftkv } from "../support/captured.js";
 import { oneNodeArguments } from "../support/one-node.js";
 import type { OneNodePlan } from "../support/one-node.js";
@@ -55,25 +55,22 @@ describe("one writer at a time, with processes of their own (W6)", () => {
     );
   }
 
-  itLong(
-    "the second exits naming the first, on other ports or the same, also while that is stopped; after kill -9 it starts at once",
-    async () => {
-      const first = await serving();
-      await expectRefused(first, (await oneNodeArguments()).start);
-      first.child.kill("SIGSTOP");
-      await expectRefused(first, plan.start);
-      first.child.kill("SIGCONT");
-      const client = await connect({ endpoints: [plan.endpoint], timeoutMs: PATIENCE_MS });
-      await client.put("k", "still the first's");
-      await client.close();
-      await end(first, "SIGKILL");
-      const second = await serving();
-      const reader = await connect({ endpoints: [plan.endpoint], timeoutMs: PATIENCE_MS });
-      expect((await reader.get("k"))?.text()).to.equal("still the first's");
-      await reader.close();
-      await end(second, "SIGTERM");
-    },
-  );
+  it("the second exits naming the first, on other ports or the same, also while that is stopped; after kill -9 it starts at once", async () => {
+    const first = await serving();
+    await expectRefused(first, (await oneNodeArguments()).start);
+    first.child.kill("SIGSTOP");
+    await expectRefused(first, plan.start);
+    first.child.kill("SIGCONT");
+    const client = await connect({ endpoints: [plan.endpoint], timeoutMs: PATIENCE_MS });
+    await client.put("k", "still the first's");
+    await client.close();
+    await end(first, "SIGKILL");
+    const second = await serving();
+    const reader = await connect({ endpoints: [plan.endpoint], timeoutMs: PATIENCE_MS });
+    expect((await reader.get("k"))?.text()).to.equal("still the first's");
+    await reader.close();
+    await end(second, "SIGTERM");
+  });
 
   it("a segment of an older epoch behind a newer one is refused, by the node and by verify", async () => {
     const runOnce = async (): Promise<void> => (await plan.startHere(cwd())).close();

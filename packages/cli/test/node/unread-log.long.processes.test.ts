@@ -1,6 +1,6 @@
 import { get } from "node:http";
 import { expect } from "chai";
-import { PATIENCE_MS, itLong, until } from "@raftkv/kit";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import { probeHealth, probeReady } from "../../dist/cluster/probe.js";
 import { behindPipe, behindSocket, hasTerminals, onTerminal } from "../support/log-readers.js";
 import type { ReadProcess } from "../support/log-readers.js";
@@ -80,31 +80,26 @@ describe("a node whose log is not read", () => {
       test.skip();
     };
 
-    const itOfReader: typeof itLong = behind === behindPipe ? it : itLong;
+    it(`serves on behind ${reader}, tells how many lines it dropped, and ends when it is told to`, async function () {
+      skipWithoutReader(this);
+      const { endpoint, node, overflow } = await started(behind, 100);
+      await overflow();
+      node.readOn();
+      await until(
+        "all dropped lines are told of",
+        async () => toldAsDropped(node.text()) === (await dropped(endpoint)),
+      );
+      if (behind !== onTerminal) {
+        const lines = node.text().split("\n").slice(0, -1);
+        for (const line of lines) expect(JSON.parse(line)).to.include({ node: "n1", group: 1 });
+      }
+      await overflow();
+      node.signal("SIGTERM");
+      await until("it ends", () => node.exitCode() !== null);
+      expect(node.exitCode()).to.equal(0);
+    });
 
-    itOfReader(
-      `serves on behind ${reader}, tells how many lines it dropped, and ends when it is told to`,
-      async function () {
-        skipWithoutReader(this);
-        const { endpoint, node, overflow } = await started(behind, 100);
-        await overflow();
-        node.readOn();
-        await until(
-          "all dropped lines are told of",
-          async () => toldAsDropped(node.text()) === (await dropped(endpoint)),
-        );
-        if (behind !== onTerminal) {
-          const lines = node.text().split("\n").slice(0, -1);
-          for (const line of lines) expect(JSON.parse(line)).to.include({ node: "n1", group: 1 });
-        }
-        await overflow();
-        node.signal("SIGTERM");
-        await until("it ends", () => node.exitCode() !== null);
-        expect(node.exitCode()).to.equal(0);
-      },
-    );
-
-    itOfReader(`does not wait to write to standard error behind ${reader}, nor to end`, async function () {
+    it(`does not wait to write to standard error behind ${reader}, nor to end`, async function () {
       skipWithoutReader(this);
       const program = `
         const streams = await import(${JSON.stringify(STREAMS)});
@@ -125,7 +120,7 @@ describe("a node whose log is not read", () => {
     });
   }
 
-  itLong("gives its last line to a reader that comes back while it ends", async () => {
+  it("gives its last line to a reader that comes back while it ends", async () => {
     const { endpoint, node, overflow } = await started(behindPipe, 60_000);
     await overflow();
     node.signal("SIGTERM");
