@@ -1,5 +1,5 @@
 import type { Client, MemberInfo } from "@raftkv/client";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { exitCodeOf, startNode } from "@raftkv/node";
 import type { RawNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
@@ -135,29 +135,26 @@ describe("the members of a live cluster (§4)", () => {
     expect(await codeOf(client.members.transferLeadership({ to: "n9" }))).to.equal("MEMBER_NOT_FOUND");
   });
 
-  itLong(
-    "refuses what would leave no living majority, unless it is forced, and what leaves no voter with data at all",
-    async () => {
-      // A new leader takes every member for alive at first, and would allow what must be refused here.
-      await nodes.close();
-      await begin(STEADY);
-      expect(await codeOf(client.members.remove("n1"))).to.equal("QUORUM_AT_RISK");
-      expect(await codeOf(client.members.remove("n1", { force: true }))).to.equal("QUORUM_AT_RISK");
-      await grow("n2", STEADY);
-      await grow("n3", STEADY);
-      const follower = (await nodes.leader()).name === "n3" ? "n2" : "n3";
-      await nodes.stop(follower);
-      await until("it counts as gone", async () =>
-        member(await client.members.list(), follower)?.alive === false ? true : null,
-      );
-      const { name: leader } = await nodes.leader();
-      const other = ["n1", "n2", "n3"].find((name) => name !== leader && name !== follower) ?? "";
-      expect(await codeOf(client.members.remove(other))).to.equal("QUORUM_AT_RISK");
-      expect(await codeOf(client.members.remove(leader))).to.equal("QUORUM_AT_RISK");
-      await client.members.remove(follower);
-      expect((await client.put("k", "v")).revision).to.be.above(0);
-    },
-  );
+  it("refuses what would leave no living majority, unless it is forced, and what leaves no voter with data at all", async () => {
+    // A new leader takes every member for alive at first, and would allow what must be refused here.
+    await nodes.close();
+    await begin(STEADY);
+    expect(await codeOf(client.members.remove("n1"))).to.equal("QUORUM_AT_RISK");
+    expect(await codeOf(client.members.remove("n1", { force: true }))).to.equal("QUORUM_AT_RISK");
+    await grow("n2", STEADY);
+    await grow("n3", STEADY);
+    const follower = (await nodes.leader()).name === "n3" ? "n2" : "n3";
+    await nodes.stop(follower);
+    await until("it counts as gone", async () =>
+      member(await client.members.list(), follower)?.alive === false ? true : null,
+    );
+    const { name: leader } = await nodes.leader();
+    const other = ["n1", "n2", "n3"].find((name) => name !== leader && name !== follower) ?? "";
+    expect(await codeOf(client.members.remove(other))).to.equal("QUORUM_AT_RISK");
+    expect(await codeOf(client.members.remove(leader))).to.equal("QUORUM_AT_RISK");
+    await client.members.remove(follower);
+    expect((await client.put("k", "v")).revision).to.be.above(0);
+  });
 
   it("gives a learner that lags, or is not there, no vote (R22)", async () => {
     const peer = await joiner(nodes, "n2");

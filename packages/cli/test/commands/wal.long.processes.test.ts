@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { RunningNode } from "@raftkv/node";
 import { expect } from "chai";
-import { PATIENCE_MS, itLong } from "@raftkv/kit";
+import { PATIENCE_MS } from "@raftkv/kit";
 import { raftkv } from "../support/captured.js";
 import { oneNodeArguments } from "../support/one-node.js";
 import { RAFTKV, startCommand } from "../support/process.js";
@@ -155,7 +155,7 @@ describe("raftkv wal", () => {
     expect(JSON.parse(json.err)).to.have.nested.include({ "error.code": "WAL_CORRUPT", "error.exitCode": 1 });
   });
 
-  itLong("stays right while another process writes and cuts its log", async () => {
+  it("stays right while another process writes and cuts its log", async () => {
     await startProcess("--checkpoint-entries", "20", "--log-keep-entries", "5");
     let looks = 0;
     const verify = async (): Promise<void> => {

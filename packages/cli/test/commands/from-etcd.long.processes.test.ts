@@ -6,7 +6,7 @@ import { rmSync } from "node:fs";
 import { Auth, GrpcClient, KV, Lease, Watch, etcdApi } from "@raftkv/etcd";
 import type { Id } from "@raftkv/etcd";
 import { freePorts } from "@raftkv/node";
-import { itLong, temporaryDirectory, until } from "@raftkv/kit";
+import { temporaryDirectory, until } from "@raftkv/kit";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { RAFTKV } from "../support/process.js";
@@ -124,7 +124,7 @@ describe("import --from-etcd", () => {
     expect(await floorOfTarget()).to.be.above(last + 1);
   });
 
-  itLong("stops following when somebody else writes to the cluster", async () => {
+  it("stops following when somebody else writes to the cluster", async () => {
     const run = await follow();
     await target.put("switched");
     expect(await run.ended, run.said).to.deep.equal([5, null]);
