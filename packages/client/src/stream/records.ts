@@ -12,7 +12,7 @@ export type RecordHeaders = Readonly<Record<string, string>>;
 export interface NewRecord {
   readonly body: Bytes;
   readonly headers?: RecordHeaders;
-  /** The record's own time. It is capped at the leader's clock, and raised to that of the record before. */
+  /** The record's own time. It is capped at the cluster's time, and raised to that of the record before. */
   readonly timestampMs?: number;
 }
 

@@ -35,7 +35,7 @@ export class Stream {
   sweptSeq: number;
   /** So many chunks were deleted. */
   swept = 0;
-  /** The leader's wall clock when it was created, or last became empty. */
+  /** The cluster's time when it was created, or last became empty. */
   emptySinceMs = 0;
   /** It is gone for clients, and keeps its name until its chunks are gone too. */
   isDeleting = false;
@@ -93,7 +93,7 @@ export class Stream {
     };
   }
 
-  /** Whether it is to delete itself at this time of the leader's wall clock. */
+  /** Whether it is to delete itself at this time of the cluster. */
   isAbandoned(nowMs: number): boolean {
     const { deleteEmptyMs } = this.settings;
     return deleteEmptyMs !== 0 && this.isEmpty && nowMs - this.emptySinceMs >= deleteEmptyMs;
