@@ -1,5 +1,6 @@
 import { encodedSize } from "@raftkv/fsm";
 import type { Command, Op } from "@raftkv/fsm";
+import type { NestedTxn, TxnAppend } from "@raftkv/protocol/model";
 import type { ClientProposal } from "../../group/writes/client-proposal.js";
 import { entryBytes } from "../../group/writes/entry-bodies.js";
 import { overloaded } from "../../group/writes/refusals.js";
@@ -92,12 +93,27 @@ function needsCalendar(command: Command | Op): boolean {
 /** The time travels in the command, so that all replicas give the same timestamp (F1). */
 function stamped(command: Command, nowMs: number): Command {
   if (command.kind === "streamChange") return { ...command, nowMs };
-  return command.kind === "append" || command.kind === "txn" ? stampedOp(command, nowMs) : command;
+  if (command.kind === "append") return stampedAppend(command, nowMs);
+  return command.kind === "txn" ? stampedTxn(command, nowMs) : command;
 }
 
-function stampedOp<Given extends Op>(op: Given, nowMs: number): Given {
-  if (op.kind === "append") return { ...op, timestampMs: Math.min(op.timestampMs ?? nowMs, nowMs) };
-  if (op.kind !== "txn") return op;
-  const all = (ops: readonly Op[]): Op[] => ops.map((inner) => stampedOp(inner, nowMs));
-  return { ...op, then: all(op.then), else: all(op.else) };
+function stampedOp(op: Op, nowMs: number): Op {
+  return op.kind === "append" ? stampedAppend(op, nowMs) : op.kind === "txn" ? stampedTxn(op, nowMs) : op;
+}
+
+function stampedTxn(txn: NestedTxn, nowMs: number): NestedTxn {
+  const all = (ops: readonly Op[]): Op[] => ops.map((op) => stampedOp(op, nowMs));
+  return { kind: "txn", compares: txn.compares, then: all(txn.then), else: all(txn.else) };
+}
+
+/** A literal keeps the shape that the encoder is optimized for, which a spread would not. */
+function stampedAppend({ name, records, matchSeq, fence, timestampMs }: TxnAppend, nowMs: number): TxnAppend {
+  return {
+    kind: "append",
+    name,
+    records,
+    matchSeq,
+    fence,
+    timestampMs: Math.min(timestampMs ?? nowMs, nowMs),
+  };
 }
