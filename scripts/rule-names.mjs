@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 
-const PAGE = "docs/rules.md";
+const PAGE = "docs/internals/rules.md";
 /** Rules count from 1. Behind % or # the same letters are hex digits. */
 const CITED = /(?<![\w%#])[RWSFCJ][1-9]\d?\b/g;
 /** A row of the page's tables: the name, what must hold, and why. */

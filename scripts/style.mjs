@@ -7,7 +7,7 @@ import { ruleProblems } from "./rule-names.mjs";
 const SOURCE_LINES_MAX = 400;
 const TEST_LINES_MAX = 600;
 
-/** Who may import whom (docs/architecture.md). Enforced by pnpm and tsc through the files that are checked here. */
+/** Who may import whom (docs/internals/architecture.md). Enforced by pnpm and tsc through the files that are checked here. */
 const MAY_IMPORT = {
   raft: [],
   store: [],

@@ -34,7 +34,7 @@ describe("the style check", () => {
       join(ROOT, "packages/raft/src/core/tsconfig.json"),
       join(root, "packages/raft/src/core/tsconfig.json"),
     );
-    put("docs/rules.md", readFileSync(join(ROOT, "docs/rules.md")));
+    put("docs/internals/rules.md", readFileSync(join(ROOT, "docs/internals/rules.md")));
   });
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 
@@ -132,7 +132,8 @@ describe("the style check", () => {
   describe("of rules that are cited", () => {
     // These names are put together, or this file would cite them itself.
     const [raft, log, store, machine, client, runtime] = "RWSFCJ".split("").map((letter) => `${letter}97`);
-    const undefinedAt = (where, name) => `${where} cites ${name}, which docs/rules.md does not define`;
+    const undefinedAt = (where, name) =>
+      `${where} cites ${name}, which docs/internals/rules.md does not define`;
 
     for (const [path, line, name] of [
       ["packages/raft/src/core/a.ts", `// One vote a term (R5, ${raft}).`, raft],
@@ -151,19 +152,19 @@ describe("the style check", () => {
 
     it("takes a row of the page for a definition, and no other mention there", () => {
       put("packages/raft/src/a.ts", `// ${raft} ${log}\n`);
-      put("docs/rules.md", `| ${raft} | It holds. | Because of ${log}. |\r\n| ${store} | | |\r\n`);
+      put("docs/internals/rules.md", `| ${raft} | It holds. | Because of ${log}. |\r\n| ${store} | | |\r\n`);
       expect(styleProblems(root)).to.have.members([
         undefinedAt("packages/raft/src/a.ts:1", log),
-        undefinedAt("docs/rules.md:1", log),
-        undefinedAt("docs/rules.md:2", store),
+        undefinedAt("docs/internals/rules.md:1", log),
+        undefinedAt("docs/internals/rules.md:2", store),
       ]);
     });
 
     it("names a rule that is defined twice, and a page that is gone", () => {
-      put("docs/rules.md", "| R1 | One thing. | Why. |\n| R1 | Another. | Why. |\n");
-      expect(styleProblems(root)).to.deep.equal(["docs/rules.md:2 defines R1 a second time"]);
-      rmSync(join(root, "docs/rules.md"));
-      expect(styleProblems(root)).to.deep.equal(["docs/rules.md is missing"]);
+      put("docs/internals/rules.md", "| R1 | One thing. | Why. |\n| R1 | Another. | Why. |\n");
+      expect(styleProblems(root)).to.deep.equal(["docs/internals/rules.md:2 defines R1 a second time"]);
+      rmSync(join(root, "docs/internals/rules.md"));
+      expect(styleProblems(root)).to.deep.equal(["docs/internals/rules.md is missing"]);
     });
 
     it("takes nothing else for a rule, and reads nothing that was built or installed", () => {

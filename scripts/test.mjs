@@ -61,7 +61,7 @@ function wholeNumber(env, name, otherwise) {
   return Number(text);
 }
 
-/** How all tests are run, by the variables that docs/testing.md lists. */
+/** How all tests are run, by the variables that docs/internals/testing.md lists. */
 export function poolSettings(env) {
   const usual = Math.min(WORKERS_MAX, availableParallelism() * WORKERS_PER_PROCESSOR);
   const workers = wholeNumber(env, "RAFTKV_TEST_WORKERS", usual);

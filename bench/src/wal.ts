@@ -98,7 +98,7 @@ async function measure(dir: string, options: WalBenchOptions): Promise<WalFigure
   return { node: process.version, cells, replay, growth };
 }
 
-/** What a segment is made of, and how a batch in it is synced (docs/decisions/0003-log-io.md). */
+/** What a segment is made of, and how a batch in it is synced (docs/internals/decisions/0003-log-io.md). */
 async function measureSegments(dir: string, { rounds }: WalBenchOptions): Promise<SegmentFigures> {
   const prepareSeconds: number[] = [];
   for (let round = 0; round < PREPARATIONS; round += 1)

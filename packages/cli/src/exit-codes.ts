@@ -16,7 +16,7 @@ export const EXIT = {
 
 export type ExitCode = (typeof EXIT)[keyof typeof EXIT];
 
-/** The one table: docs/reference/cli-errors.md and `raftkv --help` say the same, and a test compares them. */
+/** The one table: docs/reference/errors.md and `raftkv --help` say the same, and a test compares them. */
 export const EXIT_MEANINGS: Readonly<Record<ExitCode, string>> = {
   [EXIT.done]: "done",
   [EXIT.negative]:

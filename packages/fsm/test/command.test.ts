@@ -125,7 +125,7 @@ describe("A command's bytes", () => {
     }
   });
 
-  it("are those that docs/reference/command-format.md shows", () => {
+  it("are those that docs/internals/command-format.md shows", () => {
     const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
     const put: Command = { kind: "put", key: text("key"), value: text("val"), lease: 0, wantPrevious: false };
     expect(hex(encode(put, NO_SESSION, 1000))).to.equal("0101e803000000000000036b65790376616c");

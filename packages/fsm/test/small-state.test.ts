@@ -217,7 +217,7 @@ describe("The small state of the machine (F3)", () => {
     expect(sizes.length).to.be.above(20);
   });
 
-  it("is the bytes that docs/reference/command-format.md shows", () => {
+  it("is the bytes that docs/internals/command-format.md shows", () => {
     const state = read(new Map());
     state.sessions.open(5, 10_000, 0);
     const session = state.sessions.find(5);

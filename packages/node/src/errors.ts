@@ -1,4 +1,4 @@
-/** What a node process exits with. The same numbers stand in docs/reference/cli-errors.md. */
+/** What a node process exits with. The same numbers stand in docs/reference/errors.md. */
 export const EXIT = {
   usage: 2,
   notYet: 69,

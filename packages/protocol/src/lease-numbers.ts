@@ -1,4 +1,4 @@
-// What the number of a key's lease means; docs/reference/command-format.md has the three spans.
+// What the number of a key's lease means; docs/internals/command-format.md has the three spans.
 
 const DUE_MARKS_FROM = 2 ** 51;
 const HANDLES_FROM = 2 ** 52;

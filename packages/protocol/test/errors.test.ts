@@ -30,8 +30,8 @@ describe("error codes", () => {
     }
   });
 
-  it("stand in docs/reference/protocol.md as they stand here", () => {
-    const docs = readFileSync(new URL("../../../docs/reference/protocol.md", import.meta.url), "utf8");
+  it("stand in docs/internals/protocol.md as they stand here", () => {
+    const docs = readFileSync(new URL("../../../docs/internals/protocol.md", import.meta.url), "utf8");
     for (const code of codes) {
       const { wire, retryable, exitCode, meaning } = ERRORS[code];
       const row = `| ${wire ?? ""} | ${code} | ${retryable ? "yes" : "no"} | ${exitCode} | ${meaning}`;

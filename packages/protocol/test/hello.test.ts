@@ -27,7 +27,7 @@ describe("the handshake", () => {
     }
   });
 
-  it("is the bytes that docs/reference/protocol.md shows", () => {
+  it("is the bytes that docs/internals/protocol.md shows", () => {
     expect(encodeHello(hello).toString("hex")).to.equal("95a6726166746b760101c0a3617070");
     expect(answerHello(hello, { ...node, leader: null, members: [] }).bytes.toString("hex")).to.equal(
       "98a6726166746b76c301a26331a26e31c097ce00400000cd1000ce00010000ce00100000cd0400cd2710cd271090",

@@ -97,7 +97,7 @@ describe("reply frames", () => {
     }
   });
 
-  it("are the bytes that docs/reference/protocol.md shows", () => {
+  it("are the bytes that docs/internals/protocol.md shows", () => {
     const [put] = encodeReplies([putReply(1, 7)], 1000);
     expect(put?.toString("hex")).to.equal("92019193010107");
     const [refused] = encodeReplies(

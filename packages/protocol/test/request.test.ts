@@ -50,7 +50,7 @@ describe("request frames", () => {
     });
   });
 
-  it("are the bytes that docs/reference/protocol.md shows", () => {
+  it("are the bytes that docs/internals/protocol.md shows", () => {
     const frame = encodeRequests([putRequest(1, 5000, Buffer.from("k"), Buffer.from("v"))]);
     expect(frame.toString("hex")).to.equal("9301c091970101cd1388c4016bc401760000");
   });

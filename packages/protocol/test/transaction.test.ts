@@ -135,7 +135,7 @@ describe("transactions", () => {
     expect(decodeNodeFrame(frame!)).to.have.nested.property("replies[0].results").with.lengthOf(1);
   });
 
-  it("are the bytes that docs/reference/protocol.md shows", () => {
+  it("are the bytes that docs/internals/protocol.md shows", () => {
     const frame = encodeRequests(
       [
         txnRequest(7, 5000, {

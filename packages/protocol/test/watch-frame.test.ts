@@ -53,7 +53,7 @@ describe("watch frames (F6)", () => {
     expect(decodeNodeFrame(end)).to.have.property("refusal").that.includes({ code: "COMPACTED", floor: 12 });
   });
 
-  it("are the bytes that docs/reference/protocol.md shows", () => {
+  it("are the bytes that docs/internals/protocol.md shows", () => {
     const [frame] = encodeWatchEvents([1], encoded([put(7)]), 1000);
     expect(frame?.toString("hex")).to.equal("95030107919801c4016bc4017601070100c000");
     expect(encodeWatchProgress(1, 9).toString("hex")).to.equal("950301099001");

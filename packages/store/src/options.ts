@@ -9,7 +9,7 @@ import { SCAN_STEPS_PER_ENTRY } from "./tables/scan-waste.js";
 
 const MIB = 1024 * 1024;
 
-/** The knobs of a store, with the defaults filled in. docs/decisions/0004-store-layout.md has the measurements behind them. */
+/** The knobs of a store, with the defaults filled in. docs/internals/decisions/0004-store-layout.md has the measurements behind them. */
 export interface ResolvedOptions extends DatabaseOptions {
   /** The sync mode of writes that come out of the log. */
   readonly mode: FsmSyncMode;

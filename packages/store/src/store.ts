@@ -43,7 +43,7 @@ export interface PrefixDeletion {
 const WRITING_TURN_MS = 4;
 const ALREADY_DURABLE: WhenDurable = () => Promise.resolve();
 
-/** The multi-version key-value store of one group. docs/reference/storage-format.md shows what is on disk. */
+/** The multi-version key-value store of one group. docs/internals/storage-format.md shows what is on disk. */
 export class Store extends ReadableStore {
   readonly #options: ResolvedOptions;
   readonly #flusher: Flusher;

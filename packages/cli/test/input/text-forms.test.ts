@@ -129,8 +129,8 @@ describe("exit codes", () => {
     expect(reportOf("a string").exitCode).to.equal(EXIT.brokenInvariant);
   });
 
-  it("stand in docs/reference/cli-errors.md as they stand in the code", () => {
-    const docs = readFileSync(new URL("../../../../docs/reference/cli-errors.md", import.meta.url), "utf8");
+  it("stand in docs/reference/errors.md as they stand in the code", () => {
+    const docs = readFileSync(new URL("../../../../docs/reference/errors.md", import.meta.url), "utf8");
     const table = [...docs.matchAll(/^\| (\d+) \| (.+?) \|$/gm)].map(([, code, meaning]) => [code, meaning]);
     expect(table).to.deep.equal(Object.entries(EXIT_MEANINGS));
   });

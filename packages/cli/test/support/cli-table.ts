@@ -14,7 +14,7 @@ export interface WrongLine {
 }
 
 /** The manual shows a few rows as examples, and the others stand beside the tests. Both paths count from `dist-test/support`. */
-const PAGES = ["../../../../docs/reference/cli-errors.md", "../../test/support/command-lines.md"].map(
+const PAGES = ["../../../../docs/reference/errors.md", "../../test/support/command-lines.md"].map(
   (path) => new URL(path, import.meta.url),
 );
 const ROW = /^\| `(?<typed>.*)` \| (?<says>.*) \| (?<code>[A-Z_]+) \| (?<exit>\d+) \|$/;

@@ -46,8 +46,8 @@ describe("docs/client.md with docs/streams.md", () => {
   });
 });
 
-describe("docs/reference/cli-errors.md", () => {
-  const text = readFileSync(new URL("../../../../docs/reference/cli-errors.md", import.meta.url), "utf8");
+describe("docs/reference/errors.md", () => {
+  const text = readFileSync(new URL("../../../../docs/reference/errors.md", import.meta.url), "utf8");
 
   it("tells of every error's code", () => {
     expect(Object.keys(ERRORS).filter((code) => !text.includes(`\`${code}\``))).to.deep.equal([]);

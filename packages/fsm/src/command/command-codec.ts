@@ -22,7 +22,7 @@ import { readSettings, writeSettings } from "../state/settings.js";
 import type { PlacedPut } from "@raftkv/store";
 
 /**
- * The byte behind the format (`log-format.ts`) in the body of an entry, which docs/reference/command-format.md writes down. It is encoded
+ * The byte behind the format (`log-format.ts`) in the body of an entry, which docs/internals/command-format.md writes down. It is encoded
  * once by whoever proposes it, straight into the entry's frame.
  */
 export const KINDS = [

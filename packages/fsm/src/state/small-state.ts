@@ -3,7 +3,7 @@ import { written } from "../bytes/byte-writer.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { NewerFormatError, SmallStateFormatError } from "../errors.js";
 
-/** What the state machine keeps beside the keys, as pieces of the checkpoint and the snapshot (F3); docs/reference/command-format.md. */
+/** What the state machine keeps beside the keys, as pieces of the checkpoint and the snapshot (F3); docs/internals/command-format.md. */
 export const SMALL_STATE_FORMAT = 2;
 
 /** The first slice of a piece. */

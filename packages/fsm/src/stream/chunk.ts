@@ -1,4 +1,4 @@
-// The key and the head of a chunk; docs/reference/command-format.md. Clients read them with the protocol's `chunk.ts`.
+// The key and the head of a chunk; docs/internals/command-format.md. Clients read them with the protocol's `chunk.ts`.
 import type { KeyRange } from "@raftkv/protocol/model";
 import type { KeyValue } from "@raftkv/store";
 import { ByteReader } from "../bytes/byte-reader.js";

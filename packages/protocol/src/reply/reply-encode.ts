@@ -23,7 +23,7 @@ import {
 } from "../op.js";
 import type { ExpiringKey, LeaseInfo, RangeFound, Route, TxnOpResult, TxnResult } from "./reply.js";
 
-/** A reply in the form that travels. Its fields are those of the interfaces in reply.ts, in docs/reference/protocol.md's order. */
+/** A reply in the form that travels. Its fields are those of the interfaces in reply.ts, in docs/internals/protocol.md's order. */
 export type WireReply = readonly [requestId: number, op: number, ...fields: unknown[]];
 
 /** @param previous what was there before, null for nothing; left out when it was not asked for. */

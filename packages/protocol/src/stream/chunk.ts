@@ -1,4 +1,4 @@
-// The records of one append are one value, a chunk; docs/reference/command-format.md has its bytes.
+// The records of one append are one value, a chunk; docs/internals/command-format.md has its bytes.
 import { ProtocolError } from "../errors.js";
 import type { KeyRange } from "../model.js";
 

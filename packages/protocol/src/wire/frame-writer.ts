@@ -3,7 +3,7 @@ import { writeColumns } from "../reply/write-columns.js";
 import { isByteArray } from "./values.js";
 
 /**
- * Writes the small part of MessagePack that travels (docs/reference/protocol.md). A general encoder takes two to four times as long, and the
+ * Writes the small part of MessagePack that travels (docs/internals/protocol.md). A general encoder takes two to four times as long, and the
  * frames of a put and of its reply are written for every single one. Frames are cut from slabs, with room in front for the
  * head that WebSocket wants, so that head and frame leave in one piece.
  */

@@ -3,7 +3,7 @@ const ARENA_BYTES = 256 * 1024;
 /**
  * Collects the pieces of one gathered write. Small pieces are copied together into an arena that is used again for
  * the next write, large ones are taken as they are: a copy below `COPY_BYTES_MAX` costs less than one more element
- * of a `writev` (docs/decisions/0003-log-io.md).
+ * of a `writev` (docs/internals/decisions/0003-log-io.md).
  */
 export const COPY_BYTES_MAX = 1024;
 

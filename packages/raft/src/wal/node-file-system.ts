@@ -27,7 +27,7 @@ const statFile = promisify(fstat);
 
 /**
  * Linux syncs each write to a file that is opened so: a batch takes one way to libuv's threads and back, not two. Elsewhere it is not relied on: on macOS
- * it leaves the drive's own cache out, which libuv's `fdatasync` does not (docs/decisions/0003-log-io.md).
+ * it leaves the drive's own cache out, which libuv's `fdatasync` does not (docs/internals/decisions/0003-log-io.md).
  */
 const SYNC_WRITES = process.platform === "linux" ? constants.O_DSYNC : 0;
 

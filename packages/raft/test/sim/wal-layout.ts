@@ -1,6 +1,6 @@
 import type { SimulatedDisk } from "../wal/simulated-disk.js";
 
-/** The log's format as docs/reference/wal-format.md has it, as far as damage is done to it here. */
+/** The log's format as docs/internals/wal-format.md has it, as far as damage is done to it here. */
 export const SEGMENT_HEADER_BYTES = 512;
 const BATCH_HEADER_BYTES = 48;
 const BATCH_MAGIC = 0x42415752;

@@ -111,7 +111,7 @@ export interface DatabaseIterator {
   close(): Promise<void>;
 }
 
-/** LevelDB's own knobs; the tables of the latest versions go by the first one as well. The defaults are measured: docs/decisions/0004-store-layout.md. */
+/** LevelDB's own knobs; the tables of the latest versions go by the first one as well. The defaults are measured: docs/internals/decisions/0004-store-layout.md. */
 export interface DatabaseOptions {
   /**
    * The size of LevelDB's write buffer (its own memtable), and of that of the sorted tables. Each holds up to

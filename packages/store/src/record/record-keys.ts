@@ -3,7 +3,7 @@ import type { KeyRange } from "../bytes/key-range.js";
 /**
  * The keys of LevelDB and of the sorted tables. Every user key stands last and raw, behind a prefix of fixed length: so no two keys of one
  * prefix can be confused, none is cut short by another, and the order on disk is the byte order of the user's
- * keys (S7). docs/reference/storage-format.md has the table.
+ * keys (S7). docs/internals/storage-format.md has the table.
  */
 export const ATTACHED = 0x41; // A
 const BARRIER = 0x42; // B

@@ -5,7 +5,7 @@ import type { Version } from "./version.js";
 
 /**
  * The bytes of a version, the same in the record of the latest version (L) and in the change record (H); only a
- * value above `inlineValueBytesMax` is left out of L. docs/reference/storage-format.md shows them byte by byte.
+ * value above `inlineValueBytesMax` is left out of L. docs/internals/storage-format.md shows them byte by byte.
  */
 export const DELETED = 0x01;
 const VALUE_ELSEWHERE = 0x02;

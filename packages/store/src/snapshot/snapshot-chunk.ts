@@ -14,7 +14,7 @@ import { StoreError } from "../bytes/errors.js";
  *         16     4  number of the chunk in the stream, from 0
  *         20     …  body
  *
- * docs/reference/storage-format.md says what the bodies hold.
+ * docs/internals/storage-format.md says what the bodies hold.
  */
 export const CHUNK_HEADER_BYTES = 20;
 export const SNAPSHOT_FORMAT = 1;

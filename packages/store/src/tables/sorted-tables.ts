@@ -46,7 +46,7 @@ export interface TablesOptions {
  *
  * LevelDB keeps each of its levels ten times as large as the one before, and merges what comes into one with all that it overlaps there. Where keys
  * come at random that is everything: of 10,000,000 latest versions each was written again some twenty times, ten microseconds of CPU for
- * every put. Here it is three times. docs/reference/storage-format.md has the bytes.
+ * every put. Here it is three times. docs/internals/storage-format.md has the bytes.
  */
 export class SortedTables implements Records {
   readonly location: string;

@@ -3,7 +3,7 @@ import { StoreCorruptError, StoreError } from "../bytes/errors.js";
 import { BloomFilter } from "./bloom-filter.js";
 import { EntryPlace } from "./entries.js";
 
-/** docs/reference/storage-format.md shows a table byte by byte: blocks of entries, the index of the blocks, the filter, and a footer that leads to both. */
+/** docs/internals/storage-format.md shows a table byte by byte: blocks of entries, the index of the blocks, the filter, and a footer that leads to both. */
 export const TABLE_FORMAT = 1;
 /** A block ends with the entry that makes it so large. */
 export const BLOCK_BYTES = 4_096;

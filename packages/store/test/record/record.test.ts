@@ -54,7 +54,7 @@ describe("A version's record", () => {
     });
   });
 
-  it("has the bytes that docs/reference/storage-format.md shows", () => {
+  it("has the bytes that docs/internals/storage-format.md shows", () => {
     const version = {
       ...FIRST,
       modRevision: 301,

@@ -111,7 +111,7 @@ export class Model {
     return query.order === "descending" ? found.reverse() : found;
   }
 
-  /** Written from the description in docs/reference/storage-format.md, not from the store's code. */
+  /** Written from the description in docs/internals/storage-format.md, not from the store's code. */
   hash(revision: number): string {
     const hash = createHash("sha256");
     for (const key of this.keys) {

@@ -241,7 +241,7 @@ async function receive(
   return parser;
 }
 
-/** The first bytes of the records that progress is told by (docs/reference/storage-format.md). */
+/** The first bytes of the records that progress is told by (docs/internals/storage-format.md). */
 const CHANGE = 0x48;
 const LATEST = 0x4c;
 

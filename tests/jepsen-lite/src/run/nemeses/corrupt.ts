@@ -9,7 +9,7 @@ import type { Fault, Nemesis, Scene } from "./nemesis.js";
 
 /** How a node says that its data is damaged. */
 const DAMAGED_EXIT = 76;
-/** Of a segment of the log (docs/reference/wal-format.md). */
+/** Of a segment of the log (docs/internals/wal-format.md). */
 const HEADER_BYTES = 512;
 const BATCH_HEADER_BYTES = 48;
 const OF_STORES: readonly Structure[] = [
