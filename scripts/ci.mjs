@@ -6,7 +6,7 @@ import { FORWARDED, run } from "./child.mjs";
 import { TEST_COMMAND } from "./readme/readme.mjs";
 import { sumUp } from "./test.mjs";
 
-const COUNTING = [TEST_COMMAND, "npm run test:tools", "npm run check:readme"];
+const COUNTING = [TEST_COMMAND, "npm run test:tools", "npm run check readme"];
 /** Debian's package of each program without which a check skips itself. */
 const PACKAGES = { strace: "strace", etcdctl: "etcd-client" };
 const SUMMARY = /(?:^(?<skipped>\d+) skipped\n)?^(?<passed>\d+) passed, (?<failed>\d+) failed\n*$(?![^])/m;

@@ -84,16 +84,22 @@ export async function recordKillers(name, verdicts) {
   writeFileSync(killersPath(name), `${JSON.stringify(killers, null, 2)}\n`);
 }
 
-/** What is out of step with the source: mutants whose original does not stand in its file exactly once. */
+/** Returns a message for each mutant whose original does not occur exactly once in its file. */
 export function misfits(name, mutants) {
   const source = join(ROOT, "packages", name, "src");
-  const found = mutants.map((mutant) => misfitOf(mutant, readFileSync(join(source, mutant.file), "utf8")));
-  return found.filter((misfit) => misfit !== null);
+  return mutants.map((mutant) => misfitOf(mutant, join(source, mutant.file))).filter((text) => text !== null);
 }
 
-function misfitOf({ file, original, says }, text) {
-  const count = text.split(original).length - 1;
-  return count === 1 ? null : `"${says}": its original stands ${count} times in ${file}, not once`;
+export function misfitOf({ file, original, says }, path) {
+  if (!existsSync(path)) return `"${says}": there is no file ${file}`;
+  const count = readFileSync(path, "utf8").split(original).length - 1;
+  return count === 1 ? null : `"${says}": its original occurs ${count} times in ${file}, not once`;
+}
+
+/** Returns the test files that the mutants name and the package lacks. */
+export function missingTests(name, mutants) {
+  const there = testsIn(join(ROOT, "packages", name));
+  return [...new Set(mutants.flatMap(({ tests }) => tests ?? []))].filter((test) => !there.includes(test));
 }
 
 /**
@@ -102,7 +108,7 @@ function misfitOf({ file, original, says }, text) {
  * @throws {MutantError} also when tests that a mutant names fail without it: they would seem to kill everything.
  */
 export async function judge(name, mutants, { jobs, allHistories = false, onVerdict = () => undefined }) {
-  await demandSoundTests(name, [...new Set(mutants.flatMap(({ tests }) => tests ?? []))]);
+  await demandSoundTests(name, mutants);
   const verdicts = [];
   let next = 0;
   const work = async () => {
@@ -115,9 +121,10 @@ export async function judge(name, mutants, { jobs, allHistories = false, onVerdi
   return verdicts;
 }
 
-async function demandSoundTests(name, tests) {
+async function demandSoundTests(name, mutants) {
+  const tests = [...new Set(mutants.flatMap((mutant) => mutant.tests ?? []))];
   if (tests.length === 0) return;
-  const missing = tests.filter((test) => !testsIn(join(ROOT, "packages", name)).includes(test));
+  const missing = missingTests(name, mutants);
   if (missing.length > 0) throw new MutantError(`packages/${name} has no test file ${missing.join(", ")}`);
   const failing = await inCopy(name, null, (folder) => failingTest(folder, tests));
   if (failing !== null) throw new MutantError(`this fails without any mutant: ${failing.test}`);
@@ -169,9 +176,9 @@ function copyPackage(name, top) {
 
 function breakSource(folder, mutant) {
   const file = join(folder, "src", mutant.file);
-  const text = readFileSync(file, "utf8");
-  const misfit = misfitOf(mutant, text);
+  const misfit = misfitOf(mutant, file);
   if (misfit !== null) throw new MutantError(misfit);
+  const text = readFileSync(file, "utf8");
   // A function, so that "$" in the replacement means itself.
   writeFileSync(
     file,

@@ -1,15 +1,23 @@
 import { expect } from "chai";
-import { SUITES, judge, misfits, mutantsOf, roundsOf, withKillers } from "./mutant-judge.mjs";
+import { judge, misfits, mutantsOf, roundsOf, withKillers } from "./mutant-judge.mjs";
+import { allMisfits } from "./mutants-fit.mjs";
 
-/** All of them: npm run fsm:mutants */
+/** All of them: npm run mutants fsm */
 const SHORT_LIST = ["a batch is carried out behind one that failed"];
 
 describe("The mutants", () => {
-  for (const name of Object.keys(SUITES)) {
-    it(`of packages/${name} are in step with its source`, async () => {
-      expect(misfits(name, await mutantsOf(name))).to.deep.equal([]);
-    });
-  }
+  it("all apply to the source, and name only tests that exist", async () => {
+    expect((await allMisfits()).problems).to.deep.equal([]);
+  });
+
+  it("do not fit when their file is gone, or has their original never or twice", () => {
+    const changes = [
+      { says: "gone", file: "gone.ts", original: "export" },
+      { says: "never", file: "index.ts", original: "no such text" },
+      { says: "twice", file: "index.ts", original: "export" },
+    ];
+    expect(misfits("fsm", changes)).to.have.length(3);
+  });
 });
 
 describe("The known killer of a mutant", () => {

@@ -1,9 +1,9 @@
-// `npm run store:mutants`, and the same for `fsm`, `node` and `client`: each rule broken on purpose, and a test must notice.
+// `npm run mutants store`, and the same for `fsm`, `node` and `client`: each rule broken on purpose, and a test must notice.
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { MutantError, judge, misfits, mutantsOf, recordKillers } from "./mutant-judge.mjs";
 
-const usage = (name) => `usage: npm run ${name}:mutants -- [options]
+const usage = (name) => `usage: npm run mutants ${name} -- [options]
 
 Breaks the rules of packages/${name} one by one in a copy of its source, and demands that its tests notice.
 

@@ -1,4 +1,4 @@
-// `npm run bench:failover`: how long nobody can write when the leader is killed, stopped by a signal, or ends cleanly.
+// `npm run bench failover`: how long nobody can write when the leader is killed, stopped by a signal, or ends cleanly.
 import { mkdir, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -17,7 +17,7 @@ import { SIDES } from "./sides/index.js";
 import type { NamedSide } from "./sides/index.js";
 import type { RunningSide, Side } from "./sides/side.js";
 
-const HELP = `Usage: npm run bench:failover -- [options]
+const HELP = `Usage: npm run bench failover -- [options]
 
 Harms the leader of raftkv and of etcd, alternately and under load, again and again, and tells how long it took from then to the
 first acknowledged write, and the longest time that any client was without an answer.

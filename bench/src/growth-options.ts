@@ -2,7 +2,7 @@ import { tmpdir } from "node:os";
 import { integer, names, number, parseValues } from "./options.js";
 import type { NamedSide } from "./sides/index.js";
 
-export const HELP = `Usage: npm run bench:growth -- [options]
+export const HELP = `Usage: npm run bench growth -- [options]
 
 What changes as a cluster grows: the cost of a put and the memory at 10,000 keys and ten times as many, over and over; the same
 with 1, 3, 5 and 7 nodes; how soon a node answers a linearizable read again after kill -9; and, with --hour, whether

@@ -1,4 +1,4 @@
-// `npm run bench:growth`: what changes with keys, nodes, restarts and hours.
+// `npm run bench growth`: what changes with keys, nodes, restarts and hours.
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";

@@ -1,4 +1,4 @@
-// `npm run bench:report`: tables and curves of runs that are over, into docs/performance.md and report.html.
+// `npm run bench report`: tables and curves of runs that are over, into docs/performance.md and report.html.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { runCommand } from "./command.js";
@@ -13,7 +13,7 @@ import { RESULTS_FORMAT } from "./report/results.js";
 import type { Results } from "./report/results.js";
 import { costTable, describeMachine, latencyTable, memoryTable, speedTable } from "./report/tables.js";
 
-const HELP = `Usage: npm run bench:report -- [options]
+const HELP = `Usage: npm run bench report -- [options]
 
 Writes what results.json, failover.json and growth.json hold, those that are there, as tables into a document, between its marks,
 and the curves into report.html beside them.

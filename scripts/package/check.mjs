@@ -1,4 +1,4 @@
-// `npm run check:packages -- [WAY…]`: installs raftkv in every way that the docs promise, each in an empty folder, and uses it.
+// `npm run check packages -- [WAY…]`: installs raftkv in every way that the docs promise, each in an empty folder, and uses it.
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { manifestOf } from "../install.mjs";
@@ -134,7 +134,7 @@ export async function checkPackages(args) {
     }
     const left = names.filter((_, index) => failures[index] !== null);
     console.log(`${names.length - left.length} of ${names.length} ways work`);
-    if (left.length > 0) console.log(`again: npm run check:packages -- ${left.join(" ")}`);
+    if (left.length > 0) console.log(`again: npm run check packages -- ${left.join(" ")}`);
     return exitCodeOf(failures);
   });
 }

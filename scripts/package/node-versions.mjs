@@ -1,4 +1,4 @@
-// `npm run check:node-versions -- [VERSION…]`: installs and uses the tarball of `raftkv` with each Node.js, which comes from the
+// `npm run check node-versions -- [VERSION…]`: installs and uses the tarball of `raftkv` with each Node.js, which comes from the
 // npm package `node`. Without arguments it writes the table of contrib/README.md anew.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// `npm run check:readme`: runs the commands of README.md and of contrib as they are printed, in a copy of the checkout.
+// `npm run check readme`: runs the commands of README.md and of contrib as they are printed, in a copy of the checkout.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { copyCheckout, refuseBusyPorts, repositoryIn } from "../package/fresh.mjs";
@@ -37,7 +37,7 @@ export async function checkReadme(args) {
       await inTemporaryFolder((folder) => PAGES[name](folder, check));
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
-    totals.failed.push({ title: "npm run check:readme", error: error.message });
+    totals.failed.push({ title: "npm run check readme", error: error.message });
   }
   return sumUp(totals);
 }

@@ -1,4 +1,4 @@
-// `npm run bench:counters`: increments beside puts, and what keys that expire cost the puts of others.
+// `npm run bench counters`: increments beside puts, and what keys that expire cost the puts of others.
 import { connect } from "@raftkv/client";
 import { keyOf } from "../loader/caller.js";
 import { JOB_DEFAULTS } from "../loader/protocol.js";
@@ -96,7 +96,7 @@ async function keysLeft({ running }: Cluster): Promise<number> {
 }
 
 await runParts({
-  name: "bench:counters",
+  name: "bench counters",
   count: { about: "keys that expire", usual: 1_000_000 },
   parts: { increments, expiry },
 });

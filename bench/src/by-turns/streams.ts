@@ -1,4 +1,4 @@
-// `npm run bench:streams`: appends beside puts and beside NATS JetStream, long streams, many streams, trimming.
+// `npm run bench streams`: appends beside puts and beside NATS JetStream, long streams, many streams, trimming.
 import type { Job } from "../loader/protocol.js";
 import { installedSides } from "../running.js";
 import { nats } from "../sides/nats.js";
@@ -59,7 +59,7 @@ const many: Part = {
 };
 
 await runParts({
-  name: "bench:streams",
+  name: "bench streams",
   count: { about: "records of a long stream", usual: 10_000_000 },
   parts: {
     appends: besideNats(

@@ -1,4 +1,4 @@
-// The parts of `npm run check:users` that measure: what logins cost. A part fails when it misses its bar.
+// The parts of `npm run check users` that measure: what logins cost. A part fails when it misses its bar.
 import { runTrial } from "../failover-trial.js";
 import type { Job, Outage } from "../loader/protocol.js";
 import { millis, rate, times } from "../report/format.js";
@@ -138,7 +138,7 @@ const strangers: Part = {
 };
 
 await runParts({
-  name: "check:users",
+  name: "check users",
   count: { about: "no part uses it", usual: KEYS },
   parts: { strangers, failover, speed },
 });

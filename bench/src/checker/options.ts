@@ -1,7 +1,7 @@
 import { parseArgs } from "node:util";
 import { UsageError } from "../options.js";
 
-export const HELP = `Usage: npm run bench:checker -- [options]
+export const HELP = `Usage: npm run bench checker -- [options]
 
 Makes histories of clients that use correct objects at the same time, lets the checkers judge them, and prints how long that
 took. Then the same with one answer made wrong, the explanation included.

@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import type { StoreOptions } from "@raftkv/store";
 import { UsageError } from "../options.js";
 
-export const HELP = `Usage: npm run bench:store -- [options]
+export const HELP = `Usage: npm run bench store -- [options]
 
 Fills a store with keys, without a log or a cluster around it, and measures puts, gets, scans, memory, disk and
 opening; each size in a process of its own. 10,000,000 keys of 256 bytes take about 8 GB of disk and several minutes.

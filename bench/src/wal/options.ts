@@ -1,7 +1,7 @@
 import { parseArgs } from "node:util";
 import { UsageError } from "../options.js";
 
-export const HELP = `Usage: npm run bench:wal -- [options]
+export const HELP = `Usage: npm run bench wal -- [options]
 
 Appends to a log, without a cluster around it: entries and bytes per second for several sizes, with several appends in
 flight, with memtable and WAL-only, beside a raw loop of write and fdatasync on the same disk. Then it reads a log back.

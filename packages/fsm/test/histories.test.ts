@@ -1,7 +1,7 @@
 import { byTier, seed } from "@raftkv/kit";
 import { runHistories } from "./histories/run.js";
 
-/** More of them: npm run fsm:histories -- --runs 3000 */
+/** More of them: npm run check histories -- --runs 3000 */
 const RUNS = byTier(5, 25);
 
 describe("Any history of state machines", () => {

@@ -2,7 +2,7 @@ import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
 import { runHistories } from "./run.js";
 
-const USAGE = `usage: npm run fsm:histories -- [options]
+const USAGE = `usage: npm run check histories -- [options]
 
 Random histories of two replicas of the state machine, each over a store on disk that is killed, closed and opened again,
 against a plain model and against each other. TMPDIR=/dev/shm makes it quick.

@@ -46,7 +46,7 @@ export async function runHistories({ runs, seed, path, shrink, onRun }: RunOptio
     });
   } catch (error) {
     const found = /path: "([^"]*)"/u.exec(error instanceof Error ? error.message : "")?.[1] ?? path ?? "";
-    const again = `npm run fsm:histories -- --seed ${seed} --path ${found}`;
+    const again = `npm run check histories -- --seed ${seed} --path ${found}`;
     throw new Error(`a history fails; again: ${again}`, { cause: error });
   }
 }

@@ -1,10 +1,10 @@
-// `npm run check:appender`: batches a second of one appender, by the size of its pipeline, over a connection to a real cluster of three on
+// `npm run check appender`: batches a second of one appender, by the size of its pipeline, over a connection to a real cluster of three on
 // which everything takes 5 ms longer in each direction (C3). Exits 1 when a pipeline of 8 has less than 3 times the batches of one of
 // 1, or a batch is lost, repeated or out of order; 2 for a wrong option.
 import { parseArgs } from "node:util";
 import { comparePipelines } from "./pipelines.js";
 
-const USAGE = "usage: npm run check:appender -- [--batches 400] [--delay-ms 5] [--rounds 3]";
+const USAGE = "usage: npm run check appender -- [--batches 400] [--delay-ms 5] [--rounds 3]";
 const SIZES = [1, 2, 4, 8, 16];
 const RATIO_MIN = 3;
 

@@ -1,4 +1,4 @@
-// `npm run check:crash`: the leader killed three times under a loop of 5,000 puts, then all nodes killed at once five times
+// `npm run check crash`: the leader killed three times under a loop of 5,000 puts, then all nodes killed at once five times
 // over. Prints what it found; exits 1 when a promise was broken or the loop stalled longer than --stall-ms.
 import { parseArgs } from "node:util";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
@@ -7,7 +7,7 @@ import { killAll, killLeader } from "./kills.js";
 import { isKept } from "./verdict.js";
 import type { Verdict } from "./verdict.js";
 
-const USAGE = "usage: npm run check:crash -- [--puts 5000] [--kills 3] [--rounds 5] [--stall-ms 3000]";
+const USAGE = "usage: npm run check crash -- [--puts 5000] [--kills 3] [--rounds 5] [--stall-ms 3000]";
 
 function log(line: string): void {
   process.stdout.write(`${line}\n`);

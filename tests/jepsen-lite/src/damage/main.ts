@@ -1,4 +1,4 @@
-// `npm run check:damage`: one flipped bit at a time in each structure on the disk (S12). Exits 1 when a node served something
+// `npm run check damage`: one flipped bit at a time in each structure on the disk (S12). Exits 1 when a node served something
 // wrong, ended without saying why, or did not heal; 2 for a wrong option.
 import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
@@ -9,7 +9,7 @@ import type { Outcome, Trial } from "./trial.js";
 import { damageUnderLoad } from "./under-load.js";
 
 const CLUSTER = "three nodes";
-const USAGE = `usage: npm run check:damage -- [--places 50] [--seed N] [--jobs 2] [--only TEXT]
+const USAGE = `usage: npm run check damage -- [--places 50] [--seed N] [--jobs 2] [--only TEXT]
 TEXT is a part of: ${[...STRUCTURES, CLUSTER].join(", ")}`;
 const SHOWN_MAX = 20;
 const HEAD_COLUMNS = 40;

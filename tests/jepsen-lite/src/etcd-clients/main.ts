@@ -1,4 +1,4 @@
-// `npm run check:etcd-clients`: programs with other people's clients run against three members of etcd and three nodes of raftkv, and
+// `npm run check etcd-clients`: programs with other people's clients run against three members of etcd and three nodes of raftkv, and
 // must print the same lines. Exits 1 if one does not; 2 for a wrong option, 77 when nothing could run.
 //
 // A program gets the endpoints as its argument, the leader's first. When it prints KILL the leader is killed, and a line on its
@@ -17,7 +17,7 @@ import { checkRestarts } from "./restarts.js";
 
 const PROGRAMS = [...ALL_PROGRAMS, RESTARTS];
 const NAMES = PROGRAMS.map(({ name }) => name);
-const USAGE = `usage: npm run check:etcd-clients -- [--etcd PROGRAM] [--only ${NAMES.join("|")}]… [--verbose]`;
+const USAGE = `usage: npm run check etcd-clients -- [--etcd PROGRAM] [--only ${NAMES.join("|")}]… [--verbose]`;
 const KILL = "kill the leader";
 const RUN_MS_MAX = 180_000;
 

@@ -1,4 +1,4 @@
-// `npm run check:etcd-watches`: raftkv, and then etcd, hold many watches and leases through etcd's API. It prints their memory and lag.
+// `npm run check etcd-watches`: raftkv, and then etcd, hold many watches and leases through etcd's API. It prints their memory and lag.
 // Exits 1 when raftkv loses an event or a lease; 2 for a wrong option.
 import { parseArgs } from "node:util";
 import { etcdMissing, versionOf } from "../etcd/etcd-processes.js";
@@ -8,7 +8,7 @@ import { ManyWatches } from "./many-watches.js";
 import type { Size } from "./many-watches.js";
 
 const USAGE =
-  "usage: npm run check:etcd-watches -- [--etcd PROGRAM] [--seconds 300] [--watches 10000] [--streams 100] [--leases 1000]";
+  "usage: npm run check etcd-watches -- [--etcd PROGRAM] [--seconds 300] [--watches 10000] [--streams 100] [--leases 1000]";
 
 const log = (line: string): void => void process.stdout.write(`${line}\n`);
 

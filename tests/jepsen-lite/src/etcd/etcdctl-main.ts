@@ -1,4 +1,4 @@
-// `npm run check:etcdctl`: a script of etcdctl commands runs against three members of etcd and three nodes of raftkv. Output and exit
+// `npm run check etcdctl`: a script of etcdctl commands runs against three members of etcd and three nodes of raftkv. Output and exit
 // status must be the same, unless docs/etcd.md gives a reason. Exits 1 if they are not; 2 for a wrong option, 77 when a program is not there.
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -13,7 +13,7 @@ import type { Step } from "./etcdctl-script.js";
 import { EtcdctlSession } from "./etcdctl-session.js";
 import type { Outcome } from "./etcdctl-session.js";
 
-const USAGE = "usage: npm run check:etcdctl -- [--etcd PROGRAM] [--etcdctl PROGRAM]… [--verbose]";
+const USAGE = "usage: npm run check etcdctl -- [--etcd PROGRAM] [--etcdctl PROGRAM]… [--verbose]";
 const DOCS = readFileSync(new URL("../../../../docs/etcd.md", import.meta.url), "utf8");
 
 const log = (line: string): void => void process.stdout.write(`${line}\n`);

@@ -1,7 +1,7 @@
 import { AUTH_TEXT } from "./etcdctl-auth-script.js";
 
 /**
- * What `check:etcdctl` types, one command a line. Words are split at blanks, but not within '…'. Behind ` # ` stand remarks, split by `; `:
+ * What `check etcdctl` types, one command a line. Words are split at blanks, but not within '…'. Behind ` # ` stand remarks, split by `; `:
  *
  * - `in TEXT`: standard input, with `|` for the end of a line.
  * - `as NAME`: the hexadecimal id in the output is `$NAME` from now on. `$N1` to `$N3` are the members, `$ALL` their endpoints.

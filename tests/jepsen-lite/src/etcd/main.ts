@@ -1,4 +1,4 @@
-// `npm run check:etcd`: the same random requests go to etcd and to raftkv, one node of each, and the answers must be the same: first
+// `npm run check etcd`: the same random requests go to etcd and to raftkv, one node of each, and the answers must be the same: first
 // through our own client, then over gRPC. Exits 1 with the first that is not; 2 for a wrong option, 77 when etcd is not there.
 import { parseArgs } from "node:util";
 import { Random } from "@raftkv/kit";
@@ -8,7 +8,7 @@ import { sameOverGrpc } from "./grpc-check.js";
 import { Raftkv } from "./raftkv.js";
 import { Requests } from "./requests.js";
 
-const USAGE = "usage: npm run check:etcd -- [--seed S] [--grpc-seed S] [--operations 2000] [--etcd PROGRAM]";
+const USAGE = "usage: npm run check etcd -- [--seed S] [--grpc-seed S] [--operations 2000] [--etcd PROGRAM]";
 const SHOWN_MAX = 15;
 const NAMESPACE = Uint8Array.of(0x61, 0xff);
 /** A lease's keys, and all leases: etcd has them in no order. */
@@ -93,7 +93,7 @@ async function check(etcd: Etcd, raftkv: Raftkv, { operations, seed }: ReturnTyp
 async function run(settings: ReturnType<typeof readArguments>): Promise<boolean> {
   const { grpcSeed, operations, program, seed } = settings;
   log(
-    `again: npm run check:etcd -- --seed ${seed} --grpc-seed ${grpcSeed} --operations ${operations} --etcd ${program}`,
+    `again: npm run check etcd -- --seed ${seed} --grpc-seed ${grpcSeed} --operations ${operations} --etcd ${program}`,
   );
   return (await sameByOwnClient(settings)) && sameOverGrpc({ ...settings, seed: grpcSeed }, log);
 }

@@ -9,7 +9,7 @@ import type { LossyScene } from "./lossy-links.js";
 
 const log = (): void => undefined;
 
-/** `npm run check:exactly-once` goes on for longer. */
+/** `npm run check exactly-once` goes on for longer. */
 const INCREMENTS = 120;
 const KILLS = 2;
 /** Of what is broken on purpose fewer are enough: two of five answers are lost. */
@@ -27,7 +27,7 @@ describe("a session's writes are carried out once, however often they are sent (
 
   it("a counter is right over lost answers and killed leaders; the first answer is given again behind a snapshot and restarts", async () => {
     const seed = drawnSeed();
-    const replay = `npm run check:exactly-once -- --increments ${INCREMENTS} --kills ${KILLS} --seed ${seed}`;
+    const replay = `npm run check exactly-once -- --increments ${INCREMENTS} --kills ${KILLS} --seed ${seed}`;
     await behindLossyLinks({ nodes: 3, env: ENV, control: null }, async (scene) => {
       const counter = await countExactly(scene, { ...LOAD, increments: INCREMENTS, kills: KILLS, seed });
       expect(counter.wrong, replay).to.deep.equal([]);

@@ -1,4 +1,4 @@
-// `npm run check:exactly-once`: a counter is incremented while answers are lost and leaders are killed, and a session's answers are
+// `npm run check exactly-once`: a counter is incremented while answers are lost and leaders are killed, and a session's answers are
 // asked for again behind a snapshot and a restart (F3). Exits 1 when a request was carried out twice, not at all, or answered
 // differently; 2 for a wrong option.
 import { parseArgs } from "node:util";
@@ -9,7 +9,7 @@ import { SHORT_LOGS, keepSession } from "./kept-session.js";
 import { behindLossyLinks } from "./lossy-links.js";
 
 const CONTROL_NAMES = Object.keys(CONTROLS) as Control[];
-const USAGE = `usage: npm run check:exactly-once -- [--increments 1000] [--kills 6] [--seed S] [--control ${CONTROL_NAMES.join("|")}]`;
+const USAGE = `usage: npm run check exactly-once -- [--increments 1000] [--kills 6] [--seed S] [--control ${CONTROL_NAMES.join("|")}]`;
 const CLIENTS = 32;
 const LOSS_RATE = 0.5;
 const SHOWN_MAX = 10;
@@ -53,7 +53,7 @@ async function check(settings: ReturnType<typeof readArguments>): Promise<boolea
   const { control, increments, kills, seed } = settings;
   const broken = control === null ? "" : ` --control ${control}`;
   log(
-    `again: npm run check:exactly-once -- --increments ${increments} --kills ${kills} --seed ${seed}${broken}`,
+    `again: npm run check exactly-once -- --increments ${increments} --kills ${kills} --seed ${seed}${broken}`,
   );
   const counter = await behindLossyLinks({ nodes: 3, env: {}, control }, (scene) =>
     countExactly(scene, { increments, kills, seed, clients: CLIENTS, lossRate: LOSS_RATE, log }),

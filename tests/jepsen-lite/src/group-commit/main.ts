@@ -1,4 +1,4 @@
-// `npm run check:group-commit [-- --puts N]`: 64 concurrent proposers with N puts each (10,000), on a real cluster of three. How many
+// `npm run check group-commit [-- --puts N]`: 64 concurrent proposers with N puts each (10,000), on a real cluster of three. How many
 // syncs of the log a put costs on the leader, by its metrics, and by strace for a twentieth as many puts again. Exits 1 when it is 0.2 or
 // more, or the two disagree; 77 when strace is not there.
 import { parseArgs } from "node:util";

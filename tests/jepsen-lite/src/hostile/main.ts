@@ -1,4 +1,4 @@
-// `npm run check:hostile`: clients that misbehave, one kind after the other, beside a good one (C5, C6, C7). Exits 1 when a kind was
+// `npm run check hostile`: clients that misbehave, one kind after the other, beside a good one (C5, C6, C7). Exits 1 when a kind was
 // neither answered nor cut with a log line, the good client failed or waited too long, or a node's memory was not bounded; 2 for a
 // wrong option.
 import { readFileSync } from "node:fs";
@@ -7,7 +7,7 @@ import { checkHostile, describeEnds, mib } from "./check.js";
 import type { Outcome } from "./check.js";
 import type { Latencies } from "./good-client.js";
 
-const USAGE = "usage: npm run check:hostile -- [--connections 10000] [--seconds 8] [--only NAME]";
+const USAGE = "usage: npm run check hostile -- [--connections 10000] [--seconds 8] [--only NAME]";
 const P99_FACTOR_MAX = 5;
 const RSS_GROWTH_MAX = 768 * 1024 * 1024;
 /** Of the process itself: the data, the log, what it runs on. */

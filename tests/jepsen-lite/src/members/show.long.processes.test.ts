@@ -24,8 +24,8 @@ async function keeps(command: string, first: number, play: (scene: Scene) => Pro
 
 describe("what an operator does to a cluster under load", () => {
   it("one member becomes three, and two others of them: no request fails, and all is linearizable (§4)", () =>
-    keeps("check:members", FIRST, (scene) => growAndShrink(scene, SMALL_GROWTH, 100)));
+    keeps("check members", FIRST, (scene) => growAndShrink(scene, SMALL_GROWTH, 100)));
 
   it("every node is stopped and started again, one after the other: no request fails (§3.10)", () =>
-    keeps("check:rolling", 3, (scene) => restartAll(scene, 1, 100)));
+    keeps("check rolling", 3, (scene) => restartAll(scene, 1, 100)));
 });

@@ -1,4 +1,4 @@
-// `npm run power-loss:disk`: the disk that loses power, for any program that is linked dynamically.
+// `npm run power-loss disk`: the disk that loses power, for any program that is linked dynamically.
 import { spawn } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { constants } from "node:os";
@@ -8,8 +8,8 @@ import { Random } from "@raftkv/kit";
 import { compileShim } from "./compile.js";
 import { PowerLossDisk, PowerLossError } from "./disk.js";
 
-const USAGE = `usage: npm run power-loss:disk -- run DIR -- COMMAND [ARGUMENTS]
-       npm run power-loss:disk -- cut DIR [--seed S]
+const USAGE = `usage: npm run power-loss disk -- run DIR -- COMMAND [ARGUMENTS]
+       npm run power-loss disk -- cut DIR [--seed S]
 
   run   runs a command whose changes below DIR are followed; beside it, in DIR.power-loss, is kept what takes them back.
         What is in DIR at the first run counts as synced. Kill the command with SIGKILL, so that it tidies nothing up.

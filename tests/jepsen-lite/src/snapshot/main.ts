@@ -1,4 +1,4 @@
-// `npm run check:snapshot`: a follower stays away for longer than the log reaches, and comes back through a snapshot while
+// `npm run check snapshot`: a follower stays away for longer than the log reaches, and comes back through a snapshot while
 // clients go on at half of the best rate; then once more, and is killed in the middle of that. Prints what it found; exits 1 when a put is
 // missing, the replicas differ, or the 99th percentile is more than twice the one before.
 import { parseArgs } from "node:util";
@@ -6,7 +6,7 @@ import { followerAway } from "./follower-away.js";
 import type { Stretch } from "./put-load.js";
 
 const USAGE =
-  "usage: npm run check:snapshot -- [--puts 1000000] [--kills 10] [--mib-per-second 32] [--calm-seconds 30]";
+  "usage: npm run check snapshot -- [--puts 1000000] [--kills 10] [--mib-per-second 32] [--calm-seconds 30]";
 
 function log(line: string): void {
   process.stdout.write(`${line}\n`);

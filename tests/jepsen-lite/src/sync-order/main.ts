@@ -1,4 +1,4 @@
-// `npm run check:sync-order`: what one put does on the disks, seen from outside with strace. Exits 1 when a reply left before a
+// `npm run check sync-order`: what one put does on the disks, seen from outside with strace. Exits 1 when a reply left before a
 // majority had synced, or the store, whichever of its calls writes, was synced otherwise than FSM_SYNC_MODE says; 77 when strace is not there.
 import { checkSyncOrder } from "./check.js";
 import { straceMissing } from "./strace.js";

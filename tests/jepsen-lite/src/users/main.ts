@@ -1,4 +1,4 @@
-// `npm run check:users`: logins and permissions with real processes. Exits 1 if a part fails, 2 for a wrong option.
+// `npm run check users`: logins and permissions with real processes. Exits 1 if a part fails, 2 for a wrong option.
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { ROOT } from "../released/build.js";
@@ -8,7 +8,7 @@ import { checkRevoke } from "./revoke.js";
 import { checkSecrets } from "./secrets.js";
 import { checkUpgrade } from "./upgrade.js";
 
-const USAGE = `usage: npm run check:users -- [PART…] [--rounds N] [--seconds S] [--warmup S] [--dir DIR]
+const USAGE = `usage: npm run check users -- [PART…] [--rounds N] [--seconds S] [--warmup S] [--dir DIR]
 
   revoke     a permission is taken while 64 clients write and watch, also over a killed leader
   secrets    no password or hash in logs, errors, listings, export and process list

@@ -1,10 +1,10 @@
-// `npm run check:watches`: watches on distinct keys and on one prefix, over two killed leaders and a compaction (F6). Exits 1 when one
+// `npm run check watches`: watches on distinct keys and on one prefix, over two killed leaders and a compaction (F6). Exits 1 when one
 // of them missed an event, saw it twice or in another order, or ended; 2 for a wrong option.
 import { parseArgs } from "node:util";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
 import { WATCHED_ENV, watchOverChanges } from "./watched.js";
 
-const USAGE = "usage: npm run check:watches -- [--keys 10000] [--readers 100]";
+const USAGE = "usage: npm run check watches -- [--keys 10000] [--readers 100]";
 const SHOWN_MAX = 10;
 
 const log = (line: string): void => void process.stdout.write(`${line}\n`);

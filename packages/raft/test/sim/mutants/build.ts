@@ -24,7 +24,7 @@ export interface Built {
 }
 
 /** Which sources are copied, from the root; where in them a mutant's file is; what is visible to them. */
-const SOURCES: Record<
+export const SOURCES: Record<
   Target,
   { readonly package: string; readonly within: string; readonly isPure: boolean }
 > = {

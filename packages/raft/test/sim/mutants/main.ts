@@ -9,7 +9,7 @@ import type { Verdict } from "./run.js";
 import { LOG_MUTANTS } from "./log.js";
 import { CORE_MUTANTS, MUTANTS } from "./table.js";
 
-const USAGE = `usage: npm run sim:mutants -- [options]
+const USAGE = `usage: npm run mutants raft -- [options]
 
 Breaks the rules of the core and of the log one by one in a copy of the source, and demands that the simulator
 notices, or the tests that the mutant names.
@@ -22,7 +22,7 @@ notices, or the tests that the mutant names.
   --json           print the result as JSON
 `;
 
-/** `npm run sim:mutants`. Resolves with the exit code. */
+/** `npm run mutants raft`. Resolves with the exit code. */
 async function main(args: readonly string[]): Promise<number> {
   const { values } = parse(args);
   if (values.help === true) {

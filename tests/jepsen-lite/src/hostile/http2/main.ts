@@ -1,4 +1,4 @@
-// `npm run check:http2`: h2spec, then random and damaged frames, against a node in this process (C6, C7). Exits 1 when a case fails
+// `npm run check http2`: h2spec, then random and damaged frames, against a node in this process (C6, C7). Exits 1 when a case fails
 // that is not excused, or the frames find a bug or leave something behind; 2 for a wrong option.
 import { randomInt } from "node:crypto";
 import { fileURLToPath } from "node:url";
@@ -13,7 +13,7 @@ import { FAULTS, fuzz } from "./fuzz.js";
 import type { FuzzCounts } from "./fuzz.js";
 import { findH2spec, runH2spec } from "./h2spec.js";
 
-const USAGE = "usage: npm run check:http2 -- [--frames 10000000] [--seed N]";
+const USAGE = "usage: npm run check http2 -- [--frames 10000000] [--seed N]";
 /** The first part of the frames only warms the process up. */
 const WARM_UP = 0.1;
 /** Compiled code and the collector's own tables grow by less. */
@@ -59,7 +59,7 @@ async function bytesKept({ host, port }: Target): Promise<number> {
 }
 
 async function survives(frames: number, seed: number, target: Target): Promise<boolean> {
-  log(`random frames, again with: npm run check:http2 -- --frames ${frames} --seed ${seed}`);
+  log(`random frames, again with: npm run check http2 -- --frames ${frames} --seed ${seed}`);
   const random = new Random(seed);
   const counts: FuzzCounts = { frames: 0, connections: 0, ends: new Map() };
   await fuzz(target, frames * WARM_UP, random, counts);

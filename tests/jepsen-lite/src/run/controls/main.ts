@@ -1,4 +1,4 @@
-// `npm run jepsen:controls`: the product is broken on purpose, and a run must notice.
+// `npm run check controls`: the product is broken on purpose, and a run must notice.
 import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,7 +15,7 @@ const JEPSEN = fileURLToPath(new URL("../../jepsen.js", import.meta.url));
 const POWER_LOSS = fileURLToPath(new URL("../../power-loss/main.js", import.meta.url));
 /** The processes run in real time: a seed comes close to the same run, and is not the same. */
 const ATTEMPTS = 3;
-const USAGE = `usage: npm run jepsen:controls -- [--only NAME] [--attempts N]
+const USAGE = `usage: npm run check controls -- [--only NAME] [--attempts N]
 
 Breaks the product on purpose, one way after the other, by changing compiled files as a process loads them, and prints which
 combination of workload and nemesis noticed. Each gets ${ATTEMPTS} attempts, with the next seed each time.

@@ -1,0 +1,76 @@
+// The programs behind `npm run check NAME`, `npm run mutants NAME` and `npm run bench NAME`. This is the only list of them.
+// A row is [rough minutes on two idle cores, what it shows, the program]. The program is the path of a compiled file, or a
+// function that takes the arguments and resolves with an exit code.
+
+const jepsen = (path) => `tests/jepsen-lite/dist/${path}.js`;
+const bench = (path) => `bench/dist/${path}.js`;
+const mutantsOf = (name) => async (args) => (await import("./mutants.mjs")).mutants(name, args);
+
+/** Wraps a check that installs raftkv, so that Ctrl-C still removes its temporary folders and stops its nodes. */
+function installing(path, name) {
+  const program = async (args) => {
+    const { interruptible } = await import("./package/steps.mjs");
+    return interruptible(async () => (await import(path))[name](args));
+  };
+  return Object.assign(program, { productOnly: true });
+}
+
+// prettier-ignore
+export const PROGRAMS = {
+  check: {
+    crash: [2, "no acknowledged put is lost when the leader or all nodes are killed", jepsen("crash/main")],
+    damage: [5, "a flipped bit on disk is never served, and a damaged store heals", jepsen("damage/main")],
+    "sync-order": [1, "a majority syncs its log before a put is acknowledged (needs strace)", jepsen("sync-order/main")],
+    "group-commit": [2, "64 clients cost the leader less than one sync per five puts (needs strace)", jepsen("group-commit/main")],
+    "exactly-once": [2, "a retried request is applied once, despite lost replies and killed leaders", jepsen("exactly-once/main")],
+    appender: [1, "pipelined batches are faster on a slow link, and none is lost or reordered", jepsen("appender/main")],
+    watches: [1, "10,000 watches deliver every change once and in order across failovers", jepsen("watches/main")],
+    members: [1, "no request fails while the cluster grows and shrinks", jepsen("members/members-main")],
+    rolling: [1, "no request fails during a rolling restart", jepsen("members/rolling-main")],
+    snapshot: [10, "a follower catches up from a snapshot without slowing the others", jepsen("snapshot/main")],
+    users: [6, "revocation takes effect, no secret leaks, and logins cost little", jepsen("users/main")],
+    hostile: [7, "misbehaving clients do not harm a well-behaved one", jepsen("hostile/main")],
+    http2: [4, "the HTTP/2 server passes h2spec and survives damaged frames", jepsen("hostile/http2/main")],
+    etcd: [1, "raftkv answers random requests as etcd does (needs etcd)", jepsen("etcd/main")],
+    etcdctl: [2, "etcdctl prints the same for raftkv as for etcd (needs both programs)", jepsen("etcd/etcdctl-main")],
+    "etcd-clients": [3, "five etcd clients behave the same with raftkv as with etcd", jepsen("etcd-clients/main")],
+    "etcd-watches": [10, "memory and lag of 10,000 watches and 1,000 leases, beside etcd", jepsen("etcd-clients/many-watches-main")],
+    histories: [3, "the state machine and the store agree with a model on random histories", "packages/fsm/dist-test/histories/main.js"],
+    controls: [15, "jepsen-lite notices nodes and clients that are broken on purpose", jepsen("run/controls/main")],
+    readme: [3, "the commands in README.md and contrib/ work as printed", installing("./readme/check.mjs", "checkReadme")],
+    packages: [10, "raftkv installs and runs with npm, pnpm and yarn, and from git", installing("./package/check.mjs", "checkPackages")],
+    "node-versions": [5, "the tarball installs and runs on each supported Node.js", installing("./package/node-versions.mjs", "checkVersions")],
+  },
+  mutants: {
+    raft: [12, "the Raft core and the log, against the simulator and the tests", "packages/raft/dist-test/sim/mutants/main.js"],
+    store: [7, "the store", mutantsOf("store")],
+    fsm: [2, "the state machine", mutantsOf("fsm")],
+    node: [2, "the node", mutantsOf("node")],
+    etcd: [2, "etcd's API and its HTTP/2 server", mutantsOf("etcd")],
+    client: [2, "the client library", mutantsOf("client")],
+  },
+  bench: {
+    compare: [40, "raftkv beside etcd, NATS and a bare echo server (the default)", bench("bench")],
+    failover: [30, "how long writes stall when the leader fails", bench("failover")],
+    growth: [60, "the effect of more keys, more nodes, restarts and long runs", bench("growth")],
+    streams: [30, "appends beside puts and JetStream; long streams, many streams, trimming", bench("by-turns/streams")],
+    counters: [5, "increments beside puts, and puts while a million keys expire", bench("by-turns/counters")],
+    wal: [2, "the log alone, beside the bare disk", bench("wal")],
+    store: [5, "the store alone", bench("store")],
+    core: [1, "the Raft core alone, without disk or network", "packages/raft/dist-test/bench/core.js"],
+    checker: [1, "the history checkers", bench("checker")],
+    report: [1, "turns saved results into tables and charts", bench("report")],
+  },
+};
+
+/** Returns the help text of `check`, `mutants` or `bench`. */
+export function listing(group) {
+  const rows = Object.entries(PROGRAMS[group]).map(
+    ([name, [minutes, shows]]) => `  ${name.padEnd(14)}${`${minutes} min`.padStart(7)}  ${shows}`,
+  );
+  const usage = `usage: npm run ${group} NAME [-- OPTIONS]`;
+  const notes = ["Times are rough, for two idle cores. `-- --help` after a name lists its options."];
+  if (group === "mutants")
+    notes.push("`npm run mutants -- --fit` checks that every list still applies, and runs no test.");
+  return [usage, "", ...rows, "", ...notes].join("\n");
+}
