@@ -1,16 +1,17 @@
 #!/usr/bin/env node
-// CommonJS on purpose: it is read synchronously, so nothing has used libuv's pool before its size is set. LevelDB's work and the log's fsync
-// share it, and four threads are too few for both (J).
+// This file is CommonJS so that it loads synchronously and can size libuv's thread pool before its first use. LevelDB
+// and the log's fsync share the pool, and the default of four threads is too few for both (J).
 "use strict";
 process.env.UV_THREADPOOL_SIZE ??= "8";
-// Node.js 22 keeps what it compiled: a tenth of the time to start.
+// The compile cache of Node.js 22 and later saves a tenth of the startup time.
 require("node:module").enableCompileCache?.();
-// In a checkout, a command that somebody typed waits for the build, or mends it. Programs start this file by its path, and are not held up.
+// In a source checkout, an interactive `raftkv` first waits for the build, or repairs it. Programs that run this file
+// by its path skip that step.
 const beforeCommand = `${__dirname}/../../../scripts/checkout/before-command.mjs`;
 if (process.argv[1].endsWith("/raftkv") && require("node:fs").existsSync(beforeCommand))
   require("node:child_process").spawnSync(process.execPath, [beforeCommand], { stdio: ["ignore", 2, 2] });
 import("../dist/main.js").catch((error) => {
-  // Not built, or built badly. Node.js would end with 1, which is an answer here.
+  // The build is missing or broken. Node.js would exit with 1, which raftkv reserves for a negative answer.
   console.error(error);
   process.exitCode = 70;
 });

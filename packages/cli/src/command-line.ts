@@ -12,12 +12,14 @@ import { sayError } from "./output/output.js";
 
 const HELP_COLUMNS_MAX = 110;
 
-/** What others have as commands of their own. */
+/** The `kv` subcommands, which users of other tools may type as top-level commands. */
 const KEY_COMMANDS = new Set(["put", "get", "del", "incr", "range", "watch", "txn"]);
-/** etcdctl has them at `get`. */
+/** The options of `kv range` that etcdctl accepts on `get`. */
 const RANGE_OPTIONS = new Set("--prefix --from-key --limit --keys-only --count-only --order".split(" "));
 
-/** Arguments are texts: `007` is no number, `--a.b` no object, and the last of two equal options counts. */
+/**
+ * Arguments stay strings: `007` is not a number and `--a.b` is not an object. A repeated option takes its last value.
+ */
 const PARSING = {
   "parse-numbers": false,
   "parse-positional-numbers": false,
@@ -44,7 +46,7 @@ function asksForHelp(args: readonly string[]): boolean {
   return args.some((arg) => arg === "help" || arg === "--help" || /^-[a-z]*h/.test(arg));
 }
 
-/** Only what the command line may need is loaded: whoever types `kv get` waits for it every time. */
+/** Builds the parser. Only the named command's module is loaded, to keep startup fast. */
 async function buildParser(
   args: readonly string[],
   context: Context,
@@ -82,13 +84,13 @@ async function buildParser(
       .alias("help", "h")
       .version(version())
       .epilogue(exitCodeHelp())
-      // Of a complaint's help only the first line is shown: no need to break the others.
+      // A usage error needs only the first line of the help text, so wrapping it would waste time.
       .wrap(asksForHelp(args) ? helpColumns() : null)
       .exitProcess(false)
   );
 }
 
-/** Flags that are there or not; the parser would quietly read `--json=yes` as false. */
+/** The boolean flags. Their values are checked here, because yargs would silently read `--json=yes` as false. */
 const FLAGS = new Set(
   "json detach init join insecure witness client-cert-auth prefix from-key keys-only count-only prev put delete once learner force yes check control mark-compacted hash listen no-wait command-only follow backwards verbatim require-fence skip-trimmed clear new chunks no-password auth-without-peer-tls".split(
     " ",
@@ -110,14 +112,14 @@ function checkFlags(args: readonly string[]): void {
   }
 }
 
-/** The arguments as they were typed among those that the parser, without their dashes, does not know. */
+/** Maps the unknown names that yargs reports without dashes back to the arguments as they were typed. */
 function typedAs(names: string, args: readonly string[]): string {
   const unknown = new Set(names.split(", "));
   const typed = args.filter((arg) => unknown.has(arg.replace(/^--?/, "").replace(/=.*$/s, "")));
   return unescapeText(typed.length > 0 ? [...new Set(typed)].join(", ") : names);
 }
 
-/** `KEY and VALUE are`: of the arguments that the usage names, those behind the number that were given. */
+/** Names the missing positional arguments for an error message, as in `KEY and VALUE are`. */
 function missingNames(message: string, usage: string): string {
   const given = Number(/got (\d+)/.exec(message)?.[1] ?? 0);
   const names = [...usage.matchAll(/<([\w-]+)>/g)]
@@ -127,7 +129,7 @@ function missingNames(message: string, usage: string): string {
   return names.length === 1 ? `${names[0]} is` : `${names.join(" and ")} are`;
 }
 
-/** What those are likely to want who know other tools: null when there is nothing to guess. */
+/** Returns a hint for mistakes that users of other tools are likely to make, or null. */
 function instead(command: string, unknown: string): string | null {
   const [first = ""] = unknown.split(", ");
   if (command === "raftkv" && KEY_COMMANDS.has(first)) return `; say \`raftkv kv ${first}\``;
@@ -142,15 +144,15 @@ function instead(command: string, unknown: string): string | null {
     : null;
 }
 
-/** The commands that a help text lists; none when it is that of a command without further ones. */
+/** Returns the subcommands that a help text lists. */
 function listedCommands(command: string, help: string): readonly string[] {
   return [...help.matchAll(new RegExp(`^ +${command} ([\\w-]+)`, "gm"))].map((match) => match[1] ?? "");
 }
 
-/** The parser's complaint in words that name what was typed. `help` is the text that goes with it. */
+/** Rewrites a yargs error in terms of what the user typed. `help` is the help text that yargs printed with it. */
 function explain(message: string, help: string, args: readonly string[]): string {
   const first = help.split("\n", 1)[0] ?? "";
-  // The help of `completion` is the script itself.
+  // The help text of `completion` is the script itself and has no usage line.
   const usage = first.startsWith("raftkv") ? first : "raftkv completion";
   const command = usage.replace(/ [<[].*$/, "");
   const more = `; \`${command} --help\` shows what there is`;
@@ -159,7 +161,7 @@ function explain(message: string, help: string, args: readonly string[]): string
     const typed = typedAs(unknown, args);
     const word = typed.split(", ").find((argument) => !argument.startsWith("-"));
     const known = listedCommands(command, help);
-    // What stands behind a word that is no command cannot be judged.
+    // After an unknown command the other arguments are meaningless, so only the command is reported.
     if (word !== undefined && known.length > 0) {
       const allowed = known.join(", ").replace(/, ([^,]*)$/, " or $1");
       return `unknown command: ${word}${instead(command, word) ?? `; say ${allowed}`}`;
@@ -186,8 +188,8 @@ function explain(message: string, help: string, args: readonly string[]): string
 }
 
 /**
- * Leaves the parser as soon as the command is understood. Otherwise it writes that command's help text and throws it away,
- * which takes a sixth of the time in which a node starts.
+ * Thrown to leave yargs as soon as a command has been parsed. Otherwise yargs would format the command's help text and
+ * discard it, which costs a sixth of a node's startup time.
  */
 class Understood extends Error implements Chosen {
   override readonly name = "Understood";
@@ -200,16 +202,16 @@ class Understood extends Error implements Chosen {
   get action(): Chosen["action"] {
     return this.#action;
   }
-  /** Does not return: whoever sets it is called by the parser. */
+  /** Always throws, in order to unwind the yargs handler that sets the action. */
   set action(action: Chosen["action"]) {
     this.#action = action;
     throw this;
   }
 }
 
-/** What the parser gets to see. */
+/** Returns the arguments as yargs should see them. */
 function shielding(typed: readonly string[], dashes: number): readonly string[] {
-  // The words of a line that is being typed: they may end with `--`.
+  // Shell completion passes an unfinished command line, which may end with `--`.
   if (typed[0] === "--get-yargs-completions") return typed;
   refuseSplitEndpoints(typed);
   const command = typed.find((word) => Object.hasOwn(COMMANDS, word));
@@ -217,13 +219,13 @@ function shielding(typed: readonly string[], dashes: number): readonly string[] 
 }
 
 /**
- * Finds out what the command line asks for. Null when it was answered here: with a help text, or the version.
+ * Parses the command line and returns its action. Returns null after printing a help text or the version.
  * @throws {CliError} USAGE.
  */
 async function choose(given: readonly string[], context: Context): Promise<Chosen["action"]> {
-  // `raftkv help kv put`, as git and kubectl have it.
+  // Like git and kubectl, accept `raftkv help kv put`.
   const args = given[0] === "help" ? [...given.slice(1), "--help"] : given;
-  // Asked for by scripts and by people in a hurry; the parser takes longer to load than all else.
+  // `--version` skips yargs, whose loading dominates the startup time.
   if (args.length === 1 && args[0] === "--version") {
     context.out.write(`${version()}\n`);
     return null;
@@ -255,7 +257,7 @@ async function choose(given: readonly string[], context: Context): Promise<Chose
   return chosen.action;
 }
 
-/** Runs one command line to its end; every error is reported, none is thrown. Returns the exit code. */
+/** Runs a command line and returns the exit code. Errors are printed, never thrown. */
 export async function runCommandLine(args: readonly string[], context: Context): Promise<number> {
   try {
     const action = await choose(args, context);

@@ -1,18 +1,18 @@
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "./context.js";
 
-/** How the help text of all commands shows one. */
+/** A command's entry in the top-level help text. */
 export interface Heading {
-  /** The name, and the arguments behind it, as the parser wants them. */
+  /** The command's name and positional arguments, in yargs syntax. */
   readonly usage: string;
   readonly describe: string;
 }
 
-/** Tells the parser what a command takes, and leaves in `chosen` what is to be done. */
+/** Registers a command with the parser. The command's handler stores its action in `chosen`. */
 export type Build = (parser: Argv, context: Context, chosen: Chosen, heading: Heading) => Argv;
 
 export interface Command extends Heading {
-  /** It has commands of its own behind its name, which `load` adds; else `load` adds the command itself. */
+  /** For a group, the loaded function adds the subcommands. Otherwise it adds the command itself. */
   readonly isGroup: boolean;
   readonly load: () => Promise<Build>;
 }
@@ -25,7 +25,7 @@ function single(usage: string, describe: string, load: Command["load"]): Command
   return { usage, describe, isGroup: false, load };
 }
 
-/** Every first word of a command line. Each is loaded when it is named. */
+/** The top-level commands. Each module is loaded only when its command is used. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
   cluster: group("cluster", "start, stop and break a cluster on this machine", async () => {
     const { clusterCommands } = await import("./commands/cluster.js");
@@ -125,7 +125,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   }),
 };
 
-/** The command that a command line names, which is its first word that is one; null when there is none. */
+/** Loads the first command that appears in the arguments, or returns null if none does. */
 export async function loadNamed(
   args: readonly string[],
 ): Promise<{ readonly name: string; readonly build: Build } | null> {

@@ -1,5 +1,5 @@
-// `npm run demo`: the promise of this project, shown on real processes in a few seconds. Every line behind a $ is a
-// command that runs here as it would in a shell.
+// `npm run demo` shows on real processes that acknowledged writes survive the loss of the leader. Every line that it
+// prints after a `$` is a command that it really runs.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -17,7 +17,7 @@ import { sayError } from "./output/output.js";
 const KEYS = 200;
 const CONVERGE_LIMIT_MS = 20_000;
 const PROBE_TIMEOUT_MS = 2_000;
-/** It is about the demo's own cluster, whichever one the terminal talks to otherwise; and that one speaks no TLS. */
+/** The variables that would point the demo at another cluster or enable TLS. The demo ignores them. */
 const OF_OTHERS =
   /^RAFTKV_(?:ENDPOINTS|CACERT|CLIENT_CERT_AUTH|(?:PEER_)?(?:CERT|KEY|CERT_FILE|KEY_FILE|TRUSTED_CA_FILE))$/;
 
@@ -72,7 +72,7 @@ async function findLeader(): Promise<string> {
   return leader ?? fail("no node leads");
 }
 
-/** All nodes are there, have applied the same index, and hold the same bytes. */
+/** Checks that all nodes are reachable and have the same applied index and hash. */
 async function haveConverged(): Promise<boolean> {
   const rows = await readNodeRows(endpoints(), { timeoutMs: PROBE_TIMEOUT_MS, hash: true });
   const states = rows.map(({ status }) => (status === null ? null : `${status.appliedIndex} ${status.hash}`));
@@ -122,7 +122,7 @@ async function demo(): Promise<void> {
   tell("Every replica holds the same bytes: the hashes are equal.");
 }
 
-/** Whatever happened, nothing stays behind: no process, no directory. */
+/** Stops the nodes and deletes their directory, whether or not the demo succeeded. */
 async function cleanUp(): Promise<void> {
   process.stdout.write("\n$ raftkv cluster stop\n");
   await runCommandLine(["cluster", "stop"], context);
@@ -130,7 +130,7 @@ async function cleanUp(): Promise<void> {
 }
 
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopping.abort());
-// `npm run demo | head`: its nodes are stopped all the same.
+// A closed pipe, as in `npm run demo | head`, must still stop the nodes.
 process.stdout.on("error", () => stopping.abort());
 const startedAt = performance.now();
 try {

@@ -1,12 +1,12 @@
 import { constants } from "node:os";
 
-/** They end a process that does not listen for them. */
+/** The signals that terminate a process by default. */
 export const ENDING_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const;
 
-/** The kernel gives a container's first process only the signals that it listens for (pid_namespaces(7)). */
+/** The kernel delivers a signal to a container's PID 1 only if it has a handler (pid_namespaces(7)). */
 const IS_FIRST_PROCESS = process.pid === 1;
 
-/** Ends this process as the signal does when nobody listens for it. */
+/** Terminates this process as the signal's default action would. */
 export function endBy(signal: NodeJS.Signals): void {
   if (IS_FIRST_PROCESS) process.exit(128 + constants.signals[signal]);
   process.kill(process.pid, signal);
@@ -16,19 +16,20 @@ function endUnlessHeard(signal: NodeJS.Signals): void {
   if (!isHeard(signal)) endBy(signal);
 }
 
-/** Whether the running command listens for the signal. */
+/** Checks whether the running command has its own handler for the signal. */
 export function isHeard(signal: NodeJS.Signals): boolean {
   return process.listeners(signal).some((listener) => listener !== endUnlessHeard);
 }
 
-/** Makes these signals end a container's first process as they end any other. */
+/** Makes these signals terminate the process even when it runs as PID 1 in a container. */
 export function endAsFirstProcessBy(signals: readonly NodeJS.Signals[]): void {
   if (IS_FIRST_PROCESS) for (const signal of signals) process.on(signal, endUnlessHeard);
 }
 
 /**
- * Gives `body` a signal that is aborted when this process is told to end, so that it can take back what others would wait for. When it has ended the process
- * ends as it was told; until then no second Ctrl-C is heard, so it must not take long.
+ * Runs `body` with an AbortSignal that fires on a termination signal, so that `body` can release its locks. Once `body`
+ * returns, the process terminates with that signal. Further signals are ignored until then, so the cleanup must be
+ * quick.
  */
 export async function untilToldToEnd<T>(body: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const ending = new AbortController();

@@ -1,12 +1,12 @@
 import { EXIT, isExitCode } from "./exit-codes.js";
 import type { ExitCode } from "./exit-codes.js";
 
-/** What the command itself refuses or misses. Scripts match on `code`, never on the message. */
+/** An error that the command reports to the user. Scripts match on `code`, never on the message. */
 export class CliError extends Error {
   override readonly name = "CliError";
   readonly code: string;
   readonly exitCode: ExitCode;
-  /** What the message says, for programs: in the JSON form of the error. */
+  /** Extra fields for the JSON form of the error. */
   readonly facts: Readonly<Record<string, string | number | null>>;
 
   constructor(code: string, exitCode: ExitCode, message: string, facts: CliError["facts"] = {}) {
@@ -17,12 +17,12 @@ export class CliError extends Error {
   }
 }
 
-/** The command line or the configuration is wrong; the message says what is allowed. */
+/** Creates an error for a bad command line or configuration. The message should say what is allowed. */
 export function usageError(message: string, code = "USAGE"): CliError {
   return new CliError(code, EXIT.usage, message);
 }
 
-/** Errors of the other packages that carry a `code` but no exit code of their own. */
+/** The exit codes for errors from other packages that have a `code` but no `exitCode`. */
 const EXIT_BY_CODE: Readonly<Record<string, ExitCode>> = {
   BAD_CONFIGURATION: EXIT.usage,
   BAD_FSM_SYNC_MODE: EXIT.usage,
@@ -34,7 +34,6 @@ const EXIT_BY_CODE: Readonly<Record<string, ExitCode>> = {
   EROFS: EXIT.usage,
 };
 
-/** An error as the command reports it. */
 export interface ErrorReport {
   readonly code: string;
   readonly message: string;
@@ -43,8 +42,8 @@ export interface ErrorReport {
 }
 
 /**
- * What to say, and what to exit with. Typed errors have a string `code`, and most an `exitCode` beside it;
- * an error without a code is a bug of ours, and says where it happened.
+ * Returns the code, message and exit code to report for an error. An error without a string `code` is a bug in raftkv,
+ * so it is reported as INTERNAL with its stack trace.
  */
 export function reportOf(error: unknown): ErrorReport {
   if (!(error instanceof Error))

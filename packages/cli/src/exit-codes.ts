@@ -1,4 +1,4 @@
-/** What every command ends with. The numbers are a contract with scripts and never change their meaning. */
+/** The exit codes of all commands. Scripts depend on them, so their meanings never change. */
 export const EXIT = {
   done: 0,
   negative: 1,
@@ -16,7 +16,7 @@ export const EXIT = {
 
 export type ExitCode = (typeof EXIT)[keyof typeof EXIT];
 
-/** The one table: docs/reference/errors.md and `raftkv --help` say the same, and a test compares them. */
+/** The descriptions that `raftkv --help` prints. A test checks that docs/reference/errors.md matches them. */
 export const EXIT_MEANINGS: Readonly<Record<ExitCode, string>> = {
   [EXIT.done]: "done",
   [EXIT.negative]:
@@ -33,7 +33,7 @@ export const EXIT_MEANINGS: Readonly<Record<ExitCode, string>> = {
   [EXIT.removed]: "the cluster has removed this member (node)",
 };
 
-/** What went wrong in a process that ended with this code, for a message; null when the number is none of ours. */
+/** Returns the description of an exit code, or null if raftkv does not use that code. */
 export function exitMeaning(code: number): string | null {
   return (EXIT_MEANINGS as Readonly<Record<number, string>>)[code] ?? null;
 }

@@ -5,7 +5,7 @@ import type { RecordLine, StreamLine } from "./export/stream-lines.js";
 import { counted } from "./input/numbers.js";
 import type { FoundKey } from "./output/key-value-text.js";
 
-// An export is JSON lines: a head, a line for each key, and an end, so that one that was cut off is known as such.
+// An export consists of JSON lines: a header, one line per key, and an end line that reveals truncation.
 //
 //   {"format":"raftkv-export","version":1,"revision":7,"keys":2}
 //   {"key":"a","value":"1"}
@@ -13,8 +13,8 @@ import type { FoundKey } from "./output/key-value-text.js";
 //   {"key":"members/me","value":"10.0.0.7","lease":42}
 //   {"end":true,"keys":2}
 //
-// Version 2 adds `ttlMs` to keys, and the lines of streams. Only an export that has either is of that version, so that an
-// older raftkv reads all others, and refuses these instead of keeping a key for ever.
+// Version 2 adds streams and the `ttlMs` field. It is used only when an export needs one of them, so an older raftkv
+// can read all other exports, and rejects these instead of importing an expiring key as permanent.
 
 const FORMAT = "raftkv-export";
 const VERSIONS = [1, 2];
@@ -23,7 +23,7 @@ export function headLine(revision: number, keys: number, isExtended = false): st
   return `${JSON.stringify({ format: FORMAT, version: isExtended ? 2 : 1, revision, keys })}\n`;
 }
 
-/** What the last line counts beside the keys. `leftOut` are chunks of deleted streams, which the head has counted as keys. */
+/** The other counts in the end line. `leftOut` counts chunks of deleted streams, which the header counted as keys. */
 export interface FurtherCounts {
   readonly streams: number;
   readonly records: number;
@@ -38,35 +38,34 @@ export function endLine(
   return `${JSON.stringify({ end: true, keys, ...further })}\n`;
 }
 
-/** `2 keys`, or `2 keys and 1 stream with 5 records`. */
+/** Formats the counts as `2 keys` or `2 keys and 1 stream with 5 records`. */
 export function contentsOf(counts: Omit<FurtherCounts, "leftOut"> & { readonly keys: number }): string {
   const streams = ` and ${counted(counts.streams, "stream")} with ${counted(counts.records, "record")}`;
   return counted(counts.keys, "key") + (counts.streams === 0 ? "" : streams);
 }
 
-/** @param ttlMs what the key has left to live; 0 if it stays. */
+/** @param ttlMs the key's remaining lifetime, or 0 if it does not expire. */
 export function entryLine({ key, lease, value }: FoundKey, ttlMs = 0): string {
   const held = { ...(lease === 0 ? {} : { lease }), ...(ttlMs === 0 ? {} : { ttlMs }) };
   return `${JSON.stringify({ ...field("key", key), ...field("value", value), ...held })}\n`;
 }
 
-/** What one line says. */
 export type ExportLine =
   | { readonly kind: "head"; readonly revision: number; readonly keys: number }
   | {
       readonly kind: "entry";
       readonly key: Buffer;
       readonly value: Buffer;
-      /** The key ended with one. */
+      /** Whether the key was attached to a lease. */
       readonly hasLease: boolean;
-      /** 0: the key stays. */
+      /** The remaining lifetime, or 0 if the key does not expire. */
       readonly ttlMs: number;
     }
   | StreamLine
   | RecordLine
   | ({ readonly kind: "end"; readonly keys: number } & FurtherCounts);
 
-/** The fields that an import reads of each kind of line. It warns of all others. */
+/** The known fields of each kind of line. An import warns about any other field. */
 export const LINE_FIELDS: Readonly<Record<ExportLine["kind"], readonly string[]>> = {
   head: ["format", "version", "revision", "keys"],
   entry: ["key", "keyBase64", "value", "valueBase64", "lease", "ttlMs"],
@@ -75,7 +74,7 @@ export const LINE_FIELDS: Readonly<Record<ExportLine["kind"], readonly string[]>
   end: ["end", "keys", "streams", "records", "leftOut"],
 };
 
-/** @param isFirst no line stands before it but blank ones. @throws {CliError} BAD_INPUT, naming the line. */
+/** @param isFirst whether this is the first non-blank line. @throws {CliError} BAD_INPUT, with the line number. */
 export function parseExportLine(fields: Fields, number: number, isFirst: boolean): ExportLine {
   const { end, format, keys, lease, revision, version } = fields;
   if (isFirst) {

@@ -1,4 +1,4 @@
-/** Clusters of real node processes on this machine, for tests, benchmarks and tools. The command is `bin/raftkv.cjs`. */
+/** Manages local clusters of node processes, for tests, benchmarks and tools. The command is `bin/raftkv.cjs`. */
 export { EXIT, EXIT_MEANINGS } from "./exit-codes.js";
 export type { ExitCode } from "./exit-codes.js";
 export { CliError } from "./errors.js";

@@ -1,30 +1,30 @@
-// The command's process. `bin/raftkv.cjs` has set what must be set before anything is loaded.
+// The command's entry point. `bin/raftkv.cjs` runs first and configures Node.js.
 import { runCommandLine } from "./command-line.js";
 import { ENDING_SIGNALS, endAsFirstProcessBy, isHeard } from "./ending-signals.js";
 import { EXIT } from "./exit-codes.js";
 import { standardInput } from "./input/standard-input.js";
 
 const isNode = process.argv[2] === "node";
-// Tools send a container SIGHUP to have it read its files again, which must not cost the cluster a member.
+// A node that runs as PID 1 ignores SIGHUP, which tools send to a container to request a reload.
 endAsFirstProcessBy(isNode ? ["SIGINT", "SIGTERM"] : ENDING_SIGNALS);
 
-/** How the command ends when standard output takes nothing more; null: it does. */
+/** The exit code to use after standard output has failed, or null while it works. */
 const output: { exit: number | null } = { exit: null };
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   if (output.exit !== null) return;
-  // Whoever read our output has seen enough (`raftkv kv get k | head -c 1`): no error of ours.
+  // A reader that closes the pipe early, as in `raftkv kv get k | head -c 1`, is not an error.
   output.exit = error.code === "EPIPE" ? EXIT.done : EXIT.refused;
   if (output.exit !== EXIT.done)
     process.stderr.write(`error: standard output: ${error.message} (${error.code ?? "EIO"})\n`);
-  // What stops nodes or takes files away when the terminal goes does so now.
+  // A command that cleans up on SIGHUP, by stopping nodes or deleting files, must also clean up now.
   if (isHeard("SIGHUP")) process.emit("SIGHUP", "SIGHUP");
   else process.exit(output.exit);
 });
 
-// Nobody reads what is said about it, which is no reason to stop: the exit code tells as well.
+// A failed standard error is no reason to stop, because the exit code still reports the result.
 process.stderr.on("error", () => undefined);
 
-// Node.js would end with 1, which is an answer here. A node has a handler of its own, with more to tell apart.
+// On a crash Node.js would exit with 1, which means a negative answer here. A node installs its own handler.
 if (!isNode) {
   process.on("uncaughtException", (error) => {
     process.stderr.write(`error: ${error.stack ?? error.message} (INTERNAL)\n`);
@@ -32,10 +32,10 @@ if (!isNode) {
   });
 }
 
-/** npm and npx tell what they run in: there, `raftkv` alone would not be found. */
+/** npm and npx set this variable. A user who runs the command through them may not have `raftkv` on the PATH. */
 const commandName = process.env["npm_config_user_agent"] === undefined ? "raftkv" : "npx --no-install raftkv";
 
-/** The folder that the shell is in may have been removed under it, as a node's directory is: what is not in there works all the same. */
+/** Returns the working directory, falling back to $PWD so that commands still work if it has been deleted. */
 function workingDirectory(): string {
   try {
     return process.cwd();

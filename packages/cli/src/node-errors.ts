@@ -2,7 +2,7 @@ import { exitCodeOf } from "@raftkv/node/configuration";
 import { CliError } from "./errors.js";
 import { isExitCode } from "./exit-codes.js";
 
-/** Runs what opens a node's directory: its typed errors get the exit codes that the node has for them. @throws {CliError} */
+/** Runs `body`, and converts the node package's typed errors to CliErrors with the node's exit codes. */
 export async function withNodeErrors<T>(body: () => Promise<T>): Promise<T> {
   try {
     return await body();

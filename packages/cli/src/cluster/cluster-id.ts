@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { nodeDirectory } from "./directory.js";
 import type { ClusterState } from "./directory.js";
 
-/** As it stands in the node's own `node.json`; null before its cluster has formed, and where that cannot be read. */
+/** Reads the cluster id from a node's `node.json`. Returns null if the file is unreadable or has no id yet. */
 function idOf(dataDir: string): string | null {
   try {
     const record = JSON.parse(readFileSync(join(dataDir, "node.json"), "utf8")) as { clusterId?: unknown };
@@ -14,8 +14,9 @@ function idOf(dataDir: string): string | null {
 }
 
 /**
- * Which cluster it is that the directory holds. Its ports do not tell: another one may have them while this one is stopped.
- * Null when nobody knows, or when its nodes are of several, as behind `admin force-new-cluster`.
+ * Returns the id of the cluster in `directory`. Ports do not identify a cluster, because another cluster may use them
+ * while this one is stopped. Returns null if no node has an id, or if the ids differ, as they do after `admin
+ * force-new-cluster`.
  */
 export function clusterIdIn(directory: string, { nodes }: ClusterState): string | null {
   const ids = new Set(nodes.map(({ name }) => idOf(nodeDirectory(directory, name))));

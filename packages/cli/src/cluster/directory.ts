@@ -4,26 +4,25 @@ import { normalAddress } from "../connect/address.js";
 import { usageError } from "../errors.js";
 import { withClusterLock } from "./lock.js";
 
-/** What `raftkv cluster start` makes unless it is told another. */
 export const DEFAULT_DIRECTORY = ".raftkv";
 const FILE = "cluster.json";
 const FORMAT = 1;
 
-/** One node of a cluster that this command keeps. */
+/** A node of a local cluster, as recorded in `cluster.json`. */
 export interface ClusterNode {
   readonly name: string;
-  /** Where clients and HTTP connect. */
+  /** The address for clients and HTTP. */
   readonly client: string;
   readonly peer: string;
-  /** The process that was started last, which may be gone, and whose number may be another's by now. */
+  /** The most recently started process. It may have exited, and its pid may have been reused. */
   readonly pid: number | null;
-  /** Whether its data directory was seen in use: from then on nothing may create it again (R25). */
+  /** Whether the node has initialized its data directory, which must then never be initialized again (R25). */
   readonly created: boolean;
 }
 
 export interface ClusterState {
   readonly nodes: readonly ClusterNode[];
-  /** `cluster stop` was the last word, so nodes that are gone are no accident. */
+  /** Whether `cluster stop` ran after the last start, in which case the nodes are expected to be down. */
   readonly stopRequested: boolean;
 }
 
@@ -35,11 +34,11 @@ export function nodeLogPath(directory: string, name: string): string {
   return join(nodeDirectory(directory, name), "node.log");
 }
 
-/** Absolute path of the cluster in `.raftkv` of this folder or of the nearest one above; null when there is none. */
+/** Returns the absolute path of the nearest `.raftkv` cluster in `from` or one of its parents, or null. */
 export function findCluster(from: string): string | null {
   for (let folder = resolve(from); ; folder = dirname(folder)) {
     const candidate = join(folder, DEFAULT_DIRECTORY);
-    // Without symbolic links, as its nodes know it.
+    // The nodes are started with the real path, so symbolic links are resolved.
     if (existsSync(join(candidate, FILE))) return realpathSync(candidate);
     if (dirname(folder) === folder) return null;
   }
@@ -70,8 +69,8 @@ function nodeIn(path: string, value: unknown): ClusterNode {
 }
 
 /**
- * Null when there is no cluster in the directory.
- * @throws {CliError} BAD_CLUSTER_FILE: it is there, but not readable, not ours, or of a newer version.
+ * Returns the recorded state, or null if the directory has no cluster file.
+ * @throws {CliError} BAD_CLUSTER_FILE if the file is unreadable, malformed or in a newer format.
  */
 export function readCluster(directory: string): ClusterState | null {
   const path = join(directory, FILE);
@@ -95,7 +94,7 @@ export function readCluster(directory: string): ClusterState | null {
   return { nodes: nodes.map((node) => nodeIn(path, node)), stopRequested: stopRequested === true };
 }
 
-/** Null also when the file is damaged: for those who would only let go of it. */
+/** Like `readCluster`, but also returns null if the file is damaged. */
 export function readIfSound(directory: string): ClusterState | null {
   try {
     return readCluster(directory);
@@ -118,21 +117,21 @@ export function requireNode(state: ClusterState, name: string): ClusterNode {
   throw usageError(`there is no node "${name}" in this cluster; there are ${names}`, "NO_SUCH_NODE");
 }
 
-/** Whole or not at all: another command may read it at any moment. */
+/** Replaces the cluster file atomically, because another command may read it at any time. */
 export function writeCluster(directory: string, state: ClusterState): void {
   const content = { format: FORMAT, stopRequested: state.stopRequested, nodes: state.nodes };
   const temporary = join(directory, `${FILE}.${process.pid}.tmp`);
-  // On the disk before it takes the name: without power it could be an empty file, and the cluster one that nobody can start.
+  // Without the flush, a power loss after the rename could leave an empty file and a cluster that cannot start.
   writeFileSync(temporary, `${JSON.stringify(content, null, 2)}\n`, { flush: true });
   renameSync(temporary, join(directory, FILE));
 }
 
-/** Reads, changes and writes the state under the lock, and returns it. */
+/** Applies `change` to the recorded state under the cluster lock, and returns the new state. */
 export async function updateCluster(
   directory: string,
   change: (state: ClusterState) => ClusterState,
 ): Promise<ClusterState> {
-  // Asked before the lock is taken as well: nothing is to be made where there is no cluster.
+  // This early check avoids creating a lock file in a directory that has no cluster.
   requireCluster(directory);
   return withClusterLock(directory, () => {
     const state = change(requireCluster(directory));

@@ -1,8 +1,8 @@
-/** The part that is used of a package that ships no types. */
+/** The package ships no types, so the one function that we use is declared here. */
 declare module "fs-native-extensions" {
   /**
-   * Asks for an exclusive lock on the whole file (an open-file-description lock on Linux, flock on macOS).
-   * Returns false when another open file holds one. Does not wait.
+   * Tries to lock the whole file exclusively (an open-file-description lock on Linux, flock on macOS). Returns false
+   * without waiting if the file is already locked.
    */
   export function tryLock(fd: number): boolean;
 }

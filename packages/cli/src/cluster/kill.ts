@@ -4,11 +4,11 @@ import { EXIT } from "../exit-codes.js";
 import { requireCluster, requireNode } from "./directory.js";
 import { signalNode, waitUntilGone } from "./running.js";
 
-/** Signals after which a process is meant to be gone, so that it is worth waiting for. */
+/** The signals that terminate a node. After sending one, `killNode` waits for the process to exit. */
 const DEADLY: readonly NodeJS.Signals[] = ["SIGKILL", "SIGTERM", "SIGINT", "SIGQUIT", "SIGABRT"];
 const GONE_LIMIT_MS = 10_000;
 
-/** `SIGKILL`, `KILL`, `kill` or `9`. */
+/** Parses a signal given as `SIGKILL`, `KILL`, `kill` or `9`. */
 export function parseSignal(text: string): NodeJS.Signals {
   const names = Object.keys(constants.signals) as NodeJS.Signals[];
   const wanted = text.trim().toUpperCase();
@@ -20,8 +20,8 @@ export function parseSignal(text: string): NodeJS.Signals {
 }
 
 /**
- * Sends a signal to a node, and after a deadly one waits until its process is gone. Returns the pid.
- * @throws {CliError} NOT_RUNNING, NO_SUCH_NODE, NO_CLUSTER; STILL_RUNNING when it has not gone in time.
+ * Sends a signal to a node and returns its pid. After a terminating signal, waits for the process to exit.
+ * @throws {CliError} NOT_RUNNING, NO_SUCH_NODE, NO_CLUSTER, or STILL_RUNNING if the process does not exit in time.
  */
 export async function killNode(directory: string, name: string, signal: NodeJS.Signals): Promise<number> {
   const node = requireNode(requireCluster(directory), name);

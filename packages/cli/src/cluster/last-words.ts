@@ -4,17 +4,17 @@ const TAIL_BYTES = 16_000;
 const LINE_CHARACTERS_MAX = 1_000;
 const PINO_ERROR_LEVEL = 50;
 
-/** A line in the style `text`, as `plainLine` of packages/node writes it: time, level, place, message, and fields behind a tab. */
+/** Matches a log line in the `text` style (see `plainLine` in packages/node). A tab precedes the optional fields. */
 const TEXT_LINE = /^\d{4}-\S+ (?<level>[A-Z]+) +\S+ group \d+ term \d+: (?<text>[^\t]*)(?:\t(?<fields>.*))?$/;
 
 interface Word {
   readonly text: string;
   readonly isError: boolean;
-  /** The line tells how far the node is with opening its log or its store. */
+  /** Whether the line reports the node's progress in opening its log or store. */
   readonly isProgress: boolean;
 }
 
-/** Reads a line of a node's log: a record in either style, or a plain `error: what happened (CODE)` of the command. */
+/** Parses a line of a node's log: a text record, a JSON record, or the command's own `error: message (CODE)`. */
 function wordIn(line: string): Word {
   if (line.startsWith("error: "))
     return { text: line.slice("error: ".length), isError: true, isProgress: false };
@@ -25,7 +25,7 @@ function wordIn(line: string): Word {
       isError: level === "ERROR" || level === "FATAL",
       isProgress: fields.startsWith("opening="),
     };
-  // Whatever else wrote it, Node.js itself perhaps: it is shown as it is.
+  // Any other line, such as a crash message from Node.js, is kept unchanged.
   return wordInJson(line) ?? { text: line, isError: /^\w*Error\b/.test(line), isProgress: false };
 }
 
@@ -43,7 +43,7 @@ function readFrom(path: string, from: number): string {
   const file = openSync(path, "r");
   try {
     const { size } = fstatSync(file);
-    // A log that is shorter than it was has been cut, as logrotate does it: all of it is new.
+    // If the file has shrunk, it was truncated (by logrotate, for example), so all of its content is new.
     const start = Math.max(from > size ? 0 : from, size - TAIL_BYTES);
     const bytes = Buffer.alloc(Math.max(0, size - start));
     return bytes.subarray(0, readSync(file, bytes, 0, bytes.length, start)).toString("utf8");
@@ -52,7 +52,7 @@ function readFrom(path: string, from: number): string {
   }
 }
 
-/** The last lines of a log from byte `from` on; none when it cannot be read. */
+/** Returns the last lines that follow byte `from`, or none if the log is unreadable. */
 function linesFrom(path: string, from: number): readonly string[] {
   try {
     return readFrom(path, from)
@@ -64,8 +64,8 @@ function linesFrom(path: string, from: number): readonly string[] {
 }
 
 /**
- * Why a node ended, in one line: the last error in its log from byte `from` on, where its last start began, else the
- * last line; null when it wrote nothing.
+ * Returns the likely reason why a node exited: the last error after byte `from` of its log, or otherwise the last line.
+ * Returns null if the node logged nothing.
  */
 export function lastWords(path: string, from: number): string | null {
   const words = linesFrom(path, from).map(wordIn);
@@ -74,8 +74,8 @@ export function lastWords(path: string, from: number): string | null {
 }
 
 /**
- * How far a node is with reading its log and opening its store, in its own words (see `OpeningLines` in packages/node): it
- * says so while that takes more than a moment. Null when it has not, from byte `from` of its log on.
+ * Returns the last progress message after byte `from` of a node's log, or null. A node logs its progress when opening
+ * its log or store takes a while (see `OpeningLines` in packages/node).
  */
 export function lastProgress(path: string, from: number): string | null {
   const words = linesFrom(path, from).map(wordIn);

@@ -25,13 +25,13 @@ function isStillThere(path: string, fd: number): boolean {
 }
 
 /**
- * Opens the file and locks it; null when another has it. The lock is the kernel's, and ends with its process: nobody ever has
- * to judge whether a lock that was left behind is dead, and two who judge at once cannot both take it.
+ * Opens and locks the file, or returns null if another process holds the lock. The kernel releases the lock when its
+ * holder exits, so there are no stale locks to detect, and no race to take one over.
  */
 function tryOpenLocked(path: string, tryLock: (fd: number) => boolean): number | null {
   const fd = openSync(path, "a+");
   try {
-    // Its holder takes the file away before it lets go: what was opened just before then is no lock any more.
+    // The holder deletes the file before unlocking it, so a lock on a deleted file does not count.
     if (tryLock(fd) && isStillThere(path, fd)) {
       ftruncateSync(fd, 0);
       writeSync(fd, String(process.pid));
@@ -45,7 +45,7 @@ function tryOpenLocked(path: string, tryLock: (fd: number) => boolean): number |
   return null;
 }
 
-/** For a message; the file may be gone by now. */
+/** Formats the holder's pid for an error message. The file may have been deleted by now. */
 function holderOf(path: string): string {
   try {
     return ` (pid ${readFileSync(path, "utf8").trim()})`;
@@ -55,12 +55,12 @@ function holderOf(path: string): string {
 }
 
 /**
- * Runs `body` while no other command changes this cluster, whose directory is there.
- * @throws {CliError} CLUSTER_BUSY, naming the holder's pid.
+ * Runs `body` while no other command can change the cluster. The directory must exist.
+ * @throws {CliError} CLUSTER_BUSY, with the pid of the lock's holder.
  */
 export async function withClusterLock<T>(directory: string, body: () => Promise<T> | T): Promise<T> {
   const path = join(directory, LOCK_FILE);
-  // Loaded by those who change a cluster only: it is native code.
+  // This is a native module, so only commands that change a cluster load it.
   const { tryLock } = await import("fs-native-extensions");
   let fd: number | null = null;
   const locked = await waitUntil(

@@ -17,9 +17,9 @@ function isDirectory(path: string): boolean {
 }
 
 /**
- * Makes a directory and what is missing above it; returns those that were made, the outermost first. One by one: where
- * nothing can be made (`/proc/x`), the recursive way of Node.js never ends.
- * @throws {CliError} NOT_EMPTY: a file is in its place; BAD_DIRECTORY: it cannot be made.
+ * Creates a directory and its missing parents, and returns the created paths, outermost first. It does not use the
+ * `recursive` option of Node.js, which loops forever on paths such as `/proc/x`.
+ * @throws {CliError} NOT_EMPTY if the path is a file, or BAD_DIRECTORY if a directory cannot be created.
  */
 export function makeDirectory(path: string): readonly string[] {
   const missing: string[] = [];
@@ -34,7 +34,7 @@ export function makeDirectory(path: string): readonly string[] {
       made.push(directory);
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
-      // Another command was quicker.
+      // Another command created the directory first.
       if (code === "EEXIST" && isDirectory(directory)) continue;
       removeEmpty(made);
       throw usageError(`${path} cannot be made: mkdir ${directory} fails with ${code}`, "BAD_DIRECTORY");
@@ -43,7 +43,7 @@ export function makeDirectory(path: string): readonly string[] {
   return made;
 }
 
-/** Removes what `makeDirectory` made, as far as nobody has put anything into it. */
+/** Removes the directories that `makeDirectory` created, as long as they are still empty. */
 export function removeEmpty(made: readonly string[]): void {
   for (const directory of made.toReversed()) {
     try {

@@ -1,25 +1,26 @@
 import type { NodeOptions } from "@raftkv/node";
 
 /**
- * How glibc manages memory, from 2.35 on; others do not know it. What a node keeps there, 100 MiB and more, is looked up at random: with pages of 2 MiB the processor finds it sooner, where Linux leaves the
- * choice to programs ("madvise"), as most distributions do. With thresholds that stay where they are, and do not grow with what was freed, a node gives back what it needs no more: 20 MiB.
+ * Tunes the allocator of glibc 2.35 and later; other C libraries ignore the variable. A node accesses 100 MiB or more
+ * of native memory at random, which is faster with 2 MiB pages. Most Linux distributions provide those pages only on
+ * request ("madvise"). The fixed thresholds make a node return about 20 MiB of freed memory to the system.
  */
 const ALLOCATOR =
   "glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=1048576:glibc.malloc.trim_threshold=262144";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** What the process of a node finds in its environment: all that is in `env`, and what glibc reads before the process begins. */
+/** Returns the environment for a node process: `env` plus the allocator settings. */
 export function nodeEnvironment(env: Environment): Environment {
   const { GLIBC_TUNABLES: own = "" } = env;
-  // Of two settings for one thing the later one counts: the user's.
+  // The user's tunables go last, because the last value of a tunable wins.
   return { ...env, GLIBC_TUNABLES: own === "" ? ALLOCATOR : `${ALLOCATOR}:${own}` };
 }
 
-/** Who is taken to read `node.log`, where the node's settings name no style. */
+/** The expected reader of `node.log`, which decides the log style if the node's settings do not. */
 export type LogReader = "person" | "program";
 
-/** By itself a node writes JSON to a file. A style that the user chose, by variable or in a file of settings, stays. */
+/** Selects text logs for a human reader, unless the user chose a style. By default a node logs JSON to files. */
 export function withLogStyle(
   env: Environment,
   { logStyle = "auto" }: Pick<NodeOptions, "logStyle">,

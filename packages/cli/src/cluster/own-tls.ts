@@ -4,12 +4,12 @@ import { findTls } from "../connect/tls.js";
 import type { Tls } from "../connect/tls.js";
 import type { Environment } from "./node-environment.js";
 
-/** `cluster start` has no TLS flags: it reads the variables, as its nodes do. */
+/** `cluster start` has no TLS flags. Like its nodes, it reads the environment variables. */
 const NOTHING_TYPED = { endpoints: "", cacert: undefined, cert: undefined, tlsKey: undefined } as const;
 
 /**
  * Returns the TLS settings with which `cluster start` probes the nodes that it started, or null if they use none.
- * @throws {CliError} USAGE: the nodes demand a client certificate, and the command has none.
+ * @throws {CliError} USAGE if the nodes require a client certificate and the command has none.
  */
 export function tlsOfNodes({ clientCertificates }: NodeOptions, env: Environment): Tls | null {
   if (clientCertificates === null) return null;
@@ -18,6 +18,6 @@ export function tlsOfNodes({ clientCertificates }: NodeOptions, env: Environment
     throw usageError(
       "the nodes take clients with a certificate only, and this command is one: RAFTKV_CERT and RAFTKV_KEY name its own",
     );
-  // Each says which process it is: that makes it ours, whatever certificate it shows.
+  // The command recognizes its own nodes by the pid in their status, so it need not verify their certificates.
   return { ...tls, rejectUnauthorized: false };
 }

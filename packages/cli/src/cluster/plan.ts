@@ -4,7 +4,7 @@ import type { ClusterNode, ClusterState } from "./directory.js";
 import { findFreePorts } from "./ports.js";
 import type { WantedPort } from "./ports.js";
 
-/** A cluster that this command keeps is for one machine; others are started with `raftkv node start`. */
+/** A local cluster runs on one machine. Clusters that span machines are started with `raftkv node start`. */
 const HOST = "127.0.0.1";
 const DEFAULT_NODES = 3;
 const NODES_MAX = 9;
@@ -12,7 +12,7 @@ const DEFAULT_CLIENT_PORT = 7401;
 const DEFAULT_PEER_PORT = 7501;
 const PORT_MAX = 65_535;
 
-/** What the user asked for; null where nothing was said. A port of 0 means any that are free. */
+/** The requested layout of a cluster. Null selects the default, and port 0 selects any free ports. */
 export interface ClusterWish {
   readonly nodes: number | null;
   readonly clientPort: number | null;
@@ -31,7 +31,7 @@ function requirePort(option: string, first: number, count: number): void {
   throw usageError(`${option} is ${first}, but must be from 1 to ${last}, or 0 for any free ones${why}`);
 }
 
-/** @throws {CliError} USAGE: a number is out of its range. */
+/** @throws {CliError} USAGE if a number is out of range. */
 export function checkWish({ nodes, clientPort, peerPort }: ClusterWish): void {
   const count = nodes ?? DEFAULT_NODES;
   requireWhole("--nodes", count, 1, NODES_MAX);
@@ -39,7 +39,6 @@ export function checkWish({ nodes, clientPort, peerPort }: ClusterWish): void {
   requirePort("--peer-port", peerPort ?? DEFAULT_PEER_PORT, count);
 }
 
-/** Nodes n1 … nN with consecutive ports. */
 export async function planCluster(wish: ClusterWish): Promise<ClusterState> {
   const count = wish.nodes ?? DEFAULT_NODES;
   const range = (first: number): number[] => Array.from({ length: count }, (_, offset) => first + offset);
@@ -68,8 +67,8 @@ function portOf(address: string | undefined): number | null {
 }
 
 /**
- * A cluster that is there resumes as it was made; a wish that says otherwise is an error and not a surprise.
- * @throws {CliError} USAGE, naming what is recorded.
+ * Checks that the options match the existing cluster, which always resumes with its original layout.
+ * @throws {CliError} USAGE, with the recorded value.
  */
 export function checkResumed(directory: string, state: ClusterState, wish: ClusterWish): void {
   const [first] = state.nodes;

@@ -10,13 +10,13 @@ const LISTEN_STATE = "0A";
 const COMMAND_CHARACTERS_MAX = 40;
 const FREE_PORT_TRIES = 50;
 /**
- * Below the range that Linux gives to outgoing connections, so that none of these takes a port in between. What tests of nodes
- * take (`freePorts` of @raftkv/node) begins where this ends: a cluster that is stopped for a moment finds its ports free.
+ * This range is below Linux's ephemeral ports, so an outgoing connection cannot take a port before the node binds it.
+ * It is also below the range that tests use (`freePorts` in @raftkv/node), so a stopped cluster can resume.
  */
 const FREE_PORT_FROM = 14_000;
 const FREE_PORT_TO = 20_000;
 
-/** Null when the address can be listened on, else why not (an errno name). */
+/** Tries to listen on the address. Returns null on success, or the errno name. */
 export function listenFault({ host, port }: AddressParts): Promise<string | null> {
   return new Promise((resolve) => {
     const server = createServer();
@@ -25,7 +25,7 @@ export function listenFault({ host, port }: AddressParts): Promise<string | null
   });
 }
 
-/** Inodes of the sockets that listen on the port. */
+/** Returns the inodes of the sockets that listen on the port. */
 function listeningInodes(port: number): Set<string> {
   const inodes = new Set<string>();
   for (const path of ["/proc/net/tcp", "/proc/net/tcp6"]) {
@@ -59,13 +59,13 @@ function holdsSocket(pid: string, inodes: ReadonlySet<string>): boolean {
   }
 }
 
-/** Enough to recognize a program by: the names of files without their folders, cut off where it gets long. */
+/** Shortens a command line for a message by removing directory names and truncating the rest. */
 function shortCommand(command: string): string {
   const names = command.replaceAll(/(^| )\/\S*\/(?=\S)/g, "$1");
   return names.length <= COMMAND_CHARACTERS_MAX ? names : `${names.slice(0, COMMAND_CHARACTERS_MAX)} …`;
 }
 
-/** `pid 4711 (node server.js)`; null where the system does not tell. */
+/** Describes the process that listens on the port, as in `pid 4711 (node server.js)`. Returns null if unknown. */
 export function portHolder(port: number): string | null {
   const inodes = listeningInodes(port);
   if (inodes.size === 0) return null;
@@ -75,13 +75,13 @@ export function portHolder(port: number): string | null {
   return command === null ? `pid ${pid}` : `pid ${pid} (${shortCommand(command)})`;
 }
 
-/** A port that a node is going to use, and what for. */
+/** An address that a node needs, and its purpose for error messages. */
 export interface WantedPort {
   readonly address: string;
   readonly purpose: string;
 }
 
-/** @throws {CliError} PORT_IN_USE, naming each on a line of its own, its holder where known, and last what helps. */
+/** @throws {CliError} PORT_IN_USE, with one line for each unavailable port, followed by `remedy`. */
 export async function requireFreePorts(wanted: readonly WantedPort[], remedy: string): Promise<void> {
   const taken: string[] = [];
   for (const { address, purpose } of wanted) {
@@ -97,8 +97,8 @@ export async function requireFreePorts(wanted: readonly WantedPort[], remedy: st
 }
 
 /**
- * The first of `count` consecutive free ports on the host, none of them in `avoid`. Somebody may take one before it is
- * used; then the start fails and names it.
+ * Returns the first of `count` consecutive free ports that are not in `avoid`. The ports are not reserved: if another
+ * process takes one first, the start fails with an error that names the port.
  */
 export async function findFreePorts(
   host: string,

@@ -6,16 +6,16 @@ import type { Login } from "../connect/login.js";
 import { requestOver, whyNoAnswer, whyNoTls } from "../connect/tls.js";
 import type { Tls } from "../connect/tls.js";
 
-/** An answer, or why there is none. Probing never throws: that a node is down is what it is there to find out. */
+/** A node's answer, or the reason why there is none. A node that is down is a normal result, not an exception. */
 export type Probe<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly reason: string; readonly denial?: Denial };
 
-/** The code with which a node has turned the asker away. */
+/** The error codes with which a node denies access. */
 export type Denial = "UNAUTHENTICATED" | "LOGIN_FAILED" | "PERMISSION_DENIED";
 const DENIALS: readonly Denial[] = ["UNAUTHENTICATED", "LOGIN_FAILED", "PERMISSION_DENIED"];
 
-/** Larger answers are none of ours. */
+/** No raftkv node sends a larger response. */
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 
 interface HttpAnswer {
@@ -25,7 +25,6 @@ interface HttpAnswer {
 
 interface Question {
   readonly timeoutMs: number;
-  /** Null: without TLS. */
   readonly tls: Tls | null;
   readonly login?: Login | null;
   readonly method?: "GET" | "POST";
@@ -45,7 +44,7 @@ export async function httpRequest(
       ok: false,
       reason: await whyNoAnswer(error, tls),
     });
-    // A connection of its own: one that is kept alive would outlive the command, or the node.
+    // Keep-alive is disabled, because a pooled connection could outlive the command or the node.
     const request = startRequest(
       { ...parts, method, path, headers: headersOf(login), agent: false },
       (response) => {
@@ -81,13 +80,13 @@ async function answerOf(response: IncomingMessage, body: string): Promise<Probe<
     : { ok: false, reason };
 }
 
-/** Null when the answer is not about who asks. */
+/** Returns the code of an authentication or authorization failure, or null for any other response. */
 export function denialOf({ statusCode }: IncomingMessage, body: string): Denial | null {
   if (statusCode !== 401 && statusCode !== 403) return null;
   return DENIALS.find((code) => body.includes(`"code":"${code}"`)) ?? null;
 }
 
-/** A node that turns a request away before it reads it says so in the status line, or in plain text. */
+/** Recognizes an overloaded node, which rejects a request in the status line or in plain text instead of JSON. */
 function whyNoRoom({ statusCode, statusMessage }: IncomingMessage, body: string): string | null {
   if (statusCode !== 503) return null;
   if (statusMessage === "Too Many Connections") return "it has too many connections (HTTP 503)";
@@ -106,7 +105,7 @@ function looksLikeStatus(value: unknown): value is NodeStatus {
   );
 }
 
-/** Asks a node for its status, within `timeoutMs`. `hash` makes it read its whole store, at a revision or as it stands. */
+/** Fetches a node's status. With `hash`, the node hashes its whole store, at the given or the current revision. */
 export async function probeStatus(
   address: string,
   {
@@ -135,12 +134,12 @@ export async function probeStatus(
     const content: unknown = JSON.parse(body);
     if (looksLikeStatus(content)) return { ok: true, value: content };
   } catch {
-    // Said below: whoever answered, it is no node.
+    // A body that is not JSON is reported below.
   }
   return { ok: false, reason: `what listens on ${address} is no raftkv node` };
 }
 
-/** What Prometheus would read. */
+/** Fetches a node's metrics in the Prometheus text format. */
 export async function probeMetrics(
   address: string,
   timeoutMs: number,
@@ -153,7 +152,7 @@ export async function probeMetrics(
   return status === 200 ? { ok: true, value: body } : { ok: false, reason: `it answered HTTP ${status}` };
 }
 
-/** Whether the process `pid` answers at that client address: then its data directory is made as well. */
+/** Checks whether process `pid` answers on the client address, which implies that its data directory exists. */
 export async function isListening(
   address: string,
   pid: number | null,
@@ -161,16 +160,16 @@ export async function isListening(
   tls: Tls | null,
 ): Promise<boolean> {
   const status = await probeStatus(address, { timeoutMs, tls });
-  // A node that shows its status to users only does not say which process it is.
+  // A node that requires a login for its status does not reveal its pid, so a denial counts as listening.
   return status.ok ? status.value.pid === pid : status.denial !== undefined;
 }
 
-/** Whether the node knows a leader and serves linearizable reads. */
+/** Checks whether the node knows a leader and serves linearizable reads. */
 export function probeReady(address: string, timeoutMs: number, tls: Tls | null = null): Promise<Probe<true>> {
   return probeYes(address, "/ready", { timeoutMs, tls });
 }
 
-/** Whether the node does not know itself broken. */
+/** Checks that the node has not detected a failure in itself. */
 export function probeHealth(
   address: string,
   timeoutMs: number,
@@ -188,13 +187,12 @@ async function probeYes(address: string, path: string, question: Question): Prom
     : { ok: false, reason: probeReason(body) ?? `HTTP ${status}` };
 }
 
-/** What a checkpoint made durable. */
+/** The log index that a checkpoint made durable, and the time it took. */
 export interface CheckpointMade {
   readonly index: number;
   readonly tookMs: number;
 }
 
-/** Has a node make a checkpoint now. */
 export async function postCheckpoint(
   address: string,
   timeoutMs: number,
@@ -215,12 +213,12 @@ export async function postCheckpoint(
     if (typeof index === "number" && typeof tookMs === "number")
       return { ok: true, value: { index, tookMs } };
   } catch {
-    // Said below: whoever answered, it is no node.
+    // A body that is not JSON is reported below.
   }
   return { ok: false, reason: `what listens on ${address} is no raftkv node` };
 }
 
-/** Why, in the words of a node that said no. */
+/** Extracts the reason from a node's JSON error response. */
 export function probeReason(body: string): string | null {
   try {
     const { error, reason } = JSON.parse(body) as { error?: unknown; reason?: unknown };

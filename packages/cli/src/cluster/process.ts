@@ -1,19 +1,19 @@
-// Tells whether a recorded pid is still a node of the local cluster, before it is signalled or its ports are used again.
+// These helpers check that a recorded pid still belongs to a node before it is signalled or its ports are reused.
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 
-/** Whether a process of this number exists, whoever's it is. */
+/** Checks whether a process with this pid exists, regardless of its owner. */
 export function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    // Not ours to signal, but there.
+    // EPERM means that the process exists but belongs to another user.
     return (error as NodeJS.ErrnoException).code === "EPERM";
   }
 }
 
-/** The arguments of a process, joined by spaces; null when there is none or it is only waiting to be reaped. */
+/** Returns the command line of a process, or null if the process does not exist or is a zombie. */
 export function commandLineOf(pid: number): string | null {
   try {
     const text = readFileSync(`/proc/${pid}/cmdline`, "utf8");
@@ -34,13 +34,13 @@ function commandLineFromPs(pid: number): string | null {
 }
 
 /**
- * Whether every thread of a process without arguments is through. The kernel takes the arguments away first and closes
- * the files, ports among them, last: what has no arguments may still hold a port for a moment.
+ * Checks whether all threads of an exiting process have finished. The kernel clears the command line first and closes
+ * the sockets last, so a process without a command line may still hold a port.
  */
 function hasEnded(pid: number): boolean {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, "utf8");
-    // Behind the name, which may hold anything, in parentheses: state is the first field, the threads are the 18th.
+    // The parenthesized name may contain any character. After it, field 1 is the state and 18 the thread count.
     const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
     return (fields[0] === "Z" || fields[0] === "X") && Number(fields[17]) <= 1;
   } catch {
@@ -48,12 +48,12 @@ function hasEnded(pid: number): boolean {
   }
 }
 
-/** `ending`: it is on its way out, and may still hold its ports and its directory. */
+/** `ending` means that the process is exiting but may still hold its ports and its data directory. */
 export type NodeProcessState = "running" | "ending" | "gone";
 
 /**
- * What became of the node with that data directory whose process was `pid`. Numbers of processes are used again: a pid
- * from a file alone is neither to be trusted nor to be killed.
+ * Returns the state of the node process `pid`. Pids are reused, so the process counts as the node only if its command
+ * line names `dataDir`.
  */
 export function nodeProcessState(pid: number, dataDir: string): NodeProcessState {
   if (!isAlive(pid)) return "gone";
@@ -62,7 +62,7 @@ export function nodeProcessState(pid: number, dataDir: string): NodeProcessState
   return ` ${commandLine} `.includes(` node start --data-dir ${dataDir} `) ? "running" : "gone";
 }
 
-/** Sends a signal; a process that is gone already is no error. */
+/** Sends a signal, and ignores the error if the process has already exited. */
 export function sendSignal(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal);

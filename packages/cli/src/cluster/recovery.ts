@@ -7,8 +7,8 @@ import { probeStatus } from "./probe.js";
 import type { StartedNode } from "./spawn.js";
 
 /**
- * How far a node has come that was just started. While it reads its log it answers nobody, and says in its own log how far it
- * is; later it tells by its status what it has applied.
+ * Tracks the progress of a node that has just been started. While the node reads its write-ahead log it answers no
+ * requests, so progress comes from `node.log`. After that, progress comes from the applied index in its status.
  */
 export class Recovery {
   readonly node: ClusterNode;
@@ -17,10 +17,9 @@ export class Recovery {
   readonly #tls: Tls | null;
   #said: string | null = null;
   #status: NodeStatus | null = null;
-  /** It shows its status to users only. */
+  /** Whether the node answers but requires a login for its status. */
   #isGuarded = false;
 
-  /** @param tls how the node is asked; null: without TLS. */
   constructor(directory: string, node: ClusterNode, process: StartedNode, tls: Tls | null) {
     this.node = node;
     this.#process = process;
@@ -31,7 +30,7 @@ export class Recovery {
   async look(timeoutMs: number): Promise<void> {
     this.#said = lastProgress(this.#logPath, this.#process.logFromByte) ?? this.#said;
     const status = await probeStatus(this.node.client, { timeoutMs, tls: this.#tls });
-    // Somebody else may have its port.
+    // Another process may be listening on the node's port.
     if (status.ok && status.value.pid === this.#process.pid) this.#status = status.value;
     this.#isGuarded ||= !status.ok && status.denial !== undefined;
   }
@@ -44,45 +43,45 @@ export class Recovery {
     return this.#status !== null || this.#isGuarded;
   }
 
-  /** Whether its data directory was seen in use. */
+  /** Whether the node is known to have opened its data directory. */
   get isInUse(): boolean {
     return this.listens || this.#said !== null;
   }
 
-  /** The members of the cluster, as this node knew them at the last look. */
+  /** The cluster's members according to the node's latest status. */
   get members(): NodeStatus["members"] {
     return this.#status?.members ?? [];
   }
 
-  /** Whether the cluster goes on without it. A node that missed its removal runs until a member tells it, and then ends. */
+  /** Checks whether the node is missing from `members`. A removed node keeps running until it learns of its removal. */
   isLeftOutOf(members: NodeStatus["members"]): boolean {
     const isThisNode = ({ name, serverId }: NodeStatus["members"][number]): boolean =>
       serverId === null ? name === this.node.name : serverId === this.#status?.serverId;
     return this.listens && members.length > 0 && !members.some(isThisNode);
   }
 
-  /** Changes as long as the node comes further, and never goes back. */
+  /** A string that changes whenever the node makes progress. */
   get mark(): string {
     return `${this.#said} ${this.#status?.appliedIndex}`;
   }
 
-  /** `n1 read 120 of 400 segments of the log`; null when there is nothing to say. */
+  /** A progress message such as `n1 read 120 of 400 segments of the log`, or null. */
   get text(): string | null {
     const { name } = this.node;
     const { appliedIndex = 0, lastIndex = 0 } = this.#status ?? {};
-    // Before its store is open it knows of no entries.
+    // A node reports a last index of 0 until its store is open.
     if (lastIndex === 0) return this.#said === null ? null : `${name} ${this.#said}`;
     return appliedIndex < lastIndex ? `${name} applied the log up to ${appliedIndex} of ${lastIndex}` : null;
   }
 }
 
-/** One line for all that are still on their way; null when there is nothing to say. */
+/** Returns one line that describes all nodes that are still recovering, or null if there are none. */
 export function recoveryLine(recoveries: readonly Recovery[]): string | null {
   const texts = recoveries.flatMap(({ hasEnded, text }) => (hasEnded || text === null ? [] : [text]));
   return texts.length === 0 ? null : `recovering: ${texts.join("; ")}`;
 }
 
-/** One line for the nodes without which a cluster serves that answer nobody yet; null when there are none. */
+/** Returns one line that describes the running nodes that do not answer yet, or null if there are none. */
 export function lateLine(recoveries: readonly Recovery[]): string | null {
   const late = recoveries.filter(({ hasEnded, listens }) => !hasEnded && !listens);
   const texts = late.map(({ node, text }) => text ?? `${node.name} does not answer`);

@@ -8,7 +8,7 @@ function stateOf(directory: string, { name, pid }: ClusterNode): NodeProcessStat
   return pid === null ? "gone" : nodeProcessState(pid, nodeDirectory(directory, name));
 }
 
-/** Whether the node's recorded process is there and is really that node. */
+/** Checks that the node's recorded process exists and really is that node. */
 export function isRunning(directory: string, node: ClusterNode): boolean {
   return stateOf(directory, node) === "running";
 }
@@ -17,7 +17,7 @@ export function runningNodes(directory: string, state: ClusterState): readonly C
   return state.nodes.filter((node) => isRunning(directory, node));
 }
 
-/** Waits until no process of these nodes is left, with its ports free; returns those that are after `limitMs`. */
+/** Waits for the nodes to exit and release their ports. Returns the nodes that remain after `limitMs`. */
 export async function waitUntilGone(
   directory: string,
   nodes: readonly ClusterNode[],
@@ -34,7 +34,7 @@ export async function waitUntilGone(
   return left;
 }
 
-/** Sends a signal to the node if it runs. A stopped process is woken, or it would not hear a polite request. */
+/** Signals the node if it is running. SIGCONT follows SIGTERM and SIGINT, so that a paused node handles them. */
 export function signalNode(directory: string, node: ClusterNode, signal: NodeJS.Signals): boolean {
   if (node.pid === null || !isRunning(directory, node)) return false;
   sendSignal(node.pid, signal);

@@ -11,19 +11,19 @@ import type { Environment } from "./node-environment.js";
 
 const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
 /**
- * A node leaves little garbage: a young generation of 16 MiB, which is V8's own choice and takes three times that, saves nothing that could be measured. And V8 gets one thread for collecting and
- * compiling beside the event loop, not four: on two processors they stood in each other's way.
+ * A node produces little garbage, so V8's default semi-space of 16 MiB (48 MiB in total) brings no measurable gain. V8
+ * gets one background thread instead of four, because four threads compete with each other on two processors.
  */
 const V8_OPTIONS = ["--max-semi-space-size=4", "--v8-pool-size=1"];
 
-/** A node that this process has started. */
+/** A node process that this process has spawned. */
 export interface StartedNode {
   readonly name: string;
-  /** Null: the system gave none, and `ended` says so in a moment. */
+  /** Null if spawning failed, which `ended` reports shortly afterwards. */
   readonly pid: number | null;
-  /** How it ended; null while it runs. */
+  /** Returns how the process exited, or null while it is running. */
   ended(): Ending | null;
-  /** Size of its log file when it was started: what lies before is of earlier starts. */
+  /** The size of the log file at spawn time. Earlier bytes belong to previous runs. */
   readonly logFromByte: number;
 }
 
@@ -36,7 +36,7 @@ function rawOptions(directory: string, state: ClusterState, node: ClusterNode) {
   return {
     name: node.name,
     dataDir: nodeDirectory(directory, node.name),
-    // Only a directory that was never in use may be created (R25): one that somebody emptied stays an error.
+    // A directory is initialized only once (R25). If it was wiped since then, the start must fail.
     init: !node.created,
     listenClient: node.client,
     listenPeer: node.peer,
@@ -45,8 +45,8 @@ function rawOptions(directory: string, state: ClusterState, node: ClusterNode) {
 }
 
 /**
- * Reads what the node would be started with, so that a wrong setting is told here and not in a log file.
- * @throws {ConfigurationError} and what else `parseNodeOptions` throws.
+ * Parses the options that the node will get, so that a bad setting is reported here rather than in its log file.
+ * @throws {ConfigurationError} or any other error of `parseNodeOptions`.
  */
 export async function readNodeOptions(
   directory: string,
@@ -58,7 +58,7 @@ export async function readNodeOptions(
   return parseNodeOptions(rawOptions(directory, state, node), env);
 }
 
-/** Starts the node as a process of its own that outlives this one; what it prints goes to its log file. */
+/** Starts the node as a detached process whose output goes to its log file. */
 export function spawnNode(
   directory: string,
   state: ClusterState,
@@ -69,7 +69,7 @@ export function spawnNode(
   mkdirSync(raw.dataDir, { recursive: true });
   const log = openSync(nodeLogPath(directory, node.name), "a");
   const logFromByte = fstatSync(log).size;
-  // --data-dir comes first: `nodeProcessState` knows the process by it.
+  // --data-dir must come first, because `nodeProcessState` recognizes the process by it.
   const args = [...V8_OPTIONS, BIN, "node", "start", "--data-dir", raw.dataDir, "--name", raw.name];
   if (raw.init) args.push("--init");
   args.push("--listen-client", raw.listenClient, "--listen-peer", raw.listenPeer);
@@ -91,18 +91,18 @@ export function spawnNode(
   return { name: node.name, pid: child.pid ?? null, ended: () => ending, logFromByte };
 }
 
-/** `exit code 75: the data directory is in use (node)`. */
+/** Describes how a process exited, as in `exit code 75: the data directory is in use (node)`. */
 export function describeEnding({ code, signal }: Ending): string {
   if (signal === "SIGBUS")
     return "killed by SIGBUS, as when a table of its store cannot be read: check the disk; the next start names the table, and heals the store if other members run";
   if (signal !== null) return `killed by ${signal}`;
   if (code === null) return "could not be started";
-  // A node answers nothing, so codes of answers are not its own: Node.js ends with 1 when it crashes.
+  // Codes 1 and 3 to 5 have a meaning only for client commands. From a node, 1 means that Node.js crashed.
   const meaning = code === EXIT.usage || code >= EXIT.notYet ? exitMeaning(code) : null;
   return meaning === null ? `exit code ${code}` : `exit code ${code}: ${meaning}`;
 }
 
-/** Whether somebody emptied the data directory of a node that was in use: only the log of its starts is in it. */
+/** Checks whether an initialized data directory has been wiped, so that at most `node.log` remains. */
 function isWiped(directory: string, node: ClusterNode): boolean {
   if (!node.created) return false;
   try {
@@ -112,10 +112,10 @@ function isWiped(directory: string, node: ClusterNode): boolean {
   }
 }
 
-/** In one line how a node ended and why, where a reason is known: `exit code 76: …: …; its log is …`. */
+/** Describes in one line how a node exited, the reason if known, and where its log is. */
 export function describeEnd(directory: string, node: ClusterNode, started: StartedNode): string {
   const ending = started.ended();
-  // What it promised is gone (R25): it may not come back as if it had promised nothing.
+  // The node has lost its votes and its log, so it must not rejoin under its old identity (R25).
   if (ending !== null && isWiped(directory, node)) {
     return (
       `${node.name}'s data directory is empty: what it promised is gone; it can come back as a new member only: ` +

@@ -29,28 +29,28 @@ import { describeEnd, readNodeOptions, spawnNode } from "./spawn.js";
 import type { StartedNode } from "./spawn.js";
 import { waitUntil } from "./wait.js";
 
-/** A node takes up to a second to find out that it is not ready. */
+/** A node takes up to a second to report that it is not ready. */
 const PROBE_TIMEOUT_MS = 1_500;
 const PROBE_EVERY_MS = 50;
-/** A process that was just killed closes its ports last. */
+/** How long to wait for a node that was just killed to release its ports. */
 const ENDING_LIMIT_MS = 5_000;
 
-/** What helps where ports are taken. */
+/** The hints that end a PORT_IN_USE error, for a new and for an existing cluster. */
 const CHOOSE_PORTS = "--client-port and --peer-port choose others, 0 any that are free";
 const FREE_PORTS = "the cluster is known by these ports: end what holds them";
 
-/** A cluster whose processes were started, but which may not serve yet. */
+/** A cluster whose processes have been spawned but may not be serving yet. */
 export interface StartedCluster {
   readonly directory: string;
   readonly state: ClusterState;
   readonly resumed: boolean;
   readonly started: readonly StartedNode[];
-  /** How its nodes are asked; null: without TLS. */
+  /** The TLS settings for probing the nodes, or null. */
   readonly tls: Tls | null;
   readonly servesEtcd: boolean;
 }
 
-/** A node whose process did not outlive the start, and how it ended, in one line. */
+/** A node that exited during startup, with a one-line description of its exit. */
 export interface EndedNode {
   readonly node: ClusterNode;
   readonly how: string;
@@ -67,7 +67,7 @@ function refuseRunning(directory: string, state: ClusterState): void {
 }
 
 function refuseForeign(directory: string): void {
-  // Our own lock is in it already, and every fresh disk has a lost+found.
+  // The cluster lock file is already there, and a new file system contains lost+found.
   const content = existsSync(directory)
     ? readdirSync(directory).filter((name) => !name.startsWith("cluster.") && name !== "lost+found")
     : [];
@@ -79,8 +79,8 @@ function refuseForeign(directory: string): void {
 }
 
 /**
- * Starts all nodes of the cluster in `directory`: a new one when there is none, else the one that is recorded there,
- * with its ports. Returns once the processes are started; `waitUntilServing` says when they serve.
+ * Starts all nodes of the cluster in `directory`, or creates a new cluster if the directory has none. Returns once the
+ * processes are spawned. Call `waitUntilServing` to wait for a leader.
  * @throws {CliError} ALREADY_RUNNING, PORT_IN_USE, USAGE, NOT_EMPTY, BAD_CLUSTER_FILE, BAD_DIRECTORY, CLUSTER_BUSY.
  */
 export async function startCluster(
@@ -119,13 +119,13 @@ function startUnderLock(
     let servesEtcd = true;
     for (const node of planned.nodes) {
       const options = await readNodeOptions(directory, planned, node, env);
-      // They differ in their names and addresses only.
+      // These values are the same for every node, since the nodes differ only in name and address.
       tls = tlsOfNodes(options, env);
       nodeEnv = withLogStyle(env, options, logReader);
       servesEtcd = options.etcdApi !== "off";
     }
     await requireFreePorts(wantedPorts(planned.nodes), recorded === null ? CHOOSE_PORTS : FREE_PORTS);
-    // Written before anything runs: a start that is cut off here must find its nodes again.
+    // The plan is written before any node is spawned, so that an interrupted start can be resumed.
     writeCluster(directory, planned);
     const started: StartedNode[] = [];
     let state: ClusterState = planned;
@@ -139,7 +139,7 @@ function startUnderLock(
   });
 }
 
-/** What the process of a node ends with when it cannot serve; a command that started it ends with the same. */
+/** The exit codes of a node that cannot serve. The command that started the node passes them on. */
 const NODE_EXITS: readonly number[] = [
   EXIT.usage,
   EXIT.notYet,
@@ -150,7 +150,7 @@ const NODE_EXITS: readonly number[] = [
   EXIT.removed,
 ];
 
-/** Nodes that all ended with one status of their own give it; everything else is "not available". */
+/** Returns the nodes' exit code if they all share one of `NODE_EXITS`, and `EXIT.unavailable` otherwise. */
 function exitCodeOf(nodes: readonly StartedNode[]): ExitCode {
   const codes = new Set(nodes.map((node) => node.ended()?.code ?? null));
   const [code] = codes;
@@ -159,21 +159,21 @@ function exitCodeOf(nodes: readonly StartedNode[]): ExitCode {
 
 export interface ServingWait {
   /**
-   * How long all nodes may stand still: until a leader serves there is no limit as long as one comes further. From then on, how long
-   * the others are waited for.
+   * How long to wait while no node makes progress. Once a leader is serving, this is also how long to wait for the
+   * remaining nodes.
    */
   readonly limitMs: number;
   readonly signal: AbortSignal;
   readonly onRecovering?: OnRecovering;
 }
 
-/** Told at every look how far the nodes are that are still recovering, in one line. */
+/** Receives a one-line progress report on every poll while nodes are recovering. */
 export type OnRecovering = (line: string) => void;
 
 /**
- * Waits until a node says that a leader serves. Records which nodes have made their data directories, and goes on as
- * long as enough of them live for a majority. Returns what is to be said of nodes that answer nobody by then.
- * @throws {CliError} START_FAILED, in one line, with how each dead node ended and why.
+ * Waits until a leader is serving, and records which nodes have initialized their data directories. Gives up when fewer
+ * than a majority are alive. Returns a line about the nodes that do not answer yet, or null.
+ * @throws {CliError} START_FAILED, with the exit reason of each dead node.
  */
 export async function waitUntilServing(
   { directory, state, started, tls }: StartedCluster,
@@ -184,14 +184,14 @@ export async function waitUntilServing(
   const recoveries = started.map((node) => new Recovery(directory, requireNode(state, node.name), node, tls));
   let serving = false;
   let members: Recovery["members"] = [];
-  // A node that was removed is about to end, and must not be told of as running.
+  // A removed node is about to exit, so it must not be reported as running.
   const hasSettled = (node: Recovery): boolean =>
     node.hasEnded || (node.isInUse && !node.isLeftOutOf(members));
   const isSettled = (): boolean => {
     const alive = started.length - dead().length;
-    // Whom the cluster has removed is not missed.
+    // Removed nodes do not count towards the cluster's size.
     const majority = Math.floor(started.filter((node) => !isRemoved(node)).length / 2) + 1;
-    // Nodes that come up a moment after the leader serves are waited for too, so that none is left unrecorded.
+    // The wait continues for nodes that come up just after the leader, so that all of them are recorded.
     return alive < majority || (serving && recoveries.every(hasSettled));
   };
   await waitUntil(
@@ -202,7 +202,7 @@ export async function waitUntilServing(
         if (!recovery.listens || serving) continue;
         serving = (await probeReady(recovery.node.client, PROBE_TIMEOUT_MS, tls)).ok;
         if (!serving) continue;
-        // A node that is ready has applied all that is committed, so its members are the cluster's.
+        // A ready node has applied all committed entries, so its member list is current.
         await recovery.look(PROBE_TIMEOUT_MS);
         members = recovery.members;
       }
@@ -213,7 +213,7 @@ export async function waitUntilServing(
     {
       limitMs,
       everyMs: PROBE_EVERY_MS,
-      // What a cluster that serves applies is its clients' work: a node that hangs would be waited for without end.
+      // Once the cluster serves, client writes would count as progress and extend the wait for a hung node forever.
       progress: () => (serving ? "serving" : recoveries.map(({ mark }) => mark).join()),
     },
   );
@@ -232,7 +232,7 @@ export async function waitUntilServing(
   throw new CliError("START_FAILED", exitCodeOf(dead()), `no leader serves: ${ends.join(" | ")}`);
 }
 
-/** Those of a cluster that was just started whose processes are gone already, and in one line each how. */
+/** Returns the nodes of a newly started cluster that have already exited. */
 export function endedNodes({
   directory,
   state,
@@ -246,8 +246,8 @@ export function endedNodes({
 }
 
 /**
- * Starts one node of the cluster and returns once its process listens, quorum or not; gives up when it comes no further for
- * `limitMs`. A node that ended over its configuration or its data gives its own exit code.
+ * Starts one node and returns once it listens, with or without a quorum. Gives up after `limitMs` without progress. If
+ * the node exits because of its configuration or its data, the error carries the node's exit code.
  * @throws {CliError} ALREADY_RUNNING, NO_SUCH_NODE, NO_CLUSTER, PORT_IN_USE, START_FAILED.
  */
 export async function startNode(

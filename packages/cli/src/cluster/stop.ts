@@ -3,14 +3,14 @@ import { requireCluster, updateCluster } from "./directory.js";
 import type { ClusterNode, ClusterState } from "./directory.js";
 import { isRunning, signalNode, waitUntilGone } from "./running.js";
 
-/** A node that was asked to stop and has not within the limit is killed: it then has this long to be gone. */
+/** How long to wait for a node to exit after SIGKILL. */
 const KILL_LIMIT_MS = 5_000;
 
 export interface StopResult {
   readonly stopped: readonly string[];
-  /** Those that did not stop by themselves. */
+  /** The nodes that did not stop in time and were killed. */
   readonly killed: readonly string[];
-  /** Those that are still there. */
+  /** The nodes that are still running. */
   readonly left: readonly string[];
 }
 
@@ -23,8 +23,8 @@ interface StoppedProcesses {
 const namesOf = (nodes: readonly ClusterNode[]): string[] => nodes.map((node) => node.name);
 
 /**
- * Stops those of the nodes that run, all at once, and returns when their processes are gone. Looks at the recorded pids
- * only, so it works also when the cluster's directory was removed. `onSlow` as for `stopNodes`.
+ * Stops the running nodes in parallel and waits for them to exit. It needs only the pids, so it works even if the
+ * cluster's directory was deleted. See `stopNodes` for `onSlow`.
  */
 export async function stopProcesses(
   directory: string,
@@ -42,7 +42,7 @@ export async function stopProcesses(
   return { running, slow, left: await waitUntilGone(directory, slow, KILL_LIMIT_MS) };
 }
 
-/** Nodes are to be stopped also where nothing can be written any more: on a full disk, or one that can only be read. Not those of somebody else. */
+/** Reads the state after a failed update, so that the owner can stop a cluster on a full or read-only disk. */
 function readUnwritable(directory: string, error: unknown): ClusterState {
   const { code = "" } = error as NodeJS.ErrnoException;
   if (!["EACCES", "EDQUOT", "EIO", "ENOSPC", "EROFS"].includes(code)) throw error;
@@ -51,8 +51,8 @@ function readUnwritable(directory: string, error: unknown): ClusterState {
 }
 
 /**
- * Stops every node of the cluster that runs, all at once, and returns when their processes are gone. `onSlow` is told
- * of those that did not go within `limitMs`, just before they are killed.
+ * Stops all running nodes of the cluster in parallel and waits for them to exit. Nodes that are still running after
+ * `limitMs` are passed to `onSlow` and then killed.
  */
 export async function stopNodes(
   directory: string,
@@ -64,7 +64,7 @@ export async function stopNodes(
   );
   const { running, slow, left } = await stopProcesses(directory, state.nodes, limitMs, onSlow);
   const gone = new Set(running.filter((node) => !left.includes(node)).map((node) => node.pid));
-  // The pids of processes that are gone are trusted by nobody.
+  // The pids of exited processes are cleared, because the system may reuse them.
   await updateCluster(directory, (current) => ({
     ...current,
     nodes: current.nodes.map((node) => (gone.has(node.pid) ? { ...node, pid: null } : node)),

@@ -13,8 +13,8 @@ const LOOK_EVERY_MS = 300;
 const LISTEN_TIMEOUT_MS = 500;
 
 /**
- * Why watching ended: a signal; `raftkv cluster stop` from elsewhere; or `lost`: the cluster's file is gone or damaged,
- * so nobody else can find the nodes any more. `nodes` are the nodes as they were known last.
+ * The reason why `watchNodes` returned: a signal, a `raftkv cluster stop` from another process, or a cluster file that
+ * is missing or damaged (`lost`). `nodes` is the last known list of nodes.
  */
 export interface WatchEnd {
   readonly why: "signal" | "stopped" | "lost";
@@ -22,9 +22,9 @@ export interface WatchEnd {
 }
 
 /**
- * Watches the nodes of a cluster and tells of each that goes or comes back. Starts nothing: nobody restarts a killed
- * node but `start-node`. Goes on when all are gone, since they may come back, until `signal` aborts. `known` are those
- * that were told of as gone already.
+ * Polls the nodes of a cluster and reports each node that exits or comes back. It never restarts a node, and it keeps
+ * polling when all nodes are down, because `start-node` may bring them back.
+ * @param known the nodes that have already been reported as down.
  */
 export async function watchNodes(
   { directory, state: first, started, tls }: StartedCluster,
@@ -44,7 +44,7 @@ export async function watchNodes(
       const before = pids.get(node.name) ?? null;
       const now = await runningPid(directory, node, before, tls);
       if (now === before) continue;
-      // The kernel takes a process's arguments away before its parent is told how it ended.
+      // The command line of a child disappears before its exit event arrives, so wait for the exit status.
       if (now === null && started.some((own) => own.pid === before && own.ended() === null)) continue;
       pids.set(node.name, now);
       if (now !== null) tell(`${node.name} runs again, pid ${now}`);
@@ -57,7 +57,7 @@ export async function watchNodes(
   return { why: "signal", nodes };
 }
 
-/** The pid of a node that runs. One that was started again counts once it listens: until then it may yet end. */
+/** Returns the pid of a running node, or null. A restarted node counts as running only once it listens. */
 async function runningPid(
   directory: string,
   node: ClusterNode,
@@ -83,17 +83,17 @@ function goneMessage(
   );
 }
 
-/** Waits for a signal that says "stop". `close` gives the signals back to whoever had them. */
+/** Listens for SIGINT, SIGTERM and SIGHUP until `close` is called. */
 export interface StopSignal {
   readonly signal: AbortSignal;
-  /** What a process ends with that this signal ends, 128 and its number; null: none came. */
+  /** Returns 128 plus the number of the received signal, or null if none has arrived. */
   exitCode(): number | null;
   close(): void;
 }
 
 /**
- * Only the first signal counts: on a terminal, Ctrl-C reaches this process and npm, and npm passes it on, so that one
- * key press arrives as two or three signals.
+ * Only the first signal counts. Ctrl-C reaches both this process and npm, and npm forwards it, so one key press can
+ * arrive as two or three signals.
  */
 export function listenForStop(): StopSignal {
   const names = ["SIGINT", "SIGTERM", "SIGHUP"] as const;

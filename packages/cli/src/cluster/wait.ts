@@ -3,11 +3,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 export interface WaitOptions {
   readonly limitMs: number;
   readonly everyMs?: number;
-  /** What is waited for, as far as it is: with every change of it the limit begins anew. */
+  /** Returns a progress marker. The time limit restarts whenever the marker changes. */
   readonly progress?: () => string;
 }
 
-/** Asks again until `condition` holds. False when the limit passed first; the condition is asked once more at the end. */
+/** Polls until `condition` holds. Returns false if it still does not hold when the time limit expires. */
 export async function waitUntil(
   condition: () => Promise<boolean> | boolean,
   { limitMs, everyMs = 25, progress = () => "" }: WaitOptions,

@@ -32,12 +32,12 @@ async function members(
     login: await findLogin(argv, context),
   });
   demandAccess(rows);
-  // Before anything is done, or compared.
+  // Nothing may be changed or compared if the endpoints belong to different clusters.
   demandOneCluster(rows, namedCluster(argv, context.env));
   return rows;
 }
 
-/** Tells what of the members is missing. @throws {CliError} UNAVAILABLE. */
+/** Prints the reason for each member that failed. @throws {CliError} UNAVAILABLE if any did. */
 function demandAll(
   context: Context,
   argv: ClusterOptions,
@@ -86,7 +86,7 @@ async function checkpoint(context: Context, argv: ClusterOptions): Promise<ExitC
   return EXIT.done;
 }
 
-/** Members that applied the same index and do not hold the same: what must never be (architecture, promise 4). */
+/** Describes two members whose hashes differ at the same index or revision, or returns null if all agree. */
 function differing(rows: readonly HashRow[]): string | null {
   for (const one of rows) {
     const contents = rows.find(
@@ -235,7 +235,7 @@ export function adminCommands(parser: Argv, context: Context, chosen: Chosen): A
           ),
       (argv) => {
         chosen.action = async () => {
-          // Loads the node, which those who ask a cluster need not wait for.
+          // This module loads the node package, which the other admin commands do not need.
           const { forceCluster } = await import("./force-new-cluster.js");
           return forceCluster(context, argv);
         };

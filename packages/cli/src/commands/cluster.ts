@@ -23,17 +23,17 @@ function absolute(context: Context, dir: string): string {
   return realPath(directoryArgument(context, "--dir", dir));
 }
 
-/** Without symbolic links: a node's process is known by the path of its directory, and the shell may have come there by another one. */
+/** Resolves symbolic links, because a node process is recognized by the exact path of its data directory. */
 function realPath(path: string): string {
   try {
     return realpathSync(path);
   } catch {
-    // It is not there yet, or cannot be: whoever uses it says so.
+    // The path may not exist yet, so resolve its parent. Other errors surface when the path is used.
     return dirname(path) === path ? path : join(realPath(dirname(path)), basename(path));
   }
 }
 
-/** Without --dir: the cluster of this folder or of the nearest one above. */
+/** Returns --dir if it was given, and otherwise the nearest cluster in the working directory or its parents. */
 function existing(context: Context, dir: string | undefined): string {
   if (dir !== undefined) return absolute(context, dir);
   return findCluster(context.cwd) ?? absolute(context, DEFAULT_DIRECTORY);

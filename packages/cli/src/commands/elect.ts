@@ -23,7 +23,7 @@ interface ElectArguments extends ClusterOptions {
   readonly margin: string;
 }
 
-/** A second Ctrl-C is not heard meanwhile. What the cluster has not heard by then ends with the lease. */
+/** A short limit, because a second Ctrl-C is ignored while resigning. If resigning fails, the lease expires. */
 const RESIGN_MS = 1_000;
 
 async function sayLeader(context: Context, json: boolean, token: number, value: Uint8Array): Promise<void> {
@@ -31,7 +31,7 @@ async function sayLeader(context: Context, json: boolean, token: number, value: 
   await sayChunk(context, json ? text : lineOf(String(token), value));
 }
 
-/** Until the process is told to end, or the leadership is lost, which is an error. */
+/** Resolves when the process receives a termination signal, and rejects when leadership is lost. */
 function ended(ending: AbortSignal, lost: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const look = (): void => {

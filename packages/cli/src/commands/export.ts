@@ -28,7 +28,7 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
     throw usageError("KEY is missing: --prefix and --from-key are about it");
   const keys = key === undefined ? { prefix: Buffer.alloc(0) } : keyRangeOf({ ...argv, key });
   const asked = argv.revision === undefined ? 0 : wholeNumber("--revision", argv.revision, 1);
-  // Not between the lines.
+  // The progress bar is disabled when the export itself goes to the terminal.
   const progress = new ProgressBar(context.out.isTTY === true ? null : context.err, {
     shownFrom: SHOWN_FROM_KEYS,
     format: (total) => `exporting {bar} {percentage}% of ${total} keys`,

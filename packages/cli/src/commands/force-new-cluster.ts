@@ -8,7 +8,7 @@ import type { ExitCode } from "../exit-codes.js";
 import { withNodeErrors } from "../node-errors.js";
 import { say, sayJson } from "../output/output.js";
 
-/** What is known of it, and what is not. */
+/** Describes the survivor's state, and which data a forced cluster would keep or might lose. */
 function forceDescription({
   committedIndex,
   lastIndex,

@@ -16,20 +16,20 @@ import type { Tls } from "../connect/tls.js";
 import { clusterOptions } from "./options.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 
-/** A node as it says of itself: alive, which is no more than that; ready, when it answers linearizable reads. */
+/** A node's own report. `healthy` means only that it is alive, and `ready` that it serves linearizable reads. */
 interface Health {
   readonly name: string | null;
   readonly endpoint: string;
   readonly reachable: boolean;
   readonly healthy: boolean;
   readonly ready: boolean;
-  /** Why it is not ready. */
+  /** The reason why the node is not ready, or null. */
   readonly reason: string | null;
 }
 
 async function healthOf(row: NodeRow, timeoutMs: number, tls: Tls | null): Promise<Health> {
   const { denial, endpoint, name, reason } = row;
-  // Health and readiness are for everybody, also where the status is not.
+  // The health and readiness endpoints need no login, even when the status endpoint does.
   const reachable = row.reachable || denial === "UNAUTHENTICATED" || denial === "PERMISSION_DENIED";
   if (!reachable) return { name, endpoint, reachable, healthy: false, ready: false, reason };
   const [health, ready] = await Promise.all([

@@ -33,14 +33,14 @@ interface ImportArguments extends ClusterOptions, FromEtcdArguments {
 const PIPELINE_SIZE = 4;
 const SHOWN_FROM_KEYS = 10_000;
 
-/** @throws {CliError} BAD_INPUT: there is no such file, it cannot be opened, or it is a directory. */
+/** @throws {CliError} BAD_INPUT if the file is missing, cannot be opened, or is a directory. */
 function inputOf(context: Context, argv: ImportArguments): Readable {
   const file = unescapeText(argv.file);
   if (file === "-") return dataInput(argv, context);
   const path = fileArgument(context, "FILE", file);
   try {
     if (statSync(path).isDirectory()) throw usageError(`${file} is a directory`, "BAD_INPUT");
-    // Opened here: a stream that cannot be opened says so while this process still connects, when nobody listens to it.
+    // The file is opened synchronously, because a stream would emit the error before it has a listener.
     return createReadStream(path, { fd: openSync(path, "r") });
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
@@ -55,8 +55,9 @@ interface Target {
 }
 
 /**
- * Puts what the reader gives, and tells how many keys that were.
- * @throws {CliError} BAD_INPUT: a line is wrong, or the export was cut off. All before that is put by then, whatever the size of a batch.
+ * Imports all entries and returns the number of keys.
+ * @throws {CliError} BAD_INPUT if a line is invalid or the export is truncated. All earlier lines have been imported by
+ * then, regardless of the batch size.
  */
 async function putAll(
   reader: ExportReader,
@@ -79,7 +80,7 @@ async function putAll(
         progress.at(reader.count, reader.total);
       }
     }
-    // The last stream of an export that was cut off gets no fence, which could refuse the rest when the import is repeated.
+    // The last stream of a truncated export gets no fence, which could block a repeated import.
     await (reader.isEnded ? stream?.end() : stream?.flush());
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
@@ -102,14 +103,14 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
     shownFrom: SHOWN_FROM_KEYS,
     format: (total) => `importing {bar} {percentage}% of ${total} keys`,
   });
-  // They wait for the end of the progress bar, which would draw over them.
+  // Warnings are held until the progress bar has finished, because the bar would overwrite them.
   const warnings: string[] = [];
   const reader = new ExportReader((text) => warnings.push(text));
   const keys = await withClient(context, argv, async (client) => {
     const { put, streamOfKey } = await import("@raftkv/client");
     const putOf = ({ key, line, ttlMs, value }: ExportEntry): Operation => {
       try {
-        // A key from before there were streams may look like a chunk.
+        // An ordinary key written by a version without streams may look like a stream chunk.
         return put(key, value, {
           anyKey: streamOfKey(key) !== null,
           ...(ttlMs === 0 ? {} : { ttlSeconds: ttlMs / 1000 }),

@@ -26,7 +26,7 @@ async function grant(context: Context, argv: ClusterOptions & { readonly ttl: st
   const ttlMs = parseDuration("TTL", argv.ttl);
   const lease = await withClient(context, argv, async (client, timeoutMs) => {
     const granted = await client.lease({ ttlSeconds: ttlMs / 1000, timeoutMs });
-    // From here on it is somebody else's: `lease keep-alive` takes it up.
+    // This command does not renew the lease. `lease keep-alive` does.
     granted.stop();
     return { lease: granted.id, ttlMs: granted.ttlMs };
   });

@@ -34,7 +34,7 @@ async function run(context: Context, argv: LockArguments, behind: readonly strin
   const wait = argv.wait === undefined ? {} : { timeoutMs: parseDuration("--wait", argv.wait) };
   if (argv.noWait && argv.wait !== undefined) throw usageError("--wait and --no-wait exclude each other");
   return withClient(context, argv, async (client) => {
-    // Whoever is ended while it waits leaves no place behind, for which others would wait.
+    // On a signal the waiter removes its key from the queue, so that later waiters are not blocked by it.
     const lock = await untilToldToEnd<Lock | null>((signal) =>
       argv.noWait
         ? client.lock(name, { ttlSeconds, marginPercent, signal, wait: false })
@@ -53,7 +53,7 @@ async function run(context: Context, argv: LockArguments, behind: readonly strin
       const said = `the lock was lost while ${command[0]} ran, which ended with ${code}: ${message}`;
       throw new CliError("LOCK_LOST", EXIT.refused, said);
     }
-    // If that cannot be said now, the cluster lets it go when its time has passed: the command has done its work.
+    // A failed release is only a warning: the command has finished, and the lock expires with its lease.
     await lock.release().catch((error: unknown) => {
       context.err.write(`warning: the lock was not released: ${(error as Error).message}\n`);
     });

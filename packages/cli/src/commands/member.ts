@@ -47,7 +47,7 @@ async function list(
   return EXIT.done;
 }
 
-/** Runs a change and says what has become of it: in words, or with `--json` as the members that there are now. */
+/** Runs a membership change, and prints a summary or, with `--json`, the resulting members. */
 async function change(
   context: Context,
   argv: ClusterOptions,
@@ -60,7 +60,7 @@ async function change(
   return EXIT.done;
 }
 
-/** @throws {CliError} USAGE: it is no address that others can connect to. */
+/** @throws {CliError} USAGE if the address is malformed or a wildcard. */
 function peerAddress(typed: string): string {
   const address = normalAddress(unescapeText(typed));
   if (address !== null && !isWildcard(address)) return address;
@@ -85,14 +85,14 @@ async function add(context: Context, argv: AddArguments): Promise<ExitCode> {
   const vote = (members: readonly MemberInfo[]): string => {
     if (learner) return "it stays a learner until it is promoted";
     const missing = witness ? missingDataVoters(members) : 0;
-    // A majority without data must not be possible.
+    // A witness waits for enough data voters, so that witnesses alone can never form a majority.
     return missing === 0
       ? "it votes as soon as it is caught up"
       : `it votes once ${missing} more ${missing === 1 ? "member with data does" : "members with data do"}`;
   };
   const next = (members: readonly MemberInfo[]): string => {
     const known = members.find((member) => member.name === name)?.serverId ?? null;
-    // With an empty directory it would be refused by all (R25).
+    // The other members would reject a known member that restarts with an empty directory (R25).
     if (known !== null)
       return `${name} is a member already, as server ${known}. If its directory is lost, \`raftkv member remove ${name}\` comes first`;
     const start = startLine(name, address, { witness, tls });

@@ -27,7 +27,7 @@ const text = (describe: string, group?: string): Options => ({
   ...(group === undefined ? {} : { group }),
 });
 
-/** Everything has its variable and its key too, and the default is what these say: so none is given to the parser. */
+/** Returns the options without yargs defaults, which would override environment variables and the config file. */
 function nodeOptions(): Record<string, Options> {
   const options: Record<string, Options> = {
     config: text("a YAML file with settings: the options without their dashes, as in tick-ms: 10"),
@@ -50,7 +50,7 @@ function nodeOptions(): Record<string, Options> {
   return options;
 }
 
-/** Only what was given on the command line, by the names of NodeOptions. */
+/** Returns the options that were given on the command line, keyed by their `NodeOptions` names. */
 function rawOptions(argv: Readonly<Record<string, unknown>>): RawNodeOptions {
   const raw: Record<string, string | boolean> = {};
   for (const name of Object.keys(nodeOptions())) {
@@ -61,7 +61,7 @@ function rawOptions(argv: Readonly<Record<string, unknown>>): RawNodeOptions {
   return raw;
 }
 
-/** Whatever is wrong, it is the configuration that is, unless it may pass. */
+/** Implements `--check`. Every failure exits as a configuration error, unless it may be temporary. */
 async function check(context: Context, raw: RawNodeOptions): Promise<ExitCode> {
   const { checkStart } = await import("@raftkv/node");
   let report: StartReport;
@@ -88,7 +88,7 @@ async function check(context: Context, raw: RawNodeOptions): Promise<ExitCode> {
   return EXIT.done;
 }
 
-/** Does not return: the process ends with the node. What keeps a node from starting has the node's own exit codes. */
+/** Runs the node and never returns. Startup failures get the node's own exit codes. */
 function run(context: Context, raw: RawNodeOptions): Promise<never> {
   return withNodeErrors(async () => {
     const options = parseNodeOptions(raw, context.env);
@@ -101,13 +101,12 @@ function startAction(context: Context, argv: Readonly<Record<string, unknown>>):
   return async () => (argv["check"] ? check(context, rawOptions(argv)) : run(context, rawOptions(argv)));
 }
 
-/** A value that the option parser takes as it stands: it is no option, and Node.js has replaced none of its bytes. */
+/** Matches a value that needs no special parsing: it has no leading dash and no invalid UTF-8. */
 const PLAIN_VALUE = /^(?!-)[^\ufffd]+$/;
 
 /**
- * Understands the words behind `node start` where they are nothing but `--option VALUE` and `--switch`, as units and
- * scripts write them: loading the option parser is an eighth of a node's start. Null leaves all else to the parser, and
- * with it every complaint.
+ * Parses the arguments of `node start` without yargs, whose loading takes an eighth of a node's startup time. It
+ * handles only `--option VALUE` and `--switch`, and returns null for anything else, including errors.
  */
 export function plainStart(context: Context, words: readonly string[]): Action | null {
   const options: Record<string, Options> = { ...nodeOptions(), check: { type: "boolean" } };
@@ -134,7 +133,7 @@ export function nodeCommands(parser: Argv, context: Context, chosen: Chosen): Ar
       "run a node until it is stopped",
       (command) => {
         let built: Argv = command;
-        // `--tick-ms`: the parser gives it as `tickMs` too.
+        // yargs also exposes `--tick-ms` as `tickMs`.
         for (const [name, option] of Object.entries(nodeOptions()))
           built = built.option(flagOf(name).slice(2), option);
         return built

@@ -2,7 +2,6 @@ import type { Argv } from "yargs";
 import { ENCODINGS } from "../input/byte-text.js";
 import { DEFAULT_DIRECTORY } from "../cluster/directory.js";
 
-/** Options that several commands share, word for word. */
 export const jsonOption = {
   type: "boolean",
   default: false,
@@ -16,7 +15,7 @@ export const newDirectoryOption = {
   describe: "where the cluster is kept",
 } as const;
 
-/** Of a cluster that is there: found as `kv` finds it. */
+/** `--dir` for an existing cluster, which by default is searched for in the working directory and its parents. */
 export const directoryOption = {
   type: "string",
   requiresArg: true,
@@ -33,7 +32,7 @@ export function timeoutOption(value: string, describe: string) {
   } as const;
 }
 
-/** Where a cluster is, how it is reached over TLS, and as whom. The names are etcdctl's; `tls-key` is typed `--key` (key-option.ts). */
+/** Adds the endpoint, TLS and login options, named as in etcdctl. Users type `tls-key` as `--key` (key-option.ts). */
 export function endpointOptions<T>(parser: Argv<T>) {
   const local = "else the cluster in .raftkv here or above";
   return parser
@@ -52,7 +51,7 @@ export function endpointOptions<T>(parser: Argv<T>) {
     );
 }
 
-/** What `withClient` takes. */
+/** Adds the options that `withClient` needs. */
 export function clusterOptions<T>(parser: Argv<T>, limit = "how long to try, connecting included") {
   return endpointOptions(parser).option("timeout", timeoutOption("5s", limit)).option("json", jsonOption);
 }

@@ -27,15 +27,15 @@ function cells({ name, endpoint, status }: NodeRow): readonly Cell[] {
     term,
     commitIndex,
     appliedIndex,
-    // While writes come in the node is further on than its hash: equal revisions must mean equal hashes.
+    // Under load the node is ahead of its hash, so the table shows the revision that was hashed.
     hashRevision ?? revision,
     hash?.slice(0, HASH_DIGITS),
   ];
 }
 
 /**
- * The mode of the store is shown only where somebody has chosen `sync` for a node. The default, `nosync`, reads as if
- * writes were not synced, and in the log they always are.
+ * Prints the table. The store's sync mode appears only if a node uses `sync`, because the default `nosync` wrongly
+ * suggests that writes are not durable. The log is always synced.
  */
 function sayRows(context: Context, rows: readonly NodeRow[]): Promise<void> {
   if (!rows.some(({ status }) => status?.fsmSyncMode === "sync"))
@@ -44,7 +44,7 @@ function sayRows(context: Context, rows: readonly NodeRow[]): Promise<void> {
   return sayTable(context, [...HEADS, "fsm_sync_mode"], withMode);
 }
 
-/** One object of one shape for each node, reached or not. */
+/** Returns a node's JSON row, which has the same fields whether or not the node was reachable. */
 function json({ name, endpoint, reachable, reason, status }: NodeRow) {
   return {
     name,
@@ -106,7 +106,7 @@ export function statusCommand(parser: Argv, context: Context, chosen: Chosen, he
           await sayRows(context, rows);
           for (const { name, endpoint, reason, status } of rows) {
             if (reason !== null) context.err.write(`${name ?? endpoint} cannot be reached: ${reason}\n`);
-            // A node of an older version says neither.
+            // Older nodes do not report these fields.
             const failure = status?.failure ?? null;
             const hashAlarm = status?.hashAlarm ?? null;
             if (failure !== null) context.err.write(`${name} does not serve: ${failure.message}\n`);

@@ -26,12 +26,12 @@ interface TopOptions extends ClusterOptions {
   readonly once: boolean;
 }
 
-/** Nothing is cut off where nobody looks. */
+/** Output that is printed once is not clipped to a screen size. */
 const UNLIMITED = { columns: Infinity, rows: Infinity };
 
 type Take = (signal?: AbortSignal) => Promise<readonly NodeSample[]>;
 
-/** Gives a function that takes a sample, with the certificates and the password that the files have then. */
+/** Returns a function that samples the nodes. It picks up rotated certificates and passwords from their files. */
 async function sampling(context: Context, argv: TopOptions): Promise<Take> {
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
@@ -74,7 +74,7 @@ async function run(context: Context, argv: TopOptions): Promise<ExitCode> {
   return EXIT.done;
 }
 
-/** @throws {CliError} UNAVAILABLE; MIXED_CLUSTERS; WRONG_CLUSTER */
+/** Takes a sample that at least one node answered. @throws {CliError} UNAVAILABLE, MIXED_CLUSTERS, WRONG_CLUSTER. */
 async function reached(take: Take, context: Context, argv: TopOptions): Promise<readonly NodeSample[]> {
   const sample = await take();
   demandOneCluster(
@@ -86,7 +86,7 @@ async function reached(take: Take, context: Context, argv: TopOptions): Promise<
   throw new CliError("UNAVAILABLE", EXIT.unavailable, `no node answers${hint === null ? "" : `; ${hint}`}`);
 }
 
-/** Until a key or a signal ends it; a cluster that is down is shown as such. */
+/** Shows the live view until the user quits or a signal arrives. It keeps running while the cluster is down. */
 async function live(
   context: Context,
   take: Take,

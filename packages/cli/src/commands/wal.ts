@@ -12,12 +12,12 @@ import { ProgressBar } from "../output/progress-bar.js";
 import { say, sayChunk, sayJson } from "../output/output.js";
 import { jsonOption } from "./options.js";
 
-/** Damage, and what only somebody else's hand can have done, is the negative answer to `verify`. */
+/** The errors that mean a damaged or externally modified log. They exit with code 1, a negative answer. */
 const DAMAGE_CODES = new Set(["WAL_CORRUPT", "WAL_EPOCH"]);
 const SEGMENT_FILE = /^\d{16}\.wal$/;
 
 const MIB = 1024 * 1024;
-/** A log that is read in less than about a second needs no bar. */
+/** A smaller log takes less than about a second to read and needs no progress bar. */
 const SHOWN_FROM_BYTES = 256 * MIB;
 
 const COLUMNS = [
@@ -32,7 +32,7 @@ const COLUMNS = [
   ["checksum", 10],
 ] as const;
 
-/** The folder of the segments in DIR: its `wal`, or itself. @throws {CliError} neither holds a log. */
+/** Returns `DIR/wal` or `DIR`, whichever contains log segments. @throws {CliError} NO_LOG. */
 function logDirectory(context: Context, dir: string): string {
   const directory = directoryArgument(context, "DIR", dir);
   for (const candidate of [join(directory, "wal"), directory]) {
@@ -57,10 +57,10 @@ interface Reading {
   readonly onRecords?: (records: readonly InspectedRecord[]) => Promise<void> | void;
 }
 
-/** Reads the log to its end. @throws {CliError} what an opening node would refuse too. */
+/** Reads the whole log. @throws {CliError} for any damage that would also stop a node from opening the log. */
 async function read(context: Context, { dir, from, onRecords }: Reading): Promise<Inspection> {
   const { inspectLog } = await import("@raftkv/node");
-  // Not between the lines of a dump.
+  // The progress bar is disabled when a dump goes to the terminal.
   const progress = new ProgressBar(
     onRecords === undefined || context.out.isTTY !== true ? context.err : null,
     {
@@ -138,7 +138,6 @@ async function dump(context: Context, dir: string, from: number, json: boolean):
   return EXIT.done;
 }
 
-/** @throws {CliError} USAGE. */
 function position(shielded: string): number {
   const text = unescapeText(shielded);
   const value = Number(text);

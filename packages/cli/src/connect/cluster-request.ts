@@ -12,19 +12,18 @@ import { PasswordSource } from "./password-source.js";
 import { findTls, inOptions } from "./tls.js";
 import type { TlsArguments } from "./tls.js";
 
-/** The largest that a node can be told to take: a command must not fail for that. */
+/** The largest frame size that a node can be configured for, so that the command is never the limit. */
 const FRAME_BYTES_MAX = 384 * 1024 * 1024;
 
-/** What every command that talks to a cluster takes; see commands/options.ts. */
+/** The options of every command that talks to a cluster (see commands/options.ts). */
 export interface ClusterOptions extends TlsArguments, ClusterIdArgument, LoginArguments {
   readonly timeout: string;
   readonly json: boolean;
 }
 
 /**
- * Runs `body` with a client of its own. Connecting and what is done then share one time limit, of which `body` is given
- * what is left.
- * @throws {CliError} what the client says, in terms of what the user typed, and with what may help.
+ * Connects a client, runs `body` and closes the client. `body` gets the time that remains of `--timeout`.
+ * @throws {CliError} the client's error, reworded in terms of command-line options and with a hint if one applies.
  */
 export async function withClient<T>(
   context: Context,
@@ -38,7 +37,7 @@ export async function withClient<T>(
     namedCluster(options, context.env) ?? wantedCluster(options.endpoints, context.env, context.cwd);
   const tls = findTls(options, context);
   const login = await findLogin(options, context);
-  // Not loaded by those whose command line is wrong, nor for a help text.
+  // The client is loaded lazily, so that help texts and usage errors stay fast.
   const { RaftKvError, connect } = await import("@raftkv/client");
   const deadline = performance.now() + timeoutMs;
   let leftMs = timeoutMs;
@@ -48,9 +47,9 @@ export async function withClient<T>(
     timeoutMs,
     clientName: "raftkv-cli",
     maxFrameBytes: FRAME_BYTES_MAX,
-    // While the local cluster is stopped another one may have its ports: nothing may be written there, or deleted.
+    // The id protects another cluster that may be using the ports while the local cluster is stopped.
     ...(clusterId === null ? {} : { clusterId }),
-    // Read again for each connection: a lock may be held for longer than a certificate lasts.
+    // The files are reread for each connection, because a lock may be held past a certificate's expiry.
     ...(tls === null ? {} : { tls: () => findTls(options, context) ?? tls }),
   };
   const passwords = login === null ? null : new PasswordSource(options, context, login);
@@ -66,7 +65,7 @@ export async function withClient<T>(
     return await body(client, leftMs);
   } catch (thrown) {
     if (!(thrown instanceof RaftKvError)) throw thrown;
-    // The library blames our function for a password that is too long, and has the true reason as the cause.
+    // The client wraps a "password too long" error from our callback in LOGIN_FAILED, so unwrap it.
     const { cause } = thrown;
     const error =
       thrown.code === "LOGIN_FAILED" && cause instanceof RaftKvError && cause.code === "INVALID_ARGUMENT"
@@ -89,13 +88,13 @@ export async function withClient<T>(
   }
 }
 
-/** A missing stream is a negative answer, as a missing key is. */
+/** A missing stream is a negative answer, like a missing key. */
 function exitOf(code: string, exitCode: number): ExitCode {
   if (code === "STREAM_NOT_FOUND") return EXIT.negative;
   return isExitCode(exitCode) ? exitCode : EXIT.refused;
 }
 
-/** The client library speaks of its own options, and to a program. */
+/** Replaces the client library's option names and advice with their command-line equivalents. */
 function inFlags(message: string): string {
   return inOptions(message)
     .replace(/^keepBytes is/, "--keep-bytes is")

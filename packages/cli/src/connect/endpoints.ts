@@ -7,20 +7,20 @@ import { runningNodes } from "../cluster/running.js";
 import { usageError } from "../errors.js";
 import { shellWord } from "../output/shell-word.js";
 
-/** A node to talk to. The name is known when the address came from a cluster file. */
+/** A node to connect to. The name is known if the address came from a cluster file. */
 export interface Endpoint {
   readonly address: string;
   readonly name: string | null;
-  /** The user named it: it is looked at, and missed, also when no member is there any more. */
+  /** Whether the user gave this address. If so, it is reported even when no member has it any more. */
   readonly isWanted: boolean;
 }
 
-/** @throws {CliError} USAGE: empty, or an address that is none. */
+/** @throws {CliError} USAGE if the list is empty or an address is malformed. */
 export function parseEndpoints(setting: string, text: string): readonly Endpoint[] {
-  // The other refusal repeats the text, and this one may hold a password.
+  // This check comes first because the error below echoes the text, which may contain a password.
   if (text.includes("@"))
     throw usageError(`${setting} has an @, but takes addresses alone: a login has its own options`);
-  // findTls judges the schemes.
+  // `findTls` checks the URL schemes.
   const { addresses, wrong } = parseEndpointList(text);
   if (wrong !== null || addresses.length === 0)
     throw usageError(`${setting} is "${text}", but must be HOST:PORT,… as in 127.0.0.1:7401,127.0.0.1:7402`);
@@ -35,7 +35,7 @@ function endpointsOf(directory: string): readonly Endpoint[] {
   }));
 }
 
-/** The cluster of this folder or one above, when the endpoints come from there and not from what the user said. */
+/** Returns the directory of the nearest local cluster, or null if there is none or the user gave endpoints. */
 function localCluster(
   option: string | undefined,
   env: Readonly<Record<string, string | undefined>>,
@@ -45,15 +45,14 @@ function localCluster(
   return option === undefined && variable === "" ? findCluster(folder) : null;
 }
 
-/** Every command that talks to a cluster takes this argument; see commands/options.ts. */
 export interface ClusterIdArgument {
   readonly clusterId?: string | undefined;
 }
 
 /**
- * The id that the user gave: by the option, else by RAFTKV_CLUSTER_ID; null when by neither. Quotes stay around an id
- * that comes out of an env file or of `jq`, and are no part of it.
- * @throws {CliError} USAGE: the option is empty, as when the shell variable that was to fill it is not set.
+ * Returns the id from --cluster-id or RAFTKV_CLUSTER_ID, or null. Surrounding quotes, as left by `jq` or an env file,
+ * are removed.
+ * @throws {CliError} USAGE if the option is empty, which usually means an unset shell variable.
  */
 export function namedCluster(
   { clusterId }: ClusterIdArgument,
@@ -66,7 +65,7 @@ export function namedCluster(
   throw usageError("--cluster-id is empty, but must be the clusterId that `raftkv status --json` shows");
 }
 
-/** The id of the cluster that is meant, when it is the local one; null when it is not, or has no id yet. */
+/** Returns the local cluster's id, or null if the command targets another cluster or there is no id yet. */
 export function wantedCluster(...from: Parameters<typeof localCluster>): string | null {
   const directory = localCluster(...from);
   const state = directory === null ? null : readCluster(directory);
@@ -78,14 +77,14 @@ export function stoppedHint(...from: Parameters<typeof localCluster>): string | 
   const directory = localCluster(...from);
   const state = directory === null ? null : readCluster(directory);
   if (directory === null || state === null || runningNodes(directory, state).length > 0) return null;
-  // Without --dir, `cluster start` in this folder would make another cluster.
+  // In a subdirectory, `cluster start` without --dir would create a new cluster.
   const dir = findCluster(dirname(resolve(from[2]))) === directory ? ` --dir ${shellWord(directory)}` : "";
   return `no node of the cluster in ${directory} runs: \`raftkv cluster start${dir}\` resumes it`;
 }
 
 /**
- * Finds the endpoints: in the option, else in RAFTKV_ENDPOINTS, else in `.raftkv` of this folder or one above.
- * @throws {CliError} USAGE: an address is wrong; NO_ENDPOINTS: there is no cluster to talk to.
+ * Returns the endpoints from --endpoints, RAFTKV_ENDPOINTS or the nearest `.raftkv`, in that order of preference.
+ * @throws {CliError} USAGE if an address is malformed, or NO_ENDPOINTS if no source has any.
  */
 export function findEndpoints(
   option: string | undefined,

@@ -8,7 +8,6 @@ import { fileArgument } from "../input/directory-argument.js";
 import { formatDuration } from "../input/duration.js";
 import { askPassword, readPassword } from "../input/password.js";
 
-/** Every command that talks to a cluster takes these arguments; see commands/options.ts. */
 export interface LoginArguments {
   readonly user?: string | undefined;
   readonly passwordFile?: string | undefined;
@@ -19,23 +18,23 @@ export interface Login {
   readonly password: string;
 }
 
-/** A secret store changes the password first and the file afterwards, which takes Kubernetes up to a minute and a half. */
+/** How long to wait for a rotated password to reach its file. Kubernetes can take 90 seconds to update a secret. */
 const RENEWAL_MS = 120_000;
 const LOOK_MS = 200;
 
-/** A command that talks to the cluster several times asks for the password once. */
+/** Caches the login, so that a command asks for the password only once. */
 const FOUND = new WeakMap<LoginArguments, Promise<Login | null>>();
-/** A password file is missing for a moment while it is replaced, so a command remembers that it had a regular one. */
+/** Remembers that the password came from a regular file, which may be missing briefly while it is replaced. */
 const HAD_FILE = new WeakSet<LoginArguments>();
 
-/** Who the command logs in as; null for nobody, or for whom its certificate names. @throws {CliError} USAGE. */
+/** Returns the user and password, or null if no user was given. @throws {CliError} USAGE. */
 export function findLogin(argv: LoginArguments, context: Context): Promise<Login | null> {
   const login = FOUND.get(argv) ?? readLogin(argv, context);
   FOUND.set(argv, login);
   return login;
 }
 
-/** As `findLogin`, with the password that the file has now. While that is missing or half written, the last one counts. */
+/** Like `findLogin`, but rereads the password file. Keeps the previous password if the file cannot be read. */
 export async function latestLogin(argv: LoginArguments, context: Context): Promise<Login | null> {
   const last = await findLogin(argv, context);
   if (last === null || !hasPasswordFile(argv, context)) return last;
@@ -45,8 +44,8 @@ export async function latestLogin(argv: LoginArguments, context: Context): Promi
 }
 
 /**
- * Waits until the file has another password than one that has worked and is refused now.
- * @returns false if there is no such file, or it stays as it is.
+ * Waits for the password file to change after a previously valid password was rejected.
+ * @returns false if there is no password file, or if it does not change in time.
  */
 export async function awaitNewPassword(
   argv: LoginArguments,
@@ -67,7 +66,7 @@ export async function awaitNewPassword(
   return false;
 }
 
-/** Only a regular file can be read again. A pipe, as of `<(pass show raftkv)`, would be empty or block. */
+/** Checks for a regular password file. A pipe, such as `<(pass show raftkv)`, cannot be read a second time. */
 export function hasPasswordFile(argv: LoginArguments, context: Context): boolean {
   const file = passwordFileOf(argv, context);
   if (file === null || file.text === "-") return false;
@@ -87,7 +86,7 @@ async function readLogin(argv: LoginArguments, context: Context): Promise<Login 
     throw usageError("--password-file goes with --user, or RAFTKV_USER");
   if (named === null) return null;
   const user = withoutPassword(named.setting, named.text);
-  // This notes the file's kind while it is there.
+  // This call records in `HAD_FILE` that the file is regular.
   hasPasswordFile(argv, context);
   const password =
     file === null
@@ -96,7 +95,7 @@ async function readLogin(argv: LoginArguments, context: Context): Promise<Login 
   return { user, password };
 }
 
-/** etcdctl takes `name:password`, which every process of the machine can read. @throws {CliError} USAGE, which shows neither. */
+/** Rejects etcdctl's `name:password` form, because other processes can read arguments. @throws {CliError} USAGE. */
 export function withoutPassword(setting: string, name: string): string {
   if (!name.includes(":")) return name;
   throw usageError(
@@ -104,7 +103,7 @@ export function withoutPassword(setting: string, name: string): string {
   );
 }
 
-/** Standard input, for a command that reads its data there. @throws {CliError} USAGE: the password is to come from there. */
+/** Returns standard input for the command's data. @throws {CliError} USAGE if the password is also read from it. */
 export function dataInput(argv: LoginArguments, context: Context): Readable {
   const file = passwordFileOf(argv, context);
   if (file?.text !== "-") return context.input;
@@ -113,13 +112,13 @@ export function dataInput(argv: LoginArguments, context: Context): Readable {
   );
 }
 
-/** The headers of an HTTP request (RFC 7617). */
+/** Returns the headers for HTTP Basic authentication (RFC 7617). */
 export function headersOf(login: Login | null): Record<string, string> {
   if (login === null) return {};
   return { authorization: `Basic ${Buffer.from(`${login.user}:${login.password}`).toString("base64")}` };
 }
 
-/** The node does not know how its client is told who it is. */
+/** Adds the command's login options to an UNAUTHENTICATED message, since the node cannot know them. */
 export function withLoginHint(code: string, message: string): string {
   return code === "UNAUTHENTICATED" ? `${message}; log in with --user, or RAFTKV_USER` : message;
 }
@@ -128,7 +127,7 @@ function passwordFileOf(argv: LoginArguments, context: Context): ReturnType<type
   return given("--password-file", argv.passwordFile, "RAFTKV_PASSWORD_FILE", context);
 }
 
-/** A flag goes before its variable, and an empty variable counts as none. */
+/** Returns the value of a flag, or otherwise of its variable. An empty variable counts as unset. */
 function given(
   option: string,
   typed: string | undefined,

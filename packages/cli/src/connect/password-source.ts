@@ -3,14 +3,14 @@ import { awaitNewPassword, hasPasswordFile, latestLogin } from "./login.js";
 import type { Login, LoginArguments } from "./login.js";
 
 /**
- * Gives a client its password, each time from the file. A refused login ends watches and locks, so a password that has
- * worked and is refused now is held back until the file has the next one.
+ * Supplies a client's password, rereading the file each time. A failed login would close watches and release locks, so
+ * if a previously valid password is rejected, the client is kept waiting until the file has a new password.
  */
 export class PasswordSource {
   readonly #argv: LoginArguments;
   readonly #context: Context;
   readonly #closed = new AbortController();
-  /** The client was last given this login. */
+  /** The login that the client received last. */
   #given: Login;
   #logIn: ((login: Login) => Promise<void>) | null = null;
   /** All connections of the client share one wait. */
@@ -22,12 +22,12 @@ export class PasswordSource {
     this.#given = first;
   }
 
-  /** The options of `connect`. */
+  /** The login options to pass to `connect`. */
   get options(): { readonly user: string; readonly password: () => Promise<string> } {
     return { user: this.#given.user, password: () => this.#password() };
   }
 
-  /** @param logIn tries a login beside the client, and throws if it fails. */
+  /** Records that the first login succeeded. `logIn` tests a login on a separate connection and throws on failure. */
   hasWorked(logIn: (login: Login) => Promise<void>): void {
     if (hasPasswordFile(this.#argv, this.#context)) this.#logIn = logIn;
   }
@@ -44,7 +44,7 @@ export class PasswordSource {
   async #renew(): Promise<void> {
     const latest = async (): Promise<Login> => (await latestLogin(this.#argv, this.#context)) ?? this.#given;
     const isSame = (await latest()).password === this.#given.password;
-    // The client also asks when its ticket has only grown old, so the question alone does not tell of a new password.
+    // The client also asks when its login ticket has expired, so test whether the password is really rejected.
     if (isSame && (await this.#isRefused())) {
       const isRenewed = await awaitNewPassword(this.#argv, this.#context, this.#given, this.#closed.signal);
       if (!isRenewed) this.#logIn = null;

@@ -4,8 +4,8 @@ const FLAG = "--endpoints";
 const HAS_PORT = /:\d+\/?(?:,|$)/;
 
 /**
- * Refuses a list of endpoints that the shell has split at a space beside a comma. The rest of the list would be taken
- * for a key, and `kv del --endpoints a:1, b:2 KEY` would delete the range from `b:2` to KEY.
+ * Rejects an endpoint list that the shell split at a space next to a comma. The rest of the list would be parsed as a
+ * key, so `kv del --endpoints a:1, b:2 KEY` would delete the range from `b:2` to KEY.
  * @throws {CliError} USAGE.
  */
 export function refuseSplitEndpoints(args: readonly string[]): void {

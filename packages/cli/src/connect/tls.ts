@@ -9,16 +9,15 @@ import type { Context } from "../context.js";
 import { fileArgument } from "../input/directory-argument.js";
 import { usageError } from "../errors.js";
 
-/** Every command that talks to a cluster takes these arguments; see commands/options.ts. */
 export interface TlsArguments {
   readonly endpoints: string | undefined;
   readonly cacert: string | undefined;
   readonly cert: string | undefined;
-  /** `--key`; see key-option.ts. */
+  /** Users type this option as `--key` (see key-option.ts). */
   readonly tlsKey: string | undefined;
 }
 
-/** The certificates with which nodes are reached over TLS, as PEM. */
+/** The TLS settings for connecting to nodes. The buffers are PEM. */
 export interface Tls {
   readonly ca?: Buffer;
   readonly cert?: Buffer;
@@ -29,9 +28,9 @@ export interface Tls {
 type World = Pick<Context, "cwd" | "env">;
 
 /**
- * How nodes are to be reached; null: without TLS. That is wanted when an endpoint says `https://`, or an option or a variable names a
- * certificate; `http://` goes before a variable.
- * @throws {CliError} USAGE: what was said does not go together, or names a file that cannot be read.
+ * Returns the TLS settings, or null for plain connections. TLS is used if the endpoints start with `https://` or a
+ * certificate is configured. An explicit `http://` overrides the environment variables.
+ * @throws {CliError} USAGE if the options conflict or a file cannot be read.
  */
 export function findTls(argv: TlsArguments, world: World): Tls | null {
   const endpoints =
@@ -52,7 +51,7 @@ export function findTls(argv: TlsArguments, world: World): Tls | null {
   return { ...(ca === null ? {} : { ca }), ...(cert === null || key === null ? {} : { cert, key }) };
 }
 
-/** As `findTls`, for a command that outlives its certificates. While a file is missing or half written, `last` counts. */
+/** Rereads the certificates for a long-running command. Returns `last` while a file is missing or incomplete. */
 export function latestTls(argv: TlsArguments, world: World, last: Tls | null): Tls | null {
   try {
     return findTls(argv, world);
@@ -61,7 +60,7 @@ export function latestTls(argv: TlsArguments, world: World, last: Tls | null): T
   }
 }
 
-/** A flag goes before its variable, and an empty variable counts as none. */
+/** Reads the PEM file named by a flag, or otherwise by its variable. An empty variable counts as unset. */
 function pemOf(
   option: string,
   typed: string | undefined,
@@ -72,7 +71,7 @@ function pemOf(
   const path = typed === undefined ? (env[variable]?.trim() ?? "") : unescapeText(typed);
   if (typed === undefined && path === "") return null;
   const setting = typed === undefined ? variable : option;
-  // It may be a private key, and what is said here ends up in logs.
+  // The value may be a private key, so it must not be echoed in an error message.
   if (path.includes("-----BEGIN "))
     throw usageError(`${setting} must be the name of a file, not what is in it`);
   const given = `${setting} is "${path}", but must be`;
@@ -84,7 +83,7 @@ function pemOf(
     const { code = "EIO" } = error as NodeJS.ErrnoException;
     throw usageError(`${given} a file that can be read, and that fails with ${code}`);
   }
-  // `EC PRIVATE KEY` and `TRUSTED CERTIFICATE` are kinds of them.
+  // The pattern also accepts variants such as `EC PRIVATE KEY` and `TRUSTED CERTIFICATE`.
   if (!new RegExp(`-----BEGIN (?:[A-Z0-9]+ )*${kind}-----`).test(pem.toString("latin1")))
     throw usageError(`${given} a file in PEM, with a line -----BEGIN ${kind}-----`);
   try {
@@ -96,13 +95,13 @@ function pemOf(
   }
 }
 
-/** As `request` of node:http. */
+/** The signature of `request` in node:http. */
 type StartRequest = (options: RequestOptions, answered: (response: IncomingMessage) => void) => ClientRequest;
 
-/** How a node is asked over HTTP. @throws {CliError} USAGE: the files hold no certificates, or they do not go together. */
+/** Returns the HTTP or HTTPS request function. @throws {CliError} USAGE if the PEM files are invalid or mismatched. */
 export async function requestOver(tls: Tls | null): Promise<StartRequest> {
   if (tls === null) return requestInClear;
-  // Most commands need none of it.
+  // The TLS modules are loaded lazily, because most commands do not need them.
   const { request } = await import("node:https");
   const { createSecureContext } = await import("node:tls");
   const { rejectUnauthorized = true, ...files } = tls;
@@ -116,16 +115,16 @@ export async function requestOver(tls: Tls | null): Promise<StartRequest> {
   return (options, answered) => request({ ...options, ...dial }, answered);
 }
 
-/** Says why there is no answer, in terms of what the user typed. */
+/** Describes a connection error in terms of command-line options. */
 export async function whyNoAnswer(error: NodeJS.ErrnoException, tls: Tls | null): Promise<string> {
   if (error.code === "ECONNREFUSED") return "nothing listens there";
-  // The error for a name with several addresses has no message of its own.
+  // When a host name has several addresses, Node.js throws an AggregateError with an empty message.
   if (tls === null && error.code !== "ECONNRESET" && error.message !== "") return error.message;
   const { dialErrorOf } = await import("@raftkv/client");
   return inOptions(dialErrorOf(error, tls !== null).message);
 }
 
-/** Null when the answer is not about TLS. */
+/** Describes a response that rejects the connection's TLS setup. Returns null for any other response. */
 export async function whyNoTls(response: IncomingMessage): Promise<string | null> {
   if (response.statusCode !== 403) return null;
   const { tlsErrorOfAnswer } = await import("@raftkv/client");
@@ -133,7 +132,7 @@ export async function whyNoTls(response: IncomingMessage): Promise<string | null
   return error === null ? null : inOptions(error.message);
 }
 
-/** The client library speaks of its own options. */
+/** Replaces the client library's TLS option names with the command's flags. */
 export function inOptions(message: string): string {
   return message
     .replaceAll("tls.cert", "--cert")

@@ -8,15 +8,15 @@ import { recordLine, streamLine } from "./stream-lines.js";
 
 const PAGE_KEYS = 1000;
 
-/** Writes the keys of a span, and the streams whose names are in it, as they stood at one revision. */
+/** Produces the export of a key span at one revision, including the streams whose names are in the span. */
 export class ExportLines {
   revision = 0;
-  /** The keys and records that are expected, for a progress bar. */
+  /** The expected number of keys and records, for the progress bar. */
   total = 0;
   readonly counts = { keys: 0, streams: 0, records: 0, leftOut: 0 };
   readonly #client: Client;
   readonly #timeoutMs: number;
-  /** The streams by their names as Latin-1. One is begun once its own line is written. */
+  /** The streams, keyed by their names in Latin-1. `isBegun` is set once the stream's own line is written. */
   readonly #streams = new Map<string, { readonly info: StreamInfo<Uint8Array>; isBegun: boolean }>();
 
   constructor(client: Client, timeoutMs: number) {
@@ -24,12 +24,12 @@ export class ExportLines {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Gives the text a page at a time. @param asked the revision; 0 for the present one. */
+  /** Yields the export one page at a time. @param asked the revision to export, or 0 for the current one. */
   async *pages(span: Span, asked: number): AsyncGenerator<string, void, undefined> {
     const [client, timeoutMs] = [this.#client, this.#timeoutMs];
     const lifetimes = await Lifetimes.read(client, span, asked, timeoutMs);
     const { revision } = lifetimes;
-    // They are listed after the revision is fixed, so that none of them is missed.
+    // The streams are listed after the revision is chosen, so that none is missed.
     const streams = await streamsIn(client, span, { timeoutMs });
     for (const info of streams) this.#streams.set(nameOf(info.name), { info, isBegun: false });
     const keys = await countOrdinary(client, span, streams, { revision, timeoutMs });
@@ -54,13 +54,13 @@ export class ExportLines {
     return entryLine(kv, lifetimes.remainingMs(kv));
   }
 
-  /** Null for an ordinary key. */
+  /** Returns the record lines of a stream chunk, or null if the key is an ordinary key. */
   #chunkLines(kv: KeyValue<Uint8Array>): string | null {
     const records = recordsOfKey(kv);
     const name = streamOfKey(kv.key);
     if (records === null || name === null) return null;
     const stream = this.#streams.get(nameOf(name));
-    // The chunks of a deleted stream stay for a moment, and the head has counted them as keys.
+    // The chunks of a deleted stream linger briefly, and the header has counted them as keys.
     if (stream === undefined) this.counts.leftOut += 1;
     const kept = records.filter(({ seq }) => seq >= (stream?.info.first ?? Infinity));
     if (stream === undefined || kept[0] === undefined) return "";
@@ -76,7 +76,7 @@ export class ExportLines {
   }
 }
 
-/** A span that ends right behind a stream's name, as that of a single key does, is widened to hold its chunks. */
+/** Widens a span that ends just after a stream's name, as a single-key span does, to include the stream's chunks. */
 function withChunks(span: Span, streams: readonly StreamInfo<Uint8Array>[]): Span {
   const last = streams.at(-1);
   if (last === undefined) return span;

@@ -3,16 +3,16 @@ import { isRefusal, naming, quoted } from "./naming.js";
 
 export const BATCH_KEYS = 100;
 const BATCH_BYTES = 512 * 1024;
-/** The cluster gives these for a transaction as a whole, whichever branch would be taken. */
+/** The cluster raises these errors for a whole transaction, regardless of which branch would run. */
 const JUDGED_AHEAD = new Set(["TOO_LARGE", "INVALID_ARGUMENT", "PERMISSION_DENIED", "NOT_UPGRADED"]);
 
-/** A put or a delete of an import. */
+/** A put or a delete to import. */
 export interface KeyChange {
   readonly operation: Operation;
   readonly key: Buffer;
-  /** The size of key and value. */
+  /** The combined size of the key and the value. */
   readonly bytes: number;
-  /** The line of an export that has it. */
+  /** The line number in the export, for error messages. */
   readonly line?: number;
 }
 
@@ -22,17 +22,17 @@ export interface KeyBatchesOptions extends Pick<AppenderOptions, "pipelineSize" 
 }
 
 /**
- * Gathers changes to transactions, and writes them in order, each once, also over a change of the leader.
- * After a failure it is of no more use. The error names the key that has caused it, or else the keys of its batch.
+ * Batches changes into transactions and writes them in order, exactly once, even across leader changes. The object is
+ * unusable after a failure. The error names the offending key if possible, and otherwise the batch's keys.
  */
 export class KeyBatches {
-  /** How many transactions were begun. Each makes one revision at most. */
+  /** The number of transactions started so far. Each creates at most one revision. */
   transactions = 0;
   readonly #client: Client;
   readonly #appender: Appender;
   readonly #keysMax: number;
   readonly #onRevision: KeyBatchesOptions["onRevision"];
-  /** A transaction changes no key twice. */
+  /** The keys in the current batch. A transaction must not change the same key twice. */
   readonly #keys = new Set<string>();
   #changes: KeyChange[] = [];
   #bytes = 0;
@@ -55,7 +55,7 @@ export class KeyBatches {
     this.#bytes += change.bytes;
   }
 
-  /** Ends the batch, so that the next change gets a later revision. */
+  /** Sends the current batch, so that the next change gets a later revision. */
   async endTransaction(): Promise<void> {
     const changes = this.#changes;
     if (this.#failed === null && changes.length > 0) {
@@ -70,7 +70,7 @@ export class KeyBatches {
           else if (result !== null) this.#onRevision?.(result.revision);
         })
         .catch(async (error: unknown) => {
-          // An earlier batch may fail yet, and its failure is the cause then.
+          // An earlier batch may still fail, and its error would be the root cause.
           await this.close();
           this.#failed ??= { error: error as RaftKvError, changes };
         });
@@ -78,14 +78,14 @@ export class KeyBatches {
     await this.#throwFailure();
   }
 
-  /** Resolves when everything is durable. */
+  /** Resolves when all added changes are durable. */
   async flush(): Promise<void> {
     await this.endTransaction();
     await this.#appender.flush().catch(() => undefined);
     await this.#throwFailure();
   }
 
-  /** Waits for what is under way, whatever becomes of it. */
+  /** Waits for the transactions in flight, whether they succeed or fail. */
   async close(): Promise<void> {
     await this.#appender.close();
   }
@@ -96,15 +96,15 @@ export class KeyBatches {
     throw await (this.#named ??= this.#narrowed(changes, error));
   }
 
-  /** Halves a refused batch for as long as one half is refused for the same reason. */
+  /** Bisects a rejected batch to find the key that caused the error. */
   async #narrowed(changes: readonly KeyChange[], error: RaftKvError): Promise<RaftKvError> {
-    // Only a key with a zero byte can be a stream's.
+    // Only a key that contains a zero byte can be reserved for a stream.
     if (error.code === "RESERVED_KEY")
       return naming(textOf(changes.filter(({ key }) => key.includes(0))), error);
     if (changes.length === 1 || !JUDGED_AHEAD.has(error.code)) return naming(textOf(changes), error);
     const middle = changes.length >> 1;
     for (const half of [changes.slice(0, middle), changes.slice(middle)]) {
-      // Without compares the other branch is taken, so this writes nothing.
+      // A transaction without compares always takes the `then` branch, so this trial writes nothing.
       const trial = this.#client.txn().else(...half.map(({ operation }) => operation));
       const refusal: unknown = await trial.commit().catch((found: unknown) => found);
       if (isRefusal(refusal) && refusal.code === error.code) return this.#narrowed(half, refusal);

@@ -5,11 +5,11 @@ import type { Span } from "../commands/kv/chunks.js";
 type Remaining = ReadonlyMap<string, number>;
 
 /**
- * Says how long the keys of an export have left. The cluster tells that only of the present, so it is asked before and after the
- * export's revision is fixed: a key that expires in between must not be exported as one that stays.
+ * The remaining lifetimes of the keys in an export. The cluster reports only current lifetimes, so they are listed both
+ * before and after the export's revision is chosen. Otherwise a key that expires in between would be exported as
+ * permanent.
  */
 export class Lifetimes {
-  /** The revision of the export. */
   readonly revision: number;
   readonly #before: Remaining;
   readonly #after: Remaining;
@@ -27,7 +27,7 @@ export class Lifetimes {
     this.#tookMs = tookMs;
   }
 
-  /** @param asked the revision to export; 0 for the present one. */
+  /** @param asked the revision to export, or 0 for the current one. */
   static async read(client: Client, span: Span, asked: number, timeoutMs: number): Promise<Lifetimes> {
     const revisionAt = async (revision: number): Promise<number> =>
       (await client.getRange(span, { limit: 1, keysOnly: true, revision, timeoutMs })).revision;
@@ -49,13 +49,13 @@ export class Lifetimes {
     return this.#before.size === 0 && this.#after.size === 0;
   }
 
-  /** 0 for a key that stays. */
+  /** Returns the key's remaining lifetime, or 0 if it does not expire. */
   remainingMs({ key, lease, modRevision }: KeyValue<Uint8Array>): number {
     if (this.isEmpty || lease !== 0) return 0;
     const name = nameOf(key);
     const before = this.#before.get(name) ?? 0;
     if (modRevision <= this.#revisionBefore) return before;
-    // It was written during the listings. If it has no lifetime afterwards, it has either expired or was put to stay.
+    // The key changed between the listings. If the second listing lacks it, it expired or was rewritten without a TTL.
     return this.#after.get(name) ?? (before <= this.#tookMs ? before : 0);
   }
 }

@@ -4,7 +4,7 @@ import { repeatedField } from "../input/repeated-field.js";
 import { halfPairIn, hasHalfPair } from "../input/text.js";
 import { textOf } from "../output/output.js";
 
-/** Gives bytes as the field `name` if they are text, and otherwise as `nameBase64`. */
+/** Returns the bytes as the field `name` if they are valid UTF-8, and otherwise as `nameBase64`. */
 export function field(name: string, bytes: Uint8Array): Record<string, string> {
   const text = textOf(bytes);
   return text === null ? { [`${name}Base64`]: Buffer.from(bytes).toString("base64") } : { [name]: text };
@@ -16,7 +16,7 @@ export function badLine(number: number, what: string): CliError {
 
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** Null is as good as no field: `kv get --json` writes both, one of them null. */
+/** Reads the field `name` or `nameBase64`. Null counts as absent, because `kv get --json` writes both fields. */
 export function bytesIn(fields: Fields, name: string, number: number): Buffer {
   const text = fields[name] ?? null;
   const base64 = fields[`${name}Base64`] ?? null;
@@ -50,7 +50,7 @@ export function fieldsOf(text: string, number: number): Fields {
   return fields as Fields;
 }
 
-/** Null when the field is missing. */
+/** Reads a non-negative integer field, or returns null if the field is missing. */
 export function countIn(fields: Fields, name: string, number: number): number | null {
   const value = fields[name] ?? null;
   if (value === null || (typeof value === "number" && Number.isSafeInteger(value) && value >= 0))

@@ -1,10 +1,10 @@
 import type { RaftKvError } from "@raftkv/client";
 import { textOf } from "../output/output.js";
 
-/** A key that is refused for its length must not fill the screen. */
+/** Keys are truncated in messages, so that an oversized key does not flood the terminal. */
 const SHOWN_MAX = 200;
 
-/** Shows a key or a name in a message: text in quotes, and other bytes in hex. */
+/** Formats a key or a name for a message: quoted if it is text, and otherwise in hex. */
 export function quoted(bytes: Uint8Array): string {
   const text = textOf(bytes);
   const whole = text ?? Buffer.from(bytes).toString("hex");
@@ -12,13 +12,13 @@ export function quoted(bytes: Uint8Array): string {
   return text === null ? `0x${shown}` : JSON.stringify(shown);
 }
 
-/** Puts the item that an import has failed on before the error's message. The error keeps its class and its code. */
+/** Prefixes the error's message with the item that failed to import. The error keeps its class and code. */
 export function naming<E>(item: string, error: E): E {
   if (error instanceof Error) error.message = `${item}: ${error.message}`;
   return error;
 }
 
-/** The client library is not loaded for a wrong command line, so its errors are known by name. */
+/** Recognizes a client error by name, because `instanceof` would force the client library to load eagerly. */
 export function isRefusal(error: unknown): error is RaftKvError {
   return error instanceof Error && error.name === "RaftKvError";
 }

@@ -7,16 +7,17 @@ import type { RecordLine, StreamLine } from "./stream-lines.js";
 const PIPELINE_SIZE = 4;
 
 /**
- * Imports one stream with its numbers and timestamps. A stream that is there already is continued if it ends with a record of
- * the export, so that an import may be repeated. Any other one is left alone, since records cannot be overwritten.
+ * Imports one stream with its sequence numbers and timestamps. If the stream exists and its records match the export,
+ * the import continues where it ends, so an import can be repeated. A stream with different records is an error,
+ * because records cannot be overwritten.
  */
 export class StreamImport {
   readonly #stream: Stream;
   readonly #line: StreamLine;
-  /** The stream as it was found. */
+  /** The stream's state before the import. */
   readonly #found: StreamInfo;
   #writer: StreamWriter | null = null;
-  /** The last record of the export that the stream should have already. */
+  /** The last record that was skipped because the stream should already have it. */
   #skipped: RecordLine | null = null;
   #failure: RaftKvError | null = null;
 
@@ -41,11 +42,11 @@ export class StreamImport {
     }
     if (this.#writer === null) {
       await about(this.#line, this.#checkSkipped());
-      // An earlier import of a shortened export may have set the fence already.
+      // An earlier import of a shorter export may have set the fence already.
       const fence = this.#line.fence === null ? {} : { fence: this.#line.fence };
       this.#writer = this.#stream.writer({ matchSeq: record.seq, pipelineSize: PIPELINE_SIZE, ...fence });
     }
-    // What fails behind the first failure is CLOSED for that, which tells nobody anything.
+    // After the first failure the writer only reports CLOSED, so the original error is thrown instead.
     if (this.#failure !== null) throw this.#failure;
     const { body, headers, timestampMs } = record;
     const named = (error: RaftKvError): RaftKvError =>
@@ -55,24 +56,24 @@ export class StreamImport {
         if (error !== null) this.#failure ??= named(error);
       })
       .catch(async (error: unknown) => {
-        // An earlier record may fail yet, and its failure is the cause then.
+        // An earlier record may still fail, and its error would be the root cause.
         await this.flush();
         throw named(error as RaftKvError);
       });
   }
 
-  /** Resolves when what was added is durable. */
+  /** Resolves when all added records are durable. */
   async flush(): Promise<void> {
     await this.#writer?.close();
     if (this.#failure !== null) throw this.#failure;
   }
 
-  /** The settings and the fence come last, since they could refuse the records or delete the stream before it has any. */
+  /** Applies the settings and the fence last, because they could reject the records or delete the empty stream. */
   async end(): Promise<void> {
     if (this.#writer === null) await about(this.#line, this.#checkSkipped());
     await this.flush();
     const { fence, first, settings } = this.#line;
-    // A stream that has grown beyond the export is in use, and an old fence or limit would disturb its writers.
+    // A stream that has grown past the export is in use, and an old fence or limit would disturb its writers.
     if (this.#found.next > (this.#skipped?.seq ?? first - 1) + 1) return;
     if (Object.keys(settings).length > 0) await about(this.#line, this.#stream.create(settings));
     if (fence !== null) await about(this.#line, this.#stream.fence(fence));
@@ -83,14 +84,14 @@ export class StreamImport {
     if (skipped === null) return;
     const { seq } = skipped;
     for await (const own of this.#stream.read({ from: { seq }, end: { seq: seq + 1 }, skipTrimmed: true })) {
-      // The cluster caps a timestamp at its own clock, so it may be earlier than the export's.
+      // The cluster caps timestamps at its own clock, so the stored timestamp may be earlier than the exported one.
       if (!skipped.body.equals(own.body) || own.timestampMs > skipped.timestampMs)
         throw otherStream(this.#line);
     }
   }
 }
 
-/** Names the stream in what the cluster refuses. */
+/** Adds the stream's name to any error from the cluster. */
 function about<T>({ name }: StreamLine, request: Promise<T>): Promise<T> {
   return request.catch((error: unknown) => {
     throw isRefusal(error) ? naming(`the stream ${quoted(name)}`, error) : error;

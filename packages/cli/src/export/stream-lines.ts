@@ -2,7 +2,7 @@ import type { RecordHeaders, StreamInfo, StreamRecord } from "@raftkv/client";
 import { badLine, bytesIn, countIn, field } from "./line-fields.js";
 import type { Fields } from "./line-fields.js";
 
-// A stream is one line, and each of its records one more behind it.
+// A stream is exported as one line, followed by one line per record.
 //
 //   {"stream":"orders","first":5,"keepMs":604800000,"fence":"writer-2"}
 //   {"seq":5,"timestampMs":1767225600000,"headers":{"type":"paid"},"body":"order 7"}
@@ -15,7 +15,7 @@ export interface StreamLine {
   readonly kind: "stream";
   readonly name: Buffer;
   readonly first: number;
-  /** Only those that are set. */
+  /** The settings that differ from their defaults. */
   readonly settings: Partial<Pick<StreamInfo, (typeof LIMITS)[number] | "requireFence">>;
   readonly fence: string | null;
 }
@@ -39,7 +39,7 @@ export function recordLine({ body, headers, seq, timestampMs }: StreamRecord): s
   return `${JSON.stringify({ seq, timestampMs, ...given, ...field("body", body) })}\n`;
 }
 
-/** Null if the line is of neither kind. @throws {CliError} BAD_INPUT, naming the line. */
+/** Parses a stream or record line, or returns null for any other line. @throws {CliError} BAD_INPUT. */
 export function parseStreamLine(fields: Fields, number: number): StreamLine | RecordLine | null {
   if (fields["stream"] !== undefined || fields["streamBase64"] !== undefined) return streamIn(fields, number);
   if (fields["seq"] === undefined) return null;

@@ -1,9 +1,9 @@
 import type { Fields } from "./line-fields.js";
 
-/** A file of another program would fill the screen. */
+/** The warnings are capped, so that a file from another program does not flood the terminal. */
 const NAMED_MAX = 20;
 
-/** Tells of fields that an import does not use, once for each name. It cannot refuse them, since 0.1.0 and 0.2.0 take such files. */
+/** Warns once about each unknown field. Unknown fields cannot be an error, because 0.1.0 and 0.2.0 accept them. */
 export class UnknownFields {
   readonly #warn: (text: string) => void;
   readonly #told = new Set<string>();

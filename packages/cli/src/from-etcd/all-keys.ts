@@ -7,17 +7,17 @@ import type { Link } from "./link.js";
 const ZERO = Uint8Array.of(0);
 
 const FIRST_PAGE_KEYS = 32;
-/** So many values of etcd's default limit still fit into one answer. */
+/** This many values of etcd's default maximum size still fit into one response. */
 const PAGE_KEYS_MAX = 1_000;
 const PAGE_BYTES = 8 * 1024 * 1024;
 
-/** The keys that are imported, as etcd's API names a range. */
+/** The keys to import, as a range in etcd's API. */
 export interface EtcdRange {
   readonly key: Uint8Array;
   readonly range_end: Uint8Array;
 }
 
-/** @param prefix null for all keys. */
+/** @param prefix the prefix to import, or null for all keys. */
 export function rangeOf(prefix: Buffer | null): EtcdRange {
   return { key: prefix ?? ZERO, range_end: (prefix === null ? null : spanOf({ prefix }).end) ?? ZERO };
 }
@@ -26,13 +26,13 @@ export async function countKeys(link: Link, revision = 0): Promise<number> {
   return (await link.call(KV.Range, { ...link.range, revision, count_only: true })).count;
 }
 
-/** Whether a key that is there at `revision` was put behind `since`. */
+/** Checks whether any key that exists at `revision` was modified after revision `since`. */
 export async function hasPutSince(link: Link, since: number, revision: number): Promise<boolean> {
   const bounds = { revision, min_mod_revision: since + 1, limit: 1, keys_only: true };
   return (await link.call(KV.Range, { ...link.range, ...bounds })).kvs.length > 0;
 }
 
-/** Yields every key of the link's range in order. With the revision 0 each page is read at the latest. */
+/** Yields every key in the link's range, in order. With revision 0, each page is read at the latest revision. */
 export async function* allKeys(link: Link, revision: number): AsyncGenerator<KeyValue, undefined> {
   let last: KeyValue | undefined;
   let limit = FIRST_PAGE_KEYS;
@@ -47,7 +47,7 @@ export async function* allKeys(link: Link, revision: number): AsyncGenerator<Key
         throw naming(`the key ${quoted(kvs[0]?.key ?? key)} of ${link.name}`, error);
       });
     if (page === null) {
-      // The node or a proxy has refused an answer of that size.
+      // The server or a proxy rejected the response as too large.
       limit = Math.ceil(limit / 8);
       continue;
     }

@@ -6,11 +6,11 @@ import type { Link } from "./link.js";
 
 const REOPEN_MS = 250;
 
-/** A watch of the keys that are imported, which is opened again when it breaks. */
+/** A watch on the imported keys in etcd, which reopens itself after a failure. */
 export class Changes {
   readonly #source: Link;
   #stream: GrpcStream<WatchRequest, WatchResponse> | null = null;
-  /** What the stream has told and nobody has taken yet. Null is its end. */
+  /** The result that `next` has not consumed yet. A null response means that the stream has ended. */
   #told: { readonly response: WatchResponse | null; readonly error?: unknown } | null = null;
   #wake: (() => void) | null = null;
 
@@ -19,8 +19,8 @@ export class Changes {
   }
 
   /**
-   * The next response, or null when there is none within `waitMs` or the watch broke.
-   * @param revision the first that is wanted, should the watch have to be opened.
+   * Returns the next response, or null if none arrives within `waitMs` or the watch fails.
+   * @param revision the start revision, used if the watch has to be opened.
    */
   async next(revision: number, waitMs: number): Promise<WatchResponse | null> {
     const stream = this.#stream ?? (await this.#open(revision));

@@ -28,7 +28,7 @@ type Warn = LinkOptions["warn"];
 const SHOWN_FROM_KEYS = 10_000;
 const STOP_SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
-/** `raftkv import --from-etcd`. */
+/** Implements `raftkv import --from-etcd`. */
 export async function importFromEtcd(context: Context, argv: Arguments): Promise<ExitCode> {
   const warn: Warn = (text) => void context.err.write(`warning: ${text}\n`);
   const timeoutMs = parseDuration("--timeout", argv.timeout);
@@ -108,7 +108,7 @@ async function move(context: Context, argv: Arguments, { timeoutMs, ...parts }: 
   }
 }
 
-/** The first Ctrl-C asks `body` to finish. The second one ends the process. */
+/** Runs `body`. The first Ctrl-C asks it to finish, and a second Ctrl-C terminates the process. */
 async function untilSwitch(body: (stop: AbortSignal) => Promise<void>): Promise<void> {
   const stop = new AbortController();
   const onSignal = (): void => {
@@ -123,7 +123,7 @@ async function untilSwitch(body: (stop: AbortSignal) => Promise<void>): Promise<
   }
 }
 
-/** @throws {CliError} before anything is changed. */
+/** Checks the source and the target before anything is changed. @throws {CliError} if the import cannot proceed. */
 async function checkSides(
   { client, prefix, source, target }: Pick<Move, "client" | "prefix" | "source" | "target">,
   { replace }: Arguments,
@@ -135,7 +135,7 @@ async function checkSides(
   });
   if (source.clusterId === target.clusterId) throw usageError("--from-etcd names the cluster itself");
   if (keys === 0) return;
-  // No delete takes a stream's records, so the copy would fail halfway, with the history compacted and other keys gone.
+  // Stream chunks cannot be deleted as keys, so the copy would fail after compacting history and deleting other keys.
   for await (const { name } of client.streams({ prefix: prefix ?? Buffer.alloc(0) }, { limit: 1 })) {
     const advice = "--replace deletes no streams: see `raftkv stream list`, and delete them first";
     throw usageError(`the cluster has the stream ${quoted(Buffer.from(name))}, and ${advice}`, "NOT_EMPTY");
@@ -176,11 +176,11 @@ async function sourceTls({ cwd, env }: Context, argv: Arguments): Promise<LinkOp
     cert: argv.fromCert,
     tlsKey: argv.fromKey,
   };
-  // The variables name the certificates for the cluster.
+  // The RAFTKV_ variables hold the target's certificates, so they must not apply to etcd.
   const others = Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith("RAFTKV_")));
   try {
     const tls = findTls(files, { cwd, env: others });
-    // This refuses files that do not go together.
+    // This call throws if the certificate and the key do not match.
     await requestOver(tls);
     return () => latestTls(files, { cwd, env: others }, tls);
   } catch (error) {
@@ -196,15 +196,15 @@ function sourceUser({ env }: Context, { fromUser }: Arguments): User | null {
   if (fromUser === undefined) return null;
   const name = unescapeText(fromUser);
   const password = env["RAFTKV_FROM_PASSWORD"];
-  // etcdctl takes NAME:PASSWORD, but everybody on the machine can read the arguments of a process.
+  // etcdctl accepts NAME:PASSWORD, but other users on the machine can read a process's arguments.
   if (name === "" || name.includes(":") || password === undefined)
     throw usageError("--from-user takes only a name: put the password into RAFTKV_FROM_PASSWORD");
   return { name, password };
 }
 
-/** Only etcd's API grants a lease with a given id. */
+/** Returns the options for reaching the target through etcd's API, the only API that grants a lease with a given id. */
 async function targetOf(context: Context, argv: Arguments, warn: Warn): Promise<LinkOptions> {
-  // A password is asked for, or refused, before anything else is done.
+  // A password prompt, or a password error, should come before any other work.
   await findLogin(argv, context);
   const tls = findTls(argv, context);
   const { cwd, env } = context;

@@ -12,14 +12,14 @@ export interface Sides {
 }
 
 /**
- * Makes the cluster's keys those that etcd had at `revision`. Keys without a lease that are equal already are left alone, so a copy
- * that is begun again has less to write.
- * @param onKey is told how many keys of etcd have been read.
+ * Makes the target's keys equal to etcd's keys at `revision`. Keys that already match and have no lease are skipped, so
+ * a repeated copy writes less.
+ * @param onKey receives the number of keys read from etcd so far.
  */
 export async function copyAt(revision: number, sides: Sides, onKey: (keys: number) => void): Promise<void> {
   const { source, target, writer } = sides;
   const leased: KeyValue[] = [];
-  // Writes stay behind this reader, so it sees none of them.
+  // All writes go to keys that this scan has already passed, so it never sees them.
   const present = allKeys(target, 0);
   let { value: old } = await present.next();
   let keys = 0;
@@ -29,7 +29,7 @@ export async function copyAt(revision: number, sides: Sides, onKey: (keys: numbe
     const same = old?.key.equals(kv.key) === true ? old : null;
     if (same !== null) old = (await present.next()).value;
     if (kv.lease !== 0) {
-      // It is created anew, in its turn. Its bytes are views of a whole page.
+      // Leased keys are recreated later, in order. Their bytes are copied so that the page can be freed.
       if (same !== null) await writer.delete(kv.key);
       leased.push({ ...kv, key: Buffer.from(kv.key), value: Buffer.from(kv.value) });
     } else if (same?.lease !== 0 || !same.value.equals(kv.value)) await writer.put(kv);
@@ -41,7 +41,7 @@ export async function copyAt(revision: number, sides: Sides, onKey: (keys: numbe
   await writer.flush();
 }
 
-/** Locks and elections are queues of leased keys, ordered by the revisions that created them. Two keys of one revision would both hold the lock. */
+/** Writes leased keys in creation order, one revision each, because locks and elections queue by creation revision. */
 async function putInOrder(leased: KeyValue[], { leases, writer }: Sides): Promise<void> {
   let created = 0;
   for (const kv of leased.sort((a, b) => a.create_revision - b.create_revision)) {

@@ -9,19 +9,19 @@ const GRANTS_AT_ONCE = 64;
 const RENEWALS_AT_ONCE = 1_000;
 const RENEW_EVERY_MS = 200;
 const RENEWAL_MS_MAX = 10_000;
-/** etcd cannot tell the time of a lease that has ended since the revision that is copied. Its keys get this long. */
+/** The TTL for a lease that expired after the copied revision, since etcd then cannot report its TTL. */
 const ENDED_TTL_SECONDS = 5;
 
 interface Copied {
   readonly ttlSeconds: number;
   renewAtMs: number;
-  /** By this revision of etcd the lease and its keys were gone. */
+  /** An etcd revision by which the lease and its keys were gone, or null while the lease is alive. */
   endedBy: number | null;
 }
 
-/** The copies of etcd's leases, with the same ids and times to live. They are kept alive for as long as etcd has the originals. */
+/** Copies etcd's leases with the same ids and TTLs, and keeps each copy alive as long as the original exists. */
 export class Leases {
-  /** A copy has expired, and its keys with it, because this process or the cluster stood still. */
+  /** Whether a copy expired, together with its keys, because this process or the target stalled. */
   hasLost = false;
   readonly #source: Link;
   readonly #target: Link;
@@ -29,7 +29,7 @@ export class Leases {
   readonly #copies = new Map<Id, Copied>();
   readonly #closed = new AbortController();
 
-  /** With a prefix only the leases of its keys are copied. */
+  /** With a prefix, only the leases of the imported keys are copied. */
   constructor({
     prefix,
     source,
@@ -49,7 +49,7 @@ export class Leases {
     return [...this.#copies.values()].filter(({ endedBy }) => endedBy === null).length;
   }
 
-  /** Makes sure that keys can be put with this lease. */
+  /** Grants the lease in the target, unless it has already been copied. */
   async copy(ID: Id): Promise<void> {
     if (ID === 0 || this.#copies.has(ID)) return;
     const ttlSeconds = (await this.#grantedSeconds(ID)) || ENDED_TTL_SECONDS;
@@ -63,14 +63,14 @@ export class Leases {
     this.#copies.set(ID, { ttlSeconds, renewAtMs, endedBy: null });
   }
 
-  /** Copies the leases that are new, and notes those that have ended. Watches tell neither. */
+  /** Copies new leases and marks the ended ones. This needs polling, because watches do not report leases. */
   async compare(): Promise<void> {
     const listed = new Set(await this.#listed());
     const missing: Copied[] = [];
     if (this.#copiesAll) await forEach([...listed], (id) => this.copy(id));
     await forEach([...this.#copies], async ([id, copied]) => {
       if (listed.has(id)) copied.endedBy = null;
-      // A member that lags lists too few leases. The time to live comes from the leader.
+      // A lagging member may omit live leases from its list, so confirm with the TTL, which comes from the leader.
       else if (copied.endedBy === null && (await this.#grantedSeconds(id)) === 0) missing.push(copied);
     });
     if (missing.length === 0) return;
@@ -78,7 +78,9 @@ export class Leases {
     for (const copied of missing) copied.endedBy = revision;
   }
 
-  /** @param revision of etcd, up to which all changes are durable in the cluster. Earlier ones may still need a lease that has ended. */
+  /**
+   * Revokes the copies of leases that had ended by `revision`. The target must have all changes up to that revision.
+   */
   async revokeEnded(revision: number): Promise<void> {
     const ended = [...this.#copies].filter(([, { endedBy }]) => endedBy !== null && endedBy <= revision);
     await forEach(ended, async ([ID]) => {
@@ -89,7 +91,7 @@ export class Leases {
     });
   }
 
-  /** Gives every copy its whole time, and forgets those that have expired. */
+  /** Renews every copy, and drops the copies that have already expired. */
   renewAll(): Promise<void> {
     return this.#renew([...this.#copies]);
   }
@@ -98,7 +100,7 @@ export class Leases {
     this.#closed.abort();
   }
 
-  /** The user of a prefix may not be allowed to list leases. Each copy is then asked for by itself. */
+  /** Lists etcd's leases. A user restricted to a prefix may not list them, so `compare` then checks each copy. */
   async #listed(): Promise<Id[]> {
     try {
       return (await this.#source.call(Lease.LeaseLeases, {})).leases.map(({ ID }) => ID);
@@ -108,7 +110,7 @@ export class Leases {
     }
   }
 
-  /** 0 when etcd has no such lease. */
+  /** Returns the lease's granted TTL, or 0 if etcd has no such lease. */
   async #grantedSeconds(ID: Id): Promise<number> {
     return (await this.#source.call(Lease.LeaseTimeToLive, { ID })).grantedTTL;
   }
@@ -118,7 +120,7 @@ export class Leases {
     while (await delay(RENEW_EVERY_MS, true, { signal }).catch(() => false)) {
       const nowMs = performance.now();
       const due = [...this.#copies].filter(([, { renewAtMs }]) => renewAtMs <= nowMs);
-      // They stay due. A cluster that stays away fails the import's own calls too.
+      // Failed renewals are retried in the next round. A lasting outage also fails the import's other calls.
       await this.#renew(due).catch(() => undefined);
     }
   }

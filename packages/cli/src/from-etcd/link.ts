@@ -7,11 +7,11 @@ import { EXIT } from "../exit-codes.js";
 import type { EtcdRange } from "./all-keys.js";
 
 const RETRY_MS = 250;
-/** A page of a large range may take this long. */
+/** The timeout for a call, which must allow for one page of a large range. */
 const CALL_MS = 60_000;
-/** A member that is silent for so long to a small request is left for another. */
+/** The timeout for a small request, after which the link tries another member. */
 const SMALL_CALL_MS = 10_000;
-/** Another member, another moment or a new token may do better. */
+/** The error messages that a retry may fix, with another member, a delay or a new token. */
 const PASSING =
   /too many requests|invalid auth token|revision of auth store is old|not supported for learner/;
 
@@ -21,16 +21,16 @@ export interface User {
 }
 
 export interface LinkOptions {
-  /** How messages name the other side. */
+  /** The name of the remote cluster in messages. */
   readonly name: string;
   readonly addresses: readonly string[];
   readonly range: EtcdRange;
-  /** These two are asked for each connection, since an import may outlast a certificate or a password. */
+  /** `tls` and `user` are called for each connection, since an import may outlive a certificate or a password. */
   readonly tls: () => Tls | null;
   readonly user: () => Promise<User | null>;
-  /** Waits for the password that follows a refused one; false when none comes. */
+  /** Waits for a new password after a rejection. Returns false if none arrives. */
   readonly awaitNewPassword?: (refused: User, closed: AbortSignal) => Promise<boolean>;
-  /** Members of other clusters are passed over. Null takes the cluster that answers first. */
+  /** Members of other clusters are skipped. Null accepts the first cluster that answers. */
   readonly clusterId: Id | null;
   readonly warn: (text: string) => void;
 }
@@ -40,12 +40,12 @@ interface Connected {
   readonly metadata: Readonly<Record<string, string>>;
 }
 
-/** The way to a cluster through etcd's API. It stays with one member until that fails, and then goes on to the next. */
+/** A connection to a cluster through etcd's API. It uses one member until that member fails, then the next. */
 export class Link {
-  /** How long a call is tried, from its beginning. A change also holds for calls that are under way. */
+  /** How long a call is retried, measured from its start. A change also applies to calls in progress. */
   patienceMs: number;
   readonly name: string;
-  /** The user may have no permission for any key outside it. */
+  /** All requests stay within this range, because the user may have no permission outside it. */
   readonly range: EtcdRange;
   readonly #options: LinkOptions;
   readonly #closed = new AbortController();
@@ -68,7 +68,7 @@ export class Link {
     return this.#clusterId;
   }
 
-  /** The request may arrive more than once. @throws as `attempt`. */
+  /** Makes a unary call with retries, so the request may arrive more than once. See `attempt` for the errors. */
   call<Request, Response>(
     method: Method<Request, Response, "unary">,
     request: NoInfer<Init<Request>>,
@@ -77,16 +77,15 @@ export class Link {
     return this.attempt((client, options) => client.call(method, request, options), limitMs);
   }
 
-  /** The cluster's latest revision. */
   async revision(): Promise<number> {
     const { header } = await this.call(KV.Range, { key: this.range.key, count_only: true }, SMALL_CALL_MS);
     return header?.revision ?? 0;
   }
 
   /**
-   * Repeats `act` while its failures may pass.
-   * @throws {StatusError} a refusal.
-   * @throws {CliError} UNAVAILABLE: the patience is over.
+   * Runs `act`, and retries it after transient failures.
+   * @throws {StatusError} if the server rejects the request.
+   * @throws {CliError} UNAVAILABLE if the retry time runs out.
    */
   async attempt<T>(
     act: (client: GrpcClient, options: CallOptions) => Promise<T>,
@@ -111,7 +110,7 @@ export class Link {
         const text = `${name} does not answer at ${addresses.join(",")}: ${cause}`;
         if (performance.now() - startMs >= this.patienceMs)
           throw new CliError("UNAVAILABLE", EXIT.unavailable, text);
-        // One failure at one address is a connection that broke, which a new one mends.
+        // A single failure is not worth a warning, because reconnecting usually fixes it.
         if (!this.#isLost && failures > 1 && this.patienceMs === Infinity) {
           this.#isLost = true;
           warn(`${text}; trying on`);
@@ -121,7 +120,7 @@ export class Link {
     }
   }
 
-  /** Ends what is under way. The next call goes to the next member. */
+  /** Aborts the calls in progress and switches to the next member. */
   moveOn(): void {
     this.#client?.close();
     this.#connected = null;
@@ -166,7 +165,7 @@ export class Link {
   }
 }
 
-/** Whether it is the error of etcd that ends with this text. */
+/** Checks whether `error` is an etcd error whose message ends with `text`. */
 export function says(error: unknown, text: string): boolean {
   return error instanceof StatusError && error.message.endsWith(text);
 }

@@ -13,13 +13,13 @@ import type { Link } from "./link.js";
 import { OtherWriters } from "./other-writers.js";
 import { Writer } from "./writer.js";
 
-/** How long the cluster may be away before the import fails. */
+/** How long a cluster may be unreachable before the import fails. */
 export const PATIENCE_MS = 60_000;
 /** How often leases and revisions are compared. */
 const LOOK_EVERY_MS = 1_000;
-/** At the end, a revision whose events do not come for so long is fetched by a copy. */
+/** During the final catch-up, a full copy is made if the watch delivers nothing for this long. */
 const SILENCE_MS = 5_000;
-/** Asking etcd whether a prefix is unchanged makes it read all of that, so it is done seldom. */
+/** The interval is long because etcd reads the whole prefix to check that it is unchanged. */
 const SKIP_EVERY_MS = 10_000;
 const COMPACTED = "etcd has compacted what was still to be read";
 const LOST_LEASE = "the copy of a lease has expired";
@@ -28,36 +28,36 @@ export interface MirrorOptions {
   readonly client: Client;
   readonly source: Link;
   readonly target: Link;
-  /** Null when all keys are imported. */
+  /** The prefix to import, or null for all keys. */
   readonly prefix: Buffer | null;
   readonly bumpRevision: number;
   readonly warn: (text: string) => void;
   readonly onCopied: (keys: number, total: number) => void;
-  /** Told with each look while etcd is followed. */
+  /** Called on every poll while following etcd. */
   readonly onFollowed: (revision: number, latest: number) => void;
 }
 
-/** The changes since the last copy cannot be had, or cannot be applied. The message says why. */
+/** Thrown when the changes since the last copy cannot be fetched or applied, so a new full copy is needed. */
 class MustCopy extends Error {
   override readonly name = "MustCopy";
 }
 
-/** Keeps a cluster equal to an etcd. */
+/** Copies an etcd cluster (the source) into a raftkv cluster (the target), and keeps the target up to date. */
 export class Mirror {
-  /** The revision of etcd that the cluster has been given. */
+  /** The last etcd revision that was sent to the target. */
   revision = 0;
   readonly #options: MirrorOptions;
   readonly #leases: Leases;
   readonly #changes: Changes;
-  /** Null without a prefix. */
+  /** Null unless a prefix is imported. */
   readonly #others: OtherWriters | null;
   #writer: Writer;
-  /** The cluster has all that etcd had at this revision, although the watch may still tell of it. */
+  /** The target matches etcd at this revision, so watch events up to this revision are ignored. */
   #skippedTo = 0;
   #skipAtMs = 0;
-  /** The cluster is compacted up to here. */
+  /** The revision up to which the target is compacted. */
   #floor = 0;
-  /** The cluster's revision at the last look, and how many transactions the writer had begun by then. */
+  /** The target's revision at the last poll, and the number of transactions that the writer had started by then. */
   #seen = { revision: 0, transactions: 0 };
 
   constructor(options: MirrorOptions) {
@@ -72,7 +72,7 @@ export class Mirror {
     return this.#leases.count;
   }
 
-  /** Copies etcd at one revision. The leases have their whole time when it resolves. */
+  /** Copies etcd at one revision. All leases have just been renewed when the promise resolves. */
   async copy(): Promise<void> {
     for (;;) {
       try {
@@ -83,7 +83,7 @@ export class Mirror {
     }
   }
 
-  /** Applies etcd's changes until `stop`, and then those that etcd had made by then. */
+  /** Applies etcd's changes until `stop` aborts, and then catches up with the changes made until that moment. */
   async follow(stop: AbortSignal): Promise<void> {
     for (;;) {
       try {
@@ -118,7 +118,7 @@ export class Mirror {
     const sides = { source, target, leases: this.#leases, writer: this.#writer };
     await copyAt(revision, sides, (keys) => onCopied(keys, total));
     await this.#stayAbove(await source.revision());
-    // In this order a lease that expires is noticed now, or by its revision at the next look.
+    // In this order an expired lease is detected either now, or by its extra revision at the next poll.
     await this.#noteTarget();
     await this.#others?.begin();
     await this.#renewLeases();
@@ -126,7 +126,7 @@ export class Mirror {
     this.#skippedTo = 0;
   }
 
-  /** @throws what was thrown, unless a new copy mends it. */
+  /** Resets the state for a new copy. Rethrows `error` if a new copy would not fix it. */
   async #prepareCopy(error: unknown): Promise<void> {
     const reason = reasonToCopy(error);
     if (reason === null) throw error;
@@ -146,7 +146,7 @@ export class Mirror {
         lookAtMs = performance.now() + LOOK_EVERY_MS;
       }
       const response = await this.#changes.next(this.revision + 1, Math.max(0, lookAtMs - performance.now()));
-      // After a break the cluster is looked at before anything is written to it.
+      // After a timeout or a broken watch, the target is checked before anything more is written to it.
       if (response === null) lookAtMs = 0;
       else await this.#apply(response);
     }
@@ -173,7 +173,8 @@ export class Mirror {
     }
     for (const { kv, type } of events) {
       if (kv === null || kv.mod_revision <= this.#skippedTo) continue;
-      // Without a prefix each revision has an event. Some versions of etcd silently drop the deletions of the revision that they compact to.
+      // Without a prefix every revision has an event, so a gap means lost events. Some etcd versions silently drop the
+      // deletions at the revision that they compact to.
       if (this.#others === null && kv.mod_revision > this.revision + 1)
         throw new MustCopy(`etcd tells no change of revision ${this.revision + 1}`);
       if (kv.mod_revision > this.revision) await this.#writer.endTransaction();
@@ -184,7 +185,7 @@ export class Mirror {
     await this.#writer.endTransaction();
   }
 
-  /** Does what no event asks for. Returns etcd's latest revision. */
+  /** Does the periodic work that no watch event triggers, and returns etcd's latest revision. */
   async #look(): Promise<number> {
     const { onFollowed, source } = this.#options;
     await this.#writer.flush();
@@ -201,8 +202,9 @@ export class Mirror {
   }
 
   /**
-   * Passes the revisions that changed nothing below the prefix, of which the watch does not tell. Marks of progress cannot be
-   * used, since older versions of etcd send them ahead of events. If no key was put and none is missing, both sides are equal.
+   * Skips revisions that changed nothing under the prefix, which the watch does not report. Progress notifications
+   * cannot be used, because older etcd versions send them ahead of events. Instead, both sides are equal if no key was
+   * modified and the key counts match.
    */
   async #skipTo(latest: number): Promise<void> {
     const { prefix, source, target } = this.#options;
@@ -214,13 +216,15 @@ export class Mirror {
       this.revision = this.#skippedTo = latest;
   }
 
-  /** Once clients have switched, their old leases expire in etcd. To follow that would take their locks and keys away. */
+  /**
+   * Stops if clients already write to the target. Their etcd leases expire, and copying that would delete their keys.
+   */
   async #refuseOtherWriters(): Promise<void> {
     const before = this.#seen;
     await this.#noteTarget();
     const isAhead = this.#seen.revision - before.revision > this.#seen.transactions - before.transactions;
     if (!((await this.#others?.areFound()) ?? isAhead)) return;
-    // A lease that expires makes a revision too.
+    // An expired lease also creates a revision, so rule that out first.
     await this.#renewLeases();
     const where = this.#others === null ? "to the cluster" : "below the prefix";
     const message = `somebody else writes ${where}, so etcd is followed no further than revision ${this.revision}`;
@@ -236,14 +240,14 @@ export class Mirror {
     if (this.#leases.hasLost) throw new MustCopy(LOST_LEASE);
   }
 
-  /** Every revision that a client of etcd may remember must be a compacted one of the cluster, so that the client reads anew. */
+  /** Keeps the target compacted beyond every revision that an etcd client may remember, so that the client rereads. */
   async #stayAbove(latest: number): Promise<void> {
     const { bumpRevision, client } = this.#options;
     const enough = Math.floor(latest + 1 + bumpRevision / 2);
     if (this.#floor > enough) return;
-    // The programs of a prefix that came earlier keep their history.
+    // Skipping an unnecessary compaction preserves the history of prefixes that were imported earlier.
     if (this.#others !== null && (await this.#isCompacted(enough))) return;
-    // A watch may begin at the floor, and a client resumes one behind its revision.
+    // The floor is 2 above, because a client resumes its watch at revision + 1, and a watch at the floor succeeds.
     this.#floor = latest + 2 + bumpRevision;
     await client.raiseRevision(this.#floor, { timeoutMs: PATIENCE_MS });
     await this.#noteTarget();

@@ -3,7 +3,7 @@ import { flagOption, textOption } from "../commands/options.js";
 import { usageError } from "../errors.js";
 import { bytesOf } from "../input/arguments.js";
 
-/** How far the cluster's revision begins above etcd's. No etcd writes so much while it is followed. */
+/** How far above etcd's revision the target starts. etcd will not advance this far during an import. */
 export const BUMP_REVISION = 1_000_000_000;
 
 export interface FromEtcdArguments {
@@ -34,13 +34,16 @@ export function fromEtcdOptions<T>(parser: Argv<T>) {
     .option("from-user", textOption("etcd's user; $RAFTKV_FROM_PASSWORD has the password"));
 }
 
-/** Null for all keys. @throws {CliError} USAGE: it is empty, as an unset variable is, with which `--replace` would delete everything. */
+/**
+ * Returns the prefix, or null for all keys. An empty prefix is rejected: it may come from an unset shell variable, and
+ * `--replace` would then delete everything.
+ */
 export function prefixOf({ fromPrefix }: FromEtcdArguments): Buffer | null {
   if (fromPrefix === "") throw usageError("--from-prefix is empty: leave it out to copy all keys");
   return fromPrefix === undefined ? null : bytesOf(fromPrefix);
 }
 
-/** @throws {CliError} USAGE: options for a file and for etcd are mixed. */
+/** Checks for --from-etcd. @throws {CliError} USAGE if options for a file and for etcd are mixed. */
 export function wantsEtcd(
   argv: FromEtcdArguments & { readonly file: string; readonly batch: string | undefined },
 ): boolean {

@@ -1,11 +1,14 @@
 import type { Client, Watch } from "@raftkv/client";
 
-/** Notices changes below a prefix that the import has not made. The cluster's revision cannot tell, since others may write beside the prefix. */
+/**
+ * Detects writes under a prefix that the import did not make. It needs a watch, because writes outside the prefix also
+ * advance the cluster's revision.
+ */
 export class OtherWriters {
   readonly #client: Client;
   readonly #prefix: Uint8Array;
   readonly #own = new Set<number>();
-  /** The revisions that the watch has told since the last look. */
+  /** The revisions that the watch has reported since the last check. */
   #told: number[] = [];
   #watch: Watch | null = null;
   #failure: Error | null = null;
@@ -15,7 +18,7 @@ export class OtherWriters {
     this.#prefix = prefix;
   }
 
-  /** Forgets all that has happened so far. */
+  /** Starts watching, and discards everything seen so far. */
   async begin(): Promise<void> {
     this.close();
     this.#own.clear();
@@ -31,7 +34,7 @@ export class OtherWriters {
     if (this.#watch !== null) this.#own.add(revision);
   }
 
-  /** All writes of the import must have their answers by now. */
+  /** Checks for writes by other clients. All of the import's own writes must have been acknowledged first. */
   async areFound(): Promise<boolean> {
     if (this.#told.splice(0).some((revision) => !this.#own.delete(revision))) return true;
     if (this.#failure === null) return false;

@@ -6,14 +6,13 @@ import { KeyBatches } from "../export/key-batches.js";
 
 const PIPELINE_SIZE = 32;
 
-/** Writes etcd's keys to the cluster. */
 export class Writer extends KeyBatches {
   constructor(client: Client, batchTimeoutMs: number, onRevision: (revision: number) => void) {
     super(client, { pipelineSize: PIPELINE_SIZE, batchTimeoutMs, onRevision });
   }
 
   put({ key, lease, value }: KeyValue): Promise<void> {
-    // A key of etcd may happen to look like the chunk of a stream.
+    // An etcd key may happen to look like a stream chunk.
     const fields = { anyKey: streamOfKey(key) !== null, lease: leaseNumberOf(lease) };
     return this.add({ operation: put(key, value, fields), key, bytes: key.length + value.length });
   }

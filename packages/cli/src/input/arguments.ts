@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 
-// Keys and values are bytes, but Node.js hands over arguments decoded as UTF-8, and the option parser has ideas of its
-// own about `-`, `--`, `true` and `help`. Both are met in one way: a byte that must pass through unseen becomes the lone
-// surrogate U+DC00 + byte, which no decoded argument can hold (the idea is Python's "surrogateescape").
+// Keys and values are bytes, but Node.js decodes arguments as UTF-8, and yargs gives special meaning to `-`, `--`,
+// `true` and `help`. One escape solves both problems: a byte that must pass through unchanged becomes the lone
+// surrogate U+DC00 + byte, which no decoded argument can contain (like Python's "surrogateescape").
 const ESCAPE_BASE = 0xdc00;
 const REPLACEMENT = "\ufffd";
 
@@ -14,7 +14,7 @@ function isEscape(codeUnit: number): boolean {
   return codeUnit >= ESCAPE_BASE && codeUnit <= ESCAPE_BASE + 0xff;
 }
 
-/** The arguments as the kernel has them; null where it does not tell, or tells of others. */
+/** Returns the last `count` arguments as raw bytes from /proc, or null if they are not available. */
 function rawArguments(count: number): Buffer[] | null {
   let bytes: Buffer;
   try {
@@ -31,7 +31,7 @@ function rawArguments(count: number): Buffer[] | null {
   return found.length < count ? null : found.slice(-count);
 }
 
-/** Bytes to text in which each byte that is not part of valid UTF-8 is escaped. */
+/** Decodes UTF-8, escaping every byte that is not part of a valid sequence. */
 function decodeEscaping(bytes: Buffer): string {
   const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
   let text = "";
@@ -49,7 +49,7 @@ function decodeEscaping(bytes: Buffer): string {
   return text;
 }
 
-/** Gives back the bytes that Node.js replaced when it decoded the arguments. */
+/** Restores, in escaped form, the invalid UTF-8 bytes that Node.js replaced when it decoded the arguments. */
 export function recoverBytes(
   args: readonly string[],
   raw: (count: number) => Buffer[] | null = rawArguments,
@@ -63,14 +63,14 @@ export function recoverBytes(
   });
 }
 
-/** Words that the option parser would take for its own wherever they stand. */
+/** The words that yargs interprets wherever they appear. */
 const HAZARDS = new Set(["true", "false", "help", "version"]);
-/** `raftkv help` and `raftkv kv help` are meant as they look; from the third word on it is somebody's key. */
+/** `help` is a command in `raftkv help` and `raftkv kv help`. From the third word on it is a key or a value. */
 const COMMAND_WORDS = 2;
 
 /**
- * Makes everything that is no option opaque to the option parser: negative numbers, a lone `-`, words that it would
- * take for its own, and all behind `--`. `unescapeText` and `bytesOf` undo it.
+ * Escapes the positional arguments that yargs would misread: negative numbers, a lone `-`, reserved words, and words
+ * with a leading dash after `--`. `unescapeText` and `bytesOf` reverse the escaping.
  */
 export function shieldPositionals(args: readonly string[]): string[] {
   const shielded: string[] = [];
@@ -88,7 +88,7 @@ export function shieldPositionals(args: readonly string[]): string[] {
   return shielded;
 }
 
-/** The bytes that the user typed. */
+/** Returns the exact bytes of an escaped argument. */
 export function bytesOf(text: string): Buffer {
   const parts: Buffer[] = [];
   let plainFrom = 0;
@@ -104,7 +104,7 @@ export function bytesOf(text: string): Buffer {
   return Buffer.concat(parts);
 }
 
-/** The text that the user typed; bytes that are not UTF-8 show as the replacement character. */
+/** Returns an escaped argument as text. Invalid UTF-8 becomes the replacement character. */
 export function unescapeText(text: string): string {
   return bytesOf(text).toString("utf8");
 }

@@ -3,7 +3,7 @@ import { usageError } from "../errors.js";
 import { decodeText, encodingOf } from "./text.js";
 import { textOf } from "../output/output.js";
 
-/** How bytes are typed and printed. `raw` is as they are. */
+/** The encodings in which keys and values are entered and printed. `raw` leaves the bytes unchanged. */
 export const ENCODINGS = ["raw", "hex", "base64"] as const;
 export type Encoding = (typeof ENCODINGS)[number];
 
@@ -15,7 +15,7 @@ const WRITTEN: Readonly<Record<Exclude<Encoding, "raw">, { form: RegExp; example
   },
 };
 
-/** Bytes that are written in an encoding. @throws {CliError} USAGE, naming `what`; nothing is guessed. */
+/** Decodes hex or base64 strictly. @throws {CliError} USAGE if the text is malformed. */
 export function decodeBytes(what: string, text: string, encoding: Exclude<Encoding, "raw">): Buffer {
   const { form, example } = WRITTEN[encoding];
   if (form.test(text)) return Buffer.from(text, encoding);
@@ -23,20 +23,19 @@ export function decodeBytes(what: string, text: string, encoding: Exclude<Encodi
   throw usageError(`${what} is "${shown}", but must be ${encoding}: ${example}`);
 }
 
-/** The bytes that an argument stands for. */
 export function argumentBytes(what: string, shielded: string, encoding: Encoding): Buffer {
   if (encoding === "raw") return bytesOf(shielded);
   return decodeBytes(what, unescapeText(shielded), encoding);
 }
 
-/** An argument that can be text only. @throws {CliError} USAGE: the system hands over arguments as bytes. */
+/** Returns an argument as text. @throws {CliError} USAGE if it is not valid UTF-8. */
 export function textArgument(what: string, shielded: string): string {
   const text = textOf(bytesOf(shielded));
   if (text === null) throw usageError(`${what} is no UTF-8 text`);
   return text;
 }
 
-/** The bytes that standard input stands for; line breaks and a byte-order mark in what is encoded mean nothing. */
+/** Decodes standard input. In hex and base64, whitespace and a byte-order mark are ignored. */
 export function inputBytes(bytes: Buffer, encoding: Encoding): Buffer {
   if (encoding === "raw") return bytes;
   const text = decodeText(bytes, encodingOf(bytes)) ?? bytes.toString("latin1");
@@ -47,7 +46,7 @@ export function encodedBytes(bytes: Uint8Array, encoding: Encoding): Uint8Array 
   return encoding === "raw" ? bytes : Buffer.from(Buffer.from(bytes).toString(encoding));
 }
 
-/** For a cell of a table: text without anything that would move the cursor; what is no text in hex. */
+/** Formats bytes for a table cell. Control characters are escaped, and invalid UTF-8 is shown in hex. */
 export function shownBytes(bytes: Uint8Array, encoding: Encoding): string {
   if (encoding !== "raw") return Buffer.from(bytes).toString(encoding);
   const text = textOf(bytes);

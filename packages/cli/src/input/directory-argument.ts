@@ -6,9 +6,10 @@ import { usageError } from "../errors.js";
 type World = Pick<Context, "cwd" | "env">;
 
 /**
- * The directory of a node or a cluster as it was typed, as an absolute path.
- * @throws {CliError} USAGE: it is empty, as `"$DIR"` is where nobody set DIR, which must not mean the current folder; or it has
- *   a character that is not likely to be meant. @throws {DataDirectoryError} NOT_MOUNTED.
+ * Resolves a directory argument to an absolute path.
+ * @throws {CliError} USAGE if the argument contains a suspicious character, or is empty. An unset `"$DIR"` must not
+ * mean the working directory.
+ * @throws {DataDirectoryError} NOT_MOUNTED.
  */
 export function directoryArgument(world: World, name: string, shielded: string): string {
   const path = asUsage(() => directoryPath({ setting: name, text: unescapeText(shielded) }, world));
@@ -16,7 +17,7 @@ export function directoryArgument(world: World, name: string, shielded: string):
   return path;
 }
 
-/** The same for a file, of which the name may come from a variable too. @throws {CliError} USAGE. */
+/** Resolves a file name from an argument or an environment variable. @throws {CliError} USAGE. */
 export function fileArgument(world: World, name: string, text: string): string {
   return asUsage(() => filePath({ setting: name, text }, world));
 }

@@ -8,44 +8,43 @@ import { linesOf } from "./json-lines.js";
 import { counted } from "./numbers.js";
 import { SeenKeys } from "./seen-keys.js";
 
-/** A file that was pasted twice would fill the screen; the rest is counted. */
+/** Only this many repeated keys get a warning, so that a file pasted twice does not flood the terminal. */
 const REPEATS_NAMED = 10;
 
 export interface ExportEntry {
   readonly kind: "entry";
   readonly key: Buffer;
   readonly value: Buffer;
-  /** 0: the key stays. */
+  /** The remaining lifetime, or 0 if the key does not expire. */
   readonly ttlMs: number;
   readonly line: number;
-  /** An earlier line has this key, which is therefore no further one. */
+  /** Whether an earlier line has the same key. */
   readonly isRepeated: boolean;
 }
 
-/** Reads an export, which somebody may have edited, and keeps count of what it holds. */
+/** Reads and validates an export, which may have been edited by hand, and counts its contents. */
 export class ExportReader {
-  /** How many keys the head announces. */
+  /** The number of keys according to the header. */
   total = 0;
-  /** Lines with a key, so far. */
+  /** The number of key lines read so far. */
   count = 0;
-  /** Those of them that are left out. */
+  /** The number of keys that were skipped because they have a lease. */
   withLease = 0;
-  /** Lines with a stream, and with a record, so far. */
   streams = 0;
   records = 0;
-  /** Whether the last line was read: without it the export was cut off. */
+  /** Whether the end line has been read. An export without it is truncated. */
   isEnded = false;
   readonly #warn: (text: string) => void;
   readonly #seen = new SeenKeys();
   #repeats = 0;
-  /** The number that the next record must have; null before the first stream. */
+  /** The expected sequence number of the next record, or null before the first stream. */
   #nextSeq: number | null = null;
 
   constructor(warn: (text: string) => void) {
     this.#warn = warn;
   }
 
-  /** What is to be put, in its order. @throws {CliError} BAD_INPUT, naming the line; as `linesOf`. */
+  /** Yields the keys, streams and records to import, in order. @throws {CliError} BAD_INPUT, TOO_LARGE. */
   async *entries(input: Readable): AsyncGenerator<ExportEntry | StreamLine | RecordLine, void, undefined> {
     const unknown = new UnknownFields(this.#warn);
     let headNumber: number | null = null;
@@ -61,7 +60,7 @@ export class ExportReader {
       else if (line.kind === "stream" || line.kind === "record") yield this.#inOrder(line, number);
       else {
         this.count += 1;
-        // Put without its lease the key would stay for good, and a lock with it; where it is still there, it is somebody's.
+        // Leased keys are skipped. Without its lease a key, such as a lock, would never expire.
         if (line.hasLease) this.withLease += 1;
         else
           yield {

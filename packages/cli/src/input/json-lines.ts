@@ -4,25 +4,25 @@ import { EXIT } from "../exit-codes.js";
 import { ENCODING_BYTES, decodeText, encodingOf, whyNoText } from "./text.js";
 import type { TextEncoding } from "./text.js";
 
-/** The largest key and value that any cluster takes, in base64, and what is around them. */
+/** Enough for the largest key and value that any cluster accepts, in base64 and wrapped in JSON. */
 const LINE_BYTES_MAX = 400 * 1024 * 1024;
 const NEWLINES: Readonly<Record<TextEncoding, Buffer>> = {
   "UTF-8": Buffer.from([10]),
   "UTF-16LE": Buffer.from([10, 0]),
   "UTF-16BE": Buffer.from([0, 10]),
-  // Its first line is refused, wherever that ends.
+  // UTF-32 is rejected at the first line, so any separator will do.
   "UTF-32": Buffer.from([10]),
 };
 
 export interface Line {
-  /** From 1, as an editor counts. */
+  /** The line number, starting at 1. */
   readonly number: number;
   readonly text: string;
 }
 
 /**
- * The lines of JSON in an input as they come, in UTF-8 or UTF-16, ended by LF, CRLF or CR; the last one needs no end. Blank ones are left out.
- * @throws {CliError} BAD_INPUT: it cannot be read, or a line is no text; TOO_LARGE: a line has no end.
+ * Yields the non-blank lines of a UTF-8 or UTF-16 input as they arrive. Lines end with LF, CRLF, CR or end of input.
+ * @throws {CliError} BAD_INPUT if the input is unreadable or not text, or TOO_LARGE if a line is too long.
  */
 export async function* linesOf(
   input: Readable,
@@ -37,7 +37,7 @@ export async function* linesOf(
     if (text === null) throw usageError(`line ${number + 1} ${whyNoText(encoding)}`, "BAD_INPUT");
     pending = [];
     pendingBytes = 0;
-    // JSON has no CR within a string, so one that stands alone ends a line.
+    // A JSON string cannot contain a raw CR, so a lone CR always ends a line.
     const parts = text.trimEnd().split("\r");
     const found = parts.map((part, at) => ({ number: number + 1 + at, text: part.trim() }));
     number += parts.length;
@@ -59,14 +59,14 @@ export async function* linesOf(
   yield* lines(Buffer.alloc(0));
 }
 
-/** In UTF-16 the bytes of a newline may also be the halves of two other characters. */
+/** Finds the first aligned newline. In UTF-16, an unaligned match would span two other characters. */
 function lineEnd(bytes: Buffer, newline: Buffer): number {
   let at = bytes.indexOf(newline);
   while (at >= 0 && at % newline.length !== 0) at = bytes.indexOf(newline, at + 1);
   return at;
 }
 
-/** The input in pieces that begin with a whole code unit, wherever a pipe has cut it. */
+/** Yields the input in pieces that are aligned to code units, wherever the pipe happened to split it. */
 async function* piecesOf(
   input: Readable,
 ): AsyncGenerator<{ readonly bytes: Buffer; readonly encoding: TextEncoding }, void, undefined> {
@@ -83,7 +83,7 @@ async function* piecesOf(
   if (held.length > 0) yield { bytes: held, encoding: encoding ?? encodingOf(held) };
 }
 
-/** Lets go of the input when nobody wants more: standard input that stays open would keep the process. */
+/** Yields the input's chunks and closes it afterwards, since an open standard input would keep the process alive. */
 export async function* chunksOf(input: AsyncIterable<unknown>): AsyncGenerator<Buffer, void, undefined> {
   const chunks: AsyncIterator<unknown> = input[Symbol.asyncIterator]();
   try {

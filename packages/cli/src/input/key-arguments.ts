@@ -5,7 +5,7 @@ import type { Encoding } from "./byte-text.js";
 import { flagOption } from "../commands/options.js";
 import { usageError } from "../errors.js";
 
-/** One key or several, as `del`, `range` and `watch` take them. */
+/** The arguments that select a key or a range in `del`, `range` and `watch`. */
 export interface KeyArguments {
   readonly key: string;
   readonly end: string | undefined;
@@ -20,7 +20,7 @@ export function keyRangeOptions<T>(parser: Argv<T>) {
     .option("from-key", flagOption("all keys from KEY on, in byte order"));
 }
 
-/** @throws {CliError} USAGE: what was given says two things at once. */
+/** Returns the selected range, or null for a single key. @throws {CliError} USAGE if the arguments conflict. */
 function rangeOf(
   { end, fromKey, keyEncoding, prefix }: KeyArguments,
   start: Buffer,
@@ -39,15 +39,15 @@ function rangeOf(
   return { start, end: endBytes };
 }
 
-/** The key, when it stands alone, or the range. @throws {CliError} USAGE. */
+/** Returns the selected key or range. @throws {CliError} USAGE. */
 export function keysOf(given: KeyArguments): Uint8Array | Range<Uint8Array> {
   const key = argumentBytes("KEY", given.key, given.keyEncoding);
   return rangeOf(given, key) ?? key;
 }
 
-/** The same with a key alone as the range that holds nothing else. */
+/** Like `keysOf`, but returns a single key as a range that contains only that key. */
 export function keyRangeOf(given: KeyArguments): Range<Uint8Array> {
   const key = argumentBytes("KEY", given.key, given.keyEncoding);
-  // The next key in byte order.
+  // Appending a zero byte gives the next key in byte order.
   return rangeOf(given, key) ?? { start: key, end: Buffer.concat([key, Buffer.of(0)]) };
 }

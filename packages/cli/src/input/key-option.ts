@@ -1,9 +1,9 @@
-// `--key FILE` is the private key beside `--cert`, as etcdctl has it, and `<key>` a key of the store. The option parser
-// keeps both under the name `key`, and the one would take the other's place. So to it the file is `--tls-key`.
+// As in etcdctl, `--key FILE` is the TLS private key. yargs would store it under the same name as the positional
+// `<key>`, so the option is renamed to `--tls-key` for parsing, and renamed back in help texts and errors.
 const TYPED = "--key";
 const PARSED = "--tls-key";
 
-/** What the parser gets to see of options; what stands behind `--` is none. */
+/** Renames `--key` to `--tls-key` in the arguments before `--`. */
 export function hideKeyOption(args: readonly string[]): readonly string[] {
   const end = args.includes("--") ? args.indexOf("--") : args.length;
   return args.map((arg, at) => {
@@ -12,7 +12,7 @@ export function hideKeyOption(args: readonly string[]): readonly string[] {
   });
 }
 
-/** What the parser says, as the user knows it. Columns of a help text stay where they are. */
+/** Renames `--tls-key` back to `--key` in the output of yargs, keeping the help columns aligned. */
 export function showKeyOption(text: string): string {
   return text
     .replaceAll(`${PARSED}  `, `${TYPED}${" ".repeat(PARSED.length - TYPED.length)}  `)

@@ -1,8 +1,8 @@
 import type { MemberInfo } from "@raftkv/client";
 
 /**
- * Voters with data that a witness waits for before it gets its own vote: fewer than half of the voters may be witnesses (R24).
- * 0: it waits for none.
+ * Returns how many more data voters are needed before a witness may vote. Witnesses must be fewer than half of the
+ * voters (R24).
  */
 export function missingDataVoters(members: readonly MemberInfo[]): number {
   const voters = members.filter(({ role }) => role === "voter");
@@ -10,7 +10,7 @@ export function missingDataVoters(members: readonly MemberInfo[]): number {
   return Math.max(0, 2 * (witnesses + 1) - voters.length);
 }
 
-/** `voter`, `learner`, `unstarted`, with what is special about it behind. */
+/** Describes a member's role, as in `voter (leader)` or `learner (will vote)`. */
 export function kindOf(member: MemberInfo, members: readonly MemberInfo[]): string {
   const { leader, role, willVote, witness } = member;
   const missing = witness ? missingDataVoters(members) : 0;

@@ -1,7 +1,7 @@
 import { unescapeText } from "./arguments.js";
 import { usageError } from "../errors.js";
 
-/** @throws {CliError} USAGE, naming the option. */
+/** Parses a decimal integer of at least `min`. @throws {CliError} USAGE. */
 export function wholeNumber(option: string, shielded: string, min = 0): number {
   const text = unescapeText(shielded);
   const value = Number(text);
@@ -10,12 +10,12 @@ export function wholeNumber(option: string, shielded: string, min = 0): number {
   throw usageError(`${option} is "${text}", but must be ${allowed}`);
 }
 
-/** `1 key`, `2 keys`. */
+/** Formats a count with its noun, as in `1 key` or `2 keys`. */
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
-/** Reads a whole number with or without a sign, or gives null. Text that is pasted from a page may have U+2212 for the minus. */
+/** Parses a signed integer, or returns null. It accepts U+2212 as the minus sign, which pasted text may contain. */
 export function signedNumberOf(text: string): number | null {
   const plain = text.trim().replace(/^\u2212/, "-");
   // Adding 0 turns -0 into 0.

@@ -8,12 +8,13 @@ import { endBy } from "../ending-signals.js";
 import { usageError } from "../errors.js";
 import { decodeText, encodingOf, whyNoText } from "./text.js";
 
-/** A file that is larger holds something else. The limit of a password itself is the client's. */
+/** A larger file cannot be a password file. The client enforces the limit on the password itself. */
 const FILE_BYTES_MAX = 64 * 1024;
 
 /**
- * Reads a password from a file, or from standard input for `-`. A byte-order mark and blank lines at the end are no part of it; blanks in its line are.
- * @throws {CliError} USAGE, which shows neither the contents nor the name: that may be the password, given by mistake.
+ * Reads a password from a file, or from standard input for `-`. A byte-order mark and trailing blank lines are dropped,
+ * but spaces in the password's line are kept.
+ * @throws {CliError} USAGE. The message omits the path, in case the user passed the password itself by mistake.
  */
 export async function readPassword(context: Context, setting: string, path: string): Promise<string> {
   const what = path === "-" ? `standard input (${setting})` : `the file of ${setting}`;
@@ -42,8 +43,8 @@ export async function readPassword(context: Context, setting: string, path: stri
 }
 
 /**
- * Asks at the terminal, which shows nothing of what is typed.
- * @param instead is the option that helps where there is no terminal.
+ * Prompts for a password on the terminal, without echo.
+ * @param instead the option to suggest if there is no terminal.
  * @throws {CliError} USAGE.
  */
 export async function askPassword(context: Context, question: string, instead: string): Promise<string> {
@@ -51,7 +52,7 @@ export async function askPassword(context: Context, question: string, instead: s
   if (terminal === null) throw usageError(`there is no terminal to ask for a password: give ${instead}`);
   const { createInterface } = await import("node:readline");
   const output = new Writable({ write: (_chunk, _encoding, done) => done() });
-  // This turns the echo off, so it comes before the question.
+  // Creating the interface turns echo off, so it must happen before the prompt is printed.
   const lines = createInterface({ input: terminal, output, terminal: true, historySize: 0 });
   context.err.write(question);
   const password = await new Promise<string>((resolve) => {
@@ -68,7 +69,7 @@ export async function askPassword(context: Context, question: string, instead: s
   return password;
 }
 
-/** Standard input may carry the command's data while a person sits at the terminal. */
+/** Returns the terminal, or null. It falls back to /dev/tty, since standard input may carry the command's data. */
 async function openTerminal({ err, input }: Context): Promise<Readable | null> {
   if ((input as { isTTY?: boolean }).isTTY === true) return input;
   if (err.isTTY !== true) return null;
@@ -80,12 +81,12 @@ async function openTerminal({ err, input }: Context): Promise<Readable | null> {
   }
 }
 
-/** The password that a user is to get. A typed one is asked for twice. @throws {CliError} USAGE. */
+/** Reads a new password from `file`, or prompts for it twice. @throws {CliError} USAGE. */
 export async function newPassword(context: Context, user: string, file: string | undefined): Promise<string> {
   const option = "--new-password-file";
   if (file !== undefined) return readPassword(context, option, unescapeText(file));
   const password = await askPassword(context, `new password of ${user}: `, option);
-  // readline turns all bytes that are no UTF-8 into this character, so different passwords would become one.
+  // readline replaces all invalid UTF-8 with this character, which would make different passwords equal.
   if (password.includes("\uFFFD")) throw usageError("the terminal does not send UTF-8: nothing was changed");
   if (password === (await askPassword(context, "once more: ", option))) return password;
   throw usageError("the two passwords differ: nothing was changed");

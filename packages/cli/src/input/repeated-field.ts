@@ -1,4 +1,4 @@
-/** The place behind the string that opens at `start`. */
+/** Returns the index just past the JSON string that opens at `start`. */
 function behindString(json: string, start: number): number {
   for (let at = json.indexOf('"', start + 1); ; at = json.indexOf('"', at + 1)) {
     let backslashes = 0;
@@ -8,8 +8,8 @@ function behindString(json: string, start: number): number {
 }
 
 /**
- * The name of a field that stands twice in one object, of which `JSON.parse` keeps the last without a word; null when there is none.
- * @param json has been parsed without an error.
+ * Returns a field name that occurs twice in one object, or null. `JSON.parse` silently keeps the last value.
+ * @param json must be valid JSON.
  */
 export function repeatedField(json: string): string | null {
   const objects: Set<string>[] = [];

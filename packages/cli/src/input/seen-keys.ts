@@ -1,18 +1,19 @@
 import { hash } from "node:crypto";
 
-/** Two words of a key's hash, and its line; a line of 0 marks a free slot. */
+/** A slot holds two words of the key's hash and the line number. Line 0 marks a free slot. */
 const SLOT_WORDS = 3;
 const FIRST_SLOTS = 1024;
 
 /**
- * In which line each key of an import stood last. A Map takes 2^24 entries and would hold every key in the heap, so this is a table of hashes, with
- * 16 to 32 bytes a key. Two keys may share their 64 bits, once in thousands of imports of 100 million keys: that gives a wrong warning, and both are put.
+ * Remembers the last line in which each imported key appeared. A Map is limited to 2^24 entries and would keep every
+ * key on the heap, so this table stores 64-bit hashes, at 16 to 32 bytes per key. A collision occurs once in thousands
+ * of imports of 100 million keys, and causes only a false warning.
  */
 export class SeenKeys {
   #words = new Uint32Array(FIRST_SLOTS * SLOT_WORDS);
   #count = 0;
 
-  /** Notes the key. Gives the line in which it stood before, or null. */
+  /** Records the key, and returns the line in which it last appeared, or null. */
   add(key: Buffer, line: number): number | null {
     const digest = hash("sha256", key, "buffer");
     const before = this.#put(digest.readUInt32LE(0), digest.readUInt32LE(4), line);
@@ -22,7 +23,7 @@ export class SeenKeys {
     return null;
   }
 
-  /** Gives the line that the slot had. */
+  /** Stores the line for a hash, and returns the previous line or 0. */
   #put(low: number, high: number, line: number): number {
     const words = this.#words;
     let at = (low % (words.length / SLOT_WORDS)) * SLOT_WORDS;

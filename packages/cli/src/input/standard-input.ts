@@ -3,16 +3,16 @@ import { Readable } from "node:stream";
 import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 
-/** No cluster takes larger values: it is the most that `--max-value-bytes` of a node may be. */
+/** The upper bound of a node's `--max-value-bytes`, so no cluster accepts a larger value. */
 const VALUE_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
- * Standard input as a stream. Node.js gives an empty one for what it cannot read, such as a directory, and a value that
- * nobody meant would be put: here it fails.
+ * Returns standard input as a stream. If it is a directory or a block device, the stream fails. Node.js would supply an
+ * empty stream, and the command would store an empty value.
  */
 export function standardInput(): Readable {
-  // As bigint, since Node.js 20 and 22 keep the other kind in a place that their module loader looks at: behind an fstat
-  // of a pipe it takes links for directories, and finds no package any more.
+  // `bigint` avoids a bug in Node.js 20 and 22: a plain fstat of a pipe overwrites a buffer that the module loader
+  // reads, and the loader then fails to resolve symlinked packages.
   const kind = fstatSync(0, { bigint: true });
   if (kind.isDirectory()) return failing("it is a directory");
   if (kind.isBlockDevice()) return failing("it is a block device");
@@ -28,8 +28,8 @@ function failing(why: string): Readable {
 }
 
 /**
- * Reads a value to its end.
- * @throws {CliError} BAD_INPUT: it cannot be read, so nothing may be put; TOO_LARGE: reading stopped at `bytesMax`.
+ * Reads the whole input as one value.
+ * @throws {CliError} BAD_INPUT if reading fails, or TOO_LARGE if the input exceeds `bytesMax`.
  */
 export async function readValue(input: Readable, bytesMax: number = VALUE_BYTES_MAX): Promise<Buffer> {
   const chunks: Buffer[] = [];

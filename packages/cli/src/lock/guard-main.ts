@@ -1,5 +1,6 @@
-// The guard's process. `raftkv lock` writes orders to its standard input, and kills it when the work is over.
-// When the input ends, or the time of the last order is over, nobody keeps the lock alive any more: the guard ends the work.
+// The guard process stops the command that `raftkv lock` runs (the "work") when the lock is not being renewed. `raftkv
+// lock` sends orders on standard input and kills the guard when the work is done. The guard acts if its input closes or
+// the deadline of the last order passes.
 import { write } from "node:fs";
 import { createInterface } from "node:readline";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
@@ -13,7 +14,7 @@ const LOOK_AT_STOPPED_MS = 500;
 
 const holder: { order: GuardOrder | null; isGone: boolean } = { order: null, isGone: false };
 
-// A service manager tells all processes of a service at once, and may kill raftkv afterwards.
+// A service manager signals all processes of a service at once, and may then kill raftkv. The guard must survive.
 for (const signal of ENDING_SIGNALS) process.on(signal, () => undefined);
 createInterface({ input: process.stdin })
   .on("line", (line) => (holder.order = JSON.parse(line) as GuardOrder))
@@ -25,15 +26,15 @@ function say(line: string): void {
 
 async function pause(ms: number): Promise<void> {
   await sleep(ms);
-  // Timers come before input. If this process stood still itself, orders wait to be read.
+  // Timers fire before I/O. If this process was paused, one more event-loop turn reads the pending orders.
   await nextTurn();
 }
 
-/** The last order, as soon as the guard has to act; null when no command was started. */
+/** Waits until the guard has to act, and returns the last order, or null if no command was started. */
 async function abandoned(): Promise<GuardOrder | null> {
   while (!holder.isGone) {
     const { order } = holder;
-    // Whoever has told the work kills it too, for as long as it lives.
+    // Once raftkv has sent SIGTERM, it also sends SIGKILL itself, as long as it is alive.
     if (order !== null && !order.isTold && machineMs() >= order.untilMs) break;
     await pause(LOOK_MS);
   }
@@ -43,7 +44,7 @@ async function abandoned(): Promise<GuardOrder | null> {
 async function end(work: Work, untilMs: number, graceMs: number): Promise<void> {
   const graceEndMs = machineMs() + graceMs;
   while (!work.isOver()) {
-    // Nobody is left who could say that the lock is lost, so the work ends before somebody else can have it.
+    // If raftkv is gone, the grace period is cut short, so that the work stops before another client gets the lock.
     const killAtMs = holder.isGone ? Math.min(graceEndMs, untilMs) : graceEndMs;
     if (machineMs() >= killAtMs) work.signal("SIGKILL");
     await pause(LOOK_MS);
@@ -58,7 +59,7 @@ async function guard(): Promise<void> {
     if (identity === null) return;
     work ??= new Work(identity, () => undefined);
     if (work.isOver()) return;
-    // After Ctrl-Z nothing works, and when all go on raftkv gets a moment to tell of the loss itself.
+    // After Ctrl-Z the work is paused and harmless. When it resumes, raftkv gets a moment to handle the loss itself.
     const isStopped = work.isStopped();
     const mayWait = isStopped || wasStopped;
     wasStopped = isStopped;
@@ -73,5 +74,5 @@ async function guard(): Promise<void> {
   }
 }
 
-// Afterwards the open input keeps this process, until raftkv kills it or is gone.
+// After this, the open input keeps the process alive until raftkv kills it or exits.
 await guard();

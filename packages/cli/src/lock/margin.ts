@@ -1,10 +1,10 @@
 import { usageError } from "../errors.js";
 import { wholeNumber } from "../input/numbers.js";
 
-/** The client has the same limit, but is not loaded for a command line that is wrong. */
+/** This duplicates the client's limit, so that checking the command line does not load the client. */
 const MARGIN_PERCENT_MAX = 50;
 
-/** `--margin` of `lock` and `elect`. */
+/** Defines the `--margin` option of `lock` and `elect`. */
 export function marginOption(what: string) {
   return {
     type: "string",
@@ -14,7 +14,6 @@ export function marginOption(what: string) {
   } as const;
 }
 
-/** @throws {CliError} USAGE. */
 export function marginOf(shielded: string): number {
   const percent = wholeNumber("--margin", shielded, 1);
   if (percent <= MARGIN_PERCENT_MAX) return percent;

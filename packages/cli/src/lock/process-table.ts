@@ -1,20 +1,19 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync, readdirSync } from "node:fs";
 
-/** One process of this machine. */
 export interface ProcessRow {
   readonly pid: number;
   readonly parent: number;
   readonly group: number;
-  /** `ps` has no column for it that all systems fill: there it is the group. */
+  /** The session id. With `ps`, which has no portable column for it, this is the process group. */
   readonly session: number;
-  /** When it was started, which tells it from a later process with the same number. */
+  /** The start time, which distinguishes this process from a later one with the same pid. */
   readonly started: string;
-  /** `ended`: it only waits to be reaped, which in a container without an init is for good. */
+  /** `ended` means a zombie. In a container without an init process, a zombie is never reaped. */
   readonly state: "running" | "stopped" | "ended";
 }
 
-/** A machine that starts processes all the time has new ones in every listing. */
+/** The listing is repeated at most this often, because a busy machine has new processes every time. */
 const LISTINGS_MAX = 8;
 
 function stateOf(letter: string): ProcessRow["state"] {
@@ -22,7 +21,7 @@ function stateOf(letter: string): ProcessRow["state"] {
   return letter === "T" ? "stopped" : "running";
 }
 
-/** From /proc/PID/stat, see proc(5). Null when there is no such process, or no /proc. */
+/** Parses /proc/PID/stat (see proc(5)). Returns null if the process or /proc does not exist. */
 export function rowFromProc(pid: number): ProcessRow | null {
   let text: string;
   try {
@@ -30,10 +29,10 @@ export function rowFromProc(pid: number): ProcessRow | null {
   } catch {
     return null;
   }
-  // The name stands in parentheses and may hold anything, so the fields are counted from behind it.
+  // The parenthesized name may contain any character, so the fields are counted from the last parenthesis.
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
   const [letter = "", parent, group, session] = fields;
-  // A process whose first thread has ended shows as a zombie while its other threads work on.
+  // A process whose main thread has exited appears as a zombie while its other threads are still running.
   const hasThreads = letter === "Z" && Number(fields[17]) > 1;
   return {
     pid,
@@ -47,7 +46,7 @@ export function rowFromProc(pid: number): ProcessRow | null {
 
 function tableFromProc(): ProcessRow[] {
   const rows = new Map<number, ProcessRow | null>();
-  // A process may start another and end between the listing and the look at it: the next listing has the other.
+  // A process may fork and exit between the listing and the read. The next listing finds its child.
   for (let listings = 0; listings < LISTINGS_MAX; listings += 1) {
     const pids = readdirSync("/proc").map(Number);
     const fresh = pids.filter((pid) => Number.isInteger(pid) && !rows.has(pid));
@@ -57,7 +56,7 @@ function tableFromProc(): ProcessRow[] {
   return [...rows.values()].filter((row) => row !== null);
 }
 
-/** For systems without /proc, as macOS. Empty when there is no `ps` either. */
+/** Lists processes on systems without /proc, such as macOS. Returns an empty list if `ps` is missing too. */
 export function tableFromPs(): ProcessRow[] {
   const columns = ["pid", "ppid", "pgid", "stat", "lstart"].flatMap((name) => ["-o", `${name}=`]);
   let text: string;
@@ -86,7 +85,7 @@ export function tableFromPs(): ProcessRow[] {
     });
 }
 
-/** All processes that this one may see. */
+/** Lists all processes that are visible to this process. */
 export function processTable(): ProcessRow[] {
   return rowFromProc(process.pid) === null ? tableFromPs() : tableFromProc();
 }
@@ -96,7 +95,7 @@ export function processRow(pid: number): ProcessRow | null {
   return tableFromPs().find((row) => row.pid === pid) ?? null;
 }
 
-/** The name of a process's program, or null. Its arguments are left out, since they may hold secrets. */
+/** Returns a process's program name, or null. The arguments are omitted because they may contain secrets. */
 export function programOf(pid: number): string | null {
   try {
     if (rowFromProc(process.pid) !== null) return readFileSync(`/proc/${pid}/comm`, "utf8").trim();
@@ -106,7 +105,7 @@ export function programOf(pid: number): string | null {
   }
 }
 
-/** Whether a process was started with `NAME=value` in its environment. False where that cannot be read. */
+/** Checks whether a process was started with `NAME=value` in its environment. Returns false if that is unreadable. */
 export function hasVariable(pid: number, assignment: string): boolean {
   try {
     return readFileSync(`/proc/${pid}/environ`, "latin1").split("\0").includes(assignment);

@@ -14,29 +14,29 @@ import { GroupWitness, hasTerminal } from "./terminal.js";
 import { Work, identify } from "./work.js";
 import type { WorkPlan } from "./work.js";
 
-/** What a shell ends with when there is no such command, and when it cannot be run. */
+/** The exit codes that shells use for a missing command and for a command that cannot be executed. */
 const NOT_FOUND = 127;
 const NOT_EXECUTABLE = 126;
-/** Nothing tells of the end of a process that is not a child, so it is looked for. */
+/** The polling interval for processes that are not our children, whose exit raises no event. */
 const LOOK_MS = 50;
-/** What is left of a command for a shorter time is not worth a line. */
+/** How long leftover processes must outlive the command before a message is printed. */
 const SAY_WAITING_MS = 1_000;
-/** A script in the background may start a process each second, and must not fill the log. */
+/** The minimum interval between those messages, since a background script may keep starting processes. */
 const SAY_AGAIN_MS = 10_000;
 const NAMED_MAX = 20;
 const ORDER_MS = { least: 10, most: 1_000 };
 const MARK = "RAFTKV_LOCK_RUN";
 
 export interface HoldingOptions {
-  /** Between SIGTERM and SIGKILL. */
+  /** The time between SIGTERM and SIGKILL. */
   readonly graceMs: number;
-  /** As the lock was taken with. */
+  /** The margin with which the lock was acquired. */
   readonly marginPercent: number;
-  /** Processes that the command starts are neither waited for nor signalled. */
+  /** If true, the command's child processes are neither waited for nor signalled. */
   readonly isCommandOnly: boolean;
 }
 
-/** Gives `4711 (sleep), 4712 (ssh)`. */
+/** Formats a list of processes, as in `4711 (sleep), 4712 (ssh)`. */
 function processesText(pids: readonly number[]): string {
   const named = pids.slice(0, NAMED_MAX).map((pid) => `${pid} (${visible(programOf(pid) ?? "?")})`);
   const more = pids.length > NAMED_MAX ? ` and ${pids.length - NAMED_MAX} more` : "";
@@ -49,7 +49,7 @@ class Holding {
   readonly #context: Context;
   readonly #options: HoldingOptions;
   readonly #guard = new Guard((why) => this.#say(`warning: the guard against kill -9 is gone: ${why}`));
-  /** Null where the command has a group of its own. */
+  /** Null if the command runs in its own process group. */
   readonly #witness: GroupWitness | null;
   readonly #refused = new Set<number>();
   #work: Work | null = null;
@@ -92,7 +92,7 @@ class Holding {
     return code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
   }
 
-  /** SIGTERM means the end. A program may take the others for something else: to read its settings again, to cancel a query. */
+  /** Forwards a signal. Only SIGTERM starts the grace period, since programs may use the others to reload or cancel. */
   async handOn(signal: NodeJS.Signals): Promise<void> {
     this.#wasSignalled = true;
     const isHeard = (await this.#witness?.heard(signal)) === true;
@@ -101,7 +101,7 @@ class Holding {
   }
 
   lost(program: string): void {
-    // The signal goes first, since a write to a terminal or a pipe may block.
+    // The signal is sent first, because writing to a terminal or a pipe may block.
     this.#work?.signal("SIGTERM");
     this.#told();
     this.#say(`lock ${JSON.stringify(this.#lock.name)} is lost: telling ${program} with SIGTERM`);
@@ -129,13 +129,13 @@ class Holding {
     }, this.#options.graceMs);
   }
 
-  /** What the command left behind is waited for, and killed only when somebody wanted the end. */
+  /** Waits for the command's leftover processes. They are killed only after a signal or the loss of the lock. */
   async #restEnded(work: Work, program: string): Promise<void> {
     let sayAtMs = performance.now() + SAY_WAITING_MS;
     let said: string | null = null;
     while (!work.isOver()) {
       if (this.#wasSignalled) this.#killAfterGrace();
-      // A process that was started while the others were killed one by one has not been killed.
+      // SIGKILL is repeated to catch processes that were forked while the others were being killed.
       if (this.#isKilled) work.signal("SIGKILL");
       if (performance.now() >= sayAtMs && said !== work.pids.join()) {
         const hint = said === null ? "; with --command-only the lock would be free" : "";
@@ -148,9 +148,9 @@ class Holding {
     }
   }
 
-  /** The guard acts in the middle of the margin, and by then it has heard of every renewal that came in time. */
+  /** Sends the guard a new deadline several times per margin, so that it learns of every renewal before it acts. */
   #keepOrdering(plan: WorkPlan): void {
-    // What is left is at most the lease's time, so this is at most the margin.
+    // The remaining time is at most the lease's TTL, so this value never exceeds the real margin.
     this.#marginMs = (this.#lock.remainingMs * this.#options.marginPercent) / 100;
     const everyMs = Math.min(Math.max(this.#marginMs / 4, ORDER_MS.least), ORDER_MS.most);
     this.#orderTimer = setInterval(() => this.#order(), everyMs);
@@ -174,7 +174,7 @@ class Holding {
     return error.code === "ENOENT" ? NOT_FOUND : NOT_EXECUTABLE;
   }
 
-  /** The lock is held for as long as that process runs. */
+  /** Warns once about a process that cannot be signalled. The lock stays held while that process runs. */
   #notTold(pid: number, error: Error): void {
     if (!this.#refused.has(pid)) this.#say(`warning: process ${pid} could not be told: ${error.message}`);
     this.#refused.add(pid);
@@ -186,8 +186,9 @@ class Holding {
 }
 
 /**
- * Runs the command, and resolves when it has ended and all that it started: with its exit code or, as a shell has it, 128 + the number of the signal
- * that ended it. When the lock is lost all of them get SIGTERM, and SIGKILL after the grace.
+ * Runs the command and waits for it and all of its descendants. Returns the command's exit code, or 128 plus the number
+ * of the signal that killed it. If the lock is lost, all of the processes get SIGTERM, and SIGKILL after the grace
+ * period.
  */
 export async function runHolding(
   lock: Lock,

@@ -3,12 +3,13 @@ import type { ChildProcessByStdio } from "node:child_process";
 import { closeSync, constants, openSync } from "node:fs";
 import type { Readable, Writable } from "node:stream";
 
-/** A witness that does not answer within this is taken not to have heard: a signal twice is better than never. */
+/** If `cat` does not respond in this time, the signal is forwarded. A duplicate signal is better than a lost one. */
 const ANSWER_MS = 1_000;
 
 /**
- * Whether this process has a controlling terminal. Redirections do not tell: ssh, sudo and psql ask for passwords at /dev/tty.
- * Node.js can give a child a group only together with a session, and that has no terminal.
+ * Checks for a controlling terminal, which ssh, sudo and psql use for prompts even when input is redirected. The
+ * command must then stay in our process group: Node.js can create a group only with a new session, which has no
+ * terminal.
  */
 export function hasTerminal(): boolean {
   try {
@@ -22,23 +23,24 @@ export function hasTerminal(): boolean {
 type Cat = ChildProcessByStdio<Writable, Readable, null>;
 
 function startCat(): Cat {
-  // SIGQUIT would leave a core file.
+  // `ulimit` prevents a core dump on SIGQUIT.
   const cat = spawn("/bin/sh", ["-c", "ulimit -c 0; exec cat"], { stdio: ["pipe", "pipe", "ignore"] });
-  // One that cannot be started, or has ended, has no answer; nothing else follows from it.
+  // Errors can be ignored, because a `cat` that failed simply does not respond.
   for (const part of [cat, cat.stdin]) part.on("error", () => undefined);
   return cat;
 }
 
 /**
- * Tells Ctrl-C, which the command has heard as well, from `kill -INT`, which it has not: to many programs a second SIGINT means "do not tidy up".
- * Node.js does not say who sent a signal. So a `cat` stands in our group, and a signal to the group ends it.
+ * Distinguishes Ctrl-C, which the command also received, from `kill -INT`, which must be forwarded. Many programs skip
+ * their cleanup on a second SIGINT. Node.js does not report a signal's sender, so this class runs a `cat` in our
+ * process group and checks whether the signal killed it.
  */
 export class GroupWitness {
   #cat = startCat();
   #asked: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  /** Whether the signal that this process has just got went to its whole group. */
+  /** Checks whether the signal that this process just received was sent to its whole process group. */
   heard(signal: NodeJS.Signals): Promise<boolean> {
     const answer = this.#asked.then(async () => {
       const cat = this.#cat;
@@ -60,7 +62,7 @@ function hasEnded(cat: Cat): boolean {
   return cat.exitCode !== null || cat.signalCode !== null;
 }
 
-/** A signal that is pending ends it before it can give the line back. */
+/** Sends `cat` a line and waits for the echo or its exit. A pending signal kills `cat` before it can echo. */
 function echoOrEnd(cat: Cat): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {

@@ -1,29 +1,28 @@
 import { hasVariable, processRow, processTable, rowFromProc } from "./process-table.js";
 import type { ProcessRow } from "./process-table.js";
 
-/** What is known of the work before it starts. It is plain data, since the guard is sent it. */
+/** Describes how to find the command's processes before its pid is known. It is sent to the guard as JSON. */
 export interface WorkPlan {
-  /** `NAME=value`, which the command has in its environment and nobody else. */
+  /** A unique `NAME=value` pair in the environment of the command and its descendants. */
   readonly mark: string;
-  /** That of whoever started raftkv, when the command stays in it. Null: it leads a session and a group that were made for it. */
+  /** The caller's session id if the command stays in that session, or null if it gets its own session and group. */
   readonly sharedSession: number | null;
-  /** Processes that the command starts are no part of the work. The command stays in the shared session then. */
+  /** If true, the command's child processes are not tracked, and the command stays in the shared session. */
   readonly isCommandOnly?: boolean;
 }
 
 export interface WorkIdentity extends WorkPlan {
-  /** Of the command. */
   readonly pid: number;
-  /** See `ProcessRow`; null when the system does not tell. */
+  /** The command's start time (see `ProcessRow`), or null if it is unavailable. */
   readonly started: string | null;
 }
 
-/** For a command that was just started, and is not reaped yet. */
+/** Identifies a command that has just been spawned and has not been reaped yet. */
 export function identify(plan: WorkPlan, pid: number): WorkIdentity {
   return { ...plan, pid, started: processRow(pid)?.started ?? null };
 }
 
-/** For a command whose number nobody has told: it is the oldest process with the mark. Null when there is none. */
+/** Finds a command whose pid is unknown, as the oldest process that has the mark. Returns null if there is none. */
 export function findByMark(plan: WorkPlan): WorkIdentity | null {
   const [oldest] = processTable()
     .filter(({ pid, session }) => session === (plan.sharedSession ?? pid) && hasVariable(pid, plan.mark))
@@ -31,7 +30,7 @@ export function findByMark(plan: WorkPlan): WorkIdentity | null {
   return oldest === undefined ? null : { ...plan, pid: oldest.pid, started: oldest.started };
 }
 
-/** Whether a process or, with a negative number, a group is there, whoever's it is. */
+/** Checks whether a process exists, regardless of its owner. A negative number means a process group. */
 function exists(target: number): boolean {
   try {
     return process.kill(target, 0);
@@ -41,47 +40,47 @@ function exists(target: number): boolean {
 }
 
 /**
- * The command and all that it started. A daemon, which leaves the session with setsid(2), is no part of it.
- * The only group that is ever signalled is the one that was made for the command: all other processes are signalled one by one.
+ * The command and all of its descendants, except daemons that leave the session with setsid(2). A process group is
+ * signalled only if it was created for the command. All other processes are signalled individually.
  */
 export class Work {
   readonly identity: WorkIdentity;
   readonly #onRefused: (pid: number, error: Error) => void;
-  /** As they were last seen: a process whose parent has ended is known by that. */
+  /** The processes found by the last scan. This list is how an orphaned process is still recognized. */
   #members: readonly ProcessRow[] = [];
-  /** From then on the command's number may be given to somebody else. */
+  /** Once true, this stays true, because the command's pid may then be reused. */
   #isOver = false;
 
-  /** @param onRefused hears of a process that may not be signalled, as one behind sudo. */
+  /** @param onRefused is called for a process that we may not signal, such as one started through sudo. */
   constructor(identity: WorkIdentity, onRefused: (pid: number, error: Error) => void) {
     this.identity = identity;
     this.#onRefused = onRefused;
   }
 
-  /** The processes that were there at the last look. */
+  /** The pids found by the last scan. */
   get pids(): number[] {
     return this.#members.map(({ pid }) => pid);
   }
 
   isOver(): boolean {
-    // One that is still there spares the look at every process of the machine.
+    // While one known process is alive, there is no need to scan the whole process table.
     if (!this.#members.some(isStillThere)) this.#look();
     return this.#isOver;
   }
 
-  /** Whether all of it stands still, as after Ctrl-Z. */
+  /** Checks whether all of the processes are paused, as after Ctrl-Z. */
   isStopped(): boolean {
     this.#look();
     return this.#members.length > 0 && this.#members.every(({ state }) => state === "stopped");
   }
 
-  /** Sends each process the signal once. @param heardBy a group that has got it already. */
+  /** Sends the signal to each process once. @param heardBy a process group that has already received the signal. */
   signal(signal: NodeJS.Signals, heardBy: number | null = null): void {
     this.#look();
     if (this.#isOver) return;
     const { pid, sharedSession } = this.identity;
     if (sharedSession === null) this.#send(-pid, signal);
-    // On a machine that lists no processes only the command is known.
+    // If the system cannot list processes, only the command itself can be signalled.
     else if (this.#members.length === 0) this.#send(pid, signal);
     const told = sharedSession === null ? pid : heardBy;
     for (const member of this.#members) if (member.group !== told) this.#send(member.pid, signal);
@@ -105,16 +104,17 @@ export class Work {
       this.#isOver = table.length === 0 ? !exists(pid) : this.#members.length === 0;
       return;
     }
-    // A number is not given out again while a session has it, so another process of that number proves the end.
+    // A pid is not reused while a session has it as its id, so a new process with that pid proves that the work is
+    // over.
     const isReused = started !== null && table.some((row) => row.pid === pid && row.started !== started);
     const inSession = isReused ? [] : table.filter(({ session }) => session === pid);
     this.#members = inSession.filter(({ state }) => state !== "ended");
-    // The processes of other users may be hidden (hidepid in proc(5)), but the kernel still tells of their group.
+    // Other users' processes may be hidden (hidepid in proc(5)), but the kernel still reports that their group exists.
     const isHidden = !isReused && inSession.length === 0 && exists(-pid);
     this.#isOver = this.#members.length === 0 && !isHidden;
   }
 
-  /** Parents come before their children: a script that hears last would go on to its next line. */
+  /** Lists parents before their children. A script that was signalled after its child would run its next line. */
   #descendants(table: readonly ProcessRow[]): ProcessRow[] {
     const alive = table.filter(({ state }) => state !== "ended");
     const known = new Map([...this.#members, this.identity].map(({ pid, started }) => [pid, started]));
@@ -123,7 +123,7 @@ export class Work {
     const found = new Set(alive.filter((row) => row.pid === this.identity.pid && isKnown(row)));
     if (this.identity.isCommandOnly === true) return [...found];
     for (const row of inSession) if (isKnown(row) || hasVariable(row.pid, this.identity.mark)) found.add(row);
-    // A Set visits what is added while it is gone through.
+    // Iterating over a Set also visits the elements that are added during the loop.
     for (const { pid } of found) for (const row of inSession) if (row.parent === pid) found.add(row);
     return [...found];
   }

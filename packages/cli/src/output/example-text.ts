@@ -5,17 +5,17 @@ interface Example {
   readonly about: string;
 }
 
-/** Stands in the parser's help text where the examples belong. */
+/** A placeholder that marks the position of the examples in the help text. */
 const PLACE = "\u{e000}";
 
 /**
- * The examples of one help text. The parser would break long commands, with what is said about them in between; here
- * each stays whole on a line of its own, as it can be pasted.
+ * Formats the examples of a help text. yargs would wrap long commands, so this class prints each command on one line,
+ * ready to paste.
  */
 export class Examples {
   readonly #examples: Example[] = [];
 
-  /** From now on what `parser.example` is told comes here. */
+  /** Intercepts all later calls to `parser.example`. */
   takeFrom(parser: Argv): void {
     const show = (parser.example as (command: string, about: string) => Argv).bind(parser);
     const take = (command: string, about: string): Argv => {
@@ -26,13 +26,13 @@ export class Examples {
     parser.example = take as Argv["example"];
   }
 
-  /** @param help as the parser made it. @param columns of the terminal. */
+  /** Replaces the placeholder in `help` with the examples, laid out for a width of `columns`. */
   putInto(help: string, columns: number): string {
     return help.replace(new RegExp(` *${PLACE} *`), () => exampleText(this.#examples, columns));
   }
 }
 
-/** Commands beside what is said about them, where there is room for that; else above it. */
+/** Puts each description beside its command if all of them fit, and otherwise below it. */
 export function exampleText(examples: readonly Example[], columns: number): string {
   const commandColumns = Math.max(...examples.map(({ command }) => command.length));
   const aboutColumns = Math.max(...examples.map(({ about }) => about.length));

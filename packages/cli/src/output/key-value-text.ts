@@ -5,7 +5,7 @@ import { bytesFields } from "./output.js";
 
 export type FoundKey = KeyValue<Uint8Array>;
 
-/** As every command prints a key with `--json`. */
+/** Returns the `--json` form of a key, which all commands share. */
 export function keyValueJson({ createRevision, key, lease, modRevision, value, version }: FoundKey) {
   return {
     ...bytesFields("key", key),
@@ -17,13 +17,12 @@ export function keyValueJson({ createRevision, key, lease, modRevision, value, v
   };
 }
 
-/** How keys and values are printed. */
 export interface Encodings {
   readonly keyEncoding: Encoding;
   readonly valueEncoding: Encoding;
 }
 
-/** Fields with tabs between, and a newline. In a pipe bytes are as they are: those with tabs or newlines want an encoding. */
+/** Joins the fields with tabs and appends a newline. Tabs and newlines inside a field are not escaped. */
 export function lineOf(...fields: readonly (string | Uint8Array)[]): Buffer {
   const parts: (string | Uint8Array)[] = fields.flatMap((field, index) =>
     index === 0 ? [field] : ["\t", field],

@@ -1,20 +1,17 @@
 import { isLoopback } from "../connect/address.js";
 import type { Tls } from "../connect/tls.js";
 
-/** Of a cluster that is reached over TLS the members talk over TLS as well, as far as can be known here. */
+/** Returns the TLS flags for a new member. A cluster that uses TLS for clients is assumed to use it for peers too. */
 function certificateFlags({ cert }: Tls): readonly string[] {
   return [
     "--cert-file FILE --key-file FILE",
-    // Whoever shows a certificate was asked for one: a new member that does not ask would let everybody in.
+    // A client certificate suggests that the cluster requires one, so the new member should require it too.
     ...(cert === undefined ? [] : ["--client-cert-auth --trusted-ca-file FILE"]),
     "--peer-cert-file FILE --peer-key-file FILE --peer-trusted-ca-file FILE",
   ];
 }
 
-/**
- * How a new member is started, as `member add` tells it. @param peer where the others reach it. @param tls how the cluster is reached; null:
- * without TLS.
- */
+/** Returns the command that `member add` suggests for starting the new member. */
 export function startLine(
   name: string,
   peer: string,

@@ -9,21 +9,21 @@ import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { Tls } from "../connect/tls.js";
 
-/** To hash so many keys takes a node half a second, and ten million of them minutes. */
+/** Hashing this many keys takes a node about half a second. Ten million keys take minutes. */
 const QUICKLY_HASHED_KEYS = 20_000;
 
-/** A node that takes longer to say which cluster it is of does not hold up a command that needs only one node. */
+/** The timeout for checking a node's cluster id, so that a slow node does not delay a command that needs only one. */
 const WHICH_CLUSTER_MS = 1_000;
 
-/** One node as `raftkv status` shows it: what it says of itself, or why it says nothing. */
+/** A node's status, or the reason why it is unavailable. */
 export interface NodeRow {
   readonly name: string | null;
   readonly endpoint: string;
   readonly reachable: boolean;
-  /** Null when it was reached. */
+  /** The reason why the node is unreachable, or null. */
   readonly reason: string | null;
   readonly status: NodeStatus | null;
-  /** It answers, but not to this user. */
+  /** Set if the node answered but denied access. */
   readonly denial?: Denial | undefined;
 }
 
@@ -40,7 +40,7 @@ function rowOf({ address, name }: Endpoint, probe: Probe<NodeStatus>): NodeRow {
   return { name: probe.value.name, endpoint: address, reachable: true, reason: null, status: probe.value };
 }
 
-/** Members that an answer names and that nobody has asked yet. */
+/** Returns the members that appear in a status but have not been probed yet. */
 function unaskedMembers(rows: readonly NodeRow[]): readonly Endpoint[] {
   const asked = new Set(rows.map((row) => row.endpoint));
   const named = new Set(rows.map((row) => row.name));
@@ -55,15 +55,15 @@ function unaskedMembers(rows: readonly NodeRow[]): readonly Endpoint[] {
   return [...found.values()];
 }
 
-/** Whether a member is to be found there, or may be: of one that was not met yet nobody knows where. */
+/** Checks whether the row could be this member. A member whose address is not known yet is matched by name. */
 function isPlaceOf({ endpoint, name }: NodeRow, member: StatusMember): boolean {
   if (member.client !== null) return normalAddress(member.client) === endpoint;
   return name === null || member.name === name;
 }
 
 /**
- * The cluster file knows nothing of members that were removed, or live elsewhere by now: they are not missed where it says that
- * they are. What the user named is, as by etcdctl, and is told what may be wrong with it.
+ * Drops unreachable endpoints that no member has any more, because the cluster file does not track removed or moved
+ * members. An endpoint that the user gave is kept, as in etcdctl, with a note that it belongs to no member.
  */
 function withoutFormer(rows: readonly NodeRow[], endpoints: readonly Endpoint[]): readonly NodeRow[] {
   const members = rows.flatMap(({ status }) => status?.members ?? []);
@@ -75,7 +75,7 @@ function withoutFormer(rows: readonly NodeRow[], endpoints: readonly Endpoint[])
   });
 }
 
-/** An endpoint that did not answer has no name of its own, but others may know who should be there. */
+/** Fills in the names of unreachable endpoints from the other nodes' member lists. */
 function nameUnreachable(rows: readonly NodeRow[]): readonly NodeRow[] {
   const names = new Map<string | null, string>();
   for (const { status } of rows)
@@ -84,13 +84,12 @@ function nameUnreachable(rows: readonly NodeRow[]): readonly NodeRow[] {
   return rows.map((row) => (row.name === null ? { ...row, name: names.get(row.endpoint) ?? null } : row));
 }
 
-/** `quick`: only of a store that is read in a moment. A number: at that revision. */
+/** `quick` hashes only small stores. A number selects the revision to hash. */
 export type HashWanted = boolean | number | "quick";
 
 interface Question {
   readonly timeoutMs: number;
   readonly hash?: HashWanted;
-  /** Null: without TLS. */
   readonly tls?: Tls | null;
   readonly login?: Login | null;
 }
@@ -105,8 +104,8 @@ async function askNode(address: string, question: Question): Promise<Probe<NodeS
 }
 
 /**
- * Asks every endpoint, then every member of which an answer tells: so one endpoint is enough to see them all. `hash` makes
- * each read its whole store.
+ * Probes every endpoint, and then every other member that they list, so one endpoint is enough to see the whole
+ * cluster. With `hash`, each node reads its whole store.
  */
 export async function readNodeRows(
   endpoints: readonly Endpoint[],
@@ -121,7 +120,7 @@ export async function readNodeRows(
   );
 }
 
-/** @throws {CliError} UNAUTHENTICATED, LOGIN_FAILED, PERMISSION_DENIED: a node has turned the user away. */
+/** @throws {CliError} UNAUTHENTICATED, LOGIN_FAILED or PERMISSION_DENIED if any node denied access. */
 export function demandAccess(
   answers: readonly { readonly denial?: Denial | undefined; readonly reason: string | null }[],
 ): void {
@@ -131,9 +130,9 @@ export function demandAccess(
 }
 
 /**
- * Endpoints that were mixed up give one table of two clusters, in which nothing may be compared.
- * @param wanted the id of the cluster that the user has named, if any.
- * @throws {CliError} MIXED_CLUSTERS; WRONG_CLUSTER: some are not of the wanted one. Both name who is where.
+ * Checks that all nodes belong to one cluster, since comparing nodes of different clusters is meaningless.
+ * @param wanted the cluster id that the user gave, if any.
+ * @throws {CliError} MIXED_CLUSTERS, or WRONG_CLUSTER if a node is not in the wanted cluster.
  */
 export function demandOneCluster(rows: readonly NodeRow[], wanted: string | null = null): void {
   const clusters = new Map<string, string[]>();
@@ -150,9 +149,9 @@ export function demandOneCluster(rows: readonly NodeRow[], wanted: string | null
 }
 
 /**
- * The endpoints of a command that takes whichever answers first, with those that are known to be of another cluster than
- * `wanted` at the end.
- * @throws {CliError} MIXED_CLUSTERS: they are of several, and none is wanted.
+ * Orders the endpoints for a command that uses the first one that answers. Endpoints known to belong to a cluster other
+ * than `wanted` go last.
+ * @throws {CliError} MIXED_CLUSTERS if `wanted` is null and the endpoints belong to several clusters.
  */
 export async function endpointsOfOneCluster(
   endpoints: readonly Endpoint[],

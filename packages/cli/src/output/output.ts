@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { visible, visibleLines } from "@raftkv/node/visible-text";
 import type { ErrorReport } from "../errors.js";
 
-/** Where a command writes. Data goes to `out`, everything that is said about it to `err`. */
+/** A command's output streams. Data goes to `out`, and diagnostics go to `err`. */
 export interface Output {
   readonly out: NodeJS.WritableStream & { readonly isTTY?: boolean | undefined };
   readonly err: NodeJS.WritableStream & { readonly isTTY?: boolean | undefined };
@@ -16,22 +16,22 @@ export function sayJson(output: Output, value: unknown): void {
   output.out.write(`${JSON.stringify(value)}\n`);
 }
 
-/** Bytes as they are; a newline only where a person would miss it. */
+/** Prints the bytes unchanged, and adds a newline only on a terminal. */
 export function sayBytes(output: Output, bytes: Uint8Array): void {
   output.out.write(bytes);
   if (output.out.isTTY === true) output.out.write("\n");
 }
 
-/** `error: what went wrong (CODE)`, or the same as one JSON object. A terminal is sent no control character. */
+/** Prints `error: message (CODE)` with control characters escaped, or the error as a JSON object. */
 export function sayError(output: Output, report: ErrorReport, json: boolean): void {
   const { code, message, exitCode, facts } = report;
   if (json) output.err.write(`${JSON.stringify({ error: { code, message, exitCode, ...facts } })}\n`);
-  // What scripts were promised word by word: the answer is no, but nothing went wrong.
+  // A missing key is an answer rather than a failure, and scripts depend on this exact output.
   else if (code === "KEY_NOT_FOUND") output.err.write(`${message}\n`);
   else output.err.write(`error: ${visibleLines(message)} (${code})\n`);
 }
 
-/** A cell that is not known shows as a dash, so that columns can be counted in a pipe; a boolean as `yes` or `no`. */
+/** An unknown value is printed as a dash, so that scripts can count columns. A boolean is printed as `yes` or `no`. */
 export type Cell = string | number | boolean | null | undefined;
 
 function cellText(cell: Cell): string {
@@ -39,7 +39,7 @@ function cellText(cell: Cell): string {
   return cell === null || cell === undefined || cell === "" ? "-" : visible(String(cell));
 }
 
-/** Boxes on a terminal; in a pipe, columns of plain text with two spaces between. */
+/** Prints a table: with borders on a terminal, and otherwise as plain columns separated by two spaces. */
 export async function sayTable(
   output: Output,
   heads: readonly string[],
@@ -66,7 +66,7 @@ export async function sayTable(
   }
 }
 
-/** UTF-8 text of the bytes, or null when they are none: JSON must not change what it shows. */
+/** Decodes the bytes as UTF-8 without loss, or returns null if they are not valid UTF-8. */
 export function textOf(bytes: Uint8Array): string | null {
   try {
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
@@ -75,14 +75,14 @@ export function textOf(bytes: Uint8Array): string | null {
   }
 }
 
-/** `{ key: "text", keyBase64: null }`, or the other way round when the bytes are no text. */
+/** Returns `{ key: "text", keyBase64: null }` for UTF-8, and `{ key: null, keyBase64: "…" }` for other bytes. */
 export function bytesFields<Name extends string>(name: Name, bytes: Uint8Array) {
   const text = textOf(bytes);
   const base64 = text === null ? Buffer.from(bytes).toString("base64") : null;
   return { [name]: text, [`${name}Base64`]: base64 } as Record<Name | `${Name}Base64`, string | null>;
 }
 
-/** As fast as whoever reads it, not faster. */
+/** Writes a chunk, and waits if the reader applies backpressure. */
 export async function sayChunk(output: Output, chunk: string | Uint8Array): Promise<void> {
   if (!output.out.write(chunk)) await once(output.out, "drain");
 }

@@ -5,19 +5,19 @@ import type { Output } from "./output.js";
 const require = createRequire(import.meta.url);
 
 export interface ProgressBarOptions {
-  /** Less work than this needs no bar. */
+  /** The smallest total for which a bar is shown. */
   readonly shownFrom: number;
-  /** What the bar says; {bar}, {percentage} and {value} are filled in. */
+  /** Returns the bar's template, in which {bar}, {percentage} and {value} are substituted. */
   readonly format: (total: number) => string;
 }
 
-/** How far long work is: a bar on the terminal, gone when the work is done. */
+/** A progress bar that appears only on a terminal and is erased when the work is done. */
 export class ProgressBar {
   readonly #err: Output["err"] | null;
   readonly #options: ProgressBarOptions;
   #bar: CliProgress.SingleBar | null = null;
 
-  /** Null: nothing is shown. */
+  /** A null `err` disables the bar. */
   constructor(err: Output["err"] | null, options: ProgressBarOptions) {
     this.#err = err;
     this.#options = options;
@@ -27,7 +27,7 @@ export class ProgressBar {
     const err = this.#err;
     if (this.#bar === null) {
       if (total < this.#options.shownFrom || err?.isTTY !== true) return;
-      // It is loaded only here: most commands that could show a bar never do.
+      // The library is loaded lazily, because most runs never show a bar.
       const { Presets, SingleBar } = require("cli-progress") as typeof CliProgress;
       this.#bar = new SingleBar(
         { format: this.#options.format(total), stream: err, clearOnComplete: true },

@@ -2,10 +2,9 @@ import { ProgressBar } from "./progress-bar.js";
 import type { ProgressBarOptions } from "./progress-bar.js";
 import type { Output } from "./output.js";
 
-/** How often somebody who reads no terminal hears of work that goes on. */
 const LINE_EVERY_MS = 5_000;
 
-/** Hands on what is told of work that goes on, but only now and then. */
+/** Wraps `tell` so that it passes on at most one line per interval, and drops the others. */
 export function nowAndThen(tell: (line: string) => void): (line: string) => void {
   let toldMs = performance.now();
   return (line) => {
@@ -16,7 +15,7 @@ export function nowAndThen(tell: (line: string) => void): (line: string) => void
   };
 }
 
-/** How far long work is: a bar on a terminal, else a line now and then. */
+/** Reports progress with a bar on a terminal, and otherwise with an occasional line. */
 export class Progress {
   readonly #err: Output["err"];
   readonly #line: (percent: number) => string;

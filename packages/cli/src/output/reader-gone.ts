@@ -6,18 +6,18 @@ import type { Output } from "./output.js";
 const LOOK_MS = 250;
 
 /**
- * Ends the process when whoever reads its standard output has gone, also while nothing is printed, as GNU `tail -f` does.
- * It is for commands that do nothing but print: one that holds a lock or copies data must go on.
+ * Exits when the reader of standard output goes away, even while nothing is being printed, as GNU `tail -f` does. Use
+ * it only for commands that just print. A command that holds a lock or copies data must keep running.
  */
 export function endWithReader({ out }: Output): void {
   if (out !== process.stdout) return;
-  // With bigint, for the reason that standard-input.ts gives.
+  // See standard-input.ts for why `bigint` is needed.
   const kind = fstatSync(1, { bigint: true });
   if (kind.isSocket()) setInterval(writeNothing, LOOK_MS).unref();
   else if (kind.isFIFO()) watchPipe();
 }
 
-/** A socket whose other end is closed refuses even an empty write. A pipe does not. */
+/** An empty write fails on a socket whose peer has closed. On a pipe it always succeeds. */
 function writeNothing(): void {
   if (process.stdout.writableLength === 0) process.stdout.write("");
 }
@@ -28,24 +28,25 @@ interface TcpBinding {
 }
 
 /**
- * The kernel tells of a pipe without a reader by poll(2), which Node.js offers only as a part of reading. Its pipes refuse to
- * read a descriptor that is open for writing, but its TCP handles take any. Where that fails, the next write still ends the process.
+ * Detects that the pipe has lost its reader. That requires poll(2), which Node.js offers only as part of reading. Its
+ * pipe handles cannot read a write-only descriptor, but its TCP handles accept any descriptor. If this trick fails, the
+ * next write still ends the process.
  */
 function watchPipe(): void {
   try {
     const binding = (process as unknown as { binding(name: string): TcpBinding }).binding("tcp_wrap");
     const handle = new binding.TCP(binding.constants.SOCKET);
-    // libuv allows one handle for each descriptor, and standard output has its own.
+    // The pipe is reopened because libuv allows one handle per descriptor, and standard output already has one.
     if (handle.open(openSync("/dev/fd/1", constants.O_WRONLY | constants.O_NONBLOCK)) !== 0) return;
     const socket = new Socket({ handle, readable: true, writable: false } as SocketConstructorOpts);
     socket.on("error", readerGone).resume().unref();
   } catch (error) {
-    // A named pipe that has no reader cannot be opened.
+    // Opening a named pipe fails with ENXIO if it has no reader.
     if ((error as NodeJS.ErrnoException).code === "ENXIO") readerGone();
   }
 }
 
-/** main.ts ends the process as it does behind a write that has failed. */
+/** Emits EPIPE, so that main.ts exits just as it does after a failed write. */
 function readerGone(): void {
   process.stdout.emit("error", Object.assign(new Error("the reader has gone"), { code: "EPIPE" }));
 }

@@ -1,4 +1,4 @@
-/** A path as it must be typed in a shell, for a command that a message tells somebody to paste. */
+/** Quotes a word for the shell if necessary, for commands that messages suggest to the user. */
 export function shellWord(text: string): string {
   return /^[\p{L}\p{N}_@%+=:,./-]+$/u.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

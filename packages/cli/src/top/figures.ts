@@ -2,29 +2,29 @@ import { bucketsBetween, bucketsTogether, quantile } from "./metrics-text.js";
 import type { Buckets } from "./metrics-text.js";
 import type { NodeSample } from "./sample.js";
 
-/** Every number is null where it is not known: of a node that is down, and rates before there are two samples. */
+/** The figures of one node. A number is null if the node is down, and a rate is null until there are two samples. */
 export interface NodeFigures {
   readonly name: string | null;
   readonly endpoint: string;
   readonly reachable: boolean;
-  /** Why it is not. */
+  /** The reason why the node is unreachable, or null. */
   readonly reason: string | null;
   readonly role: string | null;
   readonly witness: boolean | null;
   readonly term: number | null;
   readonly commit: number | null;
   readonly applied: number | null;
-  /** Entries that the leader has and this node has not confirmed; 0 at the leader. */
+  /** The number of the leader's entries that this node has not acknowledged, or 0 for the leader. */
   readonly lagEntries: number | null;
   readonly writesPerSecond: number | null;
   readonly readsPerSecond: number | null;
-  /** 99 of 100 syncs of the log took at most so long. */
+  /** The 99th percentile of the log's fsync latency. */
   readonly syncP99Ms: number | null;
   readonly storeBytes: number | null;
   readonly keys: number | null;
   readonly logBytes: number | null;
   readonly memoryBytes: number | null;
-  /** 100 is one processor. */
+  /** 100 means one full processor. */
   readonly cpuPercent: number | null;
   readonly eventLoopP99Ms: number | null;
   readonly clients: number | null;
@@ -38,16 +38,16 @@ export interface ClusterFigures {
   readonly term: number | null;
   readonly nodesReached: number;
   readonly nodesKnown: number;
-  /** Requests answered in full, over all nodes. */
+  /** The rates of completed requests, summed over all nodes. */
   readonly writesPerSecond: number | null;
   readonly readsPerSecond: number | null;
-  /** Requests that ended with an error; finding the leader does not count. */
+  /** The rate of failed requests, excluding NOT_LEADER redirects. */
   readonly errorsPerSecond: number | null;
   readonly writeP50Ms: number | null;
   readonly writeP99Ms: number | null;
   readonly readP50Ms: number | null;
   readonly readP99Ms: number | null;
-  /** These three are as the leader has them. */
+  /** The three stream figures come from the leader. */
   readonly streams: number | null;
   readonly streamBytes: number | null;
   readonly recordsPerSecond: number | null;
@@ -80,7 +80,7 @@ const READS = [
 const ANSWERS = "raftkv_client_answers_total";
 const REFUSALS = "raftkv_client_refusals_total";
 
-/** Two samples of one process: what counts in both can be told apart by time. */
+/** Two samples of the same process, from which rates are computed. */
 interface Span {
   readonly before: NodeSample;
   readonly now: NodeSample;
@@ -90,7 +90,7 @@ interface Span {
 function spanOf(before: readonly NodeSample[], now: NodeSample): Span | null {
   const old = before.find(({ row }) => row.endpoint === now.row.endpoint);
   if (old === undefined || old.metrics === null || now.metrics === null) return null;
-  // Another process counts from 0 again.
+  // A restarted process has reset its counters.
   if (old.row.status?.pid !== now.row.status?.pid) return null;
   const seconds = (now.atMs - old.atMs) / 1_000;
   return seconds > 0 ? { before: old, now, seconds } : null;
@@ -121,7 +121,7 @@ function inMs(seconds: number | null): number | null {
   return seconds === null ? null : seconds * 1_000;
 }
 
-/** As the leader has it, since it knows of those too that are down. */
+/** Returns each member's lag according to the leader, which also covers members that are down. */
 function lagsOf(leader: NodeSample | undefined): ReadonlyMap<string, number> {
   const lags = new Map(leader?.metrics?.byLabel("raftkv_follower_lag_entries", "follower") ?? []);
   const name = leader?.row.name ?? null;
@@ -161,16 +161,16 @@ function nodeFigures(sample: NodeSample, span: Span | null, lags: ReadonlyMap<st
   };
 }
 
-/** Null when it is known of none. */
+/** Sums the known values, or returns null if none is known. */
 function together(parts: readonly (number | null)[]): number | null {
   const known = parts.filter((part) => part !== null);
   return known.length === 0 ? null : known.reduce((total, part) => total + part, 0);
 }
 
-/** @param before the sample that rates are over; empty for none. */
+/** @param before the previous sample, for computing rates. It is empty the first time. */
 export function figuresOf(before: readonly NodeSample[], now: readonly NodeSample[]): ClusterFigures {
   const spans = now.map((sample) => spanOf(before, sample));
-  // Of two that think so, the one of the later term.
+  // If two nodes claim to be the leader, the one with the higher term wins.
   const [leader] = now
     .filter(({ row }) => row.status?.role === "leader")
     .sort((a, b) => (b.row.status?.term ?? 0) - (a.row.status?.term ?? 0));

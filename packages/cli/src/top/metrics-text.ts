@@ -5,7 +5,7 @@ interface Sample {
   readonly value: number;
 }
 
-/** A histogram at one moment: how many observations were at most as large as each bound, in seconds. */
+/** A cumulative histogram: `counts[i]` observations took at most `bounds[i]` seconds. */
 export interface Buckets {
   readonly bounds: readonly number[];
   readonly counts: readonly number[];
@@ -14,7 +14,7 @@ export interface Buckets {
 const LINE = /^(?<name>[a-zA-Z_:][\w:]*)(?:\{(?<labels>.*)\})? (?<value>\S+)$/;
 const LABEL = /(\w+)="((?:[^"\\]|\\.)*)"/g;
 
-/** What `/metrics` says, as far as `top` looks at it. */
+/** A minimal parser for the Prometheus text that `/metrics` returns. */
 export class MetricsText {
   readonly #samples = new Map<string, Sample[]>();
 
@@ -29,12 +29,12 @@ export class MetricsText {
     }
   }
 
-  /** Null when there is no such figure. */
+  /** Returns the metric's first sample, or null if the metric is missing. */
   value(name: string): number | null {
     return this.#samples.get(name)?.[0]?.value ?? null;
   }
 
-  /** Of all that have one of these values for the label; without values, of all. */
+  /** Sums the samples whose `label` has one of the `values`, or all samples if `values` is empty. */
   sum(name: string, label = "", values: readonly string[] = []): number {
     const wanted = (this.#samples.get(name) ?? []).filter(
       ({ labels }) => values.length === 0 || values.includes(labels[label] ?? ""),
@@ -42,7 +42,7 @@ export class MetricsText {
     return wanted.reduce((total, { value }) => total + value, 0);
   }
 
-  /** By the value of the label. */
+  /** Returns the metric's samples, keyed by the value of `label`. */
   byLabel(name: string, label: string): ReadonlyMap<string, number> {
     return new Map((this.#samples.get(name) ?? []).map(({ labels, value }) => [labels[label] ?? "", value]));
   }
@@ -57,12 +57,12 @@ export class MetricsText {
   }
 }
 
-/** What was observed between two moments. */
+/** Returns the histogram of the observations made between two samples. */
 export function bucketsBetween(before: Buckets, now: Buckets): Buckets {
   return { bounds: now.bounds, counts: now.counts.map((count, at) => count - (before.counts[at] ?? 0)) };
 }
 
-/** Of several nodes together. */
+/** Adds up the histograms of several nodes. */
 export function bucketsTogether(all: readonly Buckets[]): Buckets {
   const bounds = all.find((buckets) => buckets.bounds.length > 0)?.bounds ?? [];
   return {
@@ -71,7 +71,7 @@ export function bucketsTogether(all: readonly Buckets[]): Buckets {
   };
 }
 
-/** In seconds, interpolated within its bucket; null when nothing was observed. Never more than the last bound that is a number. */
+/** Returns an interpolated quantile in seconds, capped at the last finite bound, or null for an empty histogram. */
 export function quantile({ bounds, counts }: Buckets, share: number): number | null {
   const total = counts.at(-1) ?? 0;
   if (total <= 0) return null;

@@ -8,9 +8,9 @@ import { MetricsText } from "./metrics-text.js";
 
 export interface NodeSample {
   readonly row: NodeRow;
-  /** When its metrics came, on the monotonic clock. */
+  /** The monotonic time at which the metrics arrived. */
   readonly atMs: number;
-  /** Null when it was not reached. */
+  /** Null if the node was unreachable. */
   readonly metrics: MetricsText | null;
 }
 
@@ -26,8 +26,8 @@ async function sampleNode(
 }
 
 /**
- * Asks all nodes; remembers who belongs to the cluster, so that a node is shown while it is down, whichever endpoints were
- * given, and is not once it is removed, unless the user named its address.
+ * Samples all nodes. It remembers the membership, so that a node stays listed while it is down. A removed node
+ * disappears, unless the user gave its address.
  */
 export class Sampler {
   readonly #given: readonly Endpoint[];
@@ -49,7 +49,7 @@ export class Sampler {
     this.#tls = tls;
   }
 
-  /** Later samples are taken with these. */
+  /** Replaces the credentials for later samples. */
   renew(tls: Tls | null, login: Login | null): void {
     this.#tls = tls;
     this.#login = login;
@@ -66,7 +66,7 @@ export class Sampler {
     return Promise.all(rows.map((row) => sampleNode(row, this.#timeoutMs, this.#tls, this.#login)));
   }
 
-  /** Those that were given, and those that a node which answers names as members. */
+  /** Returns the given endpoints plus the current members that reachable nodes report. */
   #known(rows: readonly NodeRow[]): readonly Endpoint[] {
     const members = rows.flatMap(({ status }) => status?.members ?? []).map(({ name }) => name);
     const found = new Map(this.#given.map((endpoint) => [endpoint.address, endpoint]));

@@ -6,17 +6,14 @@ const LEAVE = "\u001b[?25h\u001b[?1049l";
 const HOME = "\u001b[H";
 const END_OF_LINE = "\u001b[K\r\n";
 const REST_OF_SCREEN = "\u001b[K\u001b[J";
-/** q, Ctrl-C, Ctrl-D: in raw mode these are keys as any other. */
+/** The keys q, Ctrl-C and Ctrl-D. In raw mode the last two arrive as ordinary input. */
 const QUITS = ["q", "Q", "\u0003", "\u0004"];
 
 export type ScreenOutput = Pick<WriteStream, "write"> &
   Partial<Pick<WriteStream, "columns" | "rows" | "on" | "off">>;
 export type ScreenInput = Pick<ReadStream, "on" | "off" | "setRawMode" | "resume" | "pause">;
 
-/**
- * The terminal's other screen, which leaves what was there before untouched. `close` gives the terminal back as it was, and
- * so does the end of the process.
- */
+/** The terminal's alternate screen. The terminal is restored by `close`, or when the process exits. */
 export class Screen {
   readonly #out: ScreenOutput;
   readonly #input: ScreenInput | null;
@@ -26,7 +23,7 @@ export class Screen {
   readonly #onExit: () => void;
   #open = true;
 
-  /** @param input where keys come from; null when nobody can press any, and only signals end it. */
+  /** @param input the keyboard, or null if there is none, in which case only a signal quits. */
   constructor(
     out: ScreenOutput,
     input: ScreenInput | null,
@@ -50,12 +47,11 @@ export class Screen {
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, this.#onSignal);
   }
 
-  /** As the terminal says now. */
   get size(): ViewSize {
     return { columns: this.#out.columns ?? 80, rows: this.#out.rows ?? 24 };
   }
 
-  /** In one piece, over what is there: nothing flickers. */
+  /** Overwrites the screen in a single write, to avoid flicker. */
   draw(lines: readonly string[]): void {
     if (this.#open) this.#out.write(HOME + lines.join(END_OF_LINE) + REST_OF_SCREEN);
   }

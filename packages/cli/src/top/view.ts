@@ -7,7 +7,7 @@ function shownCount(value: number | null): string {
   return value === null ? UNKNOWN : Math.round(value).toLocaleString("en-US");
 }
 
-/** Three digits at most, which is what a person reads at a glance. */
+/** Formats a latency with about three significant digits, for easy reading. */
 function shownMs(value: number | null): string {
   if (value === null) return UNKNOWN;
   if (value >= 10_000) return `${Math.round(value / 1_000)} s`;
@@ -42,7 +42,7 @@ interface Column {
   readonly cell: (node: NodeFigures) => string;
 }
 
-/** In the order of their worth: a terminal that is too narrow shows the first ones. */
+/** The columns in order of importance. A narrow terminal shows only the first ones. */
 const COLUMNS: readonly Column[] = [
   { head: "node", isText: true, cell: ({ name }) => name ?? UNKNOWN },
   { head: "role", isText: true, cell: shownRole },
@@ -81,7 +81,6 @@ function latency(p50: number | null, p99: number | null): string {
   return p50 === null ? "" : ` (p50 ${shownMs(p50)}, p99 ${shownMs(p99)})`;
 }
 
-/** What is shown of the cluster, without the table. */
 function summary(figures: ClusterFigures): readonly string[] {
   const { clusterId, errorsPerSecond, leader, nodesKnown, nodesReached, term } = figures;
   const who = leader === null ? "no leader" : `leader ${leader}`;
@@ -95,7 +94,6 @@ function summary(figures: ClusterFigures): readonly string[] {
   ];
 }
 
-/** A cluster without streams has no line for them. */
 function streamLines({ recordsPerSecond, streamBytes, streams }: ClusterFigures): readonly string[] {
   if (streams === null || streams === 0) return [];
   return [
@@ -108,7 +106,7 @@ export interface ViewSize {
   readonly rows: number;
 }
 
-/** As many lines as there is room for, none wider than the screen; the nodes before the reasons. */
+/** Returns the view, clipped to the screen size. The reasons why nodes are down come last and are clipped first. */
 export function viewLines(figures: ClusterFigures, { columns, rows }: ViewSize): readonly string[] {
   const down = figures.nodes.filter(({ reachable }) => !reachable);
   const reasons = down.map(
@@ -123,7 +121,7 @@ const REVERSE = "\u001b[7m";
 const BOLD = "\u001b[1m";
 const PLAIN = "\u001b[0m";
 
-/** What stands out on a terminal: the head of the table, and who is down. */
+/** Highlights the table header and the lines that report a problem. */
 export function emphasized(line: string, columns: number): string {
   if (line.startsWith("NODE ")) return `${REVERSE}${line.padEnd(columns)}${PLAIN}`;
   return / DOWN | is down: |no leader/.test(line) ? `${BOLD}${line}${PLAIN}` : line;

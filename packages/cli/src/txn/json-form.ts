@@ -3,11 +3,13 @@ import { halfPairIn, hasHalfPair } from "../input/text.js";
 import { RELATIONS, TARGETS, badTxn } from "./plan.js";
 import type { ComparePlan, Keys, OperationPlan, Relation, TxnPlan } from "./plan.js";
 
-// {"if":   [{"key": "seat/12", "target": "version", "relation": "=", "operand": 0}],
-//  "then": [{"op": "put", "key": "seat/12", "value": "alice"}],
-//  "else": [{"op": "get", "key": "seat/12"}]}
+// The JSON form of a transaction:
 //
-// Bytes that are no text stand as base64 in `keyBase64`, `valueBase64` and so on.
+//   {"if":   [{"key": "seat/12", "target": "version", "relation": "=", "operand": 0}],
+//    "then": [{"op": "put", "key": "seat/12", "value": "alice"}],
+//    "else": [{"op": "get", "key": "seat/12"}]}
+//
+// Binary data goes in `keyBase64`, `valueBase64` and similar fields.
 
 type Fields = Readonly<Record<string, unknown>>;
 type Warn = (text: string) => void;
@@ -24,7 +26,7 @@ function fieldsOf(value: unknown, where: string, allowed: readonly string[]): Fi
   return value as Fields;
 }
 
-/** A field and its form in base64; null when neither is there. */
+/** Reads the field `name` or `nameBase64`, or returns null if both are missing. */
 function bytesIn(fields: Fields, name: string, where: string): Buffer | null {
   const text = fields[name] ?? null;
   const base64 = fields[`${name}Base64`] ?? null;
@@ -177,7 +179,7 @@ function planIn(value: unknown, where: string, warn: Warn, more: readonly string
   };
 }
 
-/** @throws {CliError} BAD_INPUT, naming the place. */
+/** @throws {CliError} BAD_INPUT, with the path of the invalid field. */
 export function parseTxnJson(text: string, warn: Warn = () => undefined): TxnPlan {
   let value: unknown;
   try {

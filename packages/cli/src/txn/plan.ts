@@ -3,10 +3,9 @@ import type { Client, Operation, Range, Txn } from "@raftkv/client";
 import { usageError } from "../errors.js";
 import type { CliError } from "../errors.js";
 
-/** One key, or several. */
 export type Keys = Uint8Array | Range<Uint8Array>;
 
-/** What can be compared, and the names that etcdctl has for it. */
+/** The compare targets, including etcdctl's names for them. */
 export const TARGETS = {
   value: "value",
   val: "value",
@@ -43,7 +42,7 @@ export type OperationPlan =
       readonly key: Uint8Array;
       readonly value: Uint8Array;
       readonly lease: number;
-      /** 0: none. */
+      /** The key's lifetime, or 0 if it does not expire. */
       readonly ttlMs: number;
       readonly previous: boolean;
     }
@@ -60,14 +59,13 @@ export type OperationPlan =
   | { readonly op: "del"; readonly keys: Keys; readonly previous: boolean }
   | { readonly op: "txn"; readonly plan: TxnPlan };
 
-/** A transaction as it was written, checked for its form. */
 export interface TxnPlan {
   readonly compares: readonly ComparePlan[];
   readonly then: readonly OperationPlan[];
   readonly else: readonly OperationPlan[];
 }
 
-/** What was written is no transaction. `where` is a line, or a path in the JSON. */
+/** Creates the error for a malformed transaction. `where` is a line number or a JSON path. */
 export function badTxn(where: string, what: string): CliError {
   return usageError(`the transaction on standard input, ${where}: ${what}`, "BAD_INPUT");
 }
@@ -115,8 +113,8 @@ function filled(client: ClientPackage, txn: Txn<Uint8Array>, plan: TxnPlan): Txn
     .else(...plan.else.map((operation) => operationOf(client, operation)));
 }
 
-/** The transaction, to be committed. */
+/** Builds the client transaction for a plan, without committing it. */
 export async function txnOf(client: Client, plan: TxnPlan): Promise<{ readonly txn: Txn<Uint8Array> }> {
-  // In an object: what has a `then` cannot be what a promise resolves with.
+  // A Txn has a `then` method, so it is wrapped to stop the promise from treating it as a thenable.
   return { txn: filled(await import("@raftkv/client"), client.txn<Uint8Array>(), plan) };
 }

@@ -4,7 +4,8 @@ import { textOf } from "../output/output.js";
 import { RELATIONS, TARGETS, badTxn } from "./plan.js";
 import type { ComparePlan, Keys, OperationPlan, Relation, TxnPlan } from "./plan.js";
 
-// The text that etcdctl takes: compares, an empty line, what is done if all hold, an empty line, what is done if not.
+// The text form of a transaction, as in etcdctl. Empty lines separate the compares, the operations to run if all
+// compares hold, and the operations to run otherwise.
 //
 //   version("seat/12") = "0"
 //
@@ -14,7 +15,7 @@ import type { ComparePlan, Keys, OperationPlan, Relation, TxnPlan } from "./plan
 
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", '"': '"', "\\": "\\" };
 const QUOTED = /"(?:[^"\\]|\\.)*"|'[^']*'/su.source;
-/** A quote within a bare word is part of it, as in `it's`, where a double one would hide a quote that was not closed. */
+/** A bare word may contain a single quote, as in `it's`. A double quote is rejected, since it is probably unclosed. */
 const BARE = /[^\s"'][^\s"]*/u.source;
 const WORD = new RegExp(`${QUOTED}|${BARE}`, "gsu");
 const LINE = new RegExp(`^(?:(?:${QUOTED}|${BARE})(?:\\s+|$))*$`, "su");
@@ -23,7 +24,7 @@ const COMPARE = new RegExp(
   "su",
 );
 
-/** A word as bytes. Within double quotes: \n, \r, \t, \", \\ and \xHH; single ones keep all as it is, as a shell does. */
+/** Unquotes a word. Double quotes support \n, \r, \t, \", \\ and \xHH, and single quotes are literal. */
 function bytesOfWord(word: string, where: string): Buffer {
   if (word.startsWith("'")) return Buffer.from(word.slice(1, -1));
   if (!word.startsWith('"')) return Buffer.from(word);
@@ -78,7 +79,7 @@ function compareOf(line: string, where: string): ComparePlan {
   return { ...facts, target, operand: numberOfWord("what is compared with", operand, where) };
 }
 
-/** The words of an operation, with its options taken out of them. */
+/** An operation's positional arguments and its options. */
 interface Words {
   readonly bytes: readonly Buffer[];
   readonly flags: ReadonlySet<string>;
@@ -86,7 +87,7 @@ interface Words {
 }
 
 const TAKES_NUMBER = new Set(["--lease", "--limit", "--ttl"]);
-/** What etcdctl calls them. */
+/** etcdctl's names for our options. */
 const OTHER_NAMES: Readonly<Record<string, string>> = { "--prev-kv": "--prev" };
 const ALLOWED: Readonly<
   Record<string, { usage: string; options: readonly string[]; words: readonly [number, number] }>
@@ -123,7 +124,7 @@ function wordsOf(given: readonly string[], usage: string, options: readonly stri
     const [spelled = "", ...rest] = word.split("=");
     const name = OTHER_NAMES[spelled] ?? spelled;
     const takesNumber = TAKES_NUMBER.has(name);
-    // `--prefix=false` must not be taken for `--prefix`.
+    // `--prefix=false` must not be read as `--prefix`.
     if (!options.includes(name) || (rest.length > 0 && !takesNumber))
       throw badTxn(where, `${word} is not allowed here: ${usage}`);
     if (!takesNumber) flags.add(name);
@@ -188,7 +189,7 @@ function operationOf(line: string, where: string): OperationPlan {
   }
 }
 
-/** @throws {CliError} BAD_INPUT, naming the line. */
+/** @throws {CliError} BAD_INPUT, with the line number. */
 export function parseTxnText(text: string): TxnPlan {
   const compares: ComparePlan[] = [];
   const branches: [OperationPlan[], OperationPlan[]] = [[], []];

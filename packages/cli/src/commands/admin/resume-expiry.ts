@@ -16,7 +16,7 @@ import { clusterOptions } from "../options.js";
 
 const ASK_AGAIN_MS = 100;
 
-/** Asks whichever node leads, until that one has applied the end of the hold. */
+/** Repeats the request to the current leader until the leader reports that expiry has resumed. */
 async function resumeExpiry(context: Context, argv: ClusterOptions): Promise<ExitCode> {
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);

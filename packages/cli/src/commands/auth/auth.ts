@@ -19,7 +19,7 @@ interface ResetArguments {
 async function resetRoot(context: Context, argv: ResetArguments): Promise<ExitCode> {
   const dataDir = directoryArgument(context, "--data-dir", argv.dataDir);
   const password = await newPassword(context, "root", argv.newPasswordFile);
-  // This loads the node, which the other commands need not wait for.
+  // The node package is slow to load, and the other auth commands do not need it.
   const { prepareRootReset } = await import("@raftkv/node");
   await withNodeErrors(() => prepareRootReset(dataDir, Buffer.from(password))).catch((error: unknown) => {
     throw error instanceof RangeError ? usageError(error.message) : error;

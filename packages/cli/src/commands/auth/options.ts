@@ -12,7 +12,7 @@ import { clusterOptions, textOption } from "../options.js";
 
 export const newPasswordOption = textOption("a file with the new password; - is standard input", "ask");
 
-/** The options of a command whose first argument names a user or a role. */
+/** Adds the cluster options and a NAME argument for a user or a role. */
 export function namedOptions<T>(parser: Argv<T>, what: "user" | "role") {
   return clusterOptions(parser).positional("name", {
     type: "string",
@@ -21,7 +21,6 @@ export function namedOptions<T>(parser: Argv<T>, what: "user" | "role") {
   });
 }
 
-/** @throws {CliError} USAGE. */
 export function nameOf(what: string, shielded: string): string {
   const name = textArgument(what, shielded);
   if (name === "") throw usageError(`${what} is empty`);

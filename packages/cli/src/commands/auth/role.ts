@@ -27,7 +27,7 @@ function keysOptions<T>(parser: Argv<T>) {
     .option("key-encoding", encodingOption("keys"));
 }
 
-/** Describes a range in the way that it was most likely given. */
+/** Describes a key range in the form in which the user most likely entered it. */
 function keysText({ end, start }: Permission["range"], encoding: Encoding): string {
   const first = shownBytes(start, encoding);
   if (end === null) return start.length === 0 ? "all keys" : `from ${first}`;
@@ -78,7 +78,7 @@ async function allow(
   await withAuth(context, argv, (auth, options) => auth.allow(role, access, keys, options));
   if (argv.key.endsWith("*"))
     context.err.write("warning: * is no wildcard; for all keys that begin alike, give --prefix and no *\n");
-  // This shows a forgotten --prefix.
+  // Printing the granted range helps the user notice a forgotten --prefix.
   const range = keyRangeOf(argv);
   const given =
     "prefix" in range

@@ -35,7 +35,7 @@ async function sayServing(
     const running = !ended.some(({ node }) => node.name === name);
     return { name, pid: running ? pid : null, client, peer, running };
   });
-  // The cluster serves without them, so this is no failure; but nobody may take them for running.
+  // A dead node is only a warning, because the cluster serves without it.
   for (const { node, how } of ended) context.err.write(`warning: ${node.name} is not running: ${how}\n`);
   if (options.json) {
     sayJson(context, { directory, nodes });
@@ -49,7 +49,7 @@ async function sayServing(
   for (const line of steps) say(context, line);
 }
 
-/** It stands apart from the lines to paste, since etcdctl may not be installed. */
+/** The etcdctl example is separate from the commands to paste, because etcdctl may not be installed. */
 function etcdctlLine(nodes: readonly { client: string; running: boolean }[], hasTls: boolean): string {
   const endpoints = nodes
     .filter(({ running }) => running)
@@ -63,7 +63,7 @@ function directoryFlag(context: Context, directory: string): string {
   return ` --dir ${shellWord(near === "" || near.startsWith("..") ? directory : near)}`;
 }
 
-/** Lines that can be pasted into another terminal, about nodes that run. */
+/** Returns example commands that the user can paste into a terminal. They refer only to running nodes. */
 export function nextSteps(
   context: Context,
   directory: string,
@@ -97,7 +97,7 @@ function tellSlow(context: Context, limitMs: number): (names: readonly string[])
     void context.err.write(`${names.join(", ")} did not stop within ${formatDuration(limitMs)}: killing\n`);
 }
 
-/** Somebody removed the directory under the nodes' feet: only this process still knows which they are. */
+/** Stops the nodes after the cluster file was deleted or damaged, when only this process still knows their pids. */
 async function stopLost(
   context: Context,
   directory: string,
@@ -155,10 +155,10 @@ async function startAndStay(
     throw error;
   }
   let nodes = cluster.state.nodes;
-  // `cluster start --detach && …` must not go on without a cluster.
+  // An interrupted start exits with an error, so that `cluster start --detach && …` does not continue.
   const cutOff = stop.exitCode();
   if (cutOff === null) {
-    // The cluster serves without them, and they take part as soon as they can.
+    // The cluster serves without the slow nodes, which join when they are ready.
     if (late !== null) tell(late);
     const ended = endedNodes(cluster);
     await sayServing(context, cluster, ended, options);
@@ -179,7 +179,7 @@ async function startAndStay(
   return cutOff ?? code;
 }
 
-/** Starts the cluster, says where it is, and stays with it until it is told to stop; or leaves it to itself. */
+/** Starts the cluster and prints its addresses. Unless detached, supervises it until a signal stops it. */
 export async function runCluster(context: Context, options: ClusterStartOptions): Promise<number> {
   const stop = listenForStop();
   try {

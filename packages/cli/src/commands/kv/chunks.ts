@@ -1,14 +1,15 @@
 import type { Client, KeyValue, Range, RangeOptions, RangeResult, StreamInfo } from "@raftkv/client";
 
-// The records of a stream are keys: its name, a zero byte, and a number. Those who list keys do not mean them.
+// A stream stores its records in "chunk" keys, made of the stream's name, a zero byte and a number. The helpers in this
+// file leave those keys out of listings and counts.
 
-/** Keys in [start, end); without an end, to the last key. */
+/** The keys in [start, end). A null end means that the range is unbounded. */
 export interface Span {
   readonly start: Uint8Array;
   readonly end: Uint8Array | null;
 }
 
-/** So many counts are asked for at once. */
+/** The maximum number of concurrent count requests. */
 const COUNTS_AT_ONCE = 64;
 
 export function spanOf(keys: Range<Uint8Array>): Span {
@@ -27,7 +28,7 @@ export function isIn({ start, end }: Span, key: Uint8Array): boolean {
   return Buffer.compare(key, start) >= 0 && (end === null || Buffer.compare(key, end) < 0);
 }
 
-/** Gives the keys that are in both, or null if there can be none. */
+/** Returns the intersection of two spans, or null if it is empty. */
 function overlap(one: Span, other: Span): Span | null {
   const start = Buffer.compare(one.start, other.start) > 0 ? one.start : other.start;
   const end =
@@ -35,7 +36,7 @@ function overlap(one: Span, other: Span): Span | null {
   return end !== null && Buffer.compare(start, end) >= 0 ? null : { start, end };
 }
 
-/** A cluster that is too old for streams and lifetimes has none. */
+/** Returns `otherwise` if the cluster is too old to support the request, as with streams or key TTLs. */
 export async function unlessTooOld<T>(work: Promise<T>, otherwise: T): Promise<T> {
   try {
     return await work;
@@ -47,7 +48,7 @@ export async function unlessTooOld<T>(work: Promise<T>, otherwise: T): Promise<T
 
 type Reading = Pick<RangeOptions, "consistency" | "timeoutMs">;
 
-/** Gives the streams whose names are in a span, by name. */
+/** Returns the streams whose names are in the span, sorted by name. */
 export function streamsIn(client: Client, span: Span, options: Reading): Promise<StreamInfo<Uint8Array>[]> {
   const list = async (): Promise<StreamInfo<Uint8Array>[]> => {
     const found: StreamInfo<Uint8Array>[] = [];
@@ -61,7 +62,7 @@ export function streamsIn(client: Client, span: Span, options: Reading): Promise
   return unlessTooOld(list(), []);
 }
 
-/** Counts the keys of a span that are no chunks of these streams, at one revision. */
+/** Counts the keys in a span at one revision, excluding the chunks of `streams`. */
 export async function countOrdinary(
   client: Client,
   span: Span,
@@ -79,7 +80,7 @@ export async function countOrdinary(
   return count;
 }
 
-/** Gives the pages of a range without the chunks of these streams, and jumps over a long stream instead of reading it. */
+/** Yields the pages of a range without the chunks of `streams`. It seeks past a long stream instead of reading it. */
 export async function* ordinaryPages(
   client: Client,
   span: Span,
@@ -105,7 +106,7 @@ export async function* ordinaryPages(
     for await (const page of pages) {
       ({ revision } = page);
       const entries = page.entries.filter((kv) => streamOf(kv) === null);
-      // Only a further ordinary key shows that the limit has left something out.
+      // `more` is true only if the limit cut off an ordinary key.
       yield { revision, entries: entries.slice(0, left), more: entries.length > left };
       left -= entries.length;
       if (left < 0) return;

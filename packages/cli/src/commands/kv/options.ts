@@ -11,7 +11,6 @@ export const END = {
 
 export const CHUNKS = flagOption("also the keys in which streams keep their records");
 
-/** Turns `--ttl` into the option of the client. @throws {CliError} USAGE. */
 export function ttlOf(ttl: string | undefined): { readonly ttlSeconds?: number } {
   return ttl === undefined ? {} : { ttlSeconds: parseLongDuration("--ttl", ttl) / 1000 };
 }
@@ -22,7 +21,6 @@ export function encodingOptions<T>(parser: Argv<T>) {
     .option("value-encoding", encodingOption("values"));
 }
 
-/** How a read is done. */
 export function readOptions<T>(parser: Argv<T>) {
   return parser.option("revision", textOption("as it stood at that revision", "now")).option("consistency", {
     choices: ["linearizable", "serializable"],
@@ -32,7 +30,7 @@ export function readOptions<T>(parser: Argv<T>) {
   } as const);
 }
 
-/** KEY [END], --prefix, --from-key, and what every command on a cluster takes. */
+/** Adds KEY [END], --prefix, --from-key, the encodings and the cluster options. */
 export function rangeOptions<T>(parser: Argv<T>, limit?: string) {
   return encodingOptions(
     clusterOptions(keyRangeOptions(parser.positional("key", KEY).positional("end", END)), limit),

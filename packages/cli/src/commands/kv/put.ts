@@ -36,7 +36,7 @@ const VALUE = {
 async function valueOf(context: Context, argv: PutArguments): Promise<Buffer> {
   const { endpoints, value, valueEncoding } = argv;
   if (!bytesOf(value).equals(Buffer.from("-"))) return argumentBytes("VALUE", value, valueEncoding);
-  // Nobody shall type a value, only to be told that there is no cluster to put it into.
+  // This call fails early if there is no cluster, before the user types the value.
   findEndpoints(endpoints, context.env, context.cwd);
   return inputBytes(await readValue(dataInput(argv, context)), valueEncoding);
 }

@@ -4,8 +4,8 @@ import { sayChunk } from "../../output/output.js";
 import type { Output } from "../../output/output.js";
 
 /**
- * Writes a range as one JSON object, `{"revision":7,"entries":[…],"more":false}`, a page at a time and as fast as somebody reads it:
- * all of it may be larger than memory, and than any string can be. Of a range that cannot be read at all nothing is written.
+ * Prints a range as one JSON object, `{"revision":7,"entries":[…],"more":false}`. It writes one page at a time with
+ * backpressure, because the range may not fit in memory. Nothing is printed if the first page fails.
  */
 export async function sayRangePages(
   output: Output,

@@ -29,11 +29,11 @@ interface RangeArguments extends ClusterOptions, Omit<KeyArguments, "key">, Enco
   readonly consistency: "linearizable" | "serializable";
 }
 
-/** Rows of one table on a terminal: columns are as wide as the widest of these. */
+/** A terminal gets one table per this many rows, since a table must be buffered to compute its column widths. */
 const TABLE_ROWS = 1000;
 const PAGE_KEYS = 1000;
 
-/** Without KEY: every key. */
+/** Returns the requested range, which is all keys if KEY was omitted. */
 function range(argv: RangeArguments) {
   const { key } = argv;
   if (key !== undefined) return keyRangeOf({ ...argv, key });

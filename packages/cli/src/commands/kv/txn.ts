@@ -27,7 +27,7 @@ const HINT =
 async function readPlan(context: Context, argv: ClusterOptions): Promise<TxnPlan> {
   const input = dataInput(argv, context);
   if ((input as { isTTY?: boolean }).isTTY === true) {
-    // Nobody shall type a transaction, only to be told that there is no cluster for it.
+    // This call fails early if there is no cluster, before the user types the transaction.
     findEndpoints(argv.endpoints, context.env, context.cwd);
     context.err.write(HINT);
   }

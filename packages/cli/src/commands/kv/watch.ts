@@ -42,7 +42,7 @@ function eventLine({ key, kv, previous, revision }: Event, argv: WatchArguments)
   return lineOf("put", String(revision), shownKey, encodedBytes(kv.value, valueEncoding), ...before);
 }
 
-/** Gives a test for the events of streams' chunks. An old key may look like one, so the value decides. */
+/** Returns a predicate for events on stream chunks. It checks the value, since an old key may look like a chunk. */
 async function chunkTest(client: Client): Promise<(event: Event) => Promise<boolean>> {
   const { recordsOfKey, streamOfKey } = await import("@raftkv/client");
   let lastStream: Uint8Array = new Uint8Array(0);
@@ -50,7 +50,7 @@ async function chunkTest(client: Client): Promise<(event: Event) => Promise<bool
     const name = streamOfKey(key);
     if (name === null) return false;
     if (kv !== null) return recordsOfKey(kv) !== null;
-    // A trim deletes thousands of chunks in a row, and only the first is looked up.
+    // A trim deletes thousands of chunks in a row, so only the first deletion is looked up.
     if (Buffer.compare(name, lastStream) === 0) return true;
     const before = await client.get(key, { revision: revision - 1 }).catch(() => null);
     if (before !== null && recordsOfKey(before) === null) return false;

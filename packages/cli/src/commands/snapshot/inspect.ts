@@ -12,7 +12,7 @@ import { Progress } from "../../output/progress-lines.js";
 const MIB = 1024 * 1024;
 const SHOWN_FROM_BYTES = 64 * MIB;
 
-/** @throws {CliError} BAD_INPUT: there is no such file. */
+/** @throws {CliError} BAD_INPUT if the path is missing or is not a regular file. */
 export function snapshotPath(context: Context, shielded: string): string {
   const file = unescapeText(shielded);
   const path = fileArgument(context, "FILE", file);
@@ -25,7 +25,6 @@ export function snapshotPath(context: Context, shielded: string): string {
   throw usageError(`${file} is no file`, "BAD_INPUT");
 }
 
-/** A bar for work on a file of some size. */
 export function fileProgress(context: Context, doing: string): Progress {
   return new Progress(context.err, {
     shownFrom: SHOWN_FROM_BYTES,
@@ -34,7 +33,7 @@ export function fileProgress(context: Context, doing: string): Progress {
   });
 }
 
-/** That a snapshot is damaged is the answer no: exit code 1. Its facts are in the JSON form of the error. */
+/** Gives a SNAPSHOT_DAMAGED error exit code 1 (a negative answer) and adds its details for `--json`. */
 export function damageIsNo(error: unknown): Error {
   const { code, message, offset, chunk, expected, found } = error as Partial<SnapshotFileError>;
   if (code !== "SNAPSHOT_DAMAGED" || message === undefined) return error as Error;

@@ -39,7 +39,7 @@ interface Where {
   readonly targets: readonly { readonly name: string; readonly dataDir: string }[];
 }
 
-/** One member of a cluster over several machines, when `--name` is given; else all members of one on this machine. */
+/** Restores one member if `--name` is given, and otherwise a whole local cluster. */
 export function restore(context: Context, argv: RestoreArguments): Promise<ExitCode> {
   const { dataDir, initialCluster, name } = argv;
   if (name === undefined && dataDir === undefined && initialCluster === undefined)
@@ -83,7 +83,7 @@ async function restoreCluster(context: Context, argv: RestoreArguments): Promise
   };
   checkWish(wish);
   const directory = directoryArgument(context, "--dir", argv.dir ?? DEFAULT_DIRECTORY);
-  // Before a directory is made for it.
+  // The snapshot file is checked before any directory is created.
   snapshotPath(context, argv.file);
   const made = makeDirectory(directory);
   try {
@@ -91,7 +91,7 @@ async function restoreCluster(context: Context, argv: RestoreArguments): Promise
       demandNew(directory, argv.dir);
       const state = await planCluster(wish);
       const done = await run(context, argv, whereOf(directory, state));
-      // Last, since from here on there is a cluster. Its nodes are there: none may be created anew (R25).
+      // The cluster file is written last, and marks the nodes as initialized so that none starts empty (R25).
       const nodes = state.nodes.map((node) => ({ ...node, created: true }));
       writeCluster(directory, { ...state, nodes });
       return done;
@@ -113,7 +113,7 @@ function demandNew(directory: string, asked: string | undefined): void {
   if (readCluster(directory) !== null) {
     throw usageError(`${name} holds a cluster: a snapshot is restored into a new --dir`, "NOT_EMPTY");
   }
-  // Our own lock is in it already, and every fresh disk has a lost+found.
+  // The cluster lock file is already there, and a new file system contains lost+found.
   const found = existsSync(directory)
     ? readdirSync(directory).find((entry) => !entry.startsWith("cluster.") && entry !== "lost+found")
     : null;
@@ -176,7 +176,7 @@ function tell(
     });
     return;
   }
-  // People compare it with what `inspect` says. The state hash would differ from that: a new cluster has no sessions.
+  // Users compare this hash with `inspect`. The state hash would differ, because a restore drops all sessions.
   const controlled = hash === null ? "" : `; controlled, hash ${hash}`;
   say(context, `${done}: ${counted(keys, "key")} at revision ${revision}, index ${index}${controlled}`);
   say(context, `It is a new cluster: members and clients of ${about.clusterId} are strangers to it.`);

@@ -42,17 +42,17 @@ export interface SaveArguments extends TlsArguments, ClusterIdArgument, LoginArg
 }
 
 const ERROR_BYTES_MAX = 64 * 1024;
-/** They end the process, and nothing is to be left behind. */
+/** The signals on which the temporary file is deleted before the process exits. */
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /**
- * The file takes its name only when all of it was verified and is on the disk.
+ * Downloads a snapshot to a temporary file, and renames the file once it is verified and synced.
  * @throws {CliError} FILE_EXISTS, BAD_OUTPUT, UNAVAILABLE, WRONG_CLUSTER, MIXED_CLUSTERS, SNAPSHOT_DAMAGED.
  */
 export async function save(context: Context, argv: SaveArguments): Promise<ExitCode> {
   const path = fileArgument(context, "FILE", unescapeText(argv.file));
   demandFree(path, argv);
-  // In a container each process has the same number.
+  // The name is random rather than based on the pid, because pids repeat across containers.
   const temporary = join(dirname(path), `.${basename(path)}.${randomBytes(6).toString("hex")}.tmp`);
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const given = findEndpoints(argv.endpoints, context.env, context.cwd);
@@ -88,7 +88,7 @@ export async function save(context: Context, argv: SaveArguments): Promise<ExitC
   }
 }
 
-/** While the local cluster is stopped another one may have its ports: that would be no backup of this one. */
+/** Rejects a snapshot of the wrong cluster, such as one that took over the ports of a stopped local cluster. */
 function demandWanted(
   context: Context,
   { endpoints }: SaveArguments,
@@ -107,7 +107,7 @@ function demandWanted(
 function demandFree(path: string, { file, force }: SaveArguments): void {
   if (!existsSync(path)) return;
   const found = statSync(path);
-  // A snapshot takes the place of what has the name: of `/dev/null`, too.
+  // The final rename would replace any kind of file, even `/dev/null`.
   if (!found.isFile())
     throw usageError(
       `${file} is ${found.isDirectory() ? "a directory" : "no regular file"}: name a file`,
@@ -134,7 +134,7 @@ function syncDirectory(path: string): void {
   }
 }
 
-/** Asks one endpoint after the other; says why each before did not give one. */
+/** Tries the endpoints in order and returns the first snapshot response. If all fail, the error lists each reason. */
 async function firstThatGives(
   context: Context,
   argv: SaveArguments,
@@ -182,13 +182,13 @@ async function ask(
   });
 }
 
-/** @throws {CliError} the node has turned the user away, as every other would. */
+/** Returns the reason for an error response. @throws {CliError} on a denial, which every node would repeat. */
 async function refusal(response: IncomingMessage): Promise<string> {
   let body = "";
   try {
     for await (const piece of response) if (body.length < ERROR_BYTES_MAX) body += String(piece);
   } catch {
-    // What was said until then is all that is known.
+    // If the response breaks off, the partial body is used.
   }
   const denial = denialOf(response, body);
   if (denial !== null)
@@ -196,7 +196,7 @@ async function refusal(response: IncomingMessage): Promise<string> {
   return (await whyNoTls(response)) ?? probeReason(body) ?? `it answered HTTP ${response.statusCode}`;
 }
 
-/** Writes what comes, and judges it on the way. A node that says nothing for `timeoutMs` is given up. */
+/** Writes the response to the file while verifying it. Fails if the node sends nothing for `timeoutMs`. */
 async function receive(
   context: Context,
   response: IncomingMessage,
@@ -212,7 +212,7 @@ async function receive(
     format: () => "saving {bar} {percentage}%",
     line: (percent) => `saving: ${percent}%`,
   });
-  // Its revisions in the order of time, then its keys: what of both has come.
+  // A snapshot contains the history in revision order and then the keys, so progress is the sum of both.
   let [revision, keys] = [0, 0];
   const parser: SnapshotFileParser = new SnapshotFileParser("what the node sends", {
     record: (key) => {
@@ -241,14 +241,14 @@ async function receive(
   return parser;
 }
 
-/** The first bytes of the records that progress is told by (docs/internals/storage-format.md). */
+/** The key prefixes of the two record types that measure progress (docs/internals/storage-format.md). */
 const CHANGE = 0x48;
 const LATEST = 0x4c;
 
 function failure(error: NodeJS.ErrnoException, address: string): Error {
   if (error.code === "SNAPSHOT_DAMAGED")
     return new CliError(error.code, EXIT.negative, `${address}: ${error.message}`);
-  // Of the file: a full disk, for one.
+  // Local errors, such as a full disk or an unknown format, do not mean that the node is unavailable.
   if (error.syscall === "write" || error.code === "UNKNOWN_FORMAT") return error;
   return new CliError(
     "UNAVAILABLE",

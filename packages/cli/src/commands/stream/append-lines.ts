@@ -6,11 +6,11 @@ import type { Encoding } from "../../input/byte-text.js";
 import { counted } from "../../input/numbers.js";
 import type { Ahead } from "./read-ahead.js";
 
-/** Lines that wait for so long are told of. */
+/** How long appends must stall before a warning is printed. */
 const STALLED_MS = 5_000;
 const LOOK_MS = 250;
 
-/** Hands the lines of an input to a writer, counts what the cluster has acknowledged, and keeps the first failure. */
+/** Feeds input lines to a stream writer, counts the acknowledged lines, and keeps the first failure. */
 export class LineAppender {
   records = 0;
   first: number | null = null;
@@ -28,12 +28,12 @@ export class LineAppender {
     this.#encoding = encoding;
   }
 
-  /** The number of lines that were read and are not acknowledged. */
+  /** The number of lines that have been read but not acknowledged. */
   get waiting(): number {
     return this.#taken - this.records;
   }
 
-  /** The end of an error's message, which says how many lines were appended. */
+  /** A suffix for error messages that says how many lines were appended. */
   get progress(): string {
     const { records } = this;
     return records === 0
@@ -42,8 +42,9 @@ export class LineAppender {
   }
 
   /**
-   * Takes no further lines before the first lines are acknowledged, so that another appender can begin with the same `Ahead`.
-   * @throws the first failure, with the number of lines that were appended in its message.
+   * Appends all lines. It reads `rest` only after `first` is acknowledged, so that if the first batch fails, another
+   * appender can retry with the same `Ahead`.
+   * @throws the first failure, with the number of appended lines added to its message.
    */
   async run({ first, rest }: Ahead): Promise<void> {
     let stopped: unknown = null;
@@ -62,7 +63,7 @@ export class LineAppender {
     throw failure;
   }
 
-  /** Says when the cluster stops taking lines, and when it takes them again. The caller clears the timer. */
+  /** Reports when the cluster stops and resumes accepting lines. The caller must clear the returned timer. */
   tellOutages(): NodeJS.Timeout {
     const { err } = this.#context;
     let before = { records: 0, waiting: 0 };
@@ -78,7 +79,7 @@ export class LineAppender {
     }, STALLED_MS);
   }
 
-  /** Calls `giveUp` when the input has ended, and no line is taken for `timeoutMs` behind that. The caller clears the timer. */
+  /** Calls `giveUp` if appends stall for `timeoutMs` after the input has ended. The caller must clear the timer. */
   limitBehindEnd({ isLive }: Ahead, timeoutMs: number, giveUp: () => void): NodeJS.Timeout {
     let [before, stalledMs] = [0, 0];
     return setInterval(() => {
@@ -108,7 +109,7 @@ export class LineAppender {
   readonly #told = (result: AppendResult | null, error: RaftKvError | null): void => {
     if (result === null) {
       this.#failure ??= error;
-      // The next line of a slow pipe may never come, and the command must end all the same.
+      // Closing the input lets the command exit even if a slow pipe never delivers another line.
       if (this.#isReading) this.#context.input.destroy();
       return;
     }

@@ -29,14 +29,14 @@ interface AppendArguments extends Omit<StreamArguments, "timeout"> {
 }
 
 const TIMEOUT = "5s";
-/** No timer waits longer than these 24 days (J). */
+/** Stands for "no timeout": 24 days is about the longest delay that a timer supports (J). */
 const OUTLAST_MS = 24 * 86_400_000;
-/** Only the session knows whether a batch without an answer was appended (F3), so it must outlast a broken network. */
+/** Only the session can tell whether an unanswered batch was appended (F3), so it must survive a network outage. */
 const LONG_SESSION = { sessionTtlMs: 3_600_000 };
-/** After a signal the lines that were read get so long, and then the closing of the session. */
+/** After a signal, the time allowed for flushing the pending lines, and again for closing the session. */
 const ENDING_MS = 1_000;
 
-/** Runs the appender to the end of its input, or until the process is told to end. */
+/** Runs the appender until its input ends or the process receives a termination signal. */
 function runToEnd(context: Context, client: Client, appender: LineAppender, ahead: Ahead): Promise<void> {
   return untilToldToEnd(async (ending) => {
     const running = appender.run(ahead);
@@ -53,7 +53,7 @@ function runToEnd(context: Context, client: Client, appender: LineAppender, ahea
   });
 }
 
-/** As `runToEnd`, for a writer without a deadline. Outages are outlasted only while the producer is there. */
+/** Like `runToEnd`, but waits out cluster outages for as long as the input pipe stays open. */
 async function runOutlasting(
   context: Context,
   client: Client,
@@ -106,7 +106,7 @@ async function append(context: Context, argv: AppendArguments): Promise<ExitCode
   };
   const { first, next, records } = await withClient(context, cluster, appendAll, LONG_SESSION)
     .catch((error: unknown) => {
-      // With a low --max-ttl-ms the cluster refuses the long session, before it has taken any line.
+      // A cluster with a low --max-ttl-ms rejects the long session before any line is appended, so retrying is safe.
       const isTooLong =
         error instanceof CliError &&
         error.code === "INVALID_ARGUMENT" &&

@@ -45,7 +45,7 @@ function settingsOf(argv: CreateArguments): StreamCreateOptions {
   };
 }
 
-/** The leader's setting counts. Where it cannot be learnt, nothing is said. */
+/** Checks whether the leader keeps history forever. Returns false if its setting cannot be read. */
 async function isNeverCompacted(
   context: Context,
   argv: CreateArguments,

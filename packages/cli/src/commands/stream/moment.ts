@@ -5,9 +5,9 @@ import { longDurationOf } from "../../input/duration.js";
 const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/i;
 
 /**
- * Reads a moment as milliseconds since 1970: a time ago (`10m`), a date of ISO 8601, which is local without a zone, seconds
- * since 1970 behind `@`, or milliseconds as `--json` prints them.
- * @throws {CliError} USAGE, naming the option.
+ * Parses a point in time and returns Unix milliseconds. It accepts a relative time (`10m`), an ISO 8601 date (local
+ * time unless it has a zone), Unix seconds after `@`, or Unix milliseconds as printed by `--json`.
+ * @throws {CliError} USAGE.
  */
 export function parseMoment(option: string, shielded: string, nowMs: number): number {
   const text = unescapeText(shielded).trim();
@@ -21,11 +21,11 @@ function momentOf(text: string, nowMs: number): number {
   const agoMs = longDurationOf(text.replace(/^-| ago$/, ""));
   if (agoMs !== null) return nowMs - agoMs;
   if (/^@\d+(?:\.\d+)?$/.test(text)) return Math.round(Number(text.slice(1)) * 1000);
-  // A shorter number could as well be seconds, or a date without dashes.
+  // A shorter number is ambiguous: it could be seconds, or a date without dashes.
   if (/^\d{13}$/.test(text)) return Number(text);
   const [, day, time = "00:00", zone = ""] = DATE.exec(text) ?? [];
   if (day === undefined) return Number.NaN;
-  // `Date` would take the 30th of February for a day in March.
+  // `Date` would silently turn February 30 into a day in March.
   const noon = new Date(`${day}T12:00Z`);
   if (Number.isNaN(noon.getTime()) || !noon.toISOString().startsWith(day)) return Number.NaN;
   const offset = /^[+-]/.test(zone) ? `${zone.slice(0, 3)}:${zone.length > 3 ? zone.slice(-2) : "00"}` : "Z";

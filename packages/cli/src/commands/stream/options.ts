@@ -10,12 +10,11 @@ export interface StreamArguments extends ClusterOptions {
 
 export const NAME = { type: "string", demandOption: true, describe: "the stream's name" } as const;
 
-/** Adds NAME, and what every command on a cluster takes. */
 export function streamOptions<T>(parser: Argv<T>, limit?: string) {
   return clusterOptions(parser.positional("name", NAME), limit);
 }
 
-/** An unset variable of the shell gives an empty argument, which must not pass for a name or a token. @throws {CliError} USAGE. */
+/** Rejects an empty argument, which usually comes from an unset shell variable. @throws {CliError} USAGE. */
 export function filledText(what: string, shielded: string): string {
   const text = textArgument(what, shielded);
   if (text === "") throw usageError(`${what} is empty`);

@@ -4,27 +4,27 @@ import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { recordLines } from "./record-lines.js";
 
-/** A program that prints a line and ends, as `echo` does, has closed its pipe by then. */
+/** A program that prints one line and exits, such as `echo`, closes its pipe within this time. */
 const ENDS_WITHIN_MS = 100;
-/** A pipe hands over up to 64 KiB at a time. */
+/** The maximum number of reads in the first batch. A pipe delivers up to 64 KiB per read. */
 const PIECES_MAX = 16;
-/** Only reading a pipe to its end tells that its producer has gone, so this much of it is kept in memory. */
+/** How much of a pipe is buffered. Reading to the end is the only way to detect that the producer has exited. */
 const AHEAD_BYTES = 64 * 1024 * 1024;
-/** A piece takes about this much memory beside its bytes. */
+/** The approximate memory overhead of one buffered piece. */
 const PIECE_BYTES = 256;
 
 type Lines = readonly Buffer[];
 
 export interface Ahead {
-  /** The lines that were there at once. */
+  /** The lines that were available immediately. */
   readonly first: Lines;
-  /** Gives the others. @throws as `recordLines`. */
+  /** The remaining lines. It throws the same errors as `recordLines`. */
   readonly rest: AsyncGenerator<Lines, void, undefined>;
-  /** Whether the input is a pipe or a terminal that is still open, so that more may come. */
+  /** Returns whether the input is a pipe or a terminal that is still open. */
   readonly isLive: () => boolean;
 }
 
-/** Reads a pipe ahead of those who take its pieces, also while they wait for the cluster. */
+/** Buffers a pipe, so that reading continues while the consumer waits for the cluster. */
 class Backlog {
   hasEnded = false;
   readonly #input: Readable;
@@ -62,13 +62,13 @@ class Backlog {
   }
 }
 
-/** Waits for the first lines of an input, and finds out whether it ends behind them. */
+/** Waits for the first lines of the input, and then briefly to see whether the input ends there. */
 export async function readAhead(input: Readable, isVerbatim: boolean): Promise<Ahead> {
   const backlog = input instanceof ReadStream ? null : new Backlog(input);
   const lines = recordLines(backlog ?? input, isVerbatim);
   const pieces: Lines[] = [];
   let next = lines.next();
-  // A failure is thrown in its turn, by `rest`.
+  // A read error is ignored here, because `rest` throws it later.
   let piece = await next.catch(() => null);
   const late = sleep(ENDS_WITHIN_MS, null, { ref: false });
   while (piece?.done === false && pieces.length < PIECES_MAX) {

@@ -36,7 +36,7 @@ function startOf({ backwards, from, last, since }: ReadArguments): StreamReadOpt
   if (since === undefined) return {};
   const timestampMs = parseMoment("--since", since, Date.now());
   if (!backwards) return { from: { timestampMs } };
-  // Backwards it means the same records, so the moment is where the reading ends.
+  // --since selects the same records in both directions, so a backward read ends at that time.
   return timestampMs === 0 ? {} : { end: { timestampMs: timestampMs - 1 } };
 }
 

@@ -4,7 +4,7 @@ import { chunksOf } from "../../input/json-lines.js";
 
 const LF = 10;
 const CR = 13;
-/** No cluster takes a larger record, even as hexadecimal digits. */
+/** No cluster accepts a larger record, even allowing for hex encoding. */
 const LINE_BYTES_MAX = 512 * 1024 * 1024;
 const MARKS = [
   { encoding: "utf-8", bytes: Buffer.from("efbbbf", "hex") },
@@ -15,10 +15,10 @@ const MARKS = [
 ];
 
 /**
- * Gives the lines of an input as soon as they are there, all that came together in one array. An empty line is a line, and
- * the last one needs no end. Lines are bytes and need not be text.
- * @param isVerbatim keeps a CR before the LF and a byte-order mark, and converts no UTF-16.
- * @throws {CliError} BAD_INPUT: it cannot be read, or is not what its byte-order mark says; TOO_LARGE: a line has no end.
+ * Splits the input into lines of raw bytes and yields them in batches as they arrive. Empty lines are kept, and the
+ * last line needs no newline.
+ * @param isVerbatim keeps a trailing CR and a byte-order mark, and does not convert UTF-16.
+ * @throws {CliError} BAD_INPUT if the input is unreadable or contradicts its byte-order mark, or TOO_LARGE.
  */
 export async function* recordLines(
   input: AsyncIterable<unknown>,
@@ -47,7 +47,7 @@ export async function* recordLines(
   if (pending.length > 0) yield [withoutCr(Buffer.concat(pending))];
 }
 
-/** Drops a byte-order mark, and turns the UTF-16 behind one into UTF-8. Only the mark counts, since records may be any bytes. */
+/** Drops a byte-order mark and converts marked UTF-16 to UTF-8. Unmarked input may be binary and is left alone. */
 async function* withoutMark(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, undefined> {
   let head: Buffer = Buffer.alloc(0);
   let convert: Convert | null = null;
@@ -57,7 +57,7 @@ async function* withoutMark(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffe
       continue;
     }
     head = Buffer.concat([head, chunk]);
-    // A short first line of a slow pipe must not wait for more, so only the start of a mark is held back.
+    // Only a possible prefix of a mark is held back, so that a short first line is not delayed.
     if (MARKS.some(({ bytes }) => bytes.length > head.length && startsWith(bytes, head))) continue;
     convert = converterFor(head);
     yield convert(head, false);

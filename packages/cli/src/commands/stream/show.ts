@@ -11,7 +11,7 @@ import { say, sayJson, sayTable } from "../../output/output.js";
 import { clusterOptions, textOption } from "../options.js";
 import { filledText, streamOptions } from "./options.js";
 
-/** The answer is no, as for a missing key, so the exit code is that of `kv get`. */
+/** A missing stream has the same exit code as a missing key in `kv get`. */
 export function streamNotFound(name: string): CliError {
   return new CliError("STREAM_NOT_FOUND", EXIT.negative, `there is no stream ${JSON.stringify(name)}`);
 }
