@@ -35,6 +35,7 @@ export const PROGRAMS = {
     etcdctl: [2, "etcdctl prints the same for raftkv as for etcd (needs both programs)", jepsen("etcd/etcdctl-main")],
     "etcd-clients": [3, "five etcd clients behave the same with raftkv as with etcd", jepsen("etcd-clients/main")],
     "etcd-watches": [10, "memory and lag of 10,000 watches and 1,000 leases, beside etcd", jepsen("etcd-clients/many-watches-main")],
+    kubernetes: [1, "a real kube-apiserver works on raftkv (needs kube-apiserver)", bench("kubernetes/main")],
     histories: [3, "the state machine and the store agree with a model on random histories", "packages/fsm/dist-test/histories/main.js"],
     controls: [15, "jepsen-lite notices nodes and clients that are broken on purpose", jepsen("run/controls/main")],
     readme: [3, "the commands in README.md and contrib/ work as printed", installing("./readme/check.mjs", "checkReadme")],
@@ -51,6 +52,7 @@ export const PROGRAMS = {
   },
   bench: {
     compare: [40, "raftkv beside etcd, NATS and a bare echo server (the default)", bench("bench")],
+    light: [8, "what fresh clusters cost under light loads, beside etcd", bench("light/main")],
     failover: [30, "how long writes stall when the leader fails", bench("failover")],
     growth: [60, "the effect of more keys, more nodes, restarts and long runs", bench("growth")],
     streams: [30, "appends beside puts and JetStream; long streams, many streams, trimming", bench("by-turns/streams")],
@@ -59,7 +61,7 @@ export const PROGRAMS = {
     store: [5, "the store alone", bench("store")],
     core: [1, "the Raft core alone, without disk or network", "packages/raft/dist-test/bench/core.js"],
     checker: [1, "the history checkers", bench("checker")],
-    report: [1, "turns saved results into tables and charts", bench("report")],
+    report: [1, "writes the tables of docs/performance.md; --measure all first makes its runs (15 min)", bench("report")],
   },
 };
 

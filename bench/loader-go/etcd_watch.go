@@ -6,7 +6,9 @@ package main
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
@@ -52,4 +54,31 @@ func watchFanOut(r *run) {
 	watchers.Wait()
 }
 
-func init() { modes["watch"] = watchFanOut }
+// watchedOpenLoop runs an open loop with one watch on each key.
+func watchedOpenLoop(r *run) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var received int64
+	for i := 0; i < r.job.Keys; i++ {
+		client := r.pool.at(i, r.job.Connections).(*etcdConnection).client
+		events := client.Watch(ctx, keyOf(i), clientv3.WithPrefix(), clientv3.WithCreatedNotify())
+		<-events
+		go func() {
+			for answer := range events {
+				if err := answer.Err(); err != nil && ctx.Err() == nil {
+					r.failed(err)
+				}
+				atomic.AddInt64(&received, int64(len(answer.Events)))
+			}
+		}()
+	}
+	openLoop(r)
+	if atomic.LoadInt64(&received) == 0 {
+		fail(errors.New("the watches received no event"))
+	}
+}
+
+func init() {
+	modes["watch"] = watchFanOut
+	modes["open-watched"] = watchedOpenLoop
+}

@@ -30,7 +30,7 @@ Peers that are not installed are skipped.
   --quick              1 round of short workloads: shows that all works, not how fast
   --profile DIR        profiles of raftkv's nodes go there, with a summary of self time by function
   --dir DIR            where the data goes, on the disk to measure   the system's temporary folder
-  --out DIR            for results.json and report.html              bench/results
+  --out DIR            for results.json and .html (or etcd-api.*)    bench/results
   --help
 
 Workloads: ${WORKLOADS.map(({ name }) => name).join(", ")}

@@ -1,22 +1,23 @@
 // `npm run bench`: the same loads on raftkv and on its peers, in turn.
-import { mkdir, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { HELP, parseBenchOptions } from "./bench-options.js";
 import type { BenchOptions } from "./bench-options.js";
 import { EXIT_FAILED, runCommand } from "./command.js";
 import type { LoaderGroup } from "./loader/group.js";
 import { JOB_DEFAULTS } from "./loader/protocol.js";
-import { currentCommit, describeThisMachine, measureDiskSyncs } from "./machine.js";
+import { describeThisRun, measureDiskSyncs } from "./machine.js";
 import { measureJob, toMeasurement } from "./measure.js";
 import { summarizeProfiles } from "./profile/summary.js";
 import { Progress } from "./progress.js";
+import { saveResults } from "./report/files.js";
 import { htmlReport } from "./report/html.js";
 import { plainTable } from "./report/plain.js";
 import { RESULTS_FORMAT } from "./report/results.js";
 import type { Measurement, Results } from "./report/results.js";
 import { median } from "./report/summary.js";
 import { costTable, describeMachine, latencyTable, memoryTable, speedTable } from "./report/tables.js";
-import { installedSides, withFolder, withLoaders, withSide } from "./running.js";
+import { inTurns, installedSides, withFolder, withLoaders, withSide } from "./running.js";
 import { earlierBuild } from "./sides/earlier-build.js";
 import { throughEtcdApi } from "./sides/etcd-api.js";
 import { SIDES } from "./sides/index.js";
@@ -85,8 +86,7 @@ class Bench {
   }
 
   async run(): Promise<Results> {
-    const machine = describeThisMachine();
-    const at = new Date().toISOString();
+    const origin = describeThisRun();
     try {
       await this.#withAll(this.#sides, [], (contenders) => this.#compare(contenders));
     } finally {
@@ -95,9 +95,7 @@ class Bench {
     const { keys, loaders, nodes, quick, rounds, seconds, warmupSeconds, workloads } = this.#options;
     return {
       format: RESULTS_FORMAT,
-      at,
-      commit: currentCommit(),
-      machine,
+      ...origin,
       settings: {
         rounds,
         seconds,
@@ -176,10 +174,7 @@ class Bench {
       for (const contender of able) await this.#prepare(contender, workload);
       this.#diskSyncs.push(await measureDiskSyncs(this.#directory, DISK_SECONDS));
       for (let round = 1; round <= this.#options.rounds; round += 1) {
-        // What one leaves behind for the disk and the processors meets another one each time.
-        const first = round % able.length;
-        for (const contender of [...able.slice(first), ...able.slice(0, first)])
-          await this.#measure(contender, workload, round);
+        for (const contender of inTurns(able, round)) await this.#measure(contender, workload, round);
       }
     }
   }
@@ -249,7 +244,10 @@ function leaderOf(running: RunningSide): Promise<string | null> {
   return running.leader().catch(() => null);
 }
 
-async function tell(results: Results, { outDirectory, profileDirectory }: BenchOptions): Promise<void> {
+async function tell(
+  results: Results,
+  { etcdApi, outDirectory, profileDirectory }: BenchOptions,
+): Promise<void> {
   process.stdout.write(`\n${describeMachine(results)}\n`);
   for (const table of [speedTable, latencyTable, memoryTable, costTable])
     process.stdout.write(plainTable(table(results)));
@@ -257,10 +255,9 @@ async function tell(results: Results, { outDirectory, profileDirectory }: BenchO
     if (unsynced !== null)
       process.stdout.write(`${title}: acknowledges before anything is synced; ${unsynced}\n`);
   }
-  await mkdir(outDirectory, { recursive: true });
-  const json = join(outDirectory, "results.json");
-  const html = join(outDirectory, "report.html");
-  await writeFile(json, `${JSON.stringify(results, null, 1)}\n`);
+  const name = etcdApi ? "etcd-api" : "results";
+  const json = await saveResults(outDirectory, name, results);
+  const html = join(outDirectory, `${name}.html`);
   await writeFile(html, htmlReport(results));
   process.stdout.write(`\n${json} has the figures, ${html} the curves.\n`);
   if (profileDirectory !== null)

@@ -1,16 +1,15 @@
 // `npm run bench failover`: how long nobody can write when the leader is killed, stopped by a signal, or ends cleanly.
-import { mkdir, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { EXIT_FAILED, runCommand } from "./command.js";
 import { SIGNALS, runTrial } from "./failover-trial.js";
 import type { TrialOptions } from "./failover-trial.js";
 import type { LoaderGroup } from "./loader/group.js";
-import { currentCommit, describeThisMachine } from "./machine.js";
+import { describeThisRun } from "./machine.js";
 import { integer, names, number, parseValues } from "./options.js";
 import { Progress } from "./progress.js";
 import { failoverTable } from "./report/failover-table.js";
 import type { FailoverResults, Harm, Trial } from "./report/failover-table.js";
+import { saveResults } from "./report/files.js";
 import { plainTable } from "./report/plain.js";
 import { installedSides, withFolder, withLoaders, withSide } from "./running.js";
 import { SIDES } from "./sides/index.js";
@@ -63,24 +62,19 @@ async function main(args: readonly string[], signal: AbortSignal): Promise<numbe
   };
   const peers = names("peers", values["peers"] ?? "etcd", ["etcd"]) as NamedSide[];
   const sides = await installedSides([SIDES.raftkv, ...peers.map((name) => SIDES[name])]);
-  const machine = describeThisMachine();
+  const origin = describeThisRun();
   const trials = await withFolder(values["dir"] ?? tmpdir(), (folder) =>
     withSubjects(sides, folder, signal, (subjects) => runTrials(subjects, options)),
   );
   const results: FailoverResults = {
-    at: new Date().toISOString(),
-    commit: currentCommit(),
-    machine,
+    ...origin,
     clients: options.clients,
     timeoutMs: options.timeoutMs,
     afterSeconds: options.afterSeconds,
     sides: sides.map((side) => ({ name: side.name, title: side.title, version: side.version() })),
     trials,
   };
-  const out = values["out"] ?? "bench/results";
-  await mkdir(out, { recursive: true });
-  const path = join(out, "failover.json");
-  await writeFile(path, `${JSON.stringify(results, null, 1)}\n`);
+  const path = await saveResults(values["out"] ?? "bench/results", "failover", results);
   process.stdout.write(`${plainTable(failoverTable(results))}\n${path} has every trial.\n`);
   return trials.every(({ outage }) => outage.firstAckMicros >= 0) ? 0 : EXIT_FAILED;
 }

@@ -2,10 +2,14 @@ import { execFileSync } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { cpus, loadavg, release, totalmem } from "node:os";
 import { join } from "node:path";
-import type { Machine } from "./report/results.js";
+import type { Machine, Origin } from "./report/results.js";
 import { measureRaw } from "./wal/raw-disk.js";
 
 const SYNC_BYTES = 4096;
+
+export function describeThisRun(): Origin {
+  return { at: new Date().toISOString(), commit: currentCommit(), machine: describeThisMachine() };
+}
 
 export function describeThisMachine(): Machine {
   return {

@@ -1,105 +1,94 @@
-// `npm run bench report`: tables and curves of runs that are over, into docs/performance.md and report.html.
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+// `npm run bench report`: runs the benchmarks behind docs/performance.md, and writes their tables into the page.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import { runCommand } from "./command.js";
-import { UsageError, parseValues } from "./options.js";
-import { failoverTable } from "./report/failover-table.js";
+import { UsageError, names, parseValues } from "./options.js";
 import type { FailoverResults } from "./report/failover-table.js";
-import { growthTables } from "./report/growth-tables.js";
-import type { GrowthResults } from "./report/growth-tables.js";
-import { htmlReport } from "./report/html.js";
-import { markdownTable } from "./report/plain.js";
-import { RESULTS_FORMAT } from "./report/results.js";
+import { loadResults } from "./report/files.js";
+import type { LightResults } from "./report/light-table.js";
+import { failoverSection, heavySection, lightSection, machineSection, withSection } from "./report/page.js";
 import type { Results } from "./report/results.js";
-import { costTable, describeMachine, latencyTable, memoryTable, speedTable } from "./report/tables.js";
+
+const HEAVY =
+  "--peers etcd --workloads put-1,put-256,get-1,get-256 --keys 20000 --rounds 3 --seconds 1.5 --warmup 4 --warmup-fresh 20";
+
+/** The runs behind the page. `name` is the benchmark's name for `npm run bench`. */
+const RUNS = {
+  light: { name: "light", script: "light/main.js", args: "--rounds 2" },
+  heavy: { name: "compare", script: "bench.js", args: HEAVY },
+  "etcd-api": { name: "compare", script: "bench.js", args: `${HEAVY} --etcd-api` },
+  failover: { name: "failover", script: "failover.js", args: "--harms kill,stop --times 3 --after 4" },
+};
+type RunName = keyof typeof RUNS;
 
 const HELP = `Usage: npm run bench report -- [options]
 
-Writes what results.json, failover.json and growth.json hold, those that are there, as tables into a document, between its marks,
-and the curves into report.html beside them.
+Writes the tables of docs/performance.md from saved results. A table without results stays as it is.
 
-  --from DIR   where the benchmarks left their files   bench/results
-  --doc FILE   the document                            docs/performance.md
+  --measure LIST  first makes these runs, or all of them                  none
+  --node LIST     Node.js programs for the light loads                    the one that runs this
+  --from DIR      where the results are                                   bench/results
+  --doc FILE      the page                                                docs/performance.md
   --help
+
+The runs use the etcd and kube-apiserver on the PATH:
+${Object.entries(RUNS)
+  .map(([run, { name, args }]) => `  ${run.padEnd(10)}npm run bench ${name} -- ${args}`)
+  .join("\n")}
 `;
 
-const BEGIN = "<!-- bench:begin -->";
-const END = "<!-- bench:end -->";
-
-function main(args: readonly string[]): number {
-  const values = parseValues(args, { texts: ["from", "doc"], flags: [] });
+async function main(args: readonly string[], signal: AbortSignal): Promise<number> {
+  const values = parseValues(args, { texts: ["measure", "node", "from", "doc"], flags: [] });
   if (values === null) {
     process.stdout.write(HELP);
     return 0;
   }
-  const from = values["from"] ?? "bench/results";
-  const sections = [resultsSection(from), failoverSection(from), growthSection(from)].filter(
-    (text) => text !== "",
-  );
-  if (sections.length === 0) throw new UsageError(`${from} holds no results; \`npm run bench\` makes them`);
-  const doc = values["doc"] ?? "docs/performance.md";
-  writeBetweenMarks(doc, sections.join("\n"));
-  process.stdout.write(`${doc} shows ${sections.length} of 3 parts\n`);
+  const { measure = "none", node, from = "bench/results", doc = "docs/performance.md" } = values;
+  const all = Object.keys(RUNS);
+  for (const run of (measure === "all" ? all : names("measure", measure, all)) as RunName[]) {
+    const more = run === "light" && node !== undefined ? ["--node", node] : [];
+    await execute(run, [...more, "--out", from], signal);
+  }
+  const sections = sectionsOf(from);
+  let page = readFileSync(doc, "utf8");
+  for (const [name, text] of sections) page = withSection(page, name, text);
+  writeFileSync(doc, page);
+  process.stdout.write(`${doc} has new sections: ${[...sections.keys()].join(", ")}\n`);
   return 0;
 }
 
-/** Null when there is no such file. @throws {UsageError} it is none of ours. */
-function readResults(folder: string, name: string): unknown {
-  const path = join(folder, name);
-  if (!existsSync(path)) return null;
-  try {
-    return JSON.parse(readFileSync(path, "utf8")) as unknown;
-  } catch (error) {
-    throw new UsageError(`${path} cannot be read: ${(error as Error).message}`);
-  }
+/** Waits for the benchmark's exit even after Ctrl-C, because the benchmark has clusters to remove. */
+async function execute(run: RunName, more: readonly string[], signal: AbortSignal): Promise<void> {
+  const { args, script } = RUNS[run];
+  const path = fileURLToPath(new URL(script, import.meta.url));
+  const child = spawn(process.execPath, [path, ...args.split(" "), ...more], { stdio: "inherit" });
+  signal.addEventListener("abort", () => child.kill("SIGINT"), { once: true });
+  const [code] = (await once(child, "exit")) as [number | null];
+  if (code !== 0) throw new Error(`the run "${run}" failed; --measure can repeat it and the runs after it`);
 }
 
-function resultsSection(folder: string): string {
-  const results = readResults(folder, "results.json") as Results | null;
-  if (results === null) return "";
-  if (results.format !== RESULTS_FORMAT) {
-    throw new UsageError(
-      `results.json has the format ${String(results.format)}, this reads ${RESULTS_FORMAT}`,
-    );
-  }
-  writeFileSync(join(folder, "report.html"), htmlReport(results));
-  const notes = results.sides.flatMap(({ title, unsynced }) =>
-    unsynced === null ? [] : [`${title} acknowledges before anything is synced: ${unsynced}.`],
-  );
-  const tables = [speedTable, latencyTable, memoryTable, costTable].map((table) =>
-    markdownTable(table(results)),
-  );
-  return ["## Side by side", describeMachine(results), ...notes, ...tables].join("\n\n");
+function sectionsOf(directory: string): Map<string, string> {
+  const light = loadResults(directory, "light") as LightResults | null;
+  const heavy = loadResults(directory, "results") as Results | null;
+  const etcdApi = loadResults(directory, "etcd-api") as Results | null;
+  const failover = loadResults(directory, "failover") as FailoverResults | null;
+  const runs = [light, heavy, etcdApi, failover].filter((run) => run !== null);
+  const [first] = runs;
+  if (first === undefined) throw new UsageError(`${directory} holds no results; --measure all makes them`);
+  const commits = new Set(runs.map(({ commit }) => commit));
+  if (commits.size > 1)
+    process.stderr.write(`warning: the results come from different builds: ${[...commits].join(", ")}\n`);
+  const manifest = readFileSync(new URL("../package.json", import.meta.url), "utf8");
+  const { version } = JSON.parse(manifest) as { version: string };
+  const sections = new Map<string, string>();
+  // The line about the machine describes the whole page, so it changes only together with every table.
+  if (light && heavy && failover) sections.set("machine", machineSection(first, version));
+  if (light) sections.set("light", lightSection(light));
+  if (heavy) sections.set("heavy", heavySection(heavy, etcdApi));
+  if (failover) sections.set("failover", failoverSection(failover));
+  return sections;
 }
 
-function failoverSection(folder: string): string {
-  const results = readResults(folder, "failover.json") as FailoverResults | null;
-  if (results === null) return "";
-  const { afterSeconds, clients, timeoutMs } = results;
-  const how =
-    `${clients} closed-loop clients with a timeout of ${timeoutMs} ms, and a fresh put every 10 ms, watched for ${afterSeconds} s after the harm. ` +
-    "Each side has its default election timeout.";
-  return ["## Failover", `${origin(results)} ${how}`, markdownTable(failoverTable(results))].join("\n\n");
-}
-
-function growthSection(folder: string): string {
-  const results = readResults(folder, "growth.json") as GrowthResults | null;
-  if (results === null) return "";
-  const how = `${results.clients} closed-loop clients, values of 256 bytes.`;
-  return ["## Growth", `${origin(results)} ${how}`, ...growthTables(results).map(markdownTable)].join("\n\n");
-}
-
-function origin({ at, commit, machine }: Pick<GrowthResults, "at" | "commit" | "machine">): string {
-  return `${at.slice(0, 10)}, commit ${commit}, ${machine.cores} × ${machine.cpu}, load ${machine.loadBefore.toFixed(1)} before the run.`;
-}
-
-/** What stood between the marks before is replaced. */
-function writeBetweenMarks(path: string, text: string): void {
-  const before = existsSync(path) ? readFileSync(path, "utf8") : "";
-  const begin = before.indexOf(BEGIN);
-  const end = before.indexOf(END);
-  if (begin === -1 || end < begin) throw new UsageError(`${path} has no lines ${BEGIN} and ${END}`);
-  writeFileSync(path, `${before.slice(0, begin + BEGIN.length)}\n\n${text}\n${before.slice(end)}`);
-}
-
-await runCommand(HELP, () => Promise.resolve(main(process.argv.slice(2))));
+await runCommand(HELP, (signal) => main(process.argv.slice(2), signal));

@@ -31,6 +31,16 @@ export function withSide<T>(
   });
 }
 
+export function addressesOf(running: RunningSide): string[] {
+  return [...running.pids().keys()].map((name) => running.address(name));
+}
+
+/** Rotates the order with each round, so that no side always inherits the leftover disk and CPU work of the same side. */
+export function inTurns<T>(sides: readonly T[], round: number): T[] {
+  const first = round % sides.length;
+  return [...sides.slice(first), ...sides.slice(0, first)];
+}
+
 /** Processes that make load; killed when the signal is aborted, upon which what they were doing fails. */
 export async function withLoaders<T>(
   command: LoaderCommand,

@@ -9,7 +9,7 @@ import type { Run } from "./run.js";
 import { appendToStream, followStream, readStream, writeStream } from "./streams.js";
 import { clientOf } from "./target.js";
 import type { Target } from "./target.js";
-import { watchFanOut } from "./watch.js";
+import { watchFanOut, whileWatchingKeys } from "./watch.js";
 
 /** Requests of an open loop fall due in bursts this far apart: timers of Node.js keep to little less. */
 const OPEN_TICK_MS = 2;
@@ -24,6 +24,7 @@ export const MODES: Record<Job["mode"], Mode> = {
   outage: outageLoop,
   fill,
   open: openLoop,
+  "open-watched": (run) => whileWatchingKeys(run, openLoop),
   watch: watchFanOut,
   "stream-writer": writeStream,
   "stream-follow": followStream,

@@ -5,6 +5,7 @@
 export interface Job {
   /**
    * `closed`: callers that each wait for an answer. `fill`: every key once. `open`: requests fall due at a fixed rate.
+   * `open-watched`: `open`, with a watch on each key.
    * `outage`: `closed`, watching the gaps around the mark. `watch`: one writer, `clients` watchers.
    * `stream-writer`: one writer with `clients` appends under way. `stream-follow`: one writer, `clients` followers.
    * `stream-read`: one reader, from the first record to the last.
@@ -13,6 +14,7 @@ export interface Job {
     | "closed"
     | "fill"
     | "open"
+    | "open-watched"
     | "outage"
     | "watch"
     | "stream-writer"
@@ -82,6 +84,9 @@ export type Report =
 
 /** To the job that runs: the mark, in microseconds since 1970, or that it is to end now. */
 export type Control = { readonly mark: number } | { readonly stop: true };
+
+/** The key in `errors` that counts the requests of an open loop that were still queued at the end. */
+export const OVERDUE = "due, but not sent before the end";
 
 export const JOB_DEFAULTS: Job = {
   mode: "closed",

@@ -3,6 +3,7 @@ import { RaftKvError } from "@raftkv/client";
 import { Latencies } from "./latencies.js";
 import { MODES } from "./modes.js";
 import { OutageWatch } from "./outage.js";
+import { OVERDUE } from "./protocol.js";
 import type { Job, JobResult, Report } from "./protocol.js";
 import type { Target } from "./target.js";
 
@@ -75,7 +76,7 @@ export class Run {
     const seconds = (performance.now() - begin) / 1000;
     const { user, system } = process.cpuUsage(cpu);
     const late = this.overdue();
-    if (late > 0) this.#errors.set("due, but not sent before the end", late);
+    if (late > 0) this.#errors.set(OVERDUE, late);
     const found = {
       seconds,
       operations: this.#operations,

@@ -39,3 +39,25 @@ export async function watchFanOut(run: Run): Promise<void> {
   ending.abort();
   await Promise.all(watching);
 }
+
+/** Runs `load` with one watch on each key. @throws {Error} the watches received no event. */
+export async function whileWatchingKeys(run: Run, load: (run: Run) => Promise<void>): Promise<void> {
+  const { connections, keys } = run.job;
+  const ending = new AbortController();
+  const watches = Array.from({ length: keys }, (_, i) =>
+    clientOf(run.targets[i % connections] as Target).watch({ prefix: keyOf(i) }, { signal: ending.signal }),
+  );
+  await Promise.all(watches.map(({ started }) => started));
+  let events = 0;
+  const watching = watches.map(async (watch) => {
+    try {
+      for await (const event of watch) if (event.kind === "put") events += 1;
+    } catch (error) {
+      if (!ending.signal.aborted) await run.failed(error);
+    }
+  });
+  await load(run);
+  ending.abort();
+  await Promise.all(watching);
+  if (events === 0) throw new Error("the watches received no event");
+}

@@ -1,5 +1,6 @@
-import { execFileSync } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
+import { promisify } from "node:util";
 
 export interface ProcessUse {
   /** CPU seconds, user and system, since the process began. */
@@ -40,6 +41,23 @@ function statusBytes(pid: number, name: string): number {
   } catch {
     return 0;
   }
+}
+
+/** Runs a program to its end. Bash's `time` reports milliseconds, whereas /proc counts in ticks of 10 ms. */
+export async function timeProcess(
+  program: string,
+  args: readonly string[],
+  options: { readonly env: NodeJS.ProcessEnv; readonly signal: AbortSignal },
+): Promise<{ readonly cpuSeconds: number; readonly stdout: string }> {
+  const script = 'TIMEFORMAT="%3U %3S"; time "$@"';
+  const { stdout, stderr } = await promisify(execFile)(
+    "bash",
+    ["-c", script, "bash", program, ...args],
+    options,
+  );
+  // The locale may use a decimal comma.
+  const [user, system] = stderr.replaceAll(",", ".").trim().split(/\s+/).slice(-2);
+  return { cpuSeconds: Number(user) + Number(system), stdout };
 }
 
 let ticks: number | null = null;

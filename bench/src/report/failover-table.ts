@@ -1,7 +1,7 @@
 import type { Outage } from "../loader/protocol.js";
 import type { SideName } from "../sides/side.js";
 import { millis } from "./format.js";
-import type { Machine } from "./results.js";
+import type { Origin } from "./results.js";
 import { median } from "./summary.js";
 import type { Table } from "./tables.js";
 
@@ -14,10 +14,7 @@ export interface Trial {
 }
 
 /** `failover.json`. */
-export interface FailoverResults {
-  readonly at: string;
-  readonly commit: string;
-  readonly machine: Machine;
+export interface FailoverResults extends Origin {
   readonly clients: number;
   readonly timeoutMs: number;
   readonly afterSeconds: number;
@@ -55,12 +52,12 @@ export function failoverTable({ sides, trials }: FailoverResults): Table {
   return {
     title: "Failover under load, in ms: median (least to most)",
     head: [
-      "harm",
+      "failure",
       "side",
-      "times",
+      "trials",
       "to the first acknowledged write",
-      "longest gap of all",
-      "longest gap of any client",
+      "longest pause of all writes",
+      "longest wait of any client",
     ],
     rows,
   };

@@ -13,8 +13,8 @@ export function plainTable({ title, head, rows }: Table): string {
   return `\n${title}\n${table.toString()}\n`;
 }
 
-export function markdownTable({ title, head, rows }: Table): string {
+export function markdownTable({ head, rows }: Omit<Table, "title">): string {
   const line = (cells: readonly string[]): string => `| ${cells.join(" | ")} |`;
   const lines = [line(head), line(head.map((_, index) => (index === 0 ? "---" : "---:"))), ...rows.map(line)];
-  return `### ${title}\n\n${lines.join("\n")}\n`;
+  return `${lines.join("\n")}\n`;
 }

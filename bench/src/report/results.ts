@@ -13,6 +13,14 @@ export interface Machine {
   readonly loadBefore: number;
 }
 
+/** The time, build and machine of a run. */
+export interface Origin {
+  /** The start of the run, in ISO 8601. */
+  readonly at: string;
+  readonly commit: string;
+  readonly machine: Machine;
+}
+
 export interface SideResult {
   readonly name: SideName;
   readonly title: string;
@@ -52,12 +60,8 @@ export interface WorkloadResult {
 }
 
 /** `results.json`. */
-export interface Results {
+export interface Results extends Origin {
   readonly format: number;
-  /** ISO 8601. */
-  readonly at: string;
-  readonly commit: string;
-  readonly machine: Machine;
   readonly settings: Readonly<Record<string, number | boolean>>;
   /** Writes of 4 KiB and fdatasync, one after the other, in a second before each workload. */
   readonly diskSyncsPerSecond: readonly number[];

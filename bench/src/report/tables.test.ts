@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { htmlReport } from "./html.js";
+import { heavySection, withSection } from "./page.js";
 import { RESULTS_FORMAT } from "./results.js";
 import type { Measurement, Results } from "./results.js";
 import { memoryTable, speedTable } from "./tables.js";
@@ -80,5 +81,22 @@ describe("Tables of the benchmark", () => {
     const page = htmlReport(RESULTS);
     expect(page).to.include("x &lt;1&gt;").and.to.include("<svg");
     expect(page).not.to.match(/src=|href=|@import|url\(/);
+  });
+});
+
+describe("The performance page", () => {
+  it("shows the native run and the run through etcd's API in one table, each with its own ratio", () => {
+    const measurements = [measurement(1, "etcd", 100), measurement(1, "raftkv", 200)];
+    const lines = heavySection(RESULTS, { ...RESULTS, measurements }).split("\n");
+    expect(lines.slice(2, 4)).to.deep.equal([
+      "| put, 64 clients | 400 NOT SYNCED | 2,000 | 5.00 × | 5.00 | 5.00 |",
+      "| put, 64 clients, etcd's API | 100 NOT SYNCED | 200 | 2.00 × | 5.00 | 5.00 |",
+    ]);
+  });
+
+  it("changes only between the marks of a section, and rejects a page without them", () => {
+    const page = "top <!-- a:begin -->old<!-- a:end --> <!-- b:begin -->kept<!-- b:end -->";
+    expect(withSection(page, "a", "new")).to.equal(page.replace("old", "\n\nnew\n\n"));
+    expect(() => withSection(page, "c", "new")).to.throw("<!-- c:begin -->");
   });
 });

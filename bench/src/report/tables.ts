@@ -28,7 +28,7 @@ export function speedTable(results: Results): Table {
   return { title: "Operations a second, medians of the rounds", head, rows };
 }
 
-function speedOf(cell: Cell | undefined): string {
+export function speedOf(cell: Cell | undefined): string {
   if (cell === undefined) return NONE;
   const failed = cell.errors === 0 ? "" : ` (${cell.errors} failed)`;
   const unsynced = cell.synced === false ? " NOT SYNCED" : "";
@@ -49,7 +49,7 @@ export function latencyTable(results: Results): Table {
   return { title: "Latency in milliseconds, p50 / p99", head, rows };
 }
 
-function ratioCell(ratio: Ratio | null): string {
+export function ratioCell(ratio: Ratio | null): string {
   if (ratio === null) return NONE;
   const { highest, lowest } = ratio;
   const spread = lowest === highest ? "" : ` (${lowest.toFixed(1)} to ${highest.toFixed(1)})`;

@@ -13,25 +13,32 @@ const START_LIMIT_MS = 30_000;
 const QUOTA_BYTES = 8 * 1024 ** 3;
 /** Of the log; what the backend syncs, every 100 ms, comes on top, as LevelDB's does at raftkv. */
 const FSYNCS = ["etcd_disk_wal_fsync_duration_seconds_count"];
-const MODES: readonly Job["mode"][] = ["closed", "fill", "open", "outage", "watch"];
+const MODES: readonly Job["mode"][] = ["closed", "fill", "open", "open-watched", "outage", "watch"];
 
-let program = "";
+let loaderProgram = "";
 
-export const etcd: Side = {
-  name: "etcd",
-  title: "etcd",
-  unsynced: null,
-  can: ({ mode }) => MODES.includes(mode),
-  missing: () =>
-    versionOf("etcd", "--version") === null
-      ? "etcd is not installed: apt-get install etcd-server"
-      : missingForEtcdLoader(),
-  prepare: async () => {
-    program = await compileLoader("etcd");
-  },
-  version: () => versionOf("etcd", "--version") ?? "",
-  start: startEtcd,
-};
+export const etcd = etcdAt("etcd", { needsLoader: true });
+
+/** Returns the side that runs `program`. Go and etcd's client library are required only if `needsLoader` is set. */
+export function etcdAt(program: string, { needsLoader }: { readonly needsLoader: boolean }): Side {
+  let version: string | null = null;
+  return {
+    name: "etcd",
+    title: "etcd",
+    unsynced: null,
+    can: ({ mode }) => MODES.includes(mode),
+    missing: () => {
+      if (versionOf(program, "--version") === null)
+        return "etcd is not installed: apt-get install etcd-server";
+      return needsLoader ? missingForEtcdLoader() : null;
+    },
+    prepare: async () => {
+      if (needsLoader) loaderProgram = await compileLoader("etcd");
+    },
+    version: () => (version ??= versionOf(program, "--version")?.replace(" Version:", "") ?? ""),
+    start: (options) => startEtcd(program, options),
+  };
+}
 
 export function missingForEtcdLoader(): string | null {
   return missingForLoader("go.etcd.io/etcd/clientv3", "golang-etcd-server-dev");
@@ -39,11 +46,11 @@ export function missingForEtcdLoader(): string | null {
 
 /** After `etcd.prepare()`. */
 export function etcdLoader(addresses: readonly string[]): LoaderCommand {
-  return { command: program, args: [addresses.join(",")] };
+  return { command: loaderProgram, args: [addresses.join(",")] };
 }
 
 /** Its defaults in all that bears on speed and safety. */
-async function startEtcd({ directory, nodes, signal }: StartOptions): Promise<RunningSide> {
+async function startEtcd(program: string, { directory, nodes, signal }: StartOptions): Promise<RunningSide> {
   const ports = await freePorts(2 * nodes);
   const members = Array.from({ length: nodes }, (_, index) => ({
     name: `e${index + 1}`,
@@ -67,7 +74,7 @@ async function startEtcd({ directory, nodes, signal }: StartOptions): Promise<Ru
     };
     servers.start(
       name,
-      "etcd",
+      program,
       Object.entries(settings).map(([key, value]) => `--${key}=${value}`),
     );
   }

@@ -1,6 +1,9 @@
+import { execFile } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import {
   probeReady,
   probeStatus,
@@ -11,6 +14,7 @@ import {
   waitUntilServing,
 } from "@raftkv/cli";
 import { scrape } from "../meters/scrape.js";
+import { versionOf } from "./go.js";
 import { SideError } from "./side.js";
 import type { RunningSide, ServerCounters, Side, StartOptions } from "./side.js";
 
@@ -35,14 +39,51 @@ export const raftkv: Side = {
   can: () => true,
   missing: () => null,
   prepare: () => Promise.resolve(),
-  version: () => `Node.js ${process.version}`,
-  start: startRaftkv,
+  version: () => `Node.js ${process.versions.node}`,
+  start: (options) => startRaftkv(options, null),
 };
 
-async function startRaftkv(options: StartOptions): Promise<RunningSide> {
+/** A built checkout of raftkv, and the Node.js program that runs it. */
+export interface Build {
+  readonly node: string;
+  readonly checkout: string;
+}
+
+export const THIS_BUILD: Build = {
+  node: process.execPath,
+  checkout: fileURLToPath(new URL("../../..", import.meta.url)),
+};
+
+/** Returns a side whose cluster is started as a user starts it, by `raftkv cluster start --detach`. */
+export function raftkvByCommand(build: Build): Side {
+  const name = build.checkout === THIS_BUILD.checkout ? "raftkv" : "before";
+  const version = `Node.js ${versionOf(build.node, "--version")?.slice(1)}`;
+  return {
+    ...raftkv,
+    name,
+    title: name,
+    version: () => version,
+    start: (options) => startRaftkv(options, build),
+  };
+}
+
+/** Returns the path of the script that the build installs as `raftkv`. */
+export function commandOf({ checkout }: Build): string {
+  const manifest = readFileSync(join(checkout, "package.json"), "utf8");
+  return resolve(checkout, (JSON.parse(manifest) as { bin: { raftkv: string } }).bin.raftkv);
+}
+
+/** Returns this process's environment without the variables that configure or tune raftkv. */
+export function plainEnvironment(): NodeJS.ProcessEnv {
+  const tuning = /^(?:RAFTKV_.*|NODE_OPTIONS|GLIBC_TUNABLES|UV_THREADPOOL_SIZE)$/;
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !tuning.test(name)));
+}
+
+/** Starts the nodes by the command of `build`, or from this process if `build` is null. */
+async function startRaftkv(options: StartOptions, build: Build | null): Promise<RunningSide> {
   const { directory, nodes, signal, profileDirectory } = options;
   const home = join(directory, "cluster");
-  const env = await environment(profileDirectory);
+  const env = await withProfiler(build === null ? process.env : plainEnvironment(), profileDirectory);
   const slow: string[] = [];
   const stop = async (): Promise<void> => {
     if (readCluster(home) === null) return;
@@ -58,10 +99,15 @@ async function startRaftkv(options: StartOptions): Promise<RunningSide> {
     args: [LOADER, "raftkv", endpoints.join(",")],
   });
   try {
-    const started = await startCluster(home, { nodes, clientPort: 0, peerPort: 0 }, env);
-    await waitUntilServing(started, { limitMs: START_LIMIT_MS, signal });
+    if (build === null) {
+      const started = await startCluster(home, { nodes, clientPort: 0, peerPort: 0 }, env);
+      await waitUntilServing(started, { limitMs: START_LIMIT_MS, signal });
+    } else {
+      const flags = ["--detach", `--dir=${home}`, `--nodes=${nodes}`, "--client-port=0", "--peer-port=0"];
+      await promisify(execFile)(build.node, [commandOf(build), "cluster", "start", ...flags], { env });
+    }
     signal.throwIfAborted();
-    const addresses = new Map(started.state.nodes.map(({ name, client }) => [name, client]));
+    const addresses = new Map(readCluster(home)?.nodes.map(({ name, client }) => [name, client]));
     const address = (name: string): string => {
       const found = addresses.get(name);
       if (found === undefined) throw new SideError(`there is no node ${name}`);
@@ -76,6 +122,7 @@ async function startRaftkv(options: StartOptions): Promise<RunningSide> {
       leader: () => findLeader(addresses),
       signal: (name, kind) => signalNode(home, name, kind),
       restart: async (name) => {
+        if (build !== null) throw new SideError("a node that the command started cannot be restarted here");
         await startNode(home, name, START_LIMIT_MS, env);
       },
       address,
@@ -89,12 +136,15 @@ async function startRaftkv(options: StartOptions): Promise<RunningSide> {
 }
 
 /** Node.js 20 takes no --cpu-prof from the environment, but a module to import first. */
-async function environment(profileDirectory: string | null): Promise<NodeJS.ProcessEnv> {
-  if (profileDirectory === null) return process.env;
+async function withProfiler(
+  env: NodeJS.ProcessEnv,
+  profileDirectory: string | null,
+): Promise<NodeJS.ProcessEnv> {
+  if (profileDirectory === null) return env;
   await mkdir(profileDirectory, { recursive: true });
-  const options = [process.env["NODE_OPTIONS"], `--import=${PROFILER}`];
+  const options = [env["NODE_OPTIONS"], `--import=${PROFILER}`];
   return {
-    ...process.env,
+    ...env,
     NODE_OPTIONS: options.filter((option) => option !== undefined).join(" "),
     RAFTKV_BENCH_PROFILE_DIR: profileDirectory,
   };

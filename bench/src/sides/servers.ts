@@ -94,10 +94,10 @@ async function hasGone(child: ChildProcess): Promise<void> {
 export async function waitFor(
   what: string,
   isSo: () => Promise<boolean>,
-  { limitMs, signal }: { readonly limitMs: number; readonly signal: AbortSignal },
+  { limitMs, everyMs = POLL_MS, signal }: { limitMs: number; everyMs?: number; signal: AbortSignal },
 ): Promise<void> {
   const end = performance.now() + limitMs;
-  for (let reason = ""; ; await delay(POLL_MS)) {
+  for (let reason = ""; ; await delay(everyMs)) {
     signal.throwIfAborted();
     try {
       if (await isSo()) return;

@@ -1,0 +1,117 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { ApiServer } from "../kubernetes/api-server.js";
+import { runScenario } from "../kubernetes/scenario.js";
+import { JOB_DEFAULTS, OVERDUE } from "../loader/protocol.js";
+import { measureJob, percentilesOf } from "../measure.js";
+import { timeProcess } from "../meters/processes.js";
+import { ServerMeter } from "../meters/server-use.js";
+import type { ServerUse } from "../meters/server-use.js";
+import type { Progress } from "../progress.js";
+import type { Figures } from "../report/light-table.js";
+import { median, percentile } from "../report/summary.js";
+import { addressesOf, withFolder, withLoaders } from "../running.js";
+import { commandOf, plainEnvironment } from "../sides/raftkv.js";
+import type { Build } from "../sides/raftkv.js";
+import type { RunningSide } from "../sides/side.js";
+import type { LightOptions, LoadName } from "./options.js";
+
+const MIB = 1024 * 1024;
+const FULL = { configMaps: 1_000, settleSeconds: 5, idleSeconds: 30, mixedSeconds: 10, commands: 5 };
+const QUICK = { configMaps: 20, settleSeconds: 0, idleSeconds: 1, mixedSeconds: 1, commands: 1 };
+
+/** One contestant's fresh cluster, ready for a load. */
+export interface Turn {
+  readonly running: RunningSide;
+  /** Null for etcd. */
+  readonly build: Build | null;
+  readonly options: LightOptions;
+  readonly progress: Progress;
+  readonly signal: AbortSignal;
+}
+
+export const LOADS: Readonly<Record<LoadName, (turn: Turn) => Promise<Figures>>> = {
+  kubernetes,
+  idle,
+  mixed,
+  command,
+  // The caller times the start of every cluster.
+  start: () => Promise.resolve({}),
+};
+
+async function kubernetes({ options, progress, running, signal }: Turn): Promise<Figures> {
+  const server = { program: options.apiServer, endpoints: addressesOf(running), signal };
+  const scenario = { size: sizesOf(options).configMaps, onStep: (title: string) => progress.detail(title) };
+  const [createSeconds, use] = await metered(running, () =>
+    withFolder(options.directory, (directory) =>
+      ApiServer.run({ ...server, directory }, (api) => runScenario(api, scenario)),
+    ),
+  );
+  return {
+    kubernetesCpu: use.cpuSeconds,
+    kubernetesCreate: createSeconds,
+    kubernetesMemory: use.peakResidentBytes / MIB,
+  };
+}
+
+async function idle({ options, running, signal }: Turn): Promise<Figures> {
+  const { idleSeconds, settleSeconds } = sizesOf(options);
+  await delay(settleSeconds * 1000, undefined, { signal });
+  const [, use] = await metered(running, () => delay(idleSeconds * 1000, undefined, { signal }));
+  return { idleCpu: use.cpuSeconds, idleMemory: use.peakResidentBytes / MIB };
+}
+
+function mixed({ options, progress, running, signal }: Turn): Promise<Figures> {
+  const shape = { ...JOB_DEFAULTS, clients: 5, connections: 5, keys: 100 };
+  const seconds = sizesOf(options).mixedSeconds;
+  const job = { ...shape, mode: "open-watched", operation: "mixed", ratePerSecond: 100, seconds } as const;
+  const cluster = withoutScrapes(running);
+  return withLoaders(running.loader, { count: 1, signal }, async (loaders) => {
+    await measureJob(cluster, loaders, { ...shape, mode: "fill", warmupSeconds: 0 }, progress);
+    const { result, servers } = await measureJob(cluster, loaders, job, progress);
+    // A few requests may still be queued when the window closes. They are not failures.
+    const failed = Object.entries(result.errors).filter(([code]) => code !== OVERDUE);
+    if (failed.length > 0) throw new Error(`requests failed: ${JSON.stringify(failed)}`);
+    return {
+      mixedCpu: servers.cpuSeconds,
+      mixedP99: percentile({ percentiles: percentilesOf(result) }, 99) / 1000,
+      mixedMemory: servers.peakResidentBytes / MIB,
+    };
+  });
+}
+
+async function command({ build, options, running, signal }: Turn): Promise<Figures> {
+  if (build === null) return {};
+  const env = { ...plainEnvironment(), RAFTKV_ENDPOINTS: addressesOf(running).join(",") };
+  const time = (...args: string[]) => timeProcess(build.node, args, { env, signal });
+  const raftkv = commandOf(build);
+  // The first calls fill the page cache and the cache of compiled code, as any earlier use of the command would.
+  await time(raftkv, "kv", "put", "greeting", "hello");
+  await time(raftkv, "kv", "get", "greeting");
+  const gets: number[] = [];
+  const bare: number[] = [];
+  while (gets.length < sizesOf(options).commands) {
+    const { cpuSeconds, stdout } = await time(raftkv, "kv", "get", "greeting");
+    if (stdout !== "hello") throw new Error(`raftkv kv get printed "${stdout}"`);
+    gets.push(cpuSeconds * 1000);
+    bare.push((await time("-e", "0")).cpuSeconds * 1000);
+  }
+  return { commandCpu: median(gets), bareCpu: median(bare) };
+}
+
+function sizesOf({ quick }: LightOptions): typeof FULL {
+  return quick ? QUICK : FULL;
+}
+
+/** Serving /metrics costs a node CPU time and memory, which would distort a light load. */
+function withoutScrapes(running: RunningSide): RunningSide {
+  return { ...running, counters: () => Promise.resolve(null) };
+}
+
+async function metered<T>(running: RunningSide, work: () => Promise<T>): Promise<[T, ServerUse]> {
+  const meter = new ServerMeter(withoutScrapes(running));
+  try {
+    return [await work(), await meter.read()];
+  } finally {
+    meter.stop();
+  }
+}

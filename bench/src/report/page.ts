@@ -1,0 +1,67 @@
+// The generated sections of docs/performance.md.
+import { UsageError } from "../options.js";
+import { failoverTable } from "./failover-table.js";
+import type { FailoverResults } from "./failover-table.js";
+import { mebibytes, millis } from "./format.js";
+import { lightTable } from "./light-table.js";
+import type { LightResults } from "./light-table.js";
+import { markdownTable } from "./plain.js";
+import type { Origin, Results } from "./results.js";
+import { memoryOf, ratioTo, rowsOf } from "./summary.js";
+import { ratioCell, speedOf } from "./tables.js";
+
+export function machineSection({ at, machine }: Origin, version: string): string {
+  const { cores, cpu, kernel, memoryBytes } = machine;
+  const linux = /^\d+\.\d+/.exec(kernel)?.[0] ?? kernel;
+  const memory = Math.round(memoryBytes / 1024 ** 3);
+  return `Measured on ${at.slice(0, 10)} with raftkv ${version}: ${cores} × ${cpu}, ${memory} GiB, Linux ${linux}.`;
+}
+
+/** @throws {UsageError} the run is not fit for the page. */
+export function lightSection(results: LightResults): string {
+  const { failures, kubernetes, quick, rounds } = results;
+  if (quick) throw new UsageError("light.json comes from a run with --quick");
+  if (failures.length > 0) throw new UsageError(`light.json records a failure: ${failures[0]}`);
+  const note = `Medians of ${rounds} rounds, with their range${kubernetes === null ? "" : `. ${kubernetes}`}.`;
+  return `${markdownTable(lightTable(results))}\n${note}`;
+}
+
+/** Puts the run through raftkv's own client and the run through etcd's API into one table. */
+export function heavySection(native: Results, etcdApi: Results | null): string {
+  const rows = (results: Results, suffix: string): string[][] =>
+    rowsOf(results).map(({ workload, cells }) => {
+      const both = [cells.get("etcd"), cells.get("raftkv")];
+      return [
+        `${workload.title}${suffix}`,
+        ...both.map(speedOf),
+        ratioCell(ratioTo(results, workload.name, "etcd")),
+        ...both.map((cell) => (cell === undefined ? "" : millis(cell.p99))),
+      ];
+    });
+  const table = markdownTable({
+    head: ["operations a second", "etcd", "raftkv", "ratio", "etcd's p99, ms", "raftkv's p99, ms"],
+    rows: [...rows(native, ""), ...(etcdApi === null ? [] : rows(etcdApi, ", etcd's API"))],
+  });
+  const { rounds, seconds } = native.settings;
+  const [own, theirs] = [memoryOf(native, "raftkv"), memoryOf(native, "etcd")].map(mebibytes);
+  return (
+    `${table}\nMedians of ${rounds} rounds of ${seconds} s, with the range of the rounds' ratios. ${versionsOf(native)}\n` +
+    `During the puts, raftkv's largest node used ${own} and etcd's ${theirs}.`
+  );
+}
+
+export function failoverSection(results: FailoverResults): string {
+  return `${markdownTable(failoverTable(results))}\nMilliseconds: median (range). ${versionsOf(results)}`;
+}
+
+function versionsOf({ sides }: Results | FailoverResults): string {
+  return `${sides.map(({ version }) => version).join(", ")}.`;
+}
+
+/** Replaces the text between `<!-- NAME:begin -->` and `<!-- NAME:end -->`. @throws {UsageError} a mark is missing. */
+export function withSection(page: string, name: string, text: string): string {
+  const [opening, closing] = [`<!-- ${name}:begin -->`, `<!-- ${name}:end -->`];
+  const [begin, end] = [page.indexOf(opening), page.indexOf(closing)];
+  if (begin === -1 || end < begin) throw new UsageError(`the page lacks ${opening} and ${closing}`);
+  return `${page.slice(0, begin)}${opening}\n\n${text}\n\n${page.slice(end)}`;
+}
