@@ -1,62 +1,38 @@
-// `npm run mutants store`, and the same for `fsm`, `node` and `client`: each rule broken on purpose, and a test must notice.
+// `npm run mutants NAME`, for every package except raft, whose mutants run against the simulator.
 import { availableParallelism } from "node:os";
-import { parseArgs } from "node:util";
+import { ProgramError, UsageError, option, runProgram } from "../tests/kit/dist/index.js";
 import { MutantError, judge, misfits, mutantsOf, recordKillers } from "./mutant-judge.mjs";
 
-const usage = (name) => `usage: npm run mutants ${name} -- [options]
+const OPTIONS = {
+  only: option.list("only the mutants of these rules, or with this text in their descriptions", []),
+  jobs: option.integer("mutants at a time", availableParallelism()),
+  table: option.flag("print a table of what caught each mutant"),
+  record: option.flag("write each mutant's killer to test/mutants/killers.json, so that it is tried first"),
+};
 
-Breaks the rules of packages/${name} one by one in a copy of its source, and demands that its tests notice.
-
-  --only A,B   the mutants of these rules, or with this text in what they say
-  --jobs N     mutants at a time (default: one for each processor)
-  --table      print a table of what noticed each
-  --record     note in test/mutants/killers.json which test file killed each; it is tried first from then on
-`;
-
-/** Resolves with the exit code: 0 all are killed, 1 one lives, 2 a wrong option, 3 the table is out of step with the source. */
-export async function mutants(name, args) {
-  const { values } = parseArgs({
+export function mutants(name, args) {
+  const about = `Breaks the rules of packages/${name} one by one in a copy of its source. Fails unless its tests catch each one.
+Exits with 3 if a mutant does not apply or compile.`;
+  return runProgram(
+    { name: `mutants ${name}`, about, options: OPTIONS, run: (values) => run(name, values) },
     args,
-    options: {
-      only: { type: "string" },
-      jobs: { type: "string", default: `${availableParallelism()}` },
-      table: { type: "boolean" },
-      record: { type: "boolean" },
-      help: { type: "boolean" },
-    },
-  });
-  if (values.help === true) {
-    process.stdout.write(usage(name));
-    return 0;
-  }
-  const parts = values.only?.split(",") ?? [];
-  const chosen = (await mutantsOf(name)).filter(
-    ({ rule, says }) => parts.length === 0 || parts.some((part) => rule === part || says.includes(part)),
   );
-  if (chosen.length === 0) return wrong(`no mutant is named by --only ${values.only}`);
-  const jobs = Number(values.jobs);
-  if (!Number.isInteger(jobs) || jobs < 1)
-    return wrong(`--jobs ${values.jobs}: a whole number from 1 is wanted`);
-  const wrongOnes = misfits(name, chosen);
-  if (wrongOnes.length > 0) {
-    for (const misfit of wrongOnes) process.stderr.write(`error: ${misfit}\n`);
-    return 3;
-  }
-  try {
-    const withTable = values.table === true;
-    const verdicts = await judge(name, chosen, { jobs, allHistories: withTable, onVerdict: tell });
-    if (values.record === true) await recordKillers(name, verdicts);
-    return report(verdicts, withTable);
-  } catch (error) {
-    if (!(error instanceof MutantError)) throw error;
-    process.stderr.write(`error: ${error.message}\n`);
-    return 3;
-  }
 }
 
-function wrong(message) {
-  process.stderr.write(`error: ${message}\n`);
-  return 2;
+async function run(name, { jobs, only, record, table: withTable }) {
+  const chosen = (await mutantsOf(name)).filter(
+    ({ rule, says }) => only.length === 0 || only.some((part) => rule === part || says.includes(part)),
+  );
+  if (chosen.length === 0) throw new UsageError(`--only ${only.join(",")} matches no mutant`);
+  const stale = misfits(name, chosen);
+  if (stale.length > 0) throw new ProgramError(stale.join("\nerror: "), 3);
+  try {
+    const verdicts = await judge(name, chosen, { jobs, allHistories: withTable, onVerdict: tell });
+    if (record) await recordKillers(name, verdicts);
+    return report(verdicts, withTable);
+  } catch (error) {
+    throw error instanceof MutantError ? new ProgramError(error.message, 3) : error;
+  }
 }
 
 function tell({ mutant: { rule, says }, test, histories }) {

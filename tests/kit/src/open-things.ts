@@ -40,6 +40,8 @@ function closeOwnedBy(isOver: (owner: Mocha.Test | string | null) => boolean): P
   return closeAll([...owners].flatMap(([thing, owner]) => (isOver(owner) ? [thing] : [])));
 }
 
+export const closeEverything = (): Promise<void> => closeOwnedBy(() => true);
+
 export const mochaHooks: Mocha.RootHookObject = {
   beforeEach(this: Mocha.Context) {
     runningTest = this.currentTest ?? null;
@@ -52,5 +54,5 @@ export const mochaHooks: Mocha.RootHookObject = {
     runningTest = null;
     return closeOwnedBy((owner) => owner === test);
   },
-  afterAll: () => closeOwnedBy(() => true),
+  afterAll: closeEverything,
 };

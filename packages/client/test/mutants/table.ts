@@ -1,4 +1,4 @@
-import type { Mutant } from "./mutant.js";
+import type { Mutant } from "@raftkv/kit";
 
 /** Errors that show only with two of something: batches, leases, watches, waiters, sessions or endpoints. */
 export const MUTANTS: readonly Mutant[] = [

@@ -1,25 +1,6 @@
+import { mutantsIn } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
 import { TRANSPORT_MUTANTS } from "./transport.js";
-
-/** One way to break a rule: a snippet that stands once in a file of `src`, what to put in its place, and the tests that are to notice. */
-export interface Mutant {
-  readonly rule: string;
-  readonly says: string;
-  readonly file: string;
-  readonly original: string;
-  readonly replacement: string;
-  readonly tests: readonly string[];
-}
-
-function mutantsIn(file: string, ...tests: string[]) {
-  return (rule: string, says: string, [original, replacement]: readonly [string, string]): Mutant => ({
-    rule,
-    says,
-    file,
-    original,
-    replacement,
-    tests,
-  });
-}
 
 const ranges = mutantsIn("kv/ranges.ts", "services/kv");
 const large = mutantsIn("kv/large-answers.ts", "services/large-answers");

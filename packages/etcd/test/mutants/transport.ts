@@ -1,4 +1,4 @@
-import type { Mutant } from "./table.js";
+import type { Mutant } from "@raftkv/kit";
 
 type Row = readonly [says: string, file: string, original: string, replacement: string];
 

@@ -1,5 +1,5 @@
-import { mutant } from "./mutant.js";
-import type { Mutant } from "./mutant.js";
+import { mutant } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
 
 /** Streams, counters, keys that expire, and chosen lease ids. */
 export const FORMAT_6_MUTANTS: readonly Mutant[] = [

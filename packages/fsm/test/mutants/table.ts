@@ -1,6 +1,6 @@
+import { mutant } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
 import { FORMAT_6_MUTANTS } from "./format-6.js";
-import { mutant } from "./mutant.js";
-import type { Mutant } from "./mutant.js";
 import { USERS_MUTANTS } from "./users.js";
 
 /** At least one for each rule that is the state machine's; F6 is the node's. Those without a rule break what commands mean. */

@@ -1,5 +1,5 @@
-import { mutant } from "./mutant.js";
-import type { Mutant } from "./mutant.js";
+import { mutant } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
 
 /** Users, permissions and the owners of sessions. */
 export const USERS_MUTANTS: readonly Mutant[] = [

@@ -1,5 +1,6 @@
 import { SingleBar } from "cli-progress";
-import { parseOptions, replayLine, UsageError, USAGE } from "./arguments.js";
+import { runProgram } from "@raftkv/kit";
+import { OPTIONS, optionsOf, replayLine } from "./arguments.js";
 import type { Options } from "./arguments.js";
 import { loadCore, REAL_CORE } from "./core.js";
 import { REAL_WAL } from "./wal-module.js";
@@ -12,13 +13,7 @@ import { Summary } from "./summary.js";
 /** Failing seeds that are shrunk and shown; the others are named. */
 const SHOWN = 3;
 
-/** `npm run sim`. Resolves with the exit code. */
-async function main(args: readonly string[]): Promise<number> {
-  const options = parseOptions(args);
-  if (options.help) {
-    process.stdout.write(USAGE);
-    return 0;
-  }
+function main(options: Options): Promise<number> {
   if (options.traces) return printTraces(options);
   return options.isSingle ? runOne(options) : runMany(options);
 }
@@ -135,10 +130,9 @@ function startProgress(total: number, options: Options): Progress {
   };
 }
 
-try {
-  process.exitCode = await main(process.argv.slice(2));
-} catch (error) {
-  if (!(error instanceof UsageError)) throw error;
-  process.stderr.write(`error: ${error.message}\n\n${USAGE}`);
-  process.exitCode = 2;
-}
+process.exitCode = await runProgram({
+  name: "sim",
+  about: `Runs Raft cores in virtual time under random faults, and checks the rules after every step.`,
+  options: OPTIONS,
+  run: (values) => main(optionsOf(values)),
+});

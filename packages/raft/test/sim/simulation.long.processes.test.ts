@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { parseOptions, replayLine, UsageError } from "./arguments.js";
+import { UsageError } from "@raftkv/kit";
+import { parseOptions, replayLine } from "./arguments.js";
 import { loadCore, REAL_CORE } from "./core.js";
 import type { CoreModule } from "./core.js";
 import { REAL_WAL } from "./wal-module.js";
@@ -174,10 +175,10 @@ describe("the simulator's parts", () => {
   it("say which option is wrong, and what is allowed", () => {
     expect(() => parseOptions(["--seeds", "many"])).to.throw(
       UsageError,
-      '--seeds is "many"; it wants a whole number',
+      '--seeds is "many", but must be a whole number',
     );
     expect(() => parseOptions(["--servers", "8"])).to.throw(UsageError, "from 1 to 7");
-    expect(() => parseOptions(["--without", "rain"])).to.throw(UsageError, "there are loss, duplicate");
+    expect(() => parseOptions(["--without", "rain"])).to.throw(UsageError, "one of loss, duplicate");
     expect(() => parseOptions(["--sed", "1"])).to.throw(UsageError, "--sed");
   });
 });

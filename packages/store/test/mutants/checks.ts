@@ -1,5 +1,5 @@
-import { mutant, noticedBy } from "./mutant.js";
-import type { Mutant } from "./mutant.js";
+import { mutant, noticedBy } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
 
 /** Of the rules by which damage is noticed. */
 export const MUTANTS_OF_CHECKS: readonly Mutant[] = [

@@ -1,5 +1,5 @@
-import { mutant, noticedBy } from "./mutant.js";
-import type { Mutant } from "./mutant.js";
+import { mutant, noticedBy } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
 import { MUTANTS_OF_CHECKS } from "./checks.js";
 import { MUTANTS_OF_TABLES } from "./tables.js";
 import { MUTANTS_OF_TWO } from "./two-at-once.js";

@@ -1,5 +1,5 @@
-import { mutant } from "./mutant.js";
-import type { Mutant } from "./mutant.js";
+import { mutant } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
 
 /** Those of the sorted tables, and of what goes with them. */
 export const MUTANTS_OF_TABLES: readonly Mutant[] = [

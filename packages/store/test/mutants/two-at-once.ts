@@ -1,5 +1,5 @@
-import { mutant, noticedBy } from "./mutant.js";
-import type { Mutant } from "./mutant.js";
+import { mutant, noticedBy } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
 
 /** Errors that show only where there are two of something: two readers, holds, snapshots or earlier stores. */
 export const MUTANTS_OF_TWO: readonly Mutant[] = [

@@ -1,47 +1,18 @@
-// `npm run check appender`: batches a second of one appender, by the size of its pipeline, over a connection to a real cluster of three on
-// which everything takes 5 ms longer in each direction (C3). Exits 1 when a pipeline of 8 has less than 3 times the batches of one of
-// 1, or a batch is lost, repeated or out of order; 2 for a wrong option.
-import { parseArgs } from "node:util";
+import { log, option, runProgram } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { comparePipelines } from "./pipelines.js";
 
-const USAGE = "usage: npm run check appender -- [--batches 400] [--delay-ms 5] [--rounds 3]";
 const SIZES = [1, 2, 4, 8, 16];
 const RATIO_MIN = 3;
 
-const log = (line: string): void => void process.stdout.write(`${line}\n`);
+const OPTIONS = {
+  batches: option.integer("batches in each run", 400, 16, 100_000),
+  delayMs: option.integer("the link's added delay in each direction", 5, 0, 1_000),
+  rounds: option.integer("runs for each pipeline size", 3, 1, 100),
+};
+type Settings = Values<typeof OPTIONS>;
 
-function readArguments(): {
-  readonly batches: number;
-  readonly delayMs: number;
-  readonly rounds: number;
-} | null {
-  try {
-    const { values } = parseArgs({
-      options: {
-        batches: { type: "string", default: "400" },
-        "delay-ms": { type: "string", default: "5" },
-        rounds: { type: "string", default: "3" },
-      },
-    });
-    const number = (name: "batches" | "delay-ms" | "rounds", min: number, max: number): number => {
-      const value = Number(values[name]);
-      if (Number.isSafeInteger(value) && value >= min && value <= max) return value;
-      throw new RangeError(`--${name} must be a whole number from ${min} to ${max}`);
-    };
-    return {
-      batches: number("batches", 16, 100_000),
-      delayMs: number("delay-ms", 0, 1_000),
-      rounds: number("rounds", 1, 100),
-    };
-  } catch (error) {
-    process.stderr.write(`error: ${(error as Error).message}\n${USAGE}\n`);
-    return null;
-  }
-}
-
-const settings = readArguments();
-if (settings === null) process.exitCode = 2;
-else {
+async function check(settings: Settings): Promise<boolean> {
   log(
     `${settings.batches} batches in each run, ${settings.delayMs} ms more each way, the median of ${settings.rounds}`,
   );
@@ -64,5 +35,13 @@ else {
   log(
     `pipeline 8 has ${(eight / one).toFixed(2)} x the batches of pipeline 1: ${isKept ? "kept" : "BROKEN"}`,
   );
-  process.exitCode = isKept ? 0 : 1;
+  return isKept;
 }
+
+process.exitCode = await runProgram({
+  name: "check appender",
+  about: `Measures one appender's batches per second over a slow link, for pipelines of 1 to 16 (C3). Fails if a
+pipeline of 8 is not ${RATIO_MIN} times as fast as a pipeline of 1, or if a batch is lost, repeated or reordered.`,
+  options: OPTIONS,
+  run: check,
+});

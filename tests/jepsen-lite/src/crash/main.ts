@@ -1,48 +1,18 @@
-// `npm run check crash`: the leader killed three times under a loop of 5,000 puts, then all nodes killed at once five times
-// over. Prints what it found; exits 1 when a promise was broken or the loop stalled longer than --stall-ms.
-import { parseArgs } from "node:util";
+import { log, option, runProgram } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { killAll, killLeader } from "./kills.js";
 import { isKept } from "./verdict.js";
 import type { Verdict } from "./verdict.js";
 
-const USAGE = "usage: npm run check crash -- [--puts 5000] [--kills 3] [--rounds 5] [--stall-ms 3000]";
-
-function log(line: string): void {
-  process.stdout.write(`${line}\n`);
-}
-
-class UsageError extends Error {}
-
-function wholeNumber(name: string, text: string): number {
-  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
-  throw new UsageError(`--${name} is "${text}", but must be a whole number from 1`);
-}
-
-interface Settings {
-  readonly puts: number;
-  readonly kills: number;
-  readonly rounds: number;
-  readonly stallMs: number;
-}
-
-/** @throws {TypeError | UsageError} an argument that is not in the usage. */
-function readArguments(): Settings {
-  const options = {
-    puts: { type: "string", default: "5000" },
-    kills: { type: "string", default: "3" },
-    rounds: { type: "string", default: "5" },
-    "stall-ms": { type: "string", default: "3000" },
-  } as const;
-  const { values } = parseArgs({ options });
-  return {
-    puts: wholeNumber("puts", values.puts),
-    kills: wholeNumber("kills", values.kills),
-    rounds: wholeNumber("rounds", values.rounds),
-    stallMs: wholeNumber("stall-ms", values["stall-ms"]),
-  };
-}
+const OPTIONS = {
+  puts: option.integer("puts of the loop", 5_000),
+  kills: option.integer("times the leader is killed", 3),
+  rounds: option.integer("times all nodes are killed", 5),
+  stallMs: option.integer("the longest stall that the loop may see", 3_000),
+};
+type Settings = Values<typeof OPTIONS>;
 
 function report(verdict: Verdict): boolean {
   const { acknowledged, operations, missing, longestStallMs, equal, anomaly } = verdict;
@@ -80,18 +50,15 @@ async function check({ puts, kills, rounds, stallMs }: Settings): Promise<boolea
   const second = await onNewCluster((nodes) =>
     killAll(nodes, { rounds, writers: 16, putsBetween: 1_000, log }),
   );
-  return report(second) && firstKept;
+  const kept = report(second) && firstKept;
+  log(kept ? "kept" : "BROKEN");
+  return kept;
 }
 
-let settings: Settings | null = null;
-try {
-  settings = readArguments();
-} catch (error) {
-  process.stderr.write(`error: ${(error as Error).message}\n${USAGE}\n`);
-  process.exitCode = 2;
-}
-if (settings !== null) {
-  const kept = await check(settings);
-  log(kept ? "kept" : "BROKEN");
-  process.exitCode = kept ? 0 : 1;
-}
+process.exitCode = await runProgram({
+  name: "check crash",
+  about: `Kills the leader during a loop of puts, then kills all nodes at once under 16 writers. Fails if an
+acknowledged put is missing, the replicas differ, the history is not linearizable, or the loop stalls too long.`,
+  options: OPTIONS,
+  run: check,
+});

@@ -1,7 +1,5 @@
-// `npm run check damage`: one flipped bit at a time in each structure on the disk (S12). Exits 1 when a node served something
-// wrong, ended without saying why, or did not heal; 2 for a wrong option.
-import { randomInt } from "node:crypto";
-import { parseArgs } from "node:util";
+import { UsageError, log, option, runProgram } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { damageAlone } from "./alone.js";
 import { STRUCTURES } from "./structures.js";
 import { OUTCOMES } from "./trial.js";
@@ -9,35 +7,22 @@ import type { Outcome, Trial } from "./trial.js";
 import { damageUnderLoad } from "./under-load.js";
 
 const CLUSTER = "three nodes";
-const USAGE = `usage: npm run check damage -- [--places 50] [--seed N] [--jobs 2] [--only TEXT]
-TEXT is a part of: ${[...STRUCTURES, CLUSTER].join(", ")}`;
 const SHOWN_MAX = 20;
 const HEAD_COLUMNS = 40;
 
-const log = (line: string): void => void process.stdout.write(`${line}\n`);
+const OPTIONS = {
+  places: option.integer("places to damage in each structure", 50),
+  seed: option.seed(),
+  jobs: option.integer("trials at a time", 2),
+  only: option.text(`a part of one of these names: ${[...STRUCTURES, CLUSTER].join(", ")}`, ""),
+};
+type Settings = Values<typeof OPTIONS>;
 
-/** @throws {TypeError | RangeError} an argument that is not in the usage. */
-function readArguments() {
-  const { values } = parseArgs({
-    options: {
-      places: { type: "string", default: "50" },
-      seed: { type: "string", default: String(randomInt(1, 2 ** 31)) },
-      jobs: { type: "string", default: "2" },
-      only: { type: "string", default: "" },
-    },
-  });
-  const numbers = { places: Number(values.places), seed: Number(values.seed), jobs: Number(values.jobs) };
-  for (const [name, value] of Object.entries(numbers))
-    if (!Number.isSafeInteger(value) || value < 1)
-      throw new RangeError(`--${name} must be a whole number from 1`);
-  const structures = STRUCTURES.filter((name) => name.includes(values.only));
-  const withCluster = CLUSTER.includes(values.only);
-  if (structures.length === 0 && !withCluster) throw new RangeError(`--only ${values.only} names nothing`);
-  return { ...numbers, structures, withCluster };
-}
-
-async function check(settings: ReturnType<typeof readArguments>): Promise<string[]> {
-  const { places, seed, structures, withCluster } = settings;
+async function check(settings: Settings): Promise<boolean> {
+  const { only, places, seed } = settings;
+  const structures = STRUCTURES.filter((name) => name.includes(only));
+  const withCluster = CLUSTER.includes(only);
+  if (structures.length === 0 && !withCluster) throw new UsageError(`--only ${only} matches nothing`);
   const wrong: string[] = [];
   const rows = new Map<string, Outcome["kind"][]>();
   const onOutcome = ({ structure, when }: Trial, { detail, kind }: Outcome): void => {
@@ -51,29 +36,25 @@ async function check(settings: ReturnType<typeof readArguments>): Promise<string
     );
     log([head.padEnd(HEAD_COLUMNS), ...counts].join("  "));
   };
-  log(`seed ${seed}`);
   if (structures.length > 0) {
     log(["a node alone, one flipped bit in".padEnd(HEAD_COLUMNS), ...OUTCOMES].join("  "));
-    await damageAlone({ ...settings, onOutcome });
+    await damageAlone({ ...settings, structures, onOutcome });
   }
   if (withCluster) wrong.push(...(await damageUnderLoad(seed, log)));
-  return wrong;
-}
-
-let settings: ReturnType<typeof readArguments> | null = null;
-try {
-  settings = readArguments();
-} catch (error) {
-  process.stderr.write(`error: ${(error as Error).message}\n${USAGE}\n`);
-  process.exitCode = 2;
-}
-if (settings !== null) {
-  const wrong = await check(settings);
   for (const line of wrong.slice(0, SHOWN_MAX)) log(`WRONG: ${line}`);
   log(
     wrong.length === 0
       ? "kept: no wrong value, no missing key, no skipped event"
       : `BROKEN (${wrong.length})`,
   );
-  process.exitCode = wrong.length === 0 ? 0 : 1;
+  return wrong.length === 0;
 }
+
+process.exitCode = await runProgram({
+  name: "check damage",
+  about: `Flips one bit at a time in each structure of a data directory, before the node starts and while it runs, and
+compares everything the node then serves with what was written (S12). Then damages the stores of three nodes
+under load. Fails if a node serves wrong data, exits without giving the reason, or does not heal.`,
+  options: OPTIONS,
+  run: check,
+});

@@ -1,13 +1,10 @@
-// `npm run check etcd-clients`: programs with other people's clients run against three members of etcd and three nodes of raftkv, and
-// must print the same lines. Exits 1 if one does not; 2 for a wrong option, 77 when nothing could run.
-//
-// A program gets the endpoints as its argument, the leader's first. When it prints KILL the leader is killed, and a line on its
-// standard input says that the others have a new one.
+// A client program gets the endpoints as its argument, with the leader first. When it prints KILL, the check kills the
+// leader, and writes a line to the program's standard input once a new leader is elected.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
-import { parseArgs } from "node:util";
-import { atExit } from "@raftkv/kit";
+import { atExit, log, option, runProgram, skipped } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { etcdMissing, versionOf } from "../etcd/etcd-processes.js";
 import { leaderAmong, startEtcd, startRaftkv } from "./clusters.js";
 import type { Cluster } from "./clusters.js";
@@ -17,26 +14,15 @@ import { checkRestarts } from "./restarts.js";
 
 const PROGRAMS = [...ALL_PROGRAMS, RESTARTS];
 const NAMES = PROGRAMS.map(({ name }) => name);
-const USAGE = `usage: npm run check etcd-clients -- [--etcd PROGRAM] [--only ${NAMES.join("|")}]… [--verbose]`;
 const KILL = "kill the leader";
 const RUN_MS_MAX = 180_000;
 
-const log = (line: string): void => void process.stdout.write(`${line}\n`);
-
-function readArguments() {
-  const { values } = parseArgs({
-    options: {
-      etcd: { type: "string", default: "etcd" },
-      only: { type: "string", multiple: true, default: NAMES },
-      verbose: { type: "boolean", default: false },
-    },
-  });
-  const unknown = values.only.find((name) => !NAMES.includes(name));
-  if (unknown !== undefined) throw new RangeError(`there is no program ${unknown}`);
-  return values;
-}
-
-type Settings = ReturnType<typeof readArguments>;
+const OPTIONS = {
+  etcd: option.text("the etcd program", "etcd"),
+  only: option.list("the programs to run", NAMES, NAMES),
+  verbose: option.flag("also print the lines that are equal"),
+};
+type Settings = Values<typeof OPTIONS>;
 
 interface Outcome {
   readonly lines: readonly string[];
@@ -104,14 +90,7 @@ async function check(program: Program, { etcd, verbose }: Settings): Promise<boo
   return isSame;
 }
 
-async function main(): Promise<number> {
-  let settings: Settings;
-  try {
-    settings = readArguments();
-  } catch (error) {
-    process.stderr.write(`error: ${(error as Error).message}\n${USAGE}\n`);
-    return 2;
-  }
+async function checkAll(settings: Settings): Promise<boolean | number> {
   const noEtcd = etcdMissing(settings.etcd);
   if (noEtcd === null) log(`beside etcd ${versionOf(settings.etcd)}`);
   const results: boolean[] = [];
@@ -120,8 +99,13 @@ async function main(): Promise<number> {
     if (missing === null) results.push(await check(program, settings));
     else log(`${program.name}: skipped, ${missing}`);
   }
-  if (results.length === 0) return 77;
-  return results.includes(false) ? 1 : 0;
+  return results.length === 0 ? skipped("no program could run") : !results.includes(false);
 }
 
-process.exitCode = await main();
+process.exitCode = await runProgram({
+  name: "check etcd-clients",
+  about: `Runs programs that use third-party etcd clients against three etcd members and against three raftkv nodes,
+and kills the leader halfway. Fails if a program prints different lines. "restarts" needs Go but not etcd.`,
+  options: OPTIONS,
+  run: checkAll,
+});

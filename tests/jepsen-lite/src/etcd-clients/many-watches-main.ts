@@ -1,36 +1,19 @@
-// `npm run check etcd-watches`: raftkv, and then etcd, hold many watches and leases through etcd's API. It prints their memory and lag.
-// Exits 1 when raftkv loses an event or a lease; 2 for a wrong option.
-import { parseArgs } from "node:util";
+import { log, option, runProgram } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { etcdMissing, versionOf } from "../etcd/etcd-processes.js";
 import { leaderAmong, startEtcd, startRaftkv } from "./clusters.js";
 import type { Cluster } from "./clusters.js";
 import { ManyWatches } from "./many-watches.js";
 import type { Size } from "./many-watches.js";
 
-const USAGE =
-  "usage: npm run check etcd-watches -- [--etcd PROGRAM] [--seconds 300] [--watches 10000] [--streams 100] [--leases 1000]";
-
-const log = (line: string): void => void process.stdout.write(`${line}\n`);
-
-function readArguments(): Size & { readonly etcd: string } {
-  const { values } = parseArgs({
-    options: {
-      etcd: { type: "string", default: "etcd" },
-      seconds: { type: "string", default: "300" },
-      watches: { type: "string", default: "10000" },
-      streams: { type: "string", default: "100" },
-      leases: { type: "string", default: "1000" },
-    },
-  });
-  const count = (name: keyof Size): number => {
-    const value = Number(values[name]);
-    if (!Number.isSafeInteger(value) || value < 1)
-      throw new RangeError(`--${name} must be a whole number from 1`);
-    return value;
-  };
-  const size = { seconds: count("seconds"), watches: count("watches"), streams: count("streams") };
-  return { ...size, leases: count("leases"), etcd: values.etcd };
-}
+const OPTIONS = {
+  etcd: option.text("the etcd program", "etcd"),
+  seconds: option.integer("the duration for each system", 300),
+  watches: option.integer("watches in total", 10_000),
+  streams: option.integer("gRPC streams that carry the watches", 100),
+  leases: option.integer("leases to keep alive", 1_000),
+};
+type Settings = Values<typeof OPTIONS>;
 
 function spread(times: readonly number[]): string {
   const sorted = times.toSorted((a, b) => a - b);
@@ -66,14 +49,7 @@ async function measure(name: string, cluster: Cluster, size: Size): Promise<bool
   }
 }
 
-async function main(): Promise<number> {
-  let settings: ReturnType<typeof readArguments>;
-  try {
-    settings = readArguments();
-  } catch (error) {
-    process.stderr.write(`error: ${(error as Error).message}\n${USAGE}\n`);
-    return 2;
-  }
+async function check(settings: Settings): Promise<boolean> {
   const { etcd, leases, seconds, streams, watches } = settings;
   log(
     `${watches} watches on ${streams} streams and ${leases} leases, for ${seconds} s each, on three members`,
@@ -82,7 +58,13 @@ async function main(): Promise<number> {
   const missing = etcdMissing(etcd);
   if (missing === null) await measure(`etcd ${versionOf(etcd)}`, await startEtcd(etcd), settings);
   else log(`skipped: ${missing}`);
-  return isKept ? 0 : 1;
+  return isKept;
 }
 
-process.exitCode = await main();
+process.exitCode = await runProgram({
+  name: "check etcd-watches",
+  about: `Holds many watches and leases through etcd's API, first on raftkv and then on etcd, and prints memory use and
+lag. Fails if raftkv loses an event or a lease.`,
+  options: OPTIONS,
+  run: check,
+});

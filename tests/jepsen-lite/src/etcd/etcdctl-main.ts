@@ -1,9 +1,8 @@
-// `npm run check etcdctl`: a script of etcdctl commands runs against three members of etcd and three nodes of raftkv. Output and exit
-// status must be the same, unless docs/etcd.md gives a reason. Exits 1 if they are not; 2 for a wrong option, 77 when a program is not there.
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
+import { log, option, runProgram, skipped } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { AS_DEPLOYED, RAFTKV, startCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
@@ -13,22 +12,14 @@ import type { Step } from "./etcdctl-script.js";
 import { EtcdctlSession } from "./etcdctl-session.js";
 import type { Outcome } from "./etcdctl-session.js";
 
-const USAGE = "usage: npm run check etcdctl -- [--etcd PROGRAM] [--etcdctl PROGRAM]… [--verbose]";
 const DOCS = readFileSync(new URL("../../../../docs/etcd.md", import.meta.url), "utf8");
 
-const log = (line: string): void => void process.stdout.write(`${line}\n`);
-
-function readArguments() {
-  return parseArgs({
-    options: {
-      etcd: { type: "string", default: "etcd" },
-      etcdctl: { type: "string", multiple: true, default: ["etcdctl"] },
-      verbose: { type: "boolean", default: false },
-    },
-  }).values;
-}
-
-type Settings = ReturnType<typeof readArguments>;
+const OPTIONS = {
+  etcd: option.text("the etcd program", "etcd"),
+  etcdctl: option.list("the etcdctl programs (default etcdctl)", ["etcdctl"]),
+  verbose: option.flag("print every command and its output"),
+};
+type Settings = Values<typeof OPTIONS>;
 
 function judge({ remarks }: Step, expected: Outcome, found: Outcome): "same" | "documented" | "different" {
   if (expected.status !== found.status || found.status === -1) return "different";
@@ -98,26 +89,22 @@ async function check(etcdctl: string, settings: Settings): Promise<boolean> {
   }
 }
 
-async function main(): Promise<number> {
-  let settings: Settings;
-  try {
-    settings = readArguments();
-  } catch (error) {
-    process.stderr.write(`error: ${(error as Error).message}\n${USAGE}\n`);
-    return 2;
-  }
+async function checkAll(settings: Settings): Promise<boolean | number> {
   const absent = settings.etcdctl.find((program) => spawnSync(program, ["version"]).error !== undefined);
   const missing =
     absent === undefined
       ? etcdMissing(settings.etcd)
       : `${absent} is not installed (Debian: apt-get install etcd-client)`;
-  if (missing !== null) {
-    log(`skipped: ${missing}`);
-    return 77;
-  }
+  if (missing !== null) return skipped(missing);
   let isSame = true;
   for (const etcdctl of settings.etcdctl) isSame = (await check(etcdctl, settings)) && isSame;
-  return isSame ? 0 : 1;
+  return isSame;
 }
 
-process.exitCode = await main();
+process.exitCode = await runProgram({
+  name: "check etcdctl",
+  about: `Runs a script of etcdctl commands against three etcd members and three raftkv nodes. Fails if the exit status
+differs, or if the output differs for a reason that docs/etcd.md does not give.`,
+  options: OPTIONS,
+  run: checkAll,
+});

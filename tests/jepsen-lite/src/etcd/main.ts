@@ -1,43 +1,23 @@
-// `npm run check etcd`: the same random requests go to etcd and to raftkv, one node of each, and the answers must be the same: first
-// through our own client, then over gRPC. Exits 1 with the first that is not; 2 for a wrong option, 77 when etcd is not there.
-import { parseArgs } from "node:util";
-import { Random } from "@raftkv/kit";
+import { Random, log, option, runProgram, skipped } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { etcdMissing } from "./etcd-processes.js";
 import { Etcd } from "./etcd.js";
 import { sameOverGrpc } from "./grpc-check.js";
 import { Raftkv } from "./raftkv.js";
 import { Requests } from "./requests.js";
 
-const USAGE = "usage: npm run check etcd -- [--seed S] [--grpc-seed S] [--operations 2000] [--etcd PROGRAM]";
 const SHOWN_MAX = 15;
 const NAMESPACE = Uint8Array.of(0x61, 0xff);
 /** A lease's keys, and all leases: etcd has them in no order. */
 const UNORDERED = new Set(["keys", "leases"]);
 
-const log = (line: string): void => void process.stdout.write(`${line}\n`);
-
-/** @throws {TypeError | RangeError} an argument that is not in the usage. */
-function readArguments(): {
-  readonly seed: number;
-  readonly operations: number;
-  readonly grpcSeed: number;
-  readonly program: string;
-} {
-  const {
-    values: { etcd: program, ...values },
-  } = parseArgs({
-    options: {
-      seed: { type: "string", default: String(1 + Math.floor(Math.random() * 999_999)) },
-      operations: { type: "string", default: "2000" },
-      "grpc-seed": { type: "string" },
-      etcd: { type: "string", default: "etcd" },
-    },
-  });
-  for (const [name, value] of Object.entries(values))
-    if (!/^\d{1,6}$/.test(value)) throw new RangeError(`--${name} is "${value}", but must be a whole number`);
-  const grpcSeed = Number(values["grpc-seed"] ?? values.seed);
-  return { seed: Number(values.seed), grpcSeed, operations: Number(values.operations), program };
-}
+const OPTIONS = {
+  seed: option.seed(),
+  grpcSeed: option.integer("the seed of the requests over gRPC (default: the same)", null, 0),
+  operations: option.integer("requests in each half", 2_000, 0),
+  etcd: option.text("the etcd program", "etcd"),
+};
+type Settings = Values<typeof OPTIONS>;
 
 /** Whether raftkv says the same as etcd; null: it says nothing of that. */
 function agree(etcd: unknown, raftkv: unknown, name = ""): boolean {
@@ -64,7 +44,7 @@ function readable(value: object): string {
 }
 
 /** Whether all answers were the same. */
-async function check(etcd: Etcd, raftkv: Raftkv, { operations, seed }: ReturnType<typeof readArguments>) {
+async function check(etcd: Etcd, raftkv: Raftkv, { operations, seed }: Settings) {
   const requests = new Requests(new Random(seed));
   const asked: string[] = [];
   let refused = 0;
@@ -90,16 +70,17 @@ async function check(etcd: Etcd, raftkv: Raftkv, { operations, seed }: ReturnTyp
   return true;
 }
 
-async function run(settings: ReturnType<typeof readArguments>): Promise<boolean> {
-  const { grpcSeed, operations, program, seed } = settings;
-  log(
-    `again: npm run check etcd -- --seed ${seed} --grpc-seed ${grpcSeed} --operations ${operations} --etcd ${program}`,
+async function run(settings: Settings): Promise<boolean | number> {
+  const { etcd: program, grpcSeed, operations, seed } = settings;
+  const missing = etcdMissing(program);
+  if (missing !== null) return skipped(missing);
+  return (
+    (await sameByOwnClient(settings)) && sameOverGrpc({ operations, program, seed: grpcSeed ?? seed }, log)
   );
-  return (await sameByOwnClient(settings)) && sameOverGrpc({ ...settings, seed: grpcSeed }, log);
 }
 
-async function sameByOwnClient(settings: ReturnType<typeof readArguments>): Promise<boolean> {
-  const etcd = await Etcd.start(settings.program);
+async function sameByOwnClient(settings: Settings): Promise<boolean> {
+  const etcd = await Etcd.start(settings.etcd);
   try {
     // Every other seed has all keys in a namespace, which must not show.
     const raftkv = await Raftkv.start(settings.seed % 2 === 0 ? NAMESPACE : null);
@@ -113,15 +94,10 @@ async function sameByOwnClient(settings: ReturnType<typeof readArguments>): Prom
   }
 }
 
-let settings: ReturnType<typeof readArguments> | null = null;
-try {
-  settings = readArguments();
-} catch (error) {
-  process.stderr.write(`error: ${(error as Error).message}\n${USAGE}\n`);
-  process.exitCode = 2;
-}
-const missing = etcdMissing(settings?.program ?? "etcd");
-if (settings !== null && missing !== null) {
-  log(`skipped: ${missing}`);
-  process.exitCode = 77;
-} else if (settings !== null) process.exitCode = (await run(settings)) ? 0 : 1;
+process.exitCode = await runProgram({
+  name: "check etcd",
+  about: `Sends the same random requests to one etcd member and one raftkv node, first through raftkv's own client and
+then over gRPC. Stops at the first answer that differs. With an even seed, raftkv's client uses a namespace.`,
+  options: OPTIONS,
+  run,
+});

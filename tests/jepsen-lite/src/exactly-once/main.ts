@@ -1,7 +1,5 @@
-// `npm run check exactly-once`: a counter is incremented while answers are lost and leaders are killed, and a session's answers are
-// asked for again behind a snapshot and a restart (F3). Exits 1 when a request was carried out twice, not at all, or answered
-// differently; 2 for a wrong option.
-import { parseArgs } from "node:util";
+import { log, option, runProgram } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { CONTROLS } from "./controls.js";
 import type { Control } from "./controls.js";
 import { countExactly } from "./counter.js";
@@ -9,39 +7,17 @@ import { SHORT_LOGS, keepSession } from "./kept-session.js";
 import { behindLossyLinks } from "./lossy-links.js";
 
 const CONTROL_NAMES = Object.keys(CONTROLS) as Control[];
-const USAGE = `usage: npm run check exactly-once -- [--increments 1000] [--kills 6] [--seed S] [--control ${CONTROL_NAMES.join("|")}]`;
 const CLIENTS = 32;
 const LOSS_RATE = 0.5;
 const SHOWN_MAX = 10;
 
-const log = (line: string): void => void process.stdout.write(`${line}\n`);
-
-class UsageError extends Error {}
-
-function wholeNumber(name: string, text: string): number {
-  if (/^\d{1,6}$/.test(text)) return Number(text);
-  throw new UsageError(`--${name} is "${text}", but must be a whole number`);
-}
-
-/** @throws {TypeError | UsageError} an argument that is not in the usage. */
-function readArguments() {
-  const options = {
-    increments: { type: "string", default: "1000" },
-    kills: { type: "string", default: "6" },
-    seed: { type: "string", default: String(1 + Math.floor(Math.random() * 999_999)) },
-    control: { type: "string" },
-  } as const;
-  const { values } = parseArgs({ options });
-  const control = CONTROL_NAMES.find((name) => name === values.control) ?? null;
-  if (values.control !== undefined && control === null)
-    throw new UsageError(`--control is "${values.control}", but must be one of ${CONTROL_NAMES.join(", ")}`);
-  return {
-    increments: wholeNumber("increments", values.increments),
-    kills: wholeNumber("kills", values.kills),
-    seed: wholeNumber("seed", values.seed),
-    control,
-  };
-}
+const OPTIONS = {
+  increments: option.integer("increments of the counter", 1_000, 0),
+  kills: option.integer("times the leader is killed", 6, 0),
+  seed: option.seed(),
+  control: option.oneOf("break the nodes on purpose, so that the check must fail", CONTROL_NAMES),
+};
+type Settings = Values<typeof OPTIONS>;
 
 function judge(what: string, wrong: readonly string[]): boolean {
   for (const line of wrong.slice(0, SHOWN_MAX)) log(`  WRONG: ${line}`);
@@ -49,12 +25,7 @@ function judge(what: string, wrong: readonly string[]): boolean {
   return wrong.length === 0;
 }
 
-async function check(settings: ReturnType<typeof readArguments>): Promise<boolean> {
-  const { control, increments, kills, seed } = settings;
-  const broken = control === null ? "" : ` --control ${control}`;
-  log(
-    `again: npm run check exactly-once -- --increments ${increments} --kills ${kills} --seed ${seed}${broken}`,
-  );
+async function check({ control, increments, kills, seed }: Settings): Promise<boolean> {
   const counter = await behindLossyLinks({ nodes: 3, env: {}, control }, (scene) =>
     countExactly(scene, { increments, kills, seed, clients: CLIENTS, lossRate: LOSS_RATE, log }),
   );
@@ -68,11 +39,11 @@ async function check(settings: ReturnType<typeof readArguments>): Promise<boolea
   return judge("the session", session.wrong) && counted;
 }
 
-let settings: ReturnType<typeof readArguments> | null = null;
-try {
-  settings = readArguments();
-} catch (error) {
-  process.stderr.write(`error: ${(error as Error).message}\n${USAGE}\n`);
-  process.exitCode = 2;
-}
-if (settings !== null) process.exitCode = (await check(settings)) ? 0 : 1;
+process.exitCode = await runProgram({
+  name: "check exactly-once",
+  about: `Increments a counter from ${CLIENTS} clients while half of the replies are lost and leaders are killed. Then retries a
+write after a snapshot and after a restart (F3). Fails if a request is applied twice or never, or if a retry
+gets a different reply.`,
+  options: OPTIONS,
+  run: check,
+});

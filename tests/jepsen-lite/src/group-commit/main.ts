@@ -1,20 +1,9 @@
-// `npm run check group-commit [-- --puts N]`: 64 concurrent proposers with N puts each (10,000), on a real cluster of three. How many
-// syncs of the log a put costs on the leader, by its metrics, and by strace for a twentieth as many puts again. Exits 1 when it is 0.2 or
-// more, or the two disagree; 77 when strace is not there.
-import { parseArgs } from "node:util";
+import { log, option, runProgram, skipped } from "@raftkv/kit";
 import { checkGroupCommit, ratioOf } from "./check.js";
 import { straceMissing } from "../sync-order/strace.js";
 
 const PROPOSERS = 64;
 const RATIO_MAX = 0.2;
-
-const log = (line: string): void => void process.stdout.write(`${line}\n`);
-
-function putsWanted(): number | null {
-  const { values } = parseArgs({ options: { puts: { type: "string", default: "10000" } } });
-  const puts = Number(values.puts);
-  return Number.isSafeInteger(puts) && puts >= 20 && puts <= 1_000_000 ? puts : null;
-}
 
 async function check(puts: number): Promise<boolean> {
   const { load, traced } = await checkGroupCommit({
@@ -38,13 +27,14 @@ async function check(puts: number): Promise<boolean> {
   return kept;
 }
 
-const puts = putsWanted();
-if (puts === null) {
-  process.stderr.write("error: --puts must be a whole number from 20 to 1000000\n");
-  process.exitCode = 2;
-} else {
-  const missing = straceMissing();
-  const kept = await check(puts);
-  if (missing !== null) log(`without strace: ${missing}`);
-  process.exitCode = !kept ? 1 : missing === null ? 0 : 77;
-}
+process.exitCode = await runProgram({
+  name: "check group-commit",
+  about: `Counts the leader's log syncs under ${PROPOSERS} concurrent clients, first by its metrics and then, for fewer puts,
+with strace. Fails if a put costs ${RATIO_MAX} syncs or more, or if the two counts disagree.`,
+  options: { puts: option.integer("puts of each client", 10_000, 20, 1_000_000) },
+  async run({ puts }) {
+    if (!(await check(puts))) return false;
+    const missing = straceMissing();
+    return missing === null || skipped(`the count by strace: ${missing}`);
+  },
+});

@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { ProgramError } from "@raftkv/kit";
 
 /** A change of one compiled file of the product, made as a process loads it: nothing unsafe is in what is shipped. */
 export interface Patch {
@@ -8,11 +9,6 @@ export interface Patch {
   /** Stands in it exactly once. */
   readonly original: string;
   readonly replacement: string;
-}
-
-/** A patch that the product has moved on under. */
-export class PatchError extends Error {
-  override readonly name = "PatchError";
 }
 
 const KIB = 1024;
@@ -97,13 +93,13 @@ export type Control = keyof typeof CONTROLS;
 
 /**
  * Writes the patches to `file`, and returns what a node process needs in its environment to be patched with them.
- * @throws {PatchError} an original does not stand in its file exactly once.
+ * @throws {ProgramError} an original does not occur in its file exactly once.
  */
 export function patchedEnv(patches: readonly Patch[], file: string): NodeJS.ProcessEnv {
   if (patches.length === 0) return {};
   for (const { original, url } of patches) {
     const found = readFileSync(fileURLToPath(url), "utf8").split(original).length - 1;
-    if (found !== 1) throw new PatchError(`"${original}" stands ${found} times in ${url}, not once`);
+    if (found !== 1) throw new ProgramError(`"${original}" occurs ${found} times in ${url}, not once`, 3);
   }
   writeFileSync(file, JSON.stringify(patches));
   const hook = new URL("patch-hook.js", import.meta.url).href;

@@ -1,13 +1,10 @@
-// `npm run check hostile`: clients that misbehave, one kind after the other, beside a good one (C5, C6, C7). Exits 1 when a kind was
-// neither answered nor cut with a log line, the good client failed or waited too long, or a node's memory was not bounded; 2 for a
-// wrong option.
 import { readFileSync } from "node:fs";
-import { parseArgs } from "node:util";
+import { log, option, runProgram } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { checkHostile, describeEnds, mib } from "./check.js";
 import type { Outcome } from "./check.js";
 import type { Latencies } from "./good-client.js";
 
-const USAGE = "usage: npm run check hostile -- [--connections 10000] [--seconds 8] [--only NAME]";
 const P99_FACTOR_MAX = 5;
 const RSS_GROWTH_MAX = 768 * 1024 * 1024;
 /** Of the process itself: the data, the log, what it runs on. */
@@ -22,8 +19,6 @@ const ENV = {
   RAFTKV_LOG_REPEAT_MS: "1000",
 };
 
-const log = (line: string): void => void process.stdout.write(`${line}\n`);
-
 /** What the process may have open; null where the system does not tell. Node.js raises its own limit to the hard one. */
 function filesMax(): number | null {
   try {
@@ -34,29 +29,12 @@ function filesMax(): number | null {
   }
 }
 
-function readArguments(): {
-  readonly connections: number;
-  readonly seconds: number;
-  readonly only: string;
-} | null {
-  try {
-    const { values } = parseArgs({
-      options: {
-        connections: { type: "string", default: "10000" },
-        seconds: { type: "string", default: "8" },
-        only: { type: "string", default: "" },
-      },
-    });
-    const [connections, seconds] = [Number(values.connections), Number(values.seconds)];
-    if (!Number.isSafeInteger(connections) || connections < 5_000 || connections > 25_000)
-      throw new RangeError("--connections must be a whole number from 5000 to 25000");
-    if (!(seconds >= 6 && seconds <= 600)) throw new RangeError("--seconds must be from 6 to 600");
-    return { connections, seconds, only: values.only };
-  } catch (error) {
-    process.stderr.write(`error: ${(error as Error).message}\n${USAGE}\n`);
-    return null;
-  }
-}
+const OPTIONS = {
+  connections: option.integer("connections of the largest flood", 10_000, 5_000, 25_000),
+  seconds: option.integer("the duration of each misbehaviour", 8, 6, 600),
+  only: option.text('a part of one misbehaviour\'s name, such as "flood of puts"', ""),
+};
+type Settings = Values<typeof OPTIONS>;
 
 /** What is wrong with how it went; empty when nothing is. */
 function faultsOf(outcome: Outcome, quiet: Latencies): string[] {
@@ -83,9 +61,7 @@ function tell(outcome: Outcome, faults: readonly string[]): void {
   for (const fault of faults) log(`         WRONG: ${fault}`);
 }
 
-const settings = readArguments();
-if (settings === null) process.exitCode = 2;
-else {
+async function check(settings: Settings): Promise<boolean> {
   const files = filesMax();
   const connections = Math.min(settings.connections, files === null ? Infinity : files - FILES_BESIDE);
   if (connections < settings.connections) {
@@ -114,5 +90,14 @@ else {
   for (const name of ended) log(`WRONG: ${name} ended by itself`);
   const isKept = broken === 0 && ended.length === 0 && outcomes.length > 0;
   log(`${outcomes.length} misbehaviours: ${isKept ? "kept" : `BROKEN (${broken})`}`);
-  process.exitCode = isKept ? 0 : 1;
+  return isKept;
 }
+
+process.exitCode = await runProgram({
+  name: "check hostile",
+  about: `Runs one kind of misbehaving client after another beside a well-behaved client (C5, C6, C7). Fails if a bad
+client is neither answered nor disconnected with a log line, if the good client sees an error or ${P99_FACTOR_MAX} times its
+usual p99, or if a node grows by more than ${mib(RSS_GROWTH_MAX)} MiB.`,
+  options: OPTIONS,
+  run: check,
+});

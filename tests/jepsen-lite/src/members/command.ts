@@ -1,44 +1,45 @@
-import { SMALL_LOGS, commandOf, readArguments } from "./options.js";
-import type { MembersArguments } from "./options.js";
+import { log, option } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { show } from "./show.js";
 import type { Scene } from "./show.js";
 
-export interface ShowCommand {
-  readonly name: string;
-  readonly usage: string;
-  /** How many members the cluster begins with. */
-  readonly first: number;
-  readonly stallMsMax: number;
-  readonly rounds: number;
-  readonly play: (scene: Scene, run: MembersArguments) => Promise<void>;
-}
+const WORKLOADS = ["register", "append", "counter", "set", "watch", "appender"];
 
-/** Exits with 1 when something was not as promised, 2 for a wrong option. */
-export async function runShow({
-  first,
-  name,
-  play,
-  rounds,
-  stallMsMax,
-  usage,
-}: ShowCommand): Promise<number> {
-  const tell = (line: string): void => void process.stdout.write(`${line}\n`);
-  let run: MembersArguments;
-  try {
-    run = readArguments({ rounds });
-  } catch (error) {
-    process.stderr.write(`error: ${(error as Error).message}\n${usage}\n`);
-    return 2;
-  }
-  tell(`again: ${commandOf(name, run)}`);
-  const verdict = await show(first, (scene) => play(scene, run), {
-    ...run,
+/** With these settings the log is compacted so early that every new or returning node needs a snapshot. */
+const SMALL_LOGS = {
+  RAFTKV_WAL_SEGMENT_BYTES: "65536",
+  RAFTKV_CHECKPOINT_ENTRIES: "300",
+  RAFTKV_LOG_KEEP_ENTRIES: "50",
+  RAFTKV_LOG_KEEP_BYTES: "65536",
+  RAFTKV_LOG_KEEP_ACTIVE_BYTES: "65536",
+};
+
+/** The options that `check members` and `check rolling` share. */
+export const OPTIONS = {
+  seed: option.seed(),
+  pause: option.integer("milliseconds that a client pauses between requests", 10, 0),
+  rest: option.integer("milliseconds between two steps", 1_500, 0),
+  workload: option.list("the workloads", WORKLOADS, WORKLOADS),
+  snapshots: option.flag("compact the log early, so that nodes catch up from snapshots"),
+};
+
+/** Runs `play` under load on a cluster that starts with `first` members, and prints the verdict. */
+export async function checkUnderLoad(
+  { first, stallMsMax }: { readonly first: number; readonly stallMsMax: number },
+  { pause, seed, snapshots, workload }: Values<typeof OPTIONS>,
+  play: (scene: Scene) => Promise<void>,
+): Promise<boolean> {
+  const env = snapshots ? SMALL_LOGS : {};
+  const { findings, longestMs, ok, operations } = await show(first, play, {
+    seed,
+    pauseMs: pause,
+    workloads: workload,
     stallMsMax,
-    env: run.snapshots ? SMALL_LOGS : {},
-    tell,
+    env,
+    tell: log,
   });
-  for (const finding of verdict.findings) tell(`  WRONG: ${finding}`);
-  const told = `${verdict.operations} requests, none failed, the longest took ${verdict.longestMs} ms (${stallMsMax} allowed)`;
-  tell(verdict.ok ? `kept: ${told}` : `BROKEN (${verdict.findings.length}), again: ${commandOf(name, run)}`);
-  return verdict.ok ? 0 : 1;
+  for (const finding of findings) log(`  WRONG: ${finding}`);
+  const summary = `${operations} requests, none failed, the longest took ${longestMs} ms (${stallMsMax} allowed)`;
+  log(ok ? `kept: ${summary}` : `BROKEN (${findings.length})`);
+  return ok;
 }

@@ -1,36 +1,16 @@
-// `npm run power-loss disk`: the disk that loses power, for any program that is linked dynamically.
 import { spawn } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { constants } from "node:os";
 import { resolve } from "node:path";
-import { parseArgs } from "node:util";
-import { Random } from "@raftkv/kit";
+import { ProgramError, Random, UsageError, log, option, runProgram, skipped } from "@raftkv/kit";
 import { compileShim } from "./compile.js";
 import { PowerLossDisk, PowerLossError } from "./disk.js";
-
-const USAGE = `usage: npm run power-loss disk -- run DIR -- COMMAND [ARGUMENTS]
-       npm run power-loss disk -- cut DIR [--seed S]
-
-  run   runs a command whose changes below DIR are followed; beside it, in DIR.power-loss, is kept what takes them back.
-        What is in DIR at the first run counts as synced. Kill the command with SIGKILL, so that it tidies nothing up.
-  cut   takes away what was not synced: all of it, or with --seed a random part of it. No command may run.
-
-Exit code of run: the command's, 99 when it did what cannot be followed. Of cut: 0, or 1 when there was nothing to go by.
-2: a wrong option. 77: skipped.
-`;
-
-const SKIPPED = 77;
-
-class UsageError extends Error {}
 
 function follow(dir: string, command: string, args: readonly string[]): Promise<number> {
   mkdirSync(resolve(dir), { recursive: true });
   const shim = `${resolve(dir)}.power-loss.so`;
   const missing = compileShim(shim);
-  if (missing !== null) {
-    process.stderr.write(`skipped: ${missing}\n`);
-    return Promise.resolve(SKIPPED);
-  }
+  if (missing !== null) return Promise.resolve(skipped(missing));
   const disk = new PowerLossDisk(dir, shim);
   const child = spawn(command, args, { stdio: "inherit", env: { ...process.env, ...disk.env() } });
   return new Promise((done, reject) => {
@@ -41,46 +21,33 @@ function follow(dir: string, command: string, args: readonly string[]): Promise<
   });
 }
 
-function cut(dir: string, seed: string | undefined): number {
-  if (seed !== undefined && !/^\d{1,9}$/.test(seed))
-    throw new UsageError(`--seed is "${seed}", but must be a whole number`);
+function cut(dir: string, seed: number | null): number {
   const disk = new PowerLossDisk(dir, `${resolve(dir)}.power-loss.so`);
-  const { files, names } = disk.cut(seed === undefined ? null : new Random(Number(seed)));
-  process.stdout.write(`${files} files had unsynced bytes, ${names} changes of names were undone\n`);
+  const { files, names } = disk.cut(seed === null ? null : new Random(seed));
+  log(`${files} files had unsynced bytes, ${names} changes of names were undone`);
   return 0;
 }
 
-async function main(args: readonly string[]): Promise<number> {
-  const end = args.includes("--") ? args.indexOf("--") : args.length;
-  const { positionals, values } = parseOwn(args.slice(0, end));
-  const [task, dir, ...others] = positionals;
-  const [command, ...rest] = args.slice(end + 1);
-  if (dir === undefined || others.length > 0) throw new UsageError("say run or cut, and one directory");
-  if (task === "cut" && command === undefined) return cut(dir, values.seed);
-  if (task === "run" && command !== undefined && values.seed === undefined) return follow(dir, command, rest);
-  throw new UsageError(`"${task}" is not run with a command behind --, nor cut without one`);
-}
+process.exitCode = await runProgram({
+  name: "power-loss disk",
+  about: `Runs any dynamically linked program on a disk that can lose power.
 
-function parseOwn(args: readonly string[]) {
-  try {
-    return parseArgs({
-      args: [...args],
-      options: { seed: { type: "string" } },
-      allowPositionals: true,
-    });
-  } catch (error) {
-    throw new UsageError((error as Error).message);
-  }
-}
-
-try {
-  process.exitCode = await main(process.argv.slice(2));
-} catch (error) {
-  if (error instanceof UsageError) {
-    process.stderr.write(`error: ${error.message}\n\n${USAGE}`);
-    process.exitCode = 2;
-  } else if (error instanceof PowerLossError || (error as NodeJS.ErrnoException).code === "ENOENT") {
-    process.stderr.write(`error: ${(error as Error).message}\n`);
-    process.exitCode = 1;
-  } else throw error;
-}
+  run  runs COMMAND and records its changes below DIR in DIR.power-loss. Files that exist before the first run
+       count as synced. Stop the command with SIGKILL, so that it cannot clean up. The exit code is the
+       command's, or 99 if it made a change that cannot be recorded.
+  cut  discards the changes that were not synced. No command may be running.`,
+  operands: "run DIR -- COMMAND… | cut DIR",
+  options: { seed: option.integer("for cut: discard only a random part, chosen by this seed", null, 0) },
+  async run({ seed }, [task, dir, command, ...args]) {
+    try {
+      if (task === "cut" && dir !== undefined && command === undefined) return cut(dir, seed);
+      if (task === "run" && dir !== undefined && command !== undefined && seed === null)
+        return await follow(dir, command, args);
+    } catch (error) {
+      const isExpected =
+        error instanceof PowerLossError || (error as NodeJS.ErrnoException).code === "ENOENT";
+      throw isExpected ? new ProgramError((error as Error).message, 1) : error;
+    }
+    throw new UsageError('expected "run DIR -- COMMAND" or "cut DIR"');
+  },
+});

@@ -1,16 +1,29 @@
-// `npm run power-loss`: whole node processes under load lose power together, and what they promised is compared with what is left.
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
 import { SingleBar } from "cli-progress";
+import { commandOf, log, option, runProgram, skipped } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { compileShim } from "./compile.js";
-import { USAGE, UsageError, parseOptions } from "./options.js";
-import type { Options } from "./options.js";
-import { PatchError } from "../harness/patches.js";
+import { CONTROLS } from "../harness/patches.js";
+import type { Control } from "../harness/patches.js";
 import { run } from "./run.js";
 import type { RoundReport } from "./run.js";
 
-const SKIPPED = 77;
+const OPTIONS = {
+  rounds: option.integer("rounds; some cut the power a second time during startup", 20, 1, 100_000),
+  seed: option.seed(),
+  mode: option.oneOf("FSM_SYNC_MODE (default: both in turn)", ["sync", "nosync"]),
+  control: option.oneOf(
+    "break the nodes on purpose, and stop once that is noticed",
+    Object.keys(CONTROLS) as Control[],
+  ),
+  unordered: option.flag(
+    "let appended data outlive earlier directory changes; LevelDB does not survive this",
+  ),
+  dir: option.text("the parent directory of the clusters (default: the temporary directory)", null),
+};
+type Settings = Values<typeof OPTIONS>;
 
 interface Progress {
   add(report: RoundReport): void;
@@ -18,15 +31,14 @@ interface Progress {
 }
 
 function lines(
-  options: Options,
+  options: Settings,
   { acknowledged, cuts, keptIn, mode, round, seconds, seed, snapshots, wrong }: RoundReport,
 ): string {
   const fate = wrong.length === 0 ? "nothing lost" : "LOST";
   const counts = `${cuts} cuts, ${snapshots} snapshots, ${acknowledged} writes acknowledged`;
   const line = `round ${round}: seed ${seed}, ${mode}, ${counts}, ${seconds.toFixed(1)} s, ${fate}\n`;
   if (keptIn === null) return line;
-  const control = options.control === null ? "" : ` --control ${options.control}`;
-  const disk = options.ordered ? "" : " --unordered";
+  const again = commandOf("power-loss", { ...options, rounds: 20, seed, mode, dir: null });
   return (
     line +
     wrong
@@ -35,11 +47,11 @@ function lines(
       .join("") +
     (wrong.length > 10 ? `  … and ${wrong.length - 10} more\n` : "") +
     `  kept for a closer look: ${keptIn}\n` +
-    `  run it again: npm run power-loss -- --rounds 20 --seed ${seed} --mode ${mode}${control}${disk}\n`
+    `  run it again: ${again}\n`
   );
 }
 
-function startProgress(options: Options): Progress {
+function startProgress(options: Settings): Progress {
   if (!process.stderr.isTTY) {
     return { add: (report) => void process.stdout.write(lines(options, report)), stop: () => undefined };
   }
@@ -61,12 +73,7 @@ function startProgress(options: Options): Progress {
   };
 }
 
-async function main(args: readonly string[]): Promise<number> {
-  const options = parseOptions(args);
-  if (options.help) {
-    process.stdout.write(USAGE);
-    return 0;
-  }
+async function check(options: Settings): Promise<boolean | number> {
   const under = options.dir ?? tmpdir();
   mkdirSync(under, { recursive: true });
   const dir = mkdtempSync(join(under, "raftkv-power-loss-"));
@@ -75,19 +82,15 @@ async function main(args: readonly string[]): Promise<number> {
     process.on(signal, () => process.exit(128 + constants.signals[signal]));
   const shim = join(dir, "power-loss.so");
   const missing = compileShim(shim);
-  if (missing !== null) {
-    process.stderr.write(`skipped: ${missing}\n`);
-    return SKIPPED;
-  }
-  const { control, mode, ordered, rounds, seed } = options;
-  process.stdout.write(`seed ${seed}\n`);
+  if (missing !== null) return skipped(missing);
+  const { control, mode, rounds, seed, unordered } = options;
   const progress = startProgress(options);
   const result = await run({
     rounds,
     seed,
     mode,
     control,
-    ordered,
+    ordered: !unordered,
     dir,
     shim,
     onRound: (report) => {
@@ -98,18 +101,14 @@ async function main(args: readonly string[]): Promise<number> {
   });
   progress.stop();
   if (result.lost === 0) rmSync(dir, { recursive: true, force: true });
-  process.stdout.write(`${result.rounds} rounds, ${result.cuts} cuts, ${result.lost} lost\n`);
-  return result.lost === 0 ? 0 : 1;
+  log(`${result.rounds} rounds, ${result.cuts} cuts, ${result.lost} lost`);
+  return result.lost === 0;
 }
 
-try {
-  process.exitCode = await main(process.argv.slice(2));
-} catch (error) {
-  if (error instanceof UsageError) {
-    process.stderr.write(`error: ${error.message}\n\n${USAGE}`);
-    process.exitCode = 2;
-  } else if (error instanceof PatchError) {
-    process.stderr.write(`error: ${error.message}\n`);
-    process.exitCode = 3;
-  } else throw error;
-}
+process.exitCode = await runProgram({
+  name: "power-loss",
+  about: `Cuts the power of three loaded nodes at once, repeatedly, on disks that keep only synced data. Fails if an
+acknowledged write is lost or the replicas differ. "npm run power-loss disk" runs any program on such a disk.`,
+  options: OPTIONS,
+  run: check,
+});

@@ -1,12 +1,11 @@
-// `npm run check sync-order`: what one put does on the disks, seen from outside with strace. Exits 1 when a reply left before a
-// majority had synced, or the store, whichever of its calls writes, was synced otherwise than FSM_SYNC_MODE says; 77 when strace is not there.
+import { log, runProgram, skipped } from "@raftkv/kit";
 import { checkSyncOrder } from "./check.js";
 import { straceMissing } from "./strace.js";
 import { CALLS_EACH, checkWriteCalls } from "./write-calls.js";
 
-const log = (line: string): void => void process.stdout.write(`${line}\n`);
-
-async function check(): Promise<boolean> {
+async function check(): Promise<boolean | number> {
+  const missing = straceMissing();
+  if (missing !== null) return skipped(missing);
   let kept = true;
   for (const mode of ["nosync", "sync"] as const) {
     const order = await checkSyncOrder(mode);
@@ -32,10 +31,10 @@ async function check(): Promise<boolean> {
   return kept;
 }
 
-const missing = straceMissing();
-if (missing === null) {
-  process.exitCode = (await check()) ? 0 : 1;
-} else {
-  log(`skipped: ${missing}`);
-  process.exitCode = 77;
-}
+process.exitCode = await runProgram({
+  name: "check sync-order",
+  about: `Traces the system calls of one put with strace. Fails if the reply is sent before a majority has synced its
+log, or if any write call of the store syncs differently from what FSM_SYNC_MODE says.`,
+  options: {},
+  run: check,
+});

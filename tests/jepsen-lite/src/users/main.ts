@@ -1,6 +1,7 @@
-// `npm run check users`: logins and permissions with real processes. Exits 1 if a part fails, 2 for a wrong option.
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
+import { UsageError, log, option, runProgram } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { ROOT } from "../released/build.js";
 import { whyNoReleasedBuild } from "../released/from-history.js";
 import { RELEASES } from "../released/releases.js";
@@ -8,25 +9,19 @@ import { checkRevoke } from "./revoke.js";
 import { checkSecrets } from "./secrets.js";
 import { checkUpgrade } from "./upgrade.js";
 
-const USAGE = `usage: npm run check users -- [PART…] [--rounds N] [--seconds S] [--warmup S] [--dir DIR]
+const OPTIONS = {
+  rounds: option.text("rounds of each measurement", null),
+  seconds: option.text("the duration of each load in a round", null),
+  warmup: option.text("seconds that each load runs before the first round", null),
+  dir: option.text("the directory for the nodes' data", null),
+};
+type Settings = Values<typeof OPTIONS>;
 
-  revoke     a permission is taken while 64 clients write and watch, also over a killed leader
-  secrets    no password or hash in logs, errors, listings, export and process list
-  upgrade    the released commit is upgraded node by node under load, then authentication is turned on
-  strangers  the p99 of puts beside 1,000 wrong passwords a second: at most twice as high
-  failover   256 clients lose their leader, with logins and without: at most 1.2 times as long
-  speed      puts and gets with authentication on: at least 95 % of those without
-
-The options are for the last three, which measure by turns and need a quiet machine.
-`;
-
-const log = (line: string): void => void process.stdout.write(`${line}\n`);
-const args = process.argv.slice(2);
-const firstOption = args.findIndex((arg) => arg.startsWith("-"));
-const options = firstOption === -1 ? [] : args.splice(firstOption);
-
-/** The benchmarks have the loader, and the frame that compares by turns. */
-async function measure(part: string): Promise<void> {
+/** Runs a part that measures. The benchmark program has the load generator, and validates the options. */
+async function measure(part: string, settings: Settings): Promise<void> {
+  const options = Object.entries(settings).flatMap(([name, text]) =>
+    text === null ? [] : [`--${name}`, text],
+  );
   const program = join(ROOT, "bench", "dist", "by-turns", "users.js");
   const { status } = spawnSync(process.execPath, [program, "--parts", part, ...options], {
     stdio: "inherit",
@@ -34,7 +29,7 @@ async function measure(part: string): Promise<void> {
   if (status !== 0) throw new Error(`the measurement ended with ${status}`);
 }
 
-const PARTS: Readonly<Record<string, () => Promise<void>>> = {
+const PARTS: Readonly<Record<string, (settings: Settings) => Promise<void>>> = {
   revoke: () => checkRevoke(log),
   secrets: () => checkSecrets(log),
   async upgrade() {
@@ -42,23 +37,40 @@ const PARTS: Readonly<Record<string, () => Promise<void>>> = {
     if (obstacle === null) await checkUpgrade(log);
     else log(`skipped: ${obstacle}`);
   },
-  strangers: () => measure("strangers"),
-  failover: () => measure("failover"),
-  speed: () => measure("speed"),
+  strangers: (settings) => measure("strangers", settings),
+  failover: (settings) => measure("failover", settings),
+  speed: (settings) => measure("speed", settings),
 };
 
-if (options.includes("--help")) process.stdout.write(USAGE);
-else if (args.some((name) => !Object.hasOwn(PARTS, name))) {
-  process.stderr.write(`error: a part is unknown\n${USAGE}`);
-  process.exitCode = 2;
-} else {
-  for (const name of args.length === 0 ? Object.keys(PARTS) : args) {
+async function check(settings: Settings, names: readonly string[]): Promise<boolean> {
+  const unknown = names.find((name) => !Object.hasOwn(PARTS, name));
+  if (unknown !== undefined) throw new UsageError(`there is no part "${unknown}"`);
+  let passed = true;
+  for (const name of names.length === 0 ? Object.keys(PARTS) : names) {
     try {
-      await PARTS[name]?.();
+      await PARTS[name]?.(settings);
       log(`${name}: ok`);
     } catch (error) {
       log(`${name}: FAILED: ${(error as Error).stack ?? String(error)}`);
-      process.exitCode = 1;
+      passed = false;
     }
   }
+  return passed;
 }
+
+process.exitCode = await runProgram({
+  name: "check users",
+  about: `Checks logins and permissions on node processes. The parts are:
+
+  revoke     a permission is revoked while 64 clients write and watch, also across a killed leader
+  secrets    no password or hash appears in logs, errors, listings, exports or the process list
+  upgrade    a released cluster is upgraded node by node under load, then authentication is enabled
+  strangers  1,000 wrong passwords a second at most double the p99 of puts
+  failover   logins make a failover of 256 clients at most 1.2 times as long
+  speed      puts and gets reach at least 95 % of their rate without authentication
+
+The last three parts measure, take the options, and need a quiet machine.`,
+  operands: "[PART…]",
+  options: OPTIONS,
+  run: check,
+});

@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "nod
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { ProgramError } from "@raftkv/kit";
 import { REAL_CORE } from "../core.js";
 import { REAL_WAL } from "../wal-module.js";
 import type { Mutant, Target } from "./mutant.js";
@@ -11,8 +12,12 @@ import type { Mutant, Target } from "./mutant.js";
 export const ROOT = fileURLToPath(new URL("../../../../..", import.meta.url));
 
 /** A mutant that does not apply, or does not compile: the table is out of step with the sources. */
-export class MutantError extends Error {
+export class MutantError extends ProgramError {
   override readonly name = "MutantError";
+
+  constructor(message: string) {
+    super(message, 3);
+  }
 }
 
 /** A broken copy, ready to run: what it was compiled to, the URL of a core and of a log. */

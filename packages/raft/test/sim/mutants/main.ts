@@ -1,38 +1,27 @@
 import { availableParallelism } from "node:os";
-import { parseArgs } from "node:util";
 import { SingleBar } from "cli-progress";
-import { UsageError, wholeNumber } from "../arguments.js";
-import { MutantError } from "./build.js";
+import { UsageError, option, runProgram } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import type { Mutant } from "./mutant.js";
 import { killerOf, runMutants } from "./run.js";
 import type { Verdict } from "./run.js";
 import { LOG_MUTANTS } from "./log.js";
 import { CORE_MUTANTS, MUTANTS } from "./table.js";
 
-const USAGE = `usage: npm run mutants raft -- [options]
+const OPTIONS = {
+  list: option.oneOf("only the mutants of one part", ["core", "log"]),
+  only: option.list("only the mutants of these rules, or with this text in their names", []),
+  seeds: option.integer("the most seeds to try for each mutant", 4_000, 1, 1_000_000),
+  jobs: option.integer("mutants at a time", availableParallelism(), 1, 64),
+  table: option.flag("print a table of what caught each mutant"),
+  json: option.flag("print the result as JSON"),
+};
+type Settings = Values<typeof OPTIONS>;
 
-Breaks the rules of the core and of the log one by one in a copy of the source, and demands that the simulator
-notices, or the tests that the mutant names.
-
-  --list core|log  those of the core (R1 to R24), or of the log (W1 to W12); both without it
-  --only A,B       the mutants that are named so: a rule ("R15") or a part of a name
-  --seeds N        seeds that each may take to be caught (default 4000)
-  --jobs N         mutants at a time (default: one for each processor)
-  --table          print a table of what noticed each
-  --json           print the result as JSON
-`;
-
-/** `npm run mutants raft`. Resolves with the exit code. */
-async function main(args: readonly string[]): Promise<number> {
-  const { values } = parse(args);
-  if (values.help === true) {
-    process.stdout.write(USAGE);
-    return 0;
-  }
-  const mutants = chosen(listed(values.list), values.only);
-  const seedsMax = wholeNumber("seeds", values.seeds, 1, 1_000_000) ?? 4_000;
-  const jobs = wholeNumber("jobs", values.jobs, 1, 64) ?? availableParallelism();
-  const isQuiet = values.json === true || values.table === true;
+async function main(values: Settings): Promise<boolean> {
+  const { jobs, list, only, seeds: seedsMax } = values;
+  const mutants = chosen(list === null ? MUTANTS : { core: CORE_MUTANTS, log: LOG_MUTANTS }[list], only);
+  const isQuiet = values.json || values.table;
   const progress = startProgress(mutants.length, isQuiet);
   const verdicts = await runMutants(mutants, {
     seedsMax,
@@ -44,9 +33,9 @@ async function main(args: readonly string[]): Promise<number> {
   const equivalent = verdicts.filter(
     ({ mutant, killedBy }) => killedBy === null && mutant.equivalent !== null,
   );
-  if (values.json === true) process.stdout.write(`${JSON.stringify(verdicts, null, 2)}\n`);
+  if (values.json) process.stdout.write(`${JSON.stringify(verdicts, null, 2)}\n`);
   else {
-    if (values.table === true) process.stdout.write(`${table(verdicts)}\n\n`);
+    if (values.table) process.stdout.write(`${table(verdicts)}\n\n`);
     for (const { mutant, killedBy, seeds } of verdicts) {
       if (killedBy === null && mutant.equivalent === null) {
         process.stdout.write(`${mutant.name} lives after ${seeds} seeds: ${mutant.says}\n`);
@@ -58,45 +47,12 @@ async function main(args: readonly string[]): Promise<number> {
     }
     process.stdout.write(`${verdicts.length} mutants, ${killed} killed, ${equivalent.length} equivalent\n`);
   }
-  const asSaid = verdicts.every(
-    ({ mutant, killedBy }) => (killedBy === null) === (mutant.equivalent !== null),
-  );
-  return asSaid ? 0 : 1;
+  return verdicts.every(({ mutant, killedBy }) => (killedBy === null) === (mutant.equivalent !== null));
 }
 
-function parse(args: readonly string[]): ReturnType<typeof parseThem> {
-  try {
-    return parseThem(args);
-  } catch (error) {
-    throw new UsageError(error instanceof Error ? error.message : String(error));
-  }
-}
-
-function parseThem(args: readonly string[]) {
-  return parseArgs({
-    args: [...args],
-    options: {
-      list: { type: "string" },
-      only: { type: "string" },
-      seeds: { type: "string" },
-      jobs: { type: "string" },
-      table: { type: "boolean" },
-      json: { type: "boolean" },
-      help: { type: "boolean" },
-    },
-  });
-}
-
-function listed(list: string | undefined): readonly Mutant[] {
-  if (list === undefined) return MUTANTS;
-  if (list === "core") return CORE_MUTANTS;
-  if (list === "log") return LOG_MUTANTS;
-  throw new UsageError(`--list is "${list}"; it wants core or log`);
-}
-
-function chosen(mutants: readonly Mutant[], only: string | undefined): readonly Mutant[] {
-  if (only === undefined) return mutants;
-  const found = only.split(",").flatMap((text) => {
+function chosen(mutants: readonly Mutant[], only: readonly string[]): readonly Mutant[] {
+  if (only.length === 0) return mutants;
+  const found = only.flatMap((text) => {
     // "R1" means that rule, not R10 as well.
     const named = mutants.filter(({ name, rule }) =>
       /^[A-Z]\d+$/.test(text) ? rule === text : name.includes(text),
@@ -149,14 +105,10 @@ function startProgress(total: number, isQuiet: boolean): Progress {
   };
 }
 
-try {
-  process.exitCode = await main(process.argv.slice(2));
-} catch (error) {
-  if (error instanceof UsageError) {
-    process.stderr.write(`error: ${error.message}\n\n${USAGE}`);
-    process.exitCode = 2;
-  } else if (error instanceof MutantError) {
-    process.stderr.write(`error: ${error.message}\n`);
-    process.exitCode = 3;
-  } else throw error;
-}
+process.exitCode = await runProgram({
+  name: "mutants raft",
+  about: `Breaks the rules of the core and the log one by one in a copy of the source. Fails unless the simulator, or the
+tests that a mutant names, catch each one. Exits with 3 if a mutant does not apply or compile.`,
+  options: OPTIONS,
+  run: main,
+});

@@ -1,26 +1,17 @@
-/** Whose sources are broken: the core's, the log's, or those of the package that watches the disk's room. */
+import type { Change, Mutant as SourceMutant } from "@raftkv/kit";
+
+/** The sources that a mutant changes. Its `file` is relative to raft's `src/core` or `src/wal`, or to the node's `src`. */
 export type Target = "core" | "log" | "node";
 
-/** One way to break a rule: a replacement in a source file. */
-export interface Mutant {
+export interface Mutant extends SourceMutant {
   readonly target: Target;
-  /** Unique and short: rule and what is wrong. */
+  /** A short, unique name that begins with the rule. */
   readonly name: string;
-  readonly rule: string;
-  /** Within `src/core` or `src/wal` of this package, or `src` of the node's. */
-  readonly file: string;
-  /** Must stand in the file exactly once. */
-  readonly original: string;
-  readonly replacement: string;
-  /** What is wrong then; the bug of another system that was like it, where there is one. */
-  readonly says: string;
-  /** Why nothing can tell it from the original; then it needs not be killed. */
+  /** The reason why the mutant behaves like the original, or null if it must be killed. */
   readonly equivalent: string | null;
-  /** Test files that are to notice it, within `dist-test` of the package; empty: the simulator is. */
+  /** The test files in `dist-test` that must catch the bug. If there are none, the simulator must. */
   readonly tests: readonly string[];
 }
-
-type Change = readonly [original: string, replacement: string];
 
 /** Most mutants are not equivalent to anything. */
 export function mutant(rule: string, name: string, file: string, change: Change, says: string): Mutant {

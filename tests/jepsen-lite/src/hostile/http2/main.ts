@@ -1,19 +1,14 @@
-// `npm run check http2`: h2spec, then random and damaged frames, against a node in this process (C6, C7). Exits 1 when a case fails
-// that is not excused, or the frames find a bug or leave something behind; 2 for a wrong option.
-import { randomInt } from "node:crypto";
 import { fileURLToPath } from "node:url";
-import { parseArgs } from "node:util";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { etcdApi } from "@raftkv/etcd";
-import { Random, metricOf, until } from "@raftkv/kit";
+import { Random, log, metricOf, option, runProgram, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { Target } from "../raw-socket.js";
 import { FAULTS, fuzz } from "./fuzz.js";
 import type { FuzzCounts } from "./fuzz.js";
 import { findH2spec, runH2spec } from "./h2spec.js";
 
-const USAGE = "usage: npm run check http2 -- [--frames 10000000] [--seed N]";
 /** The first part of the frames only warms the process up. */
 const WARM_UP = 0.1;
 /** Compiled code and the collector's own tables grow by less. */
@@ -23,7 +18,6 @@ const EXCUSED: Readonly<Record<string, string>> = {
   "Sends invalid connection preface": "the address also speaks HTTP/1.1, and answers such bytes with its 400",
 };
 
-const log = (line: string): void => void process.stdout.write(`${line}\n`);
 const pem = (name: string): string =>
   fileURLToPath(new URL(`../../../../certificates/${name}.pem`, import.meta.url));
 
@@ -59,7 +53,7 @@ async function bytesKept({ host, port }: Target): Promise<number> {
 }
 
 async function survives(frames: number, seed: number, target: Target): Promise<boolean> {
-  log(`random frames, again with: npm run check http2 -- --frames ${frames} --seed ${seed}`);
+  log("random frames");
   const random = new Random(seed);
   const counts: FuzzCounts = { frames: 0, connections: 0, ends: new Map() };
   await fuzz(target, frames * WARM_UP, random, counts);
@@ -75,33 +69,22 @@ async function survives(frames: number, seed: number, target: Target): Promise<b
   return grown < GROWTH_BYTES_MAX && Object.values(FAULTS).every((fault) => !counts.ends.has(fault));
 }
 
-function readArguments(): { readonly frames: number; readonly seed: number } | null {
-  try {
-    const { values } = parseArgs({
-      options: {
-        frames: { type: "string", default: "10000000" },
-        seed: { type: "string", default: String(randomInt(2 ** 32)) },
-      },
-    });
-    for (const [name, value] of Object.entries(values))
-      if (!/^\d{1,15}$/.test(value)) throw new RangeError(`--${name} must be a whole number`);
-    return { frames: Number(values.frames), seed: Number(values.seed) };
-  } catch (error) {
-    process.stderr.write(`error: ${(error as Error).message}\n${USAGE}\n`);
-    return null;
-  }
-}
-
-const settings = readArguments();
-if (settings === null) process.exitCode = 2;
-else {
+async function check({ frames, seed }: { frames: number; seed: number }): Promise<boolean> {
   const verdicts: boolean[] = [];
   const program = findH2spec();
   if (program === null) log("h2spec is SKIPPED: it is not on the PATH, and Go could not build it");
   else
     for (const isSecure of [false, true])
       verdicts.push(await withNode(isSecure, (target) => conforms(program, isSecure, target)));
-  verdicts.push(await withNode(false, (target) => survives(settings.frames, settings.seed, target)));
+  verdicts.push(await withNode(false, (target) => survives(frames, seed, target)));
   log(verdicts.includes(false) ? "BROKEN" : "kept");
-  process.exitCode = verdicts.includes(false) ? 1 : 0;
+  return !verdicts.includes(false);
 }
+
+process.exitCode = await runProgram({
+  name: "check http2",
+  about: `Runs h2spec, then sends random and damaged frames to a node in this process (C6, C7). Fails if an h2spec case
+fails that has no known excuse, or if the frames cause an internal error or leak memory.`,
+  options: { frames: option.integer("random frames to send", 10_000_000, 0), seed: option.seed() },
+  run: check,
+});

@@ -1,29 +1,27 @@
-// `npm run check controls`: the product is broken on purpose, and a run must notice.
 import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { parseArgs } from "node:util";
+import { log, option, runProgram } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { patchedEnv } from "../../harness/patches.js";
 import type { RunVerdict } from "../verdict/verdict.js";
 import { BROKEN_BUILDS } from "./controls.js";
 import type { BrokenBuild, JepsenRun, PowerLossRun } from "./controls.js";
 
-const EXIT_USAGE = 2;
 const JEPSEN = fileURLToPath(new URL("../../jepsen.js", import.meta.url));
 const POWER_LOSS = fileURLToPath(new URL("../../power-loss/main.js", import.meta.url));
-/** The processes run in real time: a seed comes close to the same run, and is not the same. */
-const ATTEMPTS = 3;
-const USAGE = `usage: npm run check controls -- [--only NAME] [--attempts N]
 
-Breaks the product on purpose, one way after the other, by changing compiled files as a process loads them, and prints which
-combination of workload and nemesis noticed. Each gets ${ATTEMPTS} attempts, with the next seed each time.
-
-  ${BROKEN_BUILDS.map(({ about, name }) => `${name.padEnd(24)}${about}`).join("\n  ")}
-
-Exit code 0: all were caught. 1: one was not. 2: a wrong option.
-`;
+const OPTIONS = {
+  only: option.oneOf(
+    "run one control",
+    BROKEN_BUILDS.map(({ name }) => name),
+  ),
+  // The processes run in real time, so a seed does not reproduce a run exactly.
+  attempts: option.integer("seeds to try for each control", 3),
+};
+type Settings = Values<typeof OPTIONS>;
 
 interface Caught {
   readonly by: string | null;
@@ -72,7 +70,7 @@ async function catchIt(build: BrokenBuild, attempts: number, dir: string): Promi
   for (let seed = build.seed; ; seed += 1) {
     const by = await attempt(build, seed, dir);
     if (by !== null || seed - build.seed + 1 >= attempts) return { by, seed };
-    process.stdout.write(`${build.name}: not with seed ${seed}\n`);
+    log(`${build.name}: not with seed ${seed}`);
   }
 }
 
@@ -82,38 +80,30 @@ function combination({ run }: BrokenBuild): string {
     : `\`npm run power-loss -- --rounds ${run.rounds} --mode ${run.mode} --control ${run.control}\``;
 }
 
-async function main(args: readonly string[]): Promise<number> {
-  const { values } = parseArgs({
-    args: [...args],
-    options: { only: { type: "string" }, attempts: { type: "string" }, help: { type: "boolean" } },
-  });
-  if (values.help === true) {
-    process.stdout.write(USAGE);
-    return 0;
-  }
-  const attempts = Number(values.attempts ?? ATTEMPTS);
-  const builds = BROKEN_BUILDS.filter(({ name }) => values.only === undefined || name === values.only);
-  if (builds.length === 0) throw new Error(`--only knows no "${values.only}"`);
-  if (!Number.isInteger(attempts) || attempts < 1) throw new Error("--attempts takes a whole number from 1");
+async function check({ attempts, only }: Settings): Promise<boolean> {
+  const builds = BROKEN_BUILDS.filter(({ name }) => only === null || name === only);
   const dir = mkdtempSync(join(tmpdir(), "raftkv-controls-"));
-  process.stdout.write("| control | what is broken | run | seed | caught by |\n|---|---|---|---|---|\n");
+  log("| control | what is broken | run | seed | caught by |\n|---|---|---|---|---|");
   let missed = 0;
   for (const build of builds) {
     const { by, seed } = await catchIt(build, attempts, dir);
     if (by === null) missed += 1;
-    process.stdout.write(
-      `| ${build.name} | ${build.about} | ${combination(build)} | ${seed} | ${by?.slice(0, 160) ?? "NOT CAUGHT"} |\n`,
+    log(
+      `| ${build.name} | ${build.about} | ${combination(build)} | ${seed} | ${by?.slice(0, 160) ?? "NOT CAUGHT"} |`,
     );
   }
-  process.stdout.write(`${builds.length} controls, ${missed} not caught\n`);
+  log(`${builds.length} controls, ${missed} not caught`);
   if (missed === 0) rmSync(dir, { recursive: true, force: true });
-  else process.stdout.write(`kept: ${dir}\n`);
-  return missed === 0 ? 0 : 1;
+  else log(`kept: ${dir}`);
+  return missed === 0;
 }
 
-try {
-  process.exitCode = await main(process.argv.slice(2));
-} catch (error) {
-  process.stderr.write(`error: ${(error as Error).message}\n\n${USAGE}`);
-  process.exitCode = EXIT_USAGE;
-}
+process.exitCode = await runProgram({
+  name: "check controls",
+  about: `Breaks the product in one way after another, by patching compiled files as they are loaded, and prints which
+workload and nemesis caught each bug. Fails if a bug is not caught.
+
+  ${BROKEN_BUILDS.map(({ about, name }) => `${name.padEnd(24)}${about}`).join("\n  ")}`,
+  options: OPTIONS,
+  run: check,
+});
