@@ -1,10 +1,10 @@
-/** Bytes that are no command, or one of a version that this program does not know. Says what and where. */
+/** The body of a log entry is not a valid command. */
 export class CommandFormatError extends Error {
   override readonly name = "CommandFormatError";
   readonly code = "BAD_COMMAND";
 }
 
-/** An entry, or a piece of the small state, that a newer version of this program wrote. Names both formats. */
+/** A log entry or a piece of the checkpointed state was written by a newer version. */
 export class NewerFormatError extends Error {
   override readonly name = "NewerFormatError";
   readonly code = "NEWER_FORMAT";
@@ -19,19 +19,19 @@ export class NewerFormatError extends Error {
   }
 }
 
-/** The catalog in the store is not one that this program wrote. */
+/** The catalog in the store is malformed. */
 export class CatalogFormatError extends Error {
   override readonly name = "CatalogFormatError";
   readonly code = "BAD_CATALOG";
 }
 
-/** A piece of the small state in the checkpoint is not one that this program wrote. */
+/** A piece of the checkpointed state is malformed. */
 export class SmallStateFormatError extends Error {
   override readonly name = "SmallStateFormatError";
   readonly code = "BAD_SMALL_STATE";
 }
 
-/** A command that is above a limit of admission: nothing was proposed. A retry would meet the same limit. */
+/** A command exceeds an admission limit and was not proposed. Retrying will not help. */
 export class CommandTooLargeError extends Error {
   override readonly name = "CommandTooLargeError";
   readonly code = "TOO_LARGE";
@@ -48,7 +48,7 @@ export class CommandTooLargeError extends Error {
   }
 }
 
-/** A command that makes no sense: nothing was proposed. */
+/** A command is invalid and was not proposed. */
 export class InvalidCommandError extends Error {
   override readonly name = "InvalidCommandError";
   readonly code = "INVALID_ARGUMENT";

@@ -26,59 +26,58 @@ import type { Settings } from "./state/settings.js";
 import type { CalendarView } from "./time/calendar.js";
 import { readTxn } from "./apply/txn.js";
 
-/** A committed entry, as the log has it. */
 export interface CommittedEntry {
   readonly index: number;
   readonly term: number;
   readonly kind: "command" | "noop" | "configuration";
-  /** Its body lies in source[bodyFrom, end). */
+  /** The body is source[bodyFrom, end). */
   readonly source: Uint8Array;
   readonly bodyFrom: number;
   readonly end: number;
 }
 
 export interface StateMachineOptions {
-  /** The group that it is the state machine of, by default 1. */
+  /** The id of the Raft group. Defaults to 1. */
   readonly groupId?: number;
-  /** Bytes of leases and sessions that a checkpoint or a snapshot encodes in one turn of the event loop. */
+  /** How many bytes of leases and sessions a checkpoint or snapshot encodes per event-loop turn. */
   readonly sliceBytes?: number;
-  /** The newest format of the log that it is to understand, by default the newest that this version does. */
+  /** The newest log format to accept. Defaults to the newest that this version supports. */
   readonly logFormat?: number;
 }
 
-/** The point in the log at which replicas are to be equal. */
+/** A point in the log at which replicas are compared. */
 export interface HashPoint {
   readonly index: number;
   readonly revision: number;
   /** The compaction floor. */
   readonly floor: number;
-  /** Where the part of the keys begins that is compared; null: all there is is. */
+  /** The first key of the portion to compare, or null to compare everything. */
   readonly start: Uint8Array | null;
-  /** The small state: to be asked for before anything follows, or never, and to be taken to the end then. */
+  /** Encodes the small state. Call it before the next entry is applied, if at all, and consume every slice. */
   readonly state: () => SmallStateSlices;
 }
 
 /**
- * Turns committed entries into the store's contents. The same entries give the same contents and the same results on
- * every replica, however they are split over calls (F1): time, order and limits come out of the log, nothing is read
- * but the store as the entries before left it.
+ * Applies committed entries to the store. The same entries produce the same contents and results on every replica,
+ * however they are batched (F1): time, order and limits come from the log, and the only other input is the store.
  */
 export class StateMachine {
   readonly streams: StreamReads;
   readonly expiring: ExpiringKeys;
   readonly #store: Store;
   readonly #state: MachineState;
-  /** Of the entry that is being applied. */
+  /** Positioned on the entry that is being applied. */
   readonly #reader: CommandReader;
   readonly #sliceBytes: number;
   #term: number;
-  /** Told where a `hashCheck` or `hashPart` stands, in the middle of a batch: entries behind it may follow at once. Nothing comes of what it does (F1). */
+  /** Called synchronously at each `hashCheck` or `hashPart` entry, mid-batch. It must not affect the state (F1). */
   onHashCheck: ((point: HashPoint) => void) | null = null;
 
   /**
-   * Attaches itself to the store, which refuses direct writes from here on (S6), and takes up the small state of its
-   * checkpoint.
-   * @throws {CatalogFormatError | SmallStateFormatError} that is none. @throws {NewerFormatError} a newer version wrote it.
+   * Loads the small state (leases, sessions, users and so on) from the store's checkpoint and attaches to the store,
+   * which then refuses direct writes (S6).
+   * @throws {CatalogFormatError | SmallStateFormatError} if that state is malformed.
+   * @throws {NewerFormatError} if a newer version wrote it.
    */
   constructor(
     store: Store,
@@ -110,7 +109,7 @@ export class StateMachine {
     return this.#state.settings;
   }
 
-  /** The largest stamp that was applied, in ms (F5). */
+  /** The largest entry timestamp applied so far (F5). */
   get logTimeMs(): number {
     return this.#state.logTimeMs;
   }
@@ -119,7 +118,7 @@ export class StateMachine {
     return this.#state.calendar;
   }
 
-  /** Returns a revision that the store had reached at this elapsed time (F11); 0 if none is known. */
+  /** Returns a revision that the store had reached at this elapsed time (F11), or 0 if none is known. */
   revisionAt(elapsedMs: number): number {
     const { calendar } = this.#state;
     if (!calendar.isCurrent) return 0;
@@ -127,8 +126,8 @@ export class StateMachine {
   }
 
   /**
-   * When the next lease or session falls due, in log time; null when there is none. The leader proposes `clock` then,
-   * and again as long as this is not later than its log time.
+   * The log time at which the next lease or session expires, or null. Once its log time reaches this value, the leader
+   * proposes `clock` entries until nothing is overdue.
    */
   get nextDueMs(): number | null {
     return this.#state.nextDueMs;
@@ -150,24 +149,26 @@ export class StateMachine {
     return this.#state.alarms;
   }
 
-  /** The 64-bit id behind a key's lease number; 0 for a due time, which is no lease. A handle that is forgotten stands for itself. */
+  /**
+   * Returns the 64-bit id for a key's lease number: 0 for a per-key expiry, the number itself if not a known handle.
+   */
   leaseIdOf(lease: number): bigint {
     return isDueMark(lease) ? 0n : (this.#state.leaseIds.idOf(lease) ?? BigInt(lease));
   }
 
-  /** All leases, by their ids. `logTimeMs` is the leader's, by default that of the last entry. */
+  /** Returns all leases by ascending id. The leader passes its current log time as `logTimeMs`. */
   leases(logTimeMs: number = this.#state.logTimeMs): LeaseStatus[] {
     return this.#state.leases.list(logTimeMs);
   }
 
-  /** Null when there is no such lease. The store lists the keys that are attached to it: `Store.loadLease`. */
+  /** Returns null if the lease does not exist. `Store.loadLease` lists its keys. */
   lease(id: number, logTimeMs: number = this.#state.logTimeMs): LeaseStatus | null {
     return this.#state.leases.status(id, logTimeMs);
   }
 
   /**
-   * Answers a transaction that writes nothing as of now, while entries may be applied. It is none itself: nothing is recorded, and no
-   * index moves. That the state is new enough the caller has seen to (R18).
+   * Runs a read-only transaction at the current revision, without a log entry and concurrently with `apply`. The caller
+   * must first ensure that the state is recent enough (R18).
    */
   async read(txn: Txn): Promise<CommandResult> {
     const keys = this.#store.hold(this.#store.revision);
@@ -179,15 +180,17 @@ export class StateMachine {
   }
 
   /**
-   * Applies a whole commit advance: entries in order, without gaps, behind `store.applied`. One result an entry, null
-   * for those that are no command; they move the applied index as well (F2). It is one batch, unless an entry reads more
-   * than single keys: what is before that is handed over then, what it needs is read, and what it changes is written ahead, since an entry takes
-   * effect in one turn. What is applied can be read at once; the promise resolves when the results may be told, see
-   * `Store.applyMutationsRaft`. One call at a time. It stops behind the entry with which the answers take `answerBytesMax`:
-   * there are fewer results than entries then, and the rest is for the next call.
+   * Applies consecutive entries that follow `store.applied`, and returns one result per entry. No-ops and
+   * configurations yield null, but also advance the applied index (F2). Calls must not overlap. Once the results reach
+   * `answerBytesMax`, the call returns early and leaves the remaining entries to the next call.
    *
-   * An exception in here is not the entry's failure but ours: the store fails with it and the node must stop, or its
-   * replica would differ from the others (F4).
+   * The entries share one write batch, unless an entry reads more than single keys. In that case the batch so far is
+   * submitted, the entry's data is loaded, and its changes are written ahead so that it takes effect in one event-loop
+   * turn. Changes are readable at once, but results may be sent only when the promise resolves (see
+   * `Store.applyMutationsRaft`).
+   *
+   * An exception here is never the entry's fault. It fails the store, and the node must stop or its replica would
+   * diverge (F4).
    */
   async apply(
     entries: readonly CommittedEntry[],
@@ -242,7 +245,7 @@ export class StateMachine {
     return results;
   }
 
-  /** A command that is answered without being carried out reads nothing. */
+  /** A command that its session answers or refuses is not executed, so it needs no loading. */
   #mustLoad(command: Command): command is LoadedCommand {
     const { sessions, settings } = this.#state;
     const reader = this.#reader;
@@ -257,7 +260,7 @@ export class StateMachine {
     return Math.max(this.#state.logTimeMs, stampMs);
   }
 
-  /** Every entry moves the applied index (F2); the first of a term renews leases and sessions (F5). */
+  /** Every entry advances the applied index (F2). The first of a term also renews leases and sessions (F5). */
   #begin(batch: MutationBatch, entry: CommittedEntry): void {
     batch.beginEntry(entry.index, entry.term);
     if (entry.term === this.#term) return;
@@ -265,7 +268,7 @@ export class StateMachine {
     this.#state.beginTerm(batch.revision);
   }
 
-  /** In one turn: the keys, the small state and the applied index change together, and a checkpoint sees all or nothing. */
+  /** Changes the keys, the small state and the applied index synchronously, so a checkpoint sees all or none. */
   #carryOut(
     batch: MutationBatch,
     entry: CommittedEntry,
@@ -290,7 +293,10 @@ export class StateMachine {
     return result;
   }
 
-  /** A missing permission is recorded like any refusal, so that no late copy is carried out. A stranger leaves the session untouched. */
+  /**
+   * Records a permission denial in the session, so that no delayed duplicate is executed. An unauthenticated entry
+   * leaves the session untouched.
+   */
   #deny(batch: MutationBatch, entry: CommittedEntry, denial: Refused): CommandResult {
     const state = this.#state;
     const reader = this.#reader;
@@ -319,7 +325,7 @@ export class StateMachine {
     if (command !== null) state.calendar.carryingOut(command);
     if (decision !== null) return decision.conclude();
     if (command?.kind === "hashCheck") this.#tellHashPoint(index, batch.revision, null);
-    // A copy: the entry's bytes are not kept for as long as somebody reads.
+    // The start key is copied, because hashing outlives the entry's buffer.
     if (command?.kind === "hashPart")
       this.#tellHashPoint(index, batch.revision, Uint8Array.from(command.start));
     if (command !== null) {

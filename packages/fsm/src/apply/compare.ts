@@ -3,7 +3,7 @@ import { compareBytes } from "../bytes/bytes.js";
 import { isDueMark } from "../state/lease-numbers.js";
 import type { KeyValue } from "@raftkv/store";
 
-/** Whether a compare holds for one key of its range; null: the key is not there, or no key is. */
+/** Evaluates a compare against one key of its range. `entry` is null if the range has no keys. */
 export function compareHolds(compare: Compare, entry: KeyValue | null): boolean {
   switch (compare.target) {
     case "value":
@@ -22,7 +22,7 @@ export function compareHolds(compare: Compare, entry: KeyValue | null): boolean 
   }
 }
 
-/** `difference` is below, at or above 0 as what is found is to the operand. */
+/** `difference` is the stored value minus the operand. Only its sign matters. */
 function related(difference: number, relation: Compare["relation"]): boolean {
   switch (relation) {
     case "=":

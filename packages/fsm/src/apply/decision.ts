@@ -13,23 +13,23 @@ import { streamsKeyAmong } from "../stream/reserved-keys.js";
 import { decideTxn } from "./txn.js";
 
 /**
- * What becomes of an entry that read more than single keys. It is decided before anything of the entry takes effect, and so its changes can be written ahead: there may be
- * 100,000, and they take more than one turn of the event loop (C5).
+ * The outcome of an entry that reads more than single keys. It is computed before the entry takes effect, so that the
+ * changes, up to 100,000, can be written ahead over several event-loop turns (C5).
  */
 export interface Decision {
-  /** Hands a change to the batch with each step, or does a little of what is to be done before that. */
+  /** Each step adds one change to the batch or does a small amount of preparatory work. */
   readonly changes: Iterator<unknown>;
-  /** Called when all of them are there, in the turn in which the entry takes effect. */
+  /** Called after the last change, in the event-loop turn in which the entry takes effect. */
   readonly conclude: () => CommandResult;
 }
 
-/** As the entries before have left it (F1). */
+/** The state after all earlier entries have been applied (F1). */
 export interface DecisionContext {
   readonly batch: MutationBatch;
   readonly state: MachineState;
-  /** Log time with the entry. */
+  /** The log time including this entry's timestamp. */
   readonly logTimeMs: number;
-  /** When the entry renews all leases, being the first of its term (F5); null: it is not. */
+  /** If this is the first entry of its term, the log time at which it renews all leases (F5); otherwise null. */
   readonly renewedMs: number | null;
 }
 
@@ -57,7 +57,7 @@ export function decide(command: LoadedCommand, context: DecisionContext, loaded:
       return { changes: deletions(batch, keys), conclude };
     }
     case "clock": {
-      // As far as their keys were loaded; the next clock entry takes the others (F5).
+      // Only leases whose keys were loaded expire now. The next clock entry handles the rest (F5).
       const leases = [...loaded.leases.keys()].filter((id) => state.leases.isDue(id, logTimeMs, renewedMs));
       const keys = keysOf(leases, loaded);
       return { changes: deletions(batch, keys), conclude: () => expire(leases, keys.length, context) };
@@ -84,7 +84,7 @@ function decideDelete(command: DeleteCommand, { batch, state }: DecisionContext,
   };
 }
 
-/** An append that creates its stream, or before which the store was asked what lies ahead. */
+/** Handles an append that needed a store lookup first: it creates its stream, or `lookAhead` was due. */
 function decideAppend(append: TxnAppend, { batch, state }: DecisionContext, loaded: Loaded): Decision {
   const conclude = (): CommandResult => {
     const appends = new StagedAppends(state);
@@ -97,7 +97,6 @@ function decideAppend(append: TxnAppend, { batch, state }: DecisionContext, load
   return { changes: [].values(), conclude };
 }
 
-/** What is attached to leases, which ends with them. */
 function keysOf(leases: readonly number[], loaded: Loaded): Uint8Array[] {
   return leases.flatMap((lease) => (loaded.leases.get(lease) ?? []).map(({ key }) => key));
 }

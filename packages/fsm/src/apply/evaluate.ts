@@ -19,13 +19,13 @@ import { streamsKey } from "../stream/reserved-keys.js";
 import { resolveIncrement, resolvePut } from "./key-writes.js";
 import { evaluateTxn } from "./txn.js";
 
-/** An entry that is being applied: everything that its evaluation may look at (F1). */
+/** Everything that the evaluation of an entry may depend on (F1). */
 export interface EntryContext {
-  /** The entry's index: the id of a lease or a session that it makes. */
+  /** The entry's index, which becomes the id of a lease or session that the entry creates. */
   readonly index: number;
-  /** The session that it belongs to; 0 for none. */
+  /** The entry's session, or 0. */
   readonly session: number;
-  /** Who owns a session that it opens; 0 for nobody. */
+  /** The user who will own a session that the entry opens, or 0. */
   readonly owner: number;
   readonly batch: MutationBatch;
   readonly state: MachineState;
@@ -33,8 +33,8 @@ export interface EntryContext {
 }
 
 /**
- * Carries out a command that reads no more than single keys, in one turn; about others `decide` has decided. A refusal is known before the first
- * write: nothing can be taken back.
+ * Executes a command that reads only single keys, in one event-loop turn. `decide` handles all other commands. Every
+ * check comes before the first write, because writes cannot be rolled back.
  */
 export function evaluate(command: Command, context: EntryContext): CommandResult {
   const { batch, state } = context;
@@ -69,7 +69,7 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
     case "leaseGrant":
       return grantLease(command.ttlMs, command.chosen ?? null, context);
     case "leaseRevoke":
-      // One that is there has keys, or might have.
+      // Revoking an existing lease goes through `decide`, because the lease may have keys.
       return refused("LEASE_NOT_FOUND", { lease: command.lease });
     case "leaseKeepAlive": {
       const keepAlive = (lease: number) => ({ lease, ttlMs: state.leases.keepAlive(lease, state.logTimeMs) });
@@ -113,7 +113,7 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
   }
 }
 
-/** Also called for a put that needs no more of an entry's context: the commonest entry by far. */
+/** Takes no `EntryContext`, so that puts, by far the most common entries, need not allocate one. */
 export function evaluatePut(command: TxnPut, batch: MutationBatch, state: MachineState): CommandResult {
   const put =
     routeOfKey(command.key, state) ?? resolvePut(command, { keys: batch, state, logTimeMs: state.logTimeMs });
@@ -141,7 +141,7 @@ function routeOfKey(key: Uint8Array, state: MachineState): Refused | null {
   return state.ownsAllKeys ? null : routeOf(rangeOfKey(key), state);
 }
 
-/** The leader only names the keys. One that was put anew since it looked stays (F9). */
+/** Deletes the keys that the leader listed, except those that were rewritten since and are not due (F9). */
 function expireKeys(keys: readonly Uint8Array[], { batch, state }: EntryContext): CommandResult {
   let deleted = 0;
   const isDue = (lease: number): boolean => isDueMark(lease) && lease <= dueMark(state.elapsedMs);
@@ -170,10 +170,10 @@ function grantLease(
 ): CommandResult {
   const { leases, leaseIds } = state;
   const lease = chosen?.lease ?? (leases.has(index) ? SPARE_LEASES_FROM + index : index);
-  // Old versions of keys may still show the handle as that of another id.
+  // Old versions of keys may still refer to this handle under a different lease id.
   if (chosen !== null && (leases.has(lease) || (leaseIds.idOf(lease) ?? chosen.id) !== chosen.id))
     return refused("LEASE_EXISTS", { lease });
-  // This is not recorded, and the retry has another index.
+  // OVERLOADED is not recorded in the session, so a retry gets a new index and with it a new lease number.
   if (leases.has(lease)) return refused("OVERLOADED", { lease });
   const { leasesMax } = state.settings;
   if (leases.size >= leasesMax) return refused("OVERLOADED", { leasesMax });
@@ -204,7 +204,7 @@ function openSession(ttlMs: number, { index: session, owner, state }: EntryConte
   return { kind: "sessionOpen", session, ttlMs };
 }
 
-/** What is due goes (F5): leases, whose keys are deleted, and sessions. */
+/** Removes the given leases, whose keys are already deleted, and closes expired sessions (F5). */
 export function expire(
   leases: readonly number[],
   deleted: number,

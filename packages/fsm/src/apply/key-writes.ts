@@ -1,4 +1,4 @@
-// What a put or an increment comes to, alone and in a transaction: a plain put, or a refusal.
+// Resolves a put or an increment, standalone or in a transaction, to a plain put or a refusal.
 import type { TxnIncrement, TxnPut } from "@raftkv/protocol/model";
 import { dueMark } from "../state/lease-numbers.js";
 import type { MachineState } from "../state/machine-state.js";
@@ -13,11 +13,11 @@ const ZERO = 0x30;
 export interface WriteContext {
   readonly keys: Pick<KeysBefore, "get" | "peek">;
   readonly state: MachineState;
-  /** Log time with the entry. */
+  /** The log time including this entry's timestamp. */
   readonly logTimeMs: number;
 }
 
-/** The put with the value and the lease number that the key is to have. */
+/** Returns the put with the key's final value and lease number. */
 export function resolvePut(put: TxnPut, { keys, state, logTimeMs }: WriteContext): TxnPut | Refused {
   const { key, extra, wantPrevious } = put;
   const reserved = streamsKey(key, state) ?? (extra?.anyKey === true ? null : chunkShaped(key, keys, state));
@@ -37,7 +37,7 @@ export function resolvePut(put: TxnPut, { keys, state, logTimeMs }: WriteContext
   return { kind: "put", key, value, lease, wantPrevious };
 }
 
-/** A counter keeps its lease or its due time. Only the increment that creates it gives it one. */
+/** An existing counter keeps its lease or expiry time. `ttlMs` applies only when the counter is created. */
 export function resolveIncrement(
   { key, by, ttlMs }: TxnIncrement,
   { keys, state, logTimeMs }: WriteContext,
@@ -54,7 +54,7 @@ export function resolveIncrement(
   return { put: { kind: "put", key, value: counterText(sum), lease, wantPrevious: false }, sum };
 }
 
-/** Only the text that `counterText` writes is a number, so an increment never rewrites what a user meant as text, such as "007". */
+/** Accepts only canonical decimal integers, so that an increment never rewrites text such as "007". */
 function parseCounter(text: Uint8Array): number | null {
   const from = text[0] === MINUS ? 1 : 0;
   if (text.length === from || (text[from] === ZERO && text.length > 1)) return null;

@@ -16,16 +16,15 @@ import { planStreamCommand } from "../stream/stream-change.js";
 import type { StreamPlan } from "../stream/stream-change.js";
 import { ENTRY_BYTES, entryBytes } from "../command/result-codec.js";
 
-/** Keys of a range that a compare looks at between two answers of the store, and bytes of their values. */
+/** A range compare reads from the store in pages of at most this many keys and bytes. */
 const COMPARE_PAGE_KEYS = 1000;
 const COMPARE_PAGE_BYTES = 1024 * 1024;
-/** Nothing is applied while those that expire are looked for. */
+/** Expired leases are loaded in parallel, because no entry can be applied in the meantime. */
 const LEASES_AT_ONCE = 32;
 
-/** What stands in a range. */
 export type Found = Omit<RangeResult, "revision">;
 
-/** The same without an object for each key: there may be 100,000. */
+/** A range result without an object per key, since there may be 100,000 keys. */
 export type FoundKeys = Omit<RangeList, "revision">;
 
 /** Commands that may read more than single keys. */
@@ -34,27 +33,26 @@ export type LoadedCommand = Extract<
   { readonly kind: "delete" | "txn" | "leaseRevoke" | "clock" | "append" | "streamChange" | "streamUpkeep" }
 >;
 
-/** What was read for an entry before the turn in which it is carried out. */
+/** The data read for an entry before the entry is executed. */
 export interface Loaded {
-  /** The branch of each transaction that is on the way through the branches: whether its compares hold. */
+  /** Whether the compares succeeded, for each (nested) transaction on the executed path. */
   readonly branches: ReadonlyMap<Txn, boolean>;
-  /** What stands in the range of a get on that way, before the entry. */
+  /** The result of each range get on the executed path, as of before the entry. */
   readonly ranges: ReadonlyMap<TxnGet, Found>;
-  /** The keys alone, of all that was there, in the range of a delete, and of a get where that is stale. */
+  /** All keys that existed before the entry in the range of each delete and each stale get. */
   readonly keys: ReadonlyMap<TxnDelete | TxnGet, FoundKeys>;
-  /** Operations in whose range the transaction writes before them. */
+  /** Operations whose range overlaps an earlier write of the same transaction. */
   readonly stale: ReadonlySet<TxnDelete | TxnGet>;
-  /** Keys attached to the leases that end, in the order in which those end. */
+  /** The keys of the leases that expire or are revoked, in order of expiry. */
   readonly leases: ReadonlyMap<number, readonly { readonly key: Uint8Array }[]>;
-  /** Appends that would create a stream where ordinary keys stand. */
+  /** Appends that would create a stream in a range that already holds ordinary keys. */
   readonly occupied: ReadonlySet<TxnAppend>;
-  /** Of a command that changes a stream. */
   readonly streamPlan: StreamPlan | null;
-  /** There was too much to look at; nothing more was read then. */
+  /** Set if a limit was exceeded or a revision is unavailable. Loading stopped at that point. */
   readonly refusal: Refused | null;
 }
 
-/** Whether a command reads more than single keys, which takes more than one turn. `logTimeMs` as it will be. */
+/** Whether a command needs an asynchronous `load`. `logTimeMs` includes the entry's timestamp. */
 export function mustLoad(command: Command, state: MachineState, logTimeMs: number): command is LoadedCommand {
   switch (command.kind) {
     case "delete":
@@ -75,7 +73,7 @@ export function mustLoad(command: Command, state: MachineState, logTimeMs: numbe
   }
 }
 
-/** Reads what a command needs, while nothing is applied. */
+/** Reads the data that a command needs. No entry may be applied in the meantime. */
 export async function load(
   command: LoadedCommand,
   store: Store,
@@ -96,7 +94,7 @@ export async function load(
   return loader;
 }
 
-/** Reads what a transaction needs that writes nothing, as of one revision while others are applied; null when it is single keys alone. */
+/** Loads a read-only transaction at a held revision. Returns null if it reads only single keys. */
 export async function loadReads(
   txn: Txn,
   keys: HeldRevision,
@@ -113,7 +111,7 @@ export async function loadReads(
   return loader;
 }
 
-/** The keys of a range delete are too many, or their values, if asked for, too large for an answer. */
+/** Refuses a range delete that covers too many keys, or whose previous values would not fit in a response. */
 export function deletionTooLarge(
   command: DeleteCommand,
   found: FoundKeys,
@@ -130,7 +128,7 @@ function keysMaxOf({ isLarge }: DeleteCommand, { settings }: MachineState): numb
   return settings.rangeDeleteKeysMax * (isLarge === true ? LARGE_DELETE_FACTOR : 1);
 }
 
-/** The keys of the moment that is asked about. */
+/** The keys at the revision against which the command runs. */
 type Present = Pick<HeldRevision, "revision" | "range"> & { readonly isForEntry: boolean };
 
 class Loader implements Loaded {
@@ -145,16 +143,16 @@ class Loader implements Loaded {
   readonly #store: Store;
   readonly #state: MachineState;
   readonly #present: Present;
-  /** What the operations so far write. */
+  /** The ranges written by the operations loaded so far. */
   readonly #written: KeyRange[] = [];
   readonly #appendedTo = new Set<string>();
-  /** Keys that gets may still count or pass over: each takes time in which nothing else is applied, and nothing bounds them otherwise (C7). */
+  /** How many more keys gets may count or skip. This bounds the time for which applying is blocked (C7). */
   readonly #skips: { left: number };
-  /** Keys that compares have looked at so far. */
+  /** The number of keys that compares have read so far. */
   #compared = 0;
-  /** Keys that operations have found so far in ranges that they delete, or that were written in before. */
+  /** The number of keys found so far in deleted or stale ranges. */
   #keys = 0;
-  /** What the entries take that other gets have found so far. */
+  /** The size of the results of all other gets so far. */
   #answerBytes = 0;
 
   constructor(store: Store, state: MachineState, present: Present) {
@@ -187,7 +185,7 @@ class Loader implements Loaded {
 
   async #append(append: TxnAppend): Promise<void> {
     const { name } = append;
-    // The first append to a stream is refused if any is.
+    // Only the first append to each stream needs checking: if any append is refused, that one is.
     if (this.#appendedTo.has(nameOf(name))) return;
     this.#appendedTo.add(nameOf(name));
     if (this.#state.streams.find(name) === null && (await isOccupied(name, this.#store, this.#state)))
@@ -199,12 +197,12 @@ class Loader implements Loaded {
     this.leases.set(lease, await this.#keysOf(lease));
   }
 
-  /** To look for them takes three ways to another thread, and leases may expire by the thousand. */
+  /** Skips leases without keys. A lookup takes three thread round trips, and thousands may expire at once. */
   async #keysOf(lease: number): ReturnType<Store["loadLease"]> {
     return this.#state.leases.keysOf(lease) > 0 ? this.#store.loadLease(lease) : [];
   }
 
-  /** Whole leases, at least one, as long as their keys are few enough for one entry. */
+  /** Loads whole leases until their keys exceed the limit for one entry, but always at least one lease. */
   async dueLeases(logTimeMs: number): Promise<void> {
     const { leaseExpiryKeysMax } = this.#state.settings;
     const due = this.#state.leases.due(logTimeMs, leaseExpiryKeysMax);
@@ -221,7 +219,7 @@ class Loader implements Loaded {
     }
   }
 
-  /** All compares, of nested transactions too, are judged before anything is written. */
+  /** Evaluates all compares, including those of nested transactions, before anything is written. */
   async #branch(txn: Txn): Promise<void> {
     let succeeded = true;
     for (const compare of txn.compares) {
@@ -266,7 +264,7 @@ class Loader implements Loaded {
     }
   }
 
-  /** The operation that was read last will be refused for it, if none before is: so what follows need not be read (C7). */
+  /** Once a limit is exceeded the transaction will be refused, so later operations need not be loaded (C7). */
   get #isTooMuch(): boolean {
     const { rangeDeleteKeysMax, answerBytesMax } = this.#state.settings;
     return this.#keys > rangeDeleteKeysMax || this.#answerBytes > answerBytesMax;
@@ -285,7 +283,7 @@ class Loader implements Loaded {
     } else await this.#get(op, this.#present);
   }
 
-  /** The floor and the revision are the same on every replica, and so is this refusal (F1). */
+  /** The compaction floor and the revision are replicated, so every replica refuses the same reads (F1). */
   async #past(op: TxnGet, revision: number): Promise<void> {
     const floor = this.#store.compactionFloor;
     if (revision > this.#present.revision)
@@ -302,7 +300,7 @@ class Loader implements Loaded {
 
   async #get(op: TxnGet, keys: Pick<HeldRevision, "range">): Promise<void> {
     const { rangeDeleteKeysMax, answerBytesMax } = this.#state.settings;
-    // With more entries than that, however small, the answer is too large.
+    // With this many entries the response is too large, however small they are.
     const entriesMax = Math.floor(answerBytesMax / ENTRY_BYTES) + 1;
     const found = await readSelection(op, keys, { entriesMax, bytesMax: answerBytesMax, skips: this.#skips });
     if (this.#skips.left < 0) this.refusal = refused("TOO_LARGE", { rangeDeleteKeysMax });
@@ -311,7 +309,7 @@ class Loader implements Loaded {
   }
 }
 
-/** Whether a transaction reads ranges or the past, or may create a stream. */
+/** Whether a transaction reads ranges or past revisions, or may create a stream. */
 function readsAhead(txn: Txn, state: MachineState): boolean {
   if (txn.compares.some(({ range }) => !isOneKey(range))) return true;
   for (const op of txn.then) if (opReadsAhead(op, state)) return true;
@@ -335,7 +333,7 @@ function opReadsAhead(op: TxnOp, state: MachineState): boolean {
   }
 }
 
-/** The revision that a get names; 0 if it reads the present. */
+/** Returns the revision that a get asks for, or 0 for the current one. */
 function pastOf(get: TxnGet): number {
   return get.extra?.revision ?? 0;
 }

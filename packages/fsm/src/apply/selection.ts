@@ -1,4 +1,4 @@
-// Which entries of a range a get in a transaction gives, and in which order.
+// Filters, sorts and limits the results of a get in a transaction.
 import type { GetExtra, SortTarget, TxnGet } from "@raftkv/protocol/model";
 import type { HeldRevision, KeyValue, RangeQuery } from "@raftkv/store";
 import { compareBytes } from "../bytes/bytes.js";
@@ -17,11 +17,11 @@ const ASCENDING: Readonly<Record<SortTarget, (a: KeyValue, b: KeyValue) => numbe
   value: (a, b) => compareBytes(a.value, b.value),
 };
 
-/** What reading one get may take. */
+/** The limits on reading one get. */
 export interface Allowance {
   readonly entriesMax: number;
   readonly bytesMax: number;
-  /** Keys that may be looked at and not given. Below 0 the reading ends, and the transaction is refused. */
+  /** How many more keys may be scanned without being returned. Below 0 the transaction is refused. */
   readonly skips: { left: number };
 }
 
@@ -34,13 +34,16 @@ export function matches(get: TxnGet, entry: KeyValue): boolean {
   );
 }
 
-/** Sorts in place. The sort is stable, so equal entries stay in the ascending order of keys in which they were read. */
+/** Sorts in place. The sort is stable, so ties stay in ascending key order. */
 export function sortEntries(entries: KeyValue[], { order }: TxnGet, sortBy: SortTarget): KeyValue[] {
   const compare = ASCENDING[sortBy];
   return entries.sort(order === "ascending" ? compare : (a, b) => compare(b, a));
 }
 
-/** Reads a get from keys that the transaction has not written. If the answer takes too much, it has `more` and less than the limit. */
+/**
+ * Reads a get whose range the transaction has not written to. If the result exceeds the allowance, it has `more` set
+ * and fewer entries than the get's limit.
+ */
 export async function readSelection(
   get: TxnGet,
   keys: Pick<HeldRevision, "range">,
@@ -60,7 +63,7 @@ export async function readSelection(
   return { entries: found.entries, more: found.more, count: (await countAll()).count };
 }
 
-/** Goes through the range in pages, and keeps only the entries that may be among the first. */
+/** Scans the range page by page, keeping only the entries that can still be among the first `limit`. */
 async function readSorted(
   get: TxnGet,
   { sortBy }: GetExtra,

@@ -7,34 +7,34 @@ import type { KeyValue } from "@raftkv/store";
 import type { MutationBatch } from "@raftkv/store";
 
 export const NO_VALUE = new Uint8Array();
-/** A range with more keys that is deleted is remembered as such, and not key by key. */
+/** A deleted range with more keys than this is recorded as a range instead of key by key. */
 const NOTED_KEYS_MAX = 1_000;
 
-/** The keys before a transaction: as a batch of entries has left them, or as they stand at one revision. */
+/** The keys before a transaction, read from a write batch or from a held revision. */
 export type KeysBefore = Pick<MutationBatch, "revision" | "get" | "peek">;
 
 interface Written {
   readonly key: Uint8Array;
-  /** The last put of it; null: it is deleted. */
+  /** The last put to the key, or null if the key is now deleted. */
   put: TxnPut | null;
-  /** Puts since the key was deleted in the transaction, or since its start. */
+  /** The number of puts since the transaction began or last deleted the key. */
   puts: number;
-  /** What was there before is gone. */
+  /** Whether the transaction deleted the version that existed before it. */
   deleted: boolean;
 }
 
 /**
- * The keys as a transaction sees them: what was there before, and its own writes so far, which reach a batch only when
- * the whole of it is known to pass.
+ * The keys as a transaction sees them: the earlier state overlaid with the transaction's own writes. The writes reach a
+ * batch only once the whole transaction is known to succeed.
  */
 export class TxnView {
   readonly #before: KeysBefore;
   readonly #written = new Map<string, Written>();
-  /** Those of them that were put: as few as there are operations, where a delete of a range may write 100,000. */
+  /** The subset of #written that was put. It stays small, while a range delete can add 100,000 keys to #written. */
   readonly #puts = new Set<Written>();
-  /** Ranges with many keys that were deleted. */
+  /** Deleted ranges with more than NOTED_KEYS_MAX keys. */
   readonly #emptied: { readonly range: KeyRange; readonly keys: FoundKeys["entries"] }[] = [];
-  /** In order, for `changes`; null deletes. */
+  /** All writes in order. A null `put` is a delete. */
   readonly #writes: (
     | { readonly key: Uint8Array; readonly put: TxnPut | null }
     | { readonly keys: FoundKeys["entries"] }
@@ -50,14 +50,14 @@ export class TxnView {
     return written === undefined ? this.#before.get(key) : this.#afterWrites(written);
   }
 
-  /** The same without the value. */
+  /** Like `get`, but without the value. */
   peek(key: Uint8Array): KeyValue | null {
     const written = this.#written.size === 0 ? undefined : this.#written.get(nameOf(key));
     if (written === undefined && this.#isEmptied(key)) return null;
     return written === undefined ? this.#before.peek(key) : this.#afterWrites(written, false);
   }
 
-  /** Leases to which it puts keys, and at most how many each gains: those that are attached to it already count too. */
+  /** Counts the puts per lease. That is an upper bound on new keys, since some may be attached already. */
   leasePuts(): ReadonlyMap<number, number> {
     const puts = new Map<number, number>();
     for (const { put } of this.#written.values()) {
@@ -67,7 +67,7 @@ export class TxnView {
     return puts;
   }
 
-  /** How many keys a lease gains by all of it; fewer than none when it loses some. */
+  /** Returns the net change in the number of keys attached to a lease. */
   leaseGain(lease: number): number {
     let gain = 0;
     for (const { key, put } of this.#written.values()) {
@@ -86,7 +86,7 @@ export class TxnView {
     this.#writes.push({ key: put.key, put });
   }
 
-  /** The key is there. */
+  /** The key must exist. */
   delete(key: Uint8Array): void {
     const written = this.#writtenAt(key);
     written.put = null;
@@ -95,7 +95,7 @@ export class TxnView {
     this.#writes.push({ key, put: null });
   }
 
-  /** Deletes the keys of a range, which are those that were there before the transaction: it has written nothing there. */
+  /** Deletes all `keys` of a range. The transaction must not have written to the range before. */
   empty(range: KeyRange, keys: FoundKeys["entries"]): void {
     if (keys.length <= NOTED_KEYS_MAX) {
       for (const key of keys.keys()) this.delete(key);
@@ -105,7 +105,7 @@ export class TxnView {
     this.#writes.push({ keys });
   }
 
-  /** Keys of a range, in order, of which `before` were there before the transaction: one of those with each step. Deleted ones are left out. */
+  /** Returns a range's current keys in order, given its keys `before` the transaction. Yields once per key. */
   *keys(range: KeyRange, before: Iterable<Uint8Array>): Generator<void, Uint8Array[], void> {
     const keys: Uint8Array[] = [];
     for (const key of before) {
@@ -116,13 +116,13 @@ export class TxnView {
     return keys.sort(compareBytes);
   }
 
-  /** Hands the writes to the batch, where they share a revision. */
+  /** Adds the writes to the batch, all at one revision. */
   commit(batch: MutationBatch): void {
     const changes = this.changes(batch);
     while (changes.next().done !== true);
   }
 
-  /** The same, one with each step. */
+  /** Like `commit`, but yields after each write. */
   *changes(batch: MutationBatch): Generator<void, void, void> {
     for (const write of this.#writes) {
       if ("keys" in write) {
@@ -149,7 +149,7 @@ export class TxnView {
     return written;
   }
 
-  /** It was in a range that was deleted, and maybe put since. */
+  /** Whether the key is in one of the #emptied ranges. It may have been put again since. */
   #isEmptied(key: Uint8Array): boolean {
     return this.#emptied.length > 0 && this.#emptied.some(({ range }) => rangeContains(range, key));
   }

@@ -33,8 +33,8 @@ import { matches, sortEntries } from "./selection.js";
 import { NO_VALUE, TxnView } from "./txn-view.js";
 
 /**
- * A transaction: first everything that it reads and answers is worked out, over a view that holds its writes; only when
- * nothing refuses it do those reach the batch, at one revision.
+ * Executes a transaction that reads only single keys. It runs against a view that buffers its writes, which reach the
+ * batch, all at one revision, only if no operation is refused.
  */
 export function evaluateTxn(txn: Txn, { batch, state }: EntryContext): CommandResult {
   const plan = new TxnPlan(new TxnView(batch), state, state.logTimeMs, null);
@@ -45,7 +45,7 @@ export function evaluateTxn(txn: Txn, { batch, state }: EntryContext): CommandRe
   return { kind: "txn", revision: batch.revision, ...outcome };
 }
 
-/** One that reads ranges. To work it out may take as long as to write its changes, and is done in the same turns. */
+/** Executes a transaction that reads ranges. Planning can be as slow as writing, so it runs in steps too. */
 export function decideTxn(txn: Txn, { batch, state, logTimeMs }: DecisionContext, loaded: Loaded): Decision {
   const plan = new TxnPlan(new TxnView(batch), state, logTimeMs, loaded);
   let outcome: TxnOutcome | Refused | null = null;
@@ -62,7 +62,7 @@ export function decideTxn(txn: Txn, { batch, state, logTimeMs }: DecisionContext
   return { changes: changes(), conclude };
 }
 
-/** One that writes nothing, and is no entry of the log: by the same rules, out of keys that stay as they are meanwhile. */
+/** Executes a read-only transaction against a held revision, without a log entry. */
 export async function readTxn(
   txn: Txn,
   keys: HeldRevision,
@@ -74,7 +74,7 @@ export async function readTxn(
   return "kind" in outcome ? outcome : { kind: "txn", revision: keys.revision, ...outcome };
 }
 
-/** A little with each step, where it looks at many keys. */
+/** A computation that yields regularly while it scans many keys. */
 type Steps<Result> = Generator<void, Result, void>;
 
 function atOnce<Result>(steps: Steps<Result>): Result {
@@ -84,7 +84,7 @@ function atOnce<Result>(steps: Steps<Result>): Result {
   }
 }
 
-/** Behind the whole of it, no lease that gained keys has more than it may. */
+/** Refuses the transaction if a lease that gains keys would end up with more than `leaseKeysMax`. */
 function tooManyKeysOfLease(
   view: TxnView,
   { leases, settings: { leaseKeysMax } }: MachineState,
@@ -99,16 +99,16 @@ function tooManyKeysOfLease(
 
 class TxnPlan {
   readonly view: TxnView;
-  /** Why nothing of it may happen. */
+  /** Once set, the whole transaction is refused. */
   refusal: Refused | null = null;
   readonly #state: MachineState;
   readonly #loaded: Loaded | null;
   readonly #context: WriteContext;
   #appends: StagedAppends | null = null;
-  /** Keys that ordinary operations have put, or deleted after an append. */
+  /** Keys that were put by ordinary operations, or deleted after an append. */
   readonly #touched: Uint8Array[] = [];
   #answerBytes = 0;
-  /** Keys found in ranges that it deletes, or looks at beside its writes. */
+  /** The number of keys found in deleted or stale ranges. */
   #keys = 0;
 
   constructor(view: TxnView, state: MachineState, logTimeMs: number, loaded: Loaded | null) {
@@ -137,7 +137,7 @@ class TxnPlan {
     return this.#outcome(txn, branches);
   }
 
-  /** Compares of single keys, before anything is written; `load` does it where there are ranges. */
+  /** Evaluates single-key compares before anything is written. For transactions with ranges, `load` does this. */
   #judge(txn: Txn, branches: Map<Txn, boolean>): void {
     const { view } = this;
     const succeeded = txn.compares.every((compare: Compare) => {
@@ -191,13 +191,13 @@ class TxnPlan {
     this.#touched.push(put.key);
   }
 
-  /** The result is never shown, since the whole transaction is refused. */
+  /** The returned result is a placeholder, since the whole transaction is refused. */
   #refuse(refusal: Refused): OpResult {
     this.refusal ??= refusal;
     return { kind: "put", previous: null };
   }
 
-  /** The streams that the transaction creates were unknown while its other operations were judged (F8). */
+  /** Checks the writes against streams created by this transaction, which the earlier checks could not see (F8). */
   #keyOfNewStream(): Refused | null {
     for (const name of this.#appends?.created ?? []) {
       const range = streamRange(name);
@@ -257,7 +257,7 @@ class TxnPlan {
     let count = 0;
     for (const key of keys) {
       if (found !== undefined) yield;
-      // Its value may have to be read from the disk: only of what is given.
+      // Values may have to be read from disk, so they are fetched only for keys that are returned.
       const entry = this.view.peek(key);
       if (entry === null || !matches(op, entry)) continue;
       count += 1;
@@ -269,7 +269,7 @@ class TxnPlan {
     return { kind: "get", entries, more: false, count };
   }
 
-  /** Looks at every key, since the first in its order may stand anywhere. */
+  /** Scans every key, since any of them may sort first. */
   *#getSorted(op: TxnGet, { sortBy, countAll }: GetExtra, keys: readonly Uint8Array[]): Steps<OpResult> {
     const { answerBytesMax } = this.#state.settings;
     const matching: KeyValue[] = [];
@@ -292,11 +292,11 @@ class TxnPlan {
       yield;
     }
     const more = entries.length < matching.length;
-    // A get by key tells no count beside `more`, whichever way it is read.
+    // A truncated get in key order reports no count, as on the other code paths.
     return { kind: "get", entries, more, count: more && !countAll && sortBy === "key" ? null : count };
   }
 
-  /** The entry as the answer has it. */
+  /** Returns the entry as it appears in the response, and counts its size. */
   #show(entry: KeyValue, keysOnly: boolean): KeyValue {
     const valued = keysOnly ? null : this.view.get(entry.key);
     const shown = valued ?? { ...entry, key: Uint8Array.from(entry.key), value: NO_VALUE };
@@ -317,7 +317,7 @@ class TxnPlan {
   }
 }
 
-/** Every key that the transaction may look at or write, in both branches, belongs to the group. */
+/** Refuses the transaction if either branch touches a key that belongs to another group. */
 function wrongRouteOf(txn: Txn, state: MachineState): Refused | null {
   const wrong = (range: KeyRange): Refused | null => wrongRoute(state.catalog, state.groupId, range);
   for (const { range } of txn.compares) {

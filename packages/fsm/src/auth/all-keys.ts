@@ -1,14 +1,14 @@
-// etcd has no empty key, so its clients write "all keys" as the range from one zero byte on. Here that range begins at the empty key.
+// etcd has no empty key, so its clients express "all keys" as the range from "\0". Here it starts at the empty key.
 import type { KeyRange, Permission } from "@raftkv/protocol/model";
 import { ALL_KEYS } from "./rights.js";
 import type { UsersChange } from "./users-change.js";
 
-/** Whether a range is all keys, in either form. */
+/** Whether a range means all keys, in either form. */
 export function isAllKeys({ start, end }: KeyRange): boolean {
   return end === null && (start.length === 0 || (start.length === 1 && start[0] === 0));
 }
 
-/** Gives a change that is about all keys the form in which that permission is stored. */
+/** Rewrites a change to the permission on all keys so that it uses the stored form of that range. */
 export function withOneAllKeys(change: UsersChange): UsersChange {
   const { range } = ALL_KEYS;
   if (change.kind === "roleDeny" && isAllKeys(change.range)) return { ...change, range };
@@ -16,7 +16,7 @@ export function withOneAllKeys(change: UsersChange): UsersChange {
   return { ...change, permission: { access: change.permission.access, range } };
 }
 
-/** A role of 0.2.0 may have both forms. They become one permission, which gives what the two gave together. */
+/** A role stored by 0.2.0 may have both forms. Merges them into one permission with their combined access. */
 export function joinAllKeys(permissions: readonly Permission[]): readonly Permission[] {
   const [first, second = first] = permissions.filter(({ range }) => isAllKeys(range));
   if (first === undefined) return permissions;

@@ -1,4 +1,4 @@
-// Decides whether an entry may be carried out, by the users of the moment in which it is applied (A2).
+// Authorizes an entry against the users and roles that exist when the entry is applied (A2).
 import type { TxnOp } from "@raftkv/protocol/model";
 import type { Command } from "../command/command.js";
 import type { CommandReader } from "../command/command-codec.js";
@@ -11,14 +11,14 @@ import { NOT_ROOT, NO_LOGIN } from "./rights.js";
 import type { Rights } from "./rights.js";
 import { MEMBER_USER } from "./users.js";
 
-/** The entry passes if its user may write all keys of these leases, which must be read first. */
+/** The entry is authorized if its user may write all keys of these leases, which must be loaded first. */
 export interface LeasesToCheck {
   readonly kind: "leases";
   readonly leases: ReadonlySet<number>;
   readonly rights: Rights;
 }
 
-/** No client can have these proposed, but for the opening of a session, which reaches no data. */
+/** Only the leader proposes these commands, except for `sessionOpen`, which accesses no data. */
 const WITHOUT_USER: ReadonlySet<Command["kind"]> = new Set([
   "clock",
   "settingsChange",
@@ -36,8 +36,8 @@ export function needsUser({ kind }: Command): boolean {
 }
 
 /**
- * Null lets the entry pass. It changes nothing that is replicated.
- * @param command null for a put, at whose fields `reader` stands before and after the call.
+ * Returns null if the entry is authorized. Changes no replicated state.
+ * @param command null for a put, whose fields are read from `reader` without moving its position.
  */
 export function judgeEntry(
   reader: CommandReader,
@@ -63,8 +63,8 @@ export function judgeEntry(
 }
 
 /**
- * Ids of sessions can be guessed, and a session holds answers (A5). One from before authentication was on has no owner. A client gets
- * it only by confirming all its answers, which are forgotten then.
+ * Session ids can be guessed, and a session holds results (A5). A session opened before authentication was enabled has
+ * no owner. A client can claim it only by acknowledging all of its results, which discards them.
  */
 function mayUseSession(reader: CommandReader, state: MachineState): boolean {
   const session = state.sessions.find(reader.session);
@@ -75,15 +75,16 @@ function mayUseSession(reader: CommandReader, state: MachineState): boolean {
   return asking === MEMBER_USER || results.end <= Math.max(reader.answeredBelow, results.answeredBelow);
 }
 
-/** Who owns the entry's session once this entry has used it; 0 if the entry has no user. */
+/** Returns the id under which the entry's user owns sessions, or 0 if the entry has no user. */
 export function ownerOf({ user, isForwarded }: CommandReader, { users }: MachineState): number {
   if (user === 0) return 0;
   return isForwarded || user === MEMBER_USER ? MEMBER_USER : (users.numbered(user)?.id ?? 0);
 }
 
 /**
- * Judges an entry once it is known of which leases its user may not write all keys. The refusal names no key. Clients renew their leases in
- * batches, and one lease must not take the others with it: so a renewal goes on with 0, which is no lease, in the place of each forbidden one.
+ * Finishes authorizing an entry, given the leases with keys that its user may not write. The refusal names no key.
+ * Clients renew leases in batches, and one forbidden lease must not fail the others, so a keep-alive continues with
+ * each forbidden lease replaced by 0.
  */
 export function withoutForbidden(
   command: Command | null,
@@ -96,7 +97,7 @@ export function withoutForbidden(
   return { ...command, leases: command.leases.map((one) => (forbidden.has(one) ? 0 : one)) };
 }
 
-/** Answers the retry of a command whose user has lost the permission since. "Denied" would promise that it had no effect (C1). */
+/** Answers a retry whose user has since lost the permission. A denial would falsely imply "no effect" (C1). */
 export function withheld(kept: CommandResult, denial: Refused, revision: number): CommandResult {
   if (kept.kind === "refused") return denial;
   return { kind: "notKept", revision: "revision" in kept ? kept.revision : revision };
@@ -128,7 +129,7 @@ function judgeCommand(command: Command, rights: Rights, state: MachineState): Re
   }
 }
 
-/** Lists the leases that an operation may attach keys to, and tells the guard of those keys. */
+/** Returns the leases that an operation may attach keys to, and reports those keys to the lease guard. */
 function attachedBy(op: TxnOp, state: MachineState, leases: number[] = []): number[] {
   if (op.kind === "txn") {
     for (const inner of op.then) attachedBy(inner, state, leases);

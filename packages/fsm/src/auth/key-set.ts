@@ -1,9 +1,9 @@
 import type { KeyRange } from "@raftkv/protocol/model";
 import { compareBytes } from "../bytes/bytes.js";
 
-/** The union of some ranges. Those that touch are joined, so several permissions together can cover one range. */
+/** A union of key ranges. Adjacent ranges are merged, so several permissions together can cover one request. */
 export class KeySet {
-  /** Ascending, with a gap between any two. */
+  /** Sorted, disjoint and never adjacent. */
   readonly #ranges: { start: Uint8Array; end: Uint8Array | null }[] = [];
 
   constructor(ranges: readonly KeyRange[]) {
@@ -15,18 +15,18 @@ export class KeySet {
     }
   }
 
-  /** Whether it has the key that lies in source[from, to). */
+  /** Whether the set contains the key in source[from, to). */
   has(source: Uint8Array, from = 0, to = source.length): boolean {
     const range = this.#lastFrom(source, from, to);
     return range !== undefined && (range.end === null || compareWith(source, from, to, range.end) < 0);
   }
 
-  /** Whether it has all of a range. An empty range is judged by its start, so that it is never free to ask for. */
+  /** Whether the set contains a whole range. Even an empty range requires its start key to be in the set. */
   covers({ start, end }: KeyRange): boolean {
     return this.has(start) && reaches(this.#lastFrom(start, 0, start.length)?.end ?? null, end);
   }
 
-  /** The last range that begins at or before a key. */
+  /** Returns the last range that starts at or before the key. */
   #lastFrom(source: Uint8Array, from: number, to: number): KeyRange | undefined {
     let low = 0;
     let high = this.#ranges.length;
@@ -43,7 +43,7 @@ function reaches(end: Uint8Array | null, other: Uint8Array | null): boolean {
   return end === null || (other !== null && compareBytes(end, other) >= 0);
 }
 
-/** As `compareBytes`, without a view of the first key. */
+/** Like `compareBytes`, but avoids allocating a view of the first key. */
 function compareWith(source: Uint8Array, from: number, to: number, other: Uint8Array): number {
   const shared = Math.min(to - from, other.length);
   for (let at = 0; at < shared; at++) {

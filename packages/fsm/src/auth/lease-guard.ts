@@ -3,8 +3,9 @@ import type { Leases } from "../state/leases.js";
 import type { Rights } from "./rights.js";
 
 /**
- * Whoever attaches a key to a lease, renews it or revokes it must be allowed to write all its keys (A4). Reading them for each put would make a lease with
- * many keys quadratic, so this replica remembers who has passed. It remembers only what reading would find again, so no result depends on it (F1).
+ * Attaching a key to a lease, renewing it or revoking it requires write permission on all its keys (A4). Loading the
+ * keys for every put would take quadratic time, so each replica caches which users have passed the check. The cache
+ * only holds what a fresh check would find, so results do not depend on it (F1).
  */
 export class LeaseGuard {
   readonly #leases: Leases;
@@ -14,7 +15,7 @@ export class LeaseGuard {
     this.#leases = leases;
   }
 
-  /** False: the lease's keys must be read by `forbidden`. */
+  /** If this returns false, the caller must check the lease with `forbidden`. */
   isKnownToPass(lease: number, rights: Rights): boolean {
     if (rights.isRoot || !this.#leases.has(lease)) return true;
     if (this.#passed.get(lease)?.includes(rights) === true) return true;
@@ -23,7 +24,7 @@ export class LeaseGuard {
     return true;
   }
 
-  /** Finds the leases with a key that these rights do not let write. Nothing may be applied meanwhile. */
+  /** Returns the leases that have a key which `rights` may not write. No entry may be applied in the meantime. */
   async forbidden(leases: Iterable<number>, rights: Rights, store: Store): Promise<Set<number>> {
     const forbidden = new Set<number>();
     for (const lease of leases) {
@@ -34,7 +35,7 @@ export class LeaseGuard {
     return forbidden;
   }
 
-  /** An entry may attach this key, whoever's entry it is. */
+  /** Must be called whenever any user's entry may attach `key` to the lease. */
   attaching(lease: number, key: Uint8Array): void {
     const passed = this.#passed.get(lease);
     const mayWrite = (rights: Rights): boolean => rights.writable.has(key);

@@ -4,15 +4,15 @@ import type { Refused } from "../command/result.js";
 import { streamRange } from "../stream/chunk.js";
 import { KeySet } from "./key-set.js";
 
-/** A session keeps refusals, so they show no more of a key than this. */
+/** Sessions store refusals, so the key in a refusal is truncated to this length. */
 const SHOWN_BYTES = 128;
 
 export const NO_LOGIN = refused("UNAUTHENTICATED");
 export const NOT_ROOT = refused("PERMISSION_DENIED", { root: 1 });
 
 /**
- * What one user may do. It never changes: a change of users makes new ones. Each method gives null or a refusal, and looks at the request
- * alone, so a refusal tells nothing of the data (A3).
+ * One user's permissions. Instances are immutable and are rebuilt when users or roles change. Each check returns null
+ * or a refusal and depends only on the request, so a refusal reveals nothing about the data (A3).
  */
 export class Rights {
   readonly isRoot: boolean;
@@ -43,7 +43,7 @@ export class Rights {
     return this.writable.covers(streamRange(name)) ? null : lacks("writeStream", name);
   }
 
-  /** Both branches are judged, since the branch that is taken depends on the data. */
+  /** Checks both branches, since the choice of branch depends on the data. */
   toRun(txn: Txn): Refused | null {
     let refusal: Refused | null = null;
     for (const { range } of txn.compares) refusal ??= this.toRead(range);
@@ -52,7 +52,7 @@ export class Rights {
     return refusal;
   }
 
-  /** The keys of the lease that a put names are left to `LeaseGuard`. */
+  /** Does not check the other keys of a put's lease. `LeaseGuard` does that. */
   toDo(op: TxnOp): Refused | null {
     switch (op.kind) {
       case "put":

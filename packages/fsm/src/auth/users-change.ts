@@ -3,15 +3,15 @@ import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { nameOf } from "../bytes/bytes.js";
 
-/** What proves a user. The node that takes the request makes it, so the log never holds a password (A6). */
+/** A user's credentials. The node that receives the request derives them, so the log holds no password (A6). */
 export interface Secret {
-  /** The password's hash, with its salt and parameters; empty for a user without a password. */
+  /** The password hash with its salt and parameters. Empty for a user without a password. */
   readonly hash: Uint8Array;
-  /** Signs this user's tickets. */
+  /** The key that signs this user's tickets. */
   readonly key: Uint8Array;
 }
 
-/** A change of users or roles in the log. Names have one character for each byte of their UTF-8, so they sort as bytes do. */
+/** A change to users or roles. Names hold one character per UTF-8 byte, so they sort in byte order. */
 export type UsersChange =
   | { readonly kind: "enable" | "disable" }
   | { readonly kind: "userAdd" | "userPassword"; readonly name: string; readonly secret: Secret }
@@ -20,7 +20,7 @@ export type UsersChange =
   | { readonly kind: "roleAllow"; readonly name: string; readonly permission: Permission }
   | { readonly kind: "roleDeny"; readonly name: string; readonly range: KeyRange };
 
-/** Their numbers are their places, from 1. */
+/** A kind is encoded as its position in this list, starting at 1. */
 const KINDS = [
   "enable",
   "disable",
@@ -45,7 +45,7 @@ export function writeUsersChange(writer: ByteWriter, change: UsersChange): void 
   if ("range" in change) writeRange(writer, change.range);
 }
 
-/** Everything is copied, since the state keeps it for longer than the entry's bytes. */
+/** Copies all fields, because the state outlives the entry's buffer. */
 export function readUsersChange(reader: ByteReader): UsersChange {
   const kind = KINDS[reader.byte() - 1];
   switch (kind) {
@@ -99,7 +99,7 @@ export function readPermission(reader: ByteReader): Permission {
   return { access, range: readRange(reader) };
 }
 
-/** No range ends at the empty key, so that stands for no end. */
+/** No range can end at the empty key, so an empty end encodes an unbounded range. */
 function writeRange(writer: ByteWriter, { start, end }: KeyRange): void {
   writer.blob(start);
   writer.blob(end ?? new Uint8Array());

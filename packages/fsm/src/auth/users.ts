@@ -17,41 +17,41 @@ import {
 } from "./users-change.js";
 import type { Secret, UsersChange } from "./users-change.js";
 
-/** The name of the user and of the role that may do everything. */
+/** The name of the superuser and of its role. */
 export const ROOT = "root";
-/** The number under which a member acts of its own accord. It may do everything, and no client can have it. */
+/** The user number for a member's own requests. It has all permissions and is never given to a client. */
 export const MEMBER_USER = 1;
 
 export interface User {
   readonly name: string;
-  /** Its first number, by which it owns sessions. */
+  /** The user's first number. It never changes, and identifies the owner of a session. */
   readonly id: number;
-  /** Stands in entries and tickets. A new password brings a new one, which voids all logins; none is given twice (A5). */
+  /** Identifies the user in entries and tickets. Never reused; a new password replaces it, voiding all logins (A5). */
   readonly number: number;
   readonly secret: Secret;
-  /** Ascending. */
+  /** Sorted by name. */
   readonly roles: readonly string[];
 }
 
-/** What others than the state machine may ask of the users. */
+/** The read-only view for code outside the state machine. */
 export type UsersView = Omit<Users, "change" | "joinAllKeys" | "read" | "piece">;
 
-/** The users and roles, with etcd's rules for changing them. Names are as in `UsersChange`. */
+/** The users and roles, with etcd's rules for changing them. Names are encoded as in `UsersChange`. */
 export class Users {
   enabled = false;
-  /** As in etcd, it begins at 1 and every change but `enable` raises it. */
+  /** As in etcd, it starts at 1 and every change except `enable` increments it. */
   revision = 1;
   lastNumber = MEMBER_USER;
-  /** Counts this object's changes, for those who keep what they concluded from it. */
+  /** A local change counter that lets callers invalidate their caches. */
   changes = 0;
   readonly #byName = new Map<string, User>();
   readonly #byNumber = new Map<number, User>();
-  /** Permissions ascend by their start. */
+  /** Each role's permissions are sorted by range start. */
   readonly #roles = new Map<string, readonly Permission[]>();
   readonly #rights = new Map<number, Rights>();
   #piece: Uint8Array | null = null;
 
-  /** Users, roles, grants of roles and permissions, all together. */
+  /** The total number of users, roles, role grants and permissions. */
   get items(): number {
     let items = 0;
     for (const { roles } of this.#byName.values()) items += 1 + roles.length;
@@ -67,7 +67,7 @@ export class Users {
     return this.#byNumber.get(number) ?? null;
   }
 
-  /** In the order in which they were added. */
+  /** Returns the users in the order in which they were added. */
   all(): Iterable<User> {
     return this.#byName.values();
   }
@@ -81,7 +81,7 @@ export class Users {
     return role === ROOT && permissions !== null ? [ALL_KEYS] : permissions;
   }
 
-  /** Null when nobody has that number. While authentication is off everybody may do everything. */
+  /** Returns null for an unknown user number. While authentication is off, everyone has root's rights. */
   rightsOf(number: number): Rights | null {
     if (!this.enabled || number === MEMBER_USER) return ROOT_RIGHTS;
     const known = this.#rights.get(number);
@@ -102,13 +102,13 @@ export class Users {
     return null;
   }
 
-  /** Brings the permissions on all keys that 0.2.0 stored into their one form. */
+  /** Normalizes the permissions on all keys, which 0.2.0 stored in two forms. */
   joinAllKeys(): void {
     for (const [role, permissions] of this.#roles) this.#roles.set(role, joinAllKeys(permissions));
     this.#changed();
   }
 
-  /** Null while nothing was ever changed. */
+  /** Encodes the users for a checkpoint. Returns null if they have never been changed. */
   piece(): Uint8Array | null {
     if (this.revision === 1) return null;
     return (this.#piece ??= encodePiece((writer) => this.#write(writer)));
@@ -160,7 +160,7 @@ export class Users {
     }
   }
 
-  /** True if something changed, false if it was so already. */
+  /** Returns true if the state changed, and false if the change was a no-op. */
   #carryOut(change: UsersChange): Refused | boolean {
     if (this.enabled && takesRootAway(change)) return refused("ROOT_NEEDED");
     switch (change.kind) {
@@ -217,7 +217,7 @@ export class Users {
     return user === null ? refused("USER_NOT_FOUND") : change(user);
   }
 
-  /** The role root need not have been added. */
+  /** The root role can be granted without having been added. */
   #grant(user: User, role: string): Refused | boolean {
     if (role !== ROOT && !this.#roles.has(role)) return refused("ROLE_NOT_FOUND");
     return !user.roles.includes(role) && this.#set({ ...user, roles: [...user.roles, role].sort() });
@@ -229,7 +229,7 @@ export class Users {
     );
   }
 
-  /** Replaces a role's permission for a range, or with null takes it away. */
+  /** Sets a role's permission for a range, or removes it if `permission` is null. */
   #permit(role: string, range: KeyRange, permission: Permission | null): Refused | true {
     const before = this.#roles.get(role);
     if (before === undefined) return refused("ROLE_NOT_FOUND");

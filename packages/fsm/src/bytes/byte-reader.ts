@@ -1,6 +1,6 @@
 const NO_BYTES = new Uint8Array();
 
-/** Reads what a `ByteWriter` wrote. Throws what `error` makes when the bytes end too early or a number is too large. */
+/** Reads the output of a `ByteWriter`. On malformed input it throws the error created by `error`. */
 export class ByteReader {
   bytes: Uint8Array = NO_BYTES;
   at = 0;
@@ -12,7 +12,7 @@ export class ByteReader {
     this.#error = error;
   }
 
-  /** From here on it reads bytes[from, to). */
+  /** Starts reading bytes[from, to). */
   open(bytes: Uint8Array, from = 0, to = bytes.length): void {
     this.bytes = bytes;
     this.at = from;
@@ -50,11 +50,11 @@ export class ByteReader {
     let low = 0;
     for (let shift = 0; shift < 32; shift += 8) low |= this.byte() << shift;
     const high = this.byte() + this.byte() * 0x100;
-    // Times anything so large, 0 too is a floating-point number to V8, and so is all that is reckoned with it.
+    // V8 treats even 0 * 2 ** 32 as a double, which would slow down all later arithmetic on the result.
     return high === 0 ? low >>> 0 : high * 2 ** 32 + (low >>> 0);
   }
 
-  /** Without a sign. */
+  /** Reads an unsigned 64-bit integer. */
   wide(): bigint {
     return (BigInt(this.varint()) << 32n) | BigInt(this.varint());
   }
@@ -63,13 +63,13 @@ export class ByteReader {
     return this.byte() === 0 ? this.varint() : -this.varint();
   }
 
-  /** A view of what `ByteWriter.blob` wrote, not a copy. */
+  /** Returns a view into the input, not a copy. */
   blob(): Uint8Array {
     const length = this.skipBlob();
     return this.bytes.subarray(this.at - length, this.at);
   }
 
-  /** Goes on behind what `ByteWriter.blob` wrote; returns its length: it lies right before `at` then. */
+  /** Skips a blob and returns its length. Afterwards the blob's bytes end at `at`. */
   skipBlob(): number {
     const length = this.varint();
     if (length > this.#to - this.at) {
@@ -80,7 +80,7 @@ export class ByteReader {
     return length;
   }
 
-  /** Nothing may follow. */
+  /** Throws if any input is left. */
   end(): void {
     const left = this.#to - this.at;
     if (left > 0) throw this.#error(`${left} bytes follow behind its end at byte ${this.at - this.#from}`);

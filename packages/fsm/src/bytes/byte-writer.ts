@@ -1,13 +1,13 @@
-/** Up to here numbers are shifted as whole ones of 32 bits. */
+/** The largest number that is safe for 32-bit shifts. */
 const BITWISE_MAX = 0x7fff_ffff;
 
 /**
- * Writes numbers and bytes one after the other: into `target` from `at` on, or nowhere when that is null, only to
- * count. So what is counted and what is written come out of one function and cannot differ.
+ * Writes numbers and bytes into `target`, starting at `at`. With a null target it only counts bytes, so one function
+ * can both measure and encode a value, and the two cannot disagree.
  */
 export class ByteWriter {
   readonly #target: Uint8Array | null;
-  /** Where the next byte goes; when counting from 0, the bytes so far. */
+  /** The offset of the next byte. */
   at: number;
 
   constructor(target: Uint8Array | null, at: number) {
@@ -40,7 +40,7 @@ export class ByteWriter {
   uint48(value: number): void {
     const target = this.#target;
     if (target !== null) {
-      // Of a larger number this is the lowest 32 bits.
+      // Takes the low 32 bits.
       const low = value >>> 0;
       const high = value === low ? 0 : (value - low) / 2 ** 32;
       for (let i = 0; i < 4; i++) target[this.at + i] = (low >>> (8 * i)) & 0xff;
@@ -50,19 +50,19 @@ export class ByteWriter {
     this.at += 6;
   }
 
-  /** 64 bits with or without a sign, as two varints: the high half, then the low one. */
+  /** Writes a signed or unsigned 64-bit integer as two varints, high half first. */
   wide(value: bigint): void {
     this.varint(Number(BigInt.asUintN(32, value >> 32n)));
     this.varint(Number(BigInt.asUintN(32, value)));
   }
 
-  /** A safe integer: a byte that is 1 if it is negative, then its amount. */
+  /** Writes a safe integer as a sign byte (1 if negative) and its magnitude. */
   signed(value: number): void {
     this.byte(value < 0 ? 1 : 0);
     this.varint(Math.abs(value));
   }
 
-  /** The length as a varint, then the bytes. */
+  /** Writes the length as a varint, then the bytes. */
   blob(bytes: Uint8Array): void {
     this.varint(bytes.length);
     this.#target?.set(bytes, this.at);
@@ -70,7 +70,7 @@ export class ByteWriter {
   }
 }
 
-/** What `write` writes, in a buffer that it fills. */
+/** Returns the output of `write` in a buffer of exactly that size. Calls `write` twice. */
 export function written(write: (writer: ByteWriter) => void): Uint8Array {
   const count = new ByteWriter(null, 0);
   write(count);

@@ -1,6 +1,6 @@
 const CHUNK_BYTES = 8192;
 
-/** Byte order: negative when `a` comes before `b`. */
+/** Compares lexicographically. The result is negative if `a` sorts before `b`. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const shared = a.length < b.length ? a.length : b.length;
   for (let i = 0; i < shared; i++) {
@@ -10,7 +10,7 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
-/** The bytes as a string of as many characters (latin1): a key for a `Map`, in the same order as the bytes. */
+/** Decodes bytes as latin1. The string can be a `Map` key and sorts in the same order as the bytes. */
 export function nameOf(bytes: Uint8Array): string {
   if (bytes.length <= CHUNK_BYTES) return fromCharacters(bytes);
   let name = "";
@@ -20,7 +20,7 @@ export function nameOf(bytes: Uint8Array): string {
   return name;
 }
 
-/** `String.fromCharCode` takes its characters as arguments, so only so many at once. */
+/** Each byte becomes an argument, and V8 limits the number of arguments, so the input must be short. */
 function fromCharacters(bytes: Uint8Array): string {
   return String.fromCharCode.apply(null, bytes as unknown as number[]);
 }

@@ -1,14 +1,14 @@
 import type { KeyRange } from "@raftkv/protocol/model";
 import { compareBytes } from "./bytes.js";
 
-/** The range that holds `key` and nothing else. */
+/** Returns the range that contains only `key`. */
 export function rangeOfKey(key: Uint8Array): KeyRange {
   const end = new Uint8Array(key.length + 1);
   end.set(key);
   return { start: key, end };
 }
 
-/** Whether a range can hold one key only: its start. */
+/** Whether the range can contain only its start key. */
 export function isOneKey(range: KeyRange): boolean {
   const { start, end } = range;
   if (end === null || end.length !== start.length + 1 || end[start.length] !== 0) return false;
@@ -28,7 +28,6 @@ export function rangesIntersect(a: KeyRange, b: KeyRange): boolean {
   );
 }
 
-/** A range whose end is not behind its start holds nothing. */
 export function isEmptyRange(range: KeyRange): boolean {
   return range.end !== null && compareBytes(range.start, range.end) >= 0;
 }

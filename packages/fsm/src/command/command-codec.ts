@@ -21,10 +21,7 @@ import { readAlarm, writeAlarm } from "../state/alarms.js";
 import { readSettings, writeSettings } from "../state/settings.js";
 import type { PlacedPut } from "@raftkv/store";
 
-/**
- * The byte behind the format (`log-format.ts`) in the body of an entry, which docs/internals/command-format.md writes down. It is encoded
- * once by whoever proposes it, straight into the entry's frame.
- */
+/** A command's kind is encoded as its position in this list, starting at 1. See docs/internals/command-format.md. */
 export const KINDS = [
   "put",
   "delete",
@@ -54,27 +51,26 @@ export const KINDS = [
 ] as const satisfies readonly Command["kind"][];
 
 const KIND_BYTES: ReadonlyMap<Command["kind"], number> = new Map(KINDS.map((kind, i) => [kind, i + 1]));
-/** Added to the kind of a command whose envelope has a user. */
+/** Added to the kind byte if the envelope has a user. */
 const WITH_USER = 0x80;
 const STAMP_MS_MAX = 2 ** 48 - 1;
 
-/** A command as it was read from an entry. */
 export interface DecodedCommand {
   readonly envelope: Envelope;
-  /** Log time when the leader encoded it, in ms (F5). */
+  /** The log time at which the leader encoded the command (F5). */
   readonly stampMs: number;
-  /** Keys and values are views of what was read. */
+  /** Keys and values are views into the input. */
   readonly command: Command;
 }
 
-/** Bytes that `encodeInto` will write. */
+/** Returns the number of bytes that `encodeInto` will write. */
 export function encodedSize(command: Command, envelope: Envelope): number {
   const writer = new ByteWriter(null, 0);
   write(writer, command, envelope, 0);
   return writer.at;
 }
 
-/** Writes a command at `offset`; the caller has made room for `encodedSize`. */
+/** Encodes a command at `offset`. The target must have room for `encodedSize` bytes. */
 export function encodeInto(
   command: Command,
   envelope: Envelope,
@@ -86,8 +82,8 @@ export function encodeInto(
 }
 
 /**
- * Reads a command.
- * @throws {CommandFormatError} it is none. @throws {NewerFormatError} a newer version wrote it.
+ * @throws {CommandFormatError} if the bytes are malformed.
+ * @throws {NewerFormatError} if a newer version wrote them.
  */
 export function decode(bytes: Uint8Array): DecodedCommand {
   const reader = new CommandReader(LOG_FORMAT);
@@ -102,8 +98,8 @@ export function decode(bytes: Uint8Array): DecodedCommand {
 }
 
 /**
- * Reads commands one after the other, field by field, so that the commonest ones need no object: `open` takes the
- * envelope, then comes `command`, or for a put its fields by `operation-codec`.
+ * A reusable command decoder that avoids allocating for the most common commands. `open` reads the envelope. The caller
+ * then calls `command`, or reads a put field by field.
  */
 export class CommandReader extends ByteReader implements Envelope {
   kind: Command["kind"] = "clock";
@@ -125,13 +121,13 @@ export class CommandReader extends ByteReader implements Envelope {
     valueTo: 0,
   };
 
-  /** @param logFormat the newest format that it reads. */
+  /** @param logFormat the newest log format to accept. */
   constructor(logFormat: number) {
     super((message) => new CommandFormatError(`no command: ${message}`));
     this.#logFormat = logFormat;
   }
 
-  /** @throws {CommandFormatError} it is none. @throws {NewerFormatError} a newer version wrote it. */
+  /** @throws {CommandFormatError | NewerFormatError} if the envelope is malformed or of a newer format. */
   override open(bytes: Uint8Array, from = 0, to = bytes.length): void {
     super.open(bytes, from, to);
     const format = this.byte();
@@ -156,7 +152,7 @@ export class CommandReader extends ByteReader implements Envelope {
     this.predecessor = this.varint();
   }
 
-  /** Key and value, where they lie, to the end of the command; until the next call. */
+  /** Locates a put's key and value without copying them. The result is valid until the next call. */
   placedPut(): PlacedPut {
     const put = this.#put;
     put.keySource = this.bytes;
@@ -171,13 +167,13 @@ export class CommandReader extends ByteReader implements Envelope {
     return put;
   }
 
-  /** Passes over a key, and tells whether a set has it. */
+  /** Skips a key and returns whether `keys` contains it. */
   isKeyIn(keys: KeySet): boolean {
     const length = this.skipBlob();
     return keys.has(this.bytes, this.at - length, this.at);
   }
 
-  /** The command behind the envelope, whole: nothing may follow it. */
+  /** Decodes the command that follows the envelope. Throws if any input is left over. */
   command(): Command {
     const command = readCommand(this, this.kind);
     this.end();
@@ -318,7 +314,7 @@ function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
       return { kind, raise: reader.byte() !== 0, ...readAlarm(reader) };
     case "leaseGrant": {
       const ttlMs = reader.varint();
-      // A user in the envelope raises the format too, so that does not tell whether an id follows.
+      // The format cannot show whether an id follows, because a user in the envelope raises the format too.
       if (reader.isAtEnd) return { kind, ttlMs };
       return { kind, ttlMs, chosen: { lease: reader.varint(), id: BigInt.asIntN(64, reader.wide()) } };
     }
@@ -355,7 +351,6 @@ function readList<Item>(reader: ByteReader, read: () => Item): Item[] {
   return items;
 }
 
-/** The route's id and its group's, whether it is bounded, and its keys. */
 function writeRoute(writer: ByteWriter, route: RouteChange): void {
   writer.varint(route.routeId);
   writer.varint(route.groupId);

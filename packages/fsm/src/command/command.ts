@@ -11,7 +11,7 @@ import type { UsersChange } from "../auth/users-change.js";
 import type { Alarm } from "../state/alarms.js";
 import type { Settings } from "../state/settings.js";
 
-/** What an entry of the log asks the state machine to do. Keys and values are bytes; a number that is 0 is none. */
+/** The operation in a log entry. In numeric fields, 0 means none. */
 export type Command =
   | TxnPut
   | DeleteCommand
@@ -21,26 +21,26 @@ export type Command =
   | { readonly kind: "leaseGrant"; readonly ttlMs: number; readonly chosen?: ChosenLease }
   | { readonly kind: "leaseRevoke"; readonly lease: number }
   | { readonly kind: "leaseKeepAlive"; readonly leases: readonly number[] }
-  /** Opens the session that has the index of this entry. It comes without a session itself. */
+  /** Opens a session whose id is this entry's index. The command's own envelope has no session. */
   | { readonly kind: "sessionOpen"; readonly ttlMs: number }
-  /** Of the session in the envelope. Needs no number: nothing is recorded. */
+  /** Renews the session in the envelope. It needs no sequence number, because its result is not recorded. */
   | { readonly kind: "sessionKeepAlive" }
   | { readonly kind: "sessionClose" }
-  /** Versions that no read at or above `revision` needs may go. */
+  /** Allows the store to discard versions that no read at or above `revision` needs. */
   | { readonly kind: "compact"; readonly revision: number }
   | {
       readonly kind: "catalogChange";
       readonly expectedVersion: number;
       readonly routes: readonly RouteChange[];
     }
-  /** Of the leader: log time has reached something that is due (F5). */
+  /** Proposed by the leader when a lease or session is due to expire (F5). */
   | { readonly kind: "clock" }
   | { readonly kind: "settingsChange"; readonly settings: Partial<Settings> }
-  /** Of the leader: all replicas are to be compared as of this entry. Changes nothing. */
+  /** Proposed by the leader to compare all replicas as of this entry. It changes no state. */
   | { readonly kind: "hashCheck" }
-  /** The same of a part of the keys: that which begins at `start`. */
+  /** Like `hashCheck`, for the portion of the keys that begins at `start`. */
   | { readonly kind: "hashPart"; readonly start: Uint8Array }
-  /** `nowMs` is the cluster's time (F11), since log time is no calendar. */
+  /** `nowMs` is the cluster's wall-clock time (F11), which log time does not provide. */
   | {
       readonly kind: "streamChange";
       readonly name: Uint8Array;
@@ -48,57 +48,57 @@ export type Command =
       readonly nowMs: number;
     }
   | StreamUpkeep
-  /** Of the leader: it has found these keys to be due. Those that still are get deleted. */
+  /** The leader found these keys expired. Each replica deletes those that still are. */
   | { readonly kind: "expire"; readonly keys: readonly Uint8Array[] }
-  /** The revision is at least `revision` afterwards, and with `compact` so is the floor. */
+  /** Raises the revision to at least `revision`. With `compact`, also raises the compaction floor to it. */
   | { readonly kind: "revisionRaise"; readonly revision: number; readonly compact: boolean }
-  /** The leader tells the time on which the voters agree, minus log time; 0 says that they do not agree (F11). */
+  /** `originMs` is the wall-clock time agreed by the voters minus log time, or 0 if they disagree (F11). */
   | { readonly kind: "calendar"; readonly originMs: number }
-  /** The leader ends a restore's hold on expiry and trimming. */
+  /** Resumes the expiry and trimming that a restore suspended. */
   | { readonly kind: "expiryResume" }
   | { readonly kind: "authChange"; readonly change: UsersChange }
   | ({ readonly kind: "alarm"; readonly raise: boolean } & Alarm);
 
 export interface DeleteCommand extends TxnDelete {
-  /** It may delete `LARGE_DELETE_FACTOR` times as many keys as the settings allow. etcd's clients know no such limit. */
+  /** Multiplies the limit on deleted keys by `LARGE_DELETE_FACTOR`, since etcd's clients expect no limit. */
   readonly isLarge?: true;
 }
 
 export const LARGE_DELETE_FACTOR = 20;
 
-/** A lease id that a client chose, and the number that stands for it: `leaseOfId` in the protocol. */
+/** A client-chosen lease id and its internal lease number (see `leaseOfId` in the protocol package). */
 export interface ChosenLease {
   readonly lease: number;
   readonly id: bigint;
 }
 
-/** Of the leader: trims a stream as its settings demand, deletes chunks behind the trim, and ends it if it is long empty. */
+/** Proposed by the leader to enforce retention, delete trimmed chunks, and delete a long-empty stream. */
 export interface StreamUpkeep {
   readonly kind: "streamUpkeep";
   readonly name: Uint8Array;
-  /** The stream's `version` when `seq` was worked out. With another one nothing is trimmed. */
+  /** The stream's `version` when `seq` was computed. If it has changed since, nothing is trimmed. */
   readonly version: number;
   readonly seq: number;
-  /** The cluster's time; 0 while no majority agrees on one, so that nothing is old (F11). */
+  /** The cluster's wall-clock time. It is 0 while no majority agrees on one, so nothing ages out (F11). */
   readonly nowMs: number;
 }
 
-/** A command's place in its session, which makes a retry harmless (F3). */
+/** Identifies a command within its session, which makes retries safe (F3). */
 export interface Envelope {
-  /** 0: the command belongs to no session, and a retry of it would be another one. */
+  /** The session id. With 0 the command has no session, and a retry would be executed again. */
   readonly session: number;
-  /** Of this command in its session, from 1; 0: a retry does no harm, so nothing is recorded. */
+  /** The command's sequence number, from 1. With 0 the command is safe to repeat and is not recorded. */
   readonly number: number;
-  /** The client has received the answers of all numbers below. */
+  /** The client has received the results of all sequence numbers below this one. */
   readonly answeredBelow: number;
   /**
-   * This one is refused until that number is applied, and for good when that one was refused; 0: there is none. The
-   * client does not count a refused one as answered while one that names it may still be under way.
+   * The sequence number that must be applied first, or 0. If the predecessor was refused, this command is refused
+   * permanently. A client must not acknowledge a refused command while a successor may still be in flight.
    */
   readonly predecessor: number;
-  /** The number of the user who asks; absent or 0 for none. */
+  /** The requesting user's number. Absent or 0 if there is no user. */
   readonly user?: number;
-  /** The session is a member's, in which it passes on the writes of all its users. It counts only beside a user. */
+  /** Set if a member forwards its users' writes in its own session. Ignored without `user`. */
   readonly isForwarded?: boolean;
 }
 

@@ -3,33 +3,33 @@ import type { Command } from "./command.js";
 import { NewerFormatError } from "../errors.js";
 
 /**
- * Formats of the log: each has what the one before has, and something more that older versions of this program do not
- * understand. A command carries the lowest one that has it. A leader proposes nothing of a format above the one in force, the setting
- * `logFormat`, and raises that only once every member understands what comes then: so nodes are upgraded one by one.
+ * The newest log format. Each format adds features that older versions do not understand, and a command is tagged with
+ * the lowest format that can express it. The leader proposes nothing above the `logFormat` setting, and raises that
+ * setting only once every member supports the new format. This allows rolling upgrades.
  *
- * - 1: the kinds 1 to 13, the settings 1 to 10.
- * - 2: the kind 14, `hashCheck`; the setting 11, `logFormat`.
- * - 3: configurations with leader leases. Their entries are none of the state machine's, and carry no format; but members of an older
- *   version would forget over a restart what they promised (R8, R19).
- * - 4: a transaction that counts more keys than `rangeDeleteKeysMax`, or passes over them for their revisions, is refused. Older versions would carry it out.
- * - 5: the kind 15, `hashPart`.
- * - 6: the kinds 16 to 23; a user in the envelope; puts, deletes, gets and grants with more fields; the setting 12; the pieces `streams`, `lease-ids`, `alarms`, `users` and `session-owners`.
- *   The keys of streams are reserved.
- * - 7: the kinds 24 and 25; the piece `calendar`. A lease's renewal needs write on its keys, and the permission on all keys has one form.
+ * - 1: command kinds 1 to 13 and settings 1 to 10.
+ * - 2: kind 14 (`hashCheck`) and setting 11 (`logFormat`).
+ * - 3: configurations with leader leases. Configuration entries carry no format, but older members would forget
+ *   their lease promises on restart (R8, R19).
+ * - 4: a transaction that counts or skips more than `rangeDeleteKeysMax` keys is refused. Older versions execute it.
+ * - 5: kind 15 (`hashPart`).
+ * - 6: kinds 16 to 23, setting 12, a user in the envelope, extra fields in puts, deletes, gets and grants, reserved
+ *   stream keys, and the state pieces `streams`, `lease-ids`, `alarms`, `users` and `session-owners`.
+ * - 7: kinds 24 and 25, the state piece `calendar`, and the changes described at `PERMISSIONS_FORMAT`.
  */
 export const LOG_FORMAT = 7;
-/** From here on the log has the calendar time on which the voters agree. */
+/** Adds the wall-clock time agreed by the voters to the log. */
 export const CALENDAR_FORMAT = 7;
-/** From here on a renewal of a lease needs what a revoke needs, and the permission on all keys has one form. */
+/** Requires write permission on a lease's keys to renew it, and normalizes the permission on all keys. */
 export const PERMISSIONS_FORMAT = 7;
-/** From here on there are streams, counters, keys with a due time, and what etcd's clients need. */
+/** Adds streams, counters, per-key expiry and the features that etcd's API needs. */
 export const STREAMS_FORMAT = 6;
-/** From here on a transaction is refused that would look at too many keys which it does not give. */
+/** Refuses transactions that scan too many keys without returning them. */
 export const SKIPS_FORMAT = 4;
-/** What every version understands, and one that says nothing of it. */
+/** The format that every version supports. It is assumed for members that announce no format. */
 export const LOG_FORMAT_BASE = 1;
 
-/** The lowest format that has this command. */
+/** Returns the lowest format that can express the command. */
 export function formatOf(command: Command): number {
   switch (command.kind) {
     case "put":
@@ -56,7 +56,7 @@ export function formatOf(command: Command): number {
     case "hashPart":
       return 5;
     case "settingsChange":
-      // Who does not understand what comes then must not take part from here on.
+      // The entry carries the new format itself, so a member that does not support it stops here.
       return Math.max(
         command.settings.logFormat ?? LOG_FORMAT_BASE,
         command.settings.streamsMax === undefined ? LOG_FORMAT_BASE : STREAMS_FORMAT,
@@ -72,8 +72,8 @@ function isNewOp(op: TxnOp): boolean {
 }
 
 /**
- * Looks at the first byte of an entry's body before anything is done with it.
- * @throws {NewerFormatError} it is of a format that is not known here.
+ * Checks the format byte at the start of an entry's body.
+ * @throws {NewerFormatError} if the format is newer than `known`.
  */
 export function demandKnownFormat(format: number, known: number): void {
   if (format > known) throw new NewerFormatError("an entry of the log", { format, known });

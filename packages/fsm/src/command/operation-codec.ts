@@ -16,7 +16,7 @@ import { isOneKey, rangeOfKey } from "../bytes/key-range.js";
 import type { DeleteCommand } from "./command.js";
 import { readAppend, writeAppend } from "./stream-codec.js";
 
-/** What stands before a range: how much of it follows. */
+/** The tag byte that precedes an encoded range. */
 export const ONE_KEY = 0;
 const BOUNDED = 1;
 const UNBOUNDED = 2;
@@ -27,7 +27,7 @@ const HAS_LEASE = 2;
 const HAS_PUT_EXTRA = 4;
 const IS_LARGE = 8;
 
-/** Further flags of a put. */
+/** Flags in a put's extra fields. */
 const KEEP_VALUE = 1;
 const KEEP_LEASE = 2;
 const ANY_KEY = 4;
@@ -70,7 +70,7 @@ export function writePut(writer: ByteWriter, put: TxnPut): void {
   );
 }
 
-/** `flags` is given by a caller that has read them already. */
+/** The caller passes `flags` if it has already read that byte. */
 export function readPut(reader: ByteReader, flags = reader.byte()): TxnPut {
   const lease = (flags & HAS_LEASE) === 0 ? 0 : reader.varint();
   const key = reader.blob();
@@ -116,7 +116,7 @@ export function readDelete(reader: ByteReader): DeleteCommand {
   return (flags & IS_LARGE) === 0 ? plain : { ...plain, isLarge: true };
 }
 
-/** The numbers of compares, of operations to carry out when they hold, and when not, each before what it counts. */
+/** Writes the compares, the `then` operations and the `else` operations, each preceded by its count. */
 export function writeTxn(writer: ByteWriter, txn: Txn): void {
   writer.varint(txn.compares.length);
   for (const compare of txn.compares) writeCompare(writer, compare);

@@ -3,7 +3,7 @@ import type { ByteWriter } from "../bytes/byte-writer.js";
 import { nameOf } from "../bytes/bytes.js";
 import type { RefusalCode, Refused } from "./result.js";
 
-/** Their numbers in the checkpoint are their places, from 0. */
+/** In a checkpoint, a code is encoded as its position in this list, starting at 0. */
 const CODES = [
   "LEASE_NOT_FOUND",
   "SESSION_EXPIRED",

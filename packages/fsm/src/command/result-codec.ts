@@ -6,7 +6,7 @@ import { readRefusal, writeRefusal } from "./refusal-codec.js";
 import { readStreamInfo, writeStreamInfo } from "./stream-codec.js";
 import { DEFAULT_SETTINGS, readSettings, writeSettings } from "../state/settings.js";
 
-/** Their numbers in the checkpoint are their places, from 1; never given twice. */
+/** In a checkpoint, a kind is encoded as its position in this list, starting at 1. Never reuse a position. */
 const KINDS = [
   "put",
   "delete",
@@ -41,10 +41,10 @@ const OPS = [
   "append",
 ] as const satisfies readonly OpResult["kind"][];
 
-/** Beside key and value, roughly what an entry takes. */
+/** The approximate size of a key-value entry, excluding its key and value. */
 export const ENTRY_BYTES = 32;
 
-/** What the entries in an answer take, in bytes: what `resultBytesMax` is held against. */
+/** Returns the size of a result as it is counted against `resultBytesMax`. */
 export function resultBytes(result: CommandResult | OpResult): number {
   switch (result.kind) {
     case "put":
@@ -306,7 +306,7 @@ function writeEntry(writer: ByteWriter, entry: KeyValue): void {
   writer.varint(entry.lease);
 }
 
-/** A copy: what is read is kept for longer than the bytes it stands in. */
+/** Copies the key and value, because the result outlives the input buffer. */
 function readEntry(reader: ByteReader): KeyValue {
   return {
     key: Uint8Array.from(reader.blob()),

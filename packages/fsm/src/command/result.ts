@@ -2,23 +2,23 @@ import type { StreamInfo } from "@raftkv/protocol/model";
 import type { KeyValue } from "@raftkv/store";
 import type { Settings } from "../state/settings.js";
 
-/** What became of a command. The same on every replica, and again for a retry in the same session (F3). */
+/** The result of a command. Every replica computes the same one, and a retry in a session gets it again (F3). */
 export type CommandResult =
-  /** `revision` is that of the put. `previous`: asked for, and the key was there. */
+  /** `previous` is null unless it was requested and the key existed. */
   | { readonly kind: "put"; readonly revision: number; readonly previous: KeyValue | null }
-  /** `revision` is that of the delete, or the current one when nothing was there. `previous` in the order of keys, if asked for. */
+  /** `revision` is the current revision if nothing was deleted. `previous`, if requested, is in key order. */
   | {
       readonly kind: "delete";
       readonly revision: number;
       readonly deleted: number;
       readonly previous: readonly KeyValue[];
     }
-  /** `revision` is that of its writes, or the current one when it wrote nothing. */
+  /** `revision` is the current revision if the transaction wrote nothing. */
   | ({ readonly kind: "txn"; readonly revision: number } & TxnOutcome)
   | { readonly kind: "leaseGrant"; readonly lease: number; readonly ttlMs: number }
-  /** `deleted` keys were attached. */
+  /** `deleted` is the number of keys that were attached to the lease. */
   | { readonly kind: "leaseRevoke"; readonly revision: number; readonly deleted: number }
-  /** In the order asked; `ttlMs` 0: there is no such lease. */
+  /** The leases are in request order. A `ttlMs` of 0 means that the lease does not exist. */
   | {
       readonly kind: "leaseKeepAlive";
       readonly leases: readonly { readonly lease: number; readonly ttlMs: number }[];
@@ -26,7 +26,7 @@ export type CommandResult =
   | { readonly kind: "sessionOpen"; readonly session: number; readonly ttlMs: number }
   | { readonly kind: "sessionKeepAlive"; readonly ttlMs: number }
   | { readonly kind: "sessionClose" }
-  /** Reads below `floor` fail from here on. */
+  /** Reads below `floor` now fail. */
   | { readonly kind: "compact"; readonly floor: number }
   | { readonly kind: "catalogChange"; readonly version: number }
   | {
@@ -35,28 +35,28 @@ export type CommandResult =
       readonly sessions: readonly number[];
       readonly deleted: number;
     }
-  /** All of them, as they are now. */
+  /** `settings` holds all settings after the change. */
   | { readonly kind: "settingsChange"; readonly settings: Settings }
   | { readonly kind: "hashCheck" }
   | { readonly kind: "increment"; readonly revision: number; readonly value: number }
   | ({ readonly kind: "append"; readonly revision: number } & Appended)
-  /** `stream` is as the change has left it; null after a deletion. */
+  /** `stream` is the state after the change, or null after a deletion. */
   | {
       readonly kind: "streamChange";
       readonly revision: number;
       readonly existed: boolean;
       readonly stream: StreamInfo | null;
     }
-  /** Of `streamUpkeep` and `expire`: so many keys were deleted. */
+  /** The result of `streamUpkeep` and `expire`. `deleted` is the number of deleted keys. */
   | { readonly kind: "upkeep"; readonly deleted: number }
   | { readonly kind: "revisionRaise"; readonly revision: number }
   | { readonly kind: "authChange"; readonly authRevision: number }
   | { readonly kind: "alarm"; readonly changed: boolean }
-  /** Of a retry: it was carried out at `revision`, and the answer was too large to be kept, or its user may not see it any more. */
+  /** A retried command was executed at `revision`, but its result was too large to keep or is now forbidden. */
   | { readonly kind: "notKept"; readonly revision: number }
   | Refused;
 
-/** The records got the numbers in [first, next). */
+/** The appended records have the sequence numbers [first, next). */
 export interface Appended {
   readonly first: number;
   readonly next: number;
@@ -64,16 +64,16 @@ export interface Appended {
 }
 
 export interface TxnOutcome {
-  /** All compares held, so `then` was carried out. */
+  /** Whether all compares held, so that the `then` branch ran. */
   readonly succeeded: boolean;
-  /** One for each operation of the branch. */
+  /** One result per operation of the branch that ran. */
   readonly results: readonly OpResult[];
 }
 
 export type OpResult =
   | { readonly kind: "put"; readonly previous: KeyValue | null }
   | { readonly kind: "delete"; readonly deleted: number; readonly previous: readonly KeyValue[] }
-  /** `count`: all that match; null when it is not known since `more` were cut off by the limit. */
+  /** `count` is the number of matching keys, or null if the limit ended the scan before they were counted. */
   | {
       readonly kind: "get";
       readonly entries: readonly KeyValue[];
@@ -86,20 +86,20 @@ export type OpResult =
 
 export type RefusalCode =
   | "LEASE_NOT_FOUND"
-  /** The session is not open (any more): it expired, or was closed. */
+  /** The session expired or was closed. */
   | "SESSION_EXPIRED"
-  /** The predecessor that the command names is not applied yet. Nothing is recorded. */
+  /** The command's predecessor has not been applied yet. Not recorded in the session. */
   | "OUT_OF_ORDER"
-  /** The predecessor was refused, so whatever follows it is too: recorded, so no late copy is carried out. */
+  /** The command's predecessor was refused. Recorded in the session, so that no delayed duplicate is executed. */
   | "PREDECESSOR_FAILED"
-  /** The client said that it has the answer, so it was forgotten. */
+  /** The result was discarded after the client acknowledged it. */
   | "OUTCOME_UNKNOWN"
   | "CATALOG_VERSION_CONFLICT"
   | "COMPACTED"
   | "FUTURE_REVISION"
-  /** Too many sessions, leases, or answers that were not received. Nothing is recorded. */
+  /** There are too many sessions, leases or unacknowledged results. Not recorded in the session. */
   | "OVERLOADED"
-  /** It touches more keys, or its answer takes more bytes, than the settings allow. */
+  /** The command touches more keys or returns more bytes than the settings allow. */
   | "TOO_LARGE"
   | "INVALID_ARGUMENT"
   | "WRONG_ROUTE"
@@ -111,9 +111,9 @@ export type RefusalCode =
   | "COUNTER_OVERFLOW"
   | "LEASE_EXISTS"
   | "KEY_NOT_FOUND"
-  /** The entry has no user, or the number of none. Nothing is recorded. */
+  /** The entry has no user or an unknown user number. Not recorded in the session. */
   | "UNAUTHENTICATED"
-  /** Its one fact names what is lacking. */
+  /** The only item in `facts` names the missing permission. */
   | "PERMISSION_DENIED"
   | "USER_NOT_FOUND"
   | "USER_EXISTS"
@@ -121,17 +121,17 @@ export type RefusalCode =
   | "ROLE_EXISTS"
   | "NOT_GRANTED"
   | "ROOT_NEEDED"
-  /** With the fact `occupied`: ordinary keys stand where a new stream's would. */
+  /** The key belongs to a stream or, if `facts.occupied` is set, a new stream's range holds ordinary keys. */
   | "RESERVED_KEY";
 
-/** It changed nothing. `facts` are numbers by name: the lease that was not found, the limit that was met. */
+/** A command that was refused and had no effect. `facts` has details, such as the limit that was exceeded. */
 export interface Refused {
   readonly kind: "refused";
   readonly code: RefusalCode;
   readonly facts: Readonly<Record<string, number>>;
-  /** The beginning of the key in the request for which a permission is lacking. */
+  /** The beginning of the requested key for which a permission is missing. */
   readonly key?: Uint8Array;
-  /** The stream that it is about, and its fence; a transaction may name several. */
+  /** The affected stream and its fence, since a transaction may name several streams. */
   readonly stream?: { readonly name: Uint8Array; readonly fence: Uint8Array };
 }
 
@@ -139,10 +139,10 @@ export function refused(code: RefusalCode, facts: Readonly<Record<string, number
   return { kind: "refused", code, facts };
 }
 
-/** The name only serves the message, and sessions keep refusals without counting their bytes. */
+/** The name is only for the error message, and sessions store refusals without counting their size. */
 const REFUSED_NAME_BYTES_MAX = 128;
 
-/** The name is copied: a session keeps the result for longer than the entry's bytes. */
+/** Copies the name, because a session keeps the result longer than the entry's buffer. */
 export function refusedFor(
   code: RefusalCode,
   name: Uint8Array,

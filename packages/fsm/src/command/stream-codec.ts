@@ -8,7 +8,7 @@ const HAS_FENCE = 2;
 const HAS_TIMESTAMP = 4;
 
 const CHANGES = ["create", "fence", "trim", "delete"] as const satisfies readonly StreamChange["kind"][];
-/** A setting's bit in the mask is its place; `requireFence` follows them. */
+/** A setting's bit in the mask is its position in this list. `requireFence` has the next bit. */
 const LIMITS = ["keepMs", "keepBytes", "keepRecords", "deleteEmptyMs"] as const;
 const HAS_REQUIRE_FENCE = 1 << LIMITS.length;
 const INFO_NUMBERS = ["id", "first", "next", "bytes", "firstTimestampMs", "lastTimestampMs"] as const;
@@ -74,7 +74,7 @@ export function readStreamChange(reader: ByteReader): StreamChange {
   }
 }
 
-/** A mask of those that are given, then their values. */
+/** Writes a bit mask of the settings that are present, then their values. */
 export function writeStreamSettings(writer: ByteWriter, settings: Partial<StreamSettings>): void {
   let mask = settings.requireFence === undefined ? 0 : HAS_REQUIRE_FENCE;
   for (const [at, name] of LIMITS.entries()) if (settings[name] !== undefined) mask |= 1 << at;
@@ -98,7 +98,7 @@ export function writeStreamInfo(writer: ByteWriter, info: StreamInfo): void {
   for (const name of INFO_NUMBERS) writer.varint(info[name]);
 }
 
-/** Name and fence are copies. */
+/** Copies the name and the fence. */
 export function readStreamInfo(reader: ByteReader): StreamInfo {
   const info = {
     name: Uint8Array.from(reader.blob()),

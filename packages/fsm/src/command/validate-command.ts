@@ -6,18 +6,18 @@ import { CommandTooLargeError, InvalidCommandError } from "../errors.js";
 import { isEmptyRange } from "../bytes/key-range.js";
 import { SETTING_NAMES } from "../state/settings.js";
 
-/** What a node admits (C7, F1): a knob each. What is in the log has passed some node's limits and is not judged again. */
+/** The limits that a node checks before proposing a command. They are not checked again on apply (C7, F1). */
 export interface CommandLimits {
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
-  /** Operations of a transaction, of both branches and of nested ones; and as many compares. */
+  /** The maximum operations per transaction, counting both branches and nested ones. Also limits compares. */
   readonly operationsMax: number;
-  /** Transactions in transactions, the outermost counted. */
+  /** The maximum depth of nested transactions, counting the outermost. */
   readonly nestingMax: number;
-  /** Leases that one keep-alive may name. */
+  /** The maximum number of leases in one keep-alive. */
   readonly leasesMax: number;
   readonly routesMax: number;
-  /** Of leases and sessions. */
+  /** The TTL bounds apply to leases and sessions. */
   readonly ttlMsMin: number;
   readonly ttlMsMax: number;
 }
@@ -34,9 +34,9 @@ export const DEFAULT_COMMAND_LIMITS: CommandLimits = {
 };
 
 /**
- * Judges a command before it is proposed.
- * @throws {CommandTooLargeError} it is above a limit, which is named.
- * @throws {InvalidCommandError} it makes no sense.
+ * Validates a command before it is proposed.
+ * @throws {CommandTooLargeError} if it exceeds a limit.
+ * @throws {InvalidCommandError} if it is malformed.
  */
 export function validateCommand(command: Command, limits: CommandLimits): void {
   switch (command.kind) {
@@ -97,7 +97,7 @@ function checkValue(value: Uint8Array, limits: CommandLimits): void {
   checkCount("valueBytesMax", "bytes of a value", value.length, limits);
 }
 
-/** A range need not begin or end at a key: what follows the longest key at once is one byte longer. */
+/** A range bound may be one byte longer than a key, because the successor of the longest key is. */
 function checkRange({ start, end }: KeyRange, limits: CommandLimits): void {
   const bytesMax = limits.keyBytesMax + 1;
   if (start.length <= bytesMax && (end === null || end.length <= bytesMax)) return;
@@ -172,16 +172,13 @@ function checkOp(op: TxnOp, limits: CommandLimits): void {
   }
 }
 
-/** What operations may write, whichever of the branches are taken; names are latin1, so in the order of the keys. */
+/** The keys that operations may write in any branch, as latin1 strings, which sort like the keys. */
 interface Writes {
   readonly puts: Set<string>;
   readonly deletes: { readonly start: string; readonly end: string | null }[];
 }
 
-/**
- * As in etcd, no key is put twice on one way through the branches, nor put and deleted: at one revision a key has one
- * version.
- */
+/** As in etcd, no path may put a key twice, or both put and delete it: a key has one version per revision. */
 function checkWrites(txn: Txn): Writes {
   const then = writesOf(txn.then);
   const otherwise = writesOf(txn.else);

@@ -1,9 +1,9 @@
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 
-/** An alarm as etcd's API has them. The state machine only keeps the set; that API acts on it. */
+/** An etcd alarm. The state machine only stores alarms, and the etcd API layer enforces them. */
 export interface Alarm {
-  /** 64 bits without a sign. */
+  /** An unsigned 64-bit member id. */
   readonly member: bigint;
   readonly type: number;
 }

@@ -5,7 +5,7 @@ import { isEmptyRange, rangesIntersect } from "../bytes/key-range.js";
 import { refused } from "../command/result.js";
 import type { Refused } from "../command/result.js";
 
-/** What is wrong with the routes of a catalog as it is to be; null when they hold every key exactly once, in order. */
+/** Describes what is wrong with the routes, or returns null if they cover every key exactly once, in order. */
 export function routesProblem(routes: readonly RouteChange[]): string | null {
   let next: Uint8Array | null = new Uint8Array();
   const ids = new Set<number>();
@@ -22,8 +22,8 @@ export function routesProblem(routes: readonly RouteChange[]): string | null {
 }
 
 /**
- * The catalog after a change: one version higher, and so is each route that changed; new ones get the next ids. Of two
- * changes that expect the same version, the one that comes first in the log is made.
+ * Returns the catalog after a change. The catalog and each changed route get a new version, and new routes get the next
+ * ids. If two changes expect the same version, the first in the log wins.
  */
 export function changedCatalog(
   catalog: Catalog,
@@ -36,7 +36,7 @@ export function changedCatalog(
   const routes: Route[] = [];
   let { nextRouteId } = catalog;
   for (const { routeId, start, end, groupId } of change.routes) {
-    // Kept for as long as the catalog, longer than the entry's bytes.
+    // The keys are copied, because the catalog outlives the entry's buffer.
     const keys = { start: Uint8Array.from(start), end: end === null ? null : Uint8Array.from(end) };
     const route = before.get(routeId);
     if (routeId === 0) {
@@ -49,7 +49,7 @@ export function changedCatalog(
   return { version: version + 1, nextRouteId, routes };
 }
 
-/** Null when every key of `range` belongs to the group; otherwise who has the first one that does not. */
+/** Returns null if the group owns all of `range`, otherwise a refusal naming the first other owner. */
 export function wrongRoute(catalog: Catalog, groupId: number, range: KeyRange): Refused | null {
   for (const route of catalog.routes) {
     if (route.groupId === groupId || !rangesIntersect(route, range)) continue;
@@ -58,7 +58,6 @@ export function wrongRoute(catalog: Catalog, groupId: number, range: KeyRange): 
   return null;
 }
 
-/** Whether no key needs to be looked at: the group has them all. */
 export function ownsAllKeys(catalog: Catalog, groupId: number): boolean {
   return catalog.routes.every((route) => route.groupId === groupId);
 }

@@ -2,32 +2,31 @@ import { invariant } from "@raftkv/store";
 import type { Store } from "@raftkv/store";
 import { CatalogFormatError } from "../errors.js";
 
-/** A range of keys, [start, end), and the group that holds it. */
+/** A key range, [start, end), and the Raft group that owns it. */
 export interface Route {
   readonly routeId: number;
   readonly start: Uint8Array;
-  /** Null: up to the last key there is. */
+  /** Null means unbounded. */
   readonly end: Uint8Array | null;
   readonly groupId: number;
-  /** Counts the changes of this route, from 1. */
+  /** Starts at 1 and increases with each change to this route. */
   readonly version: number;
 }
 
-/** Who holds which keys. */
+/** Maps key ranges to Raft groups. */
 export interface Catalog {
-  /** Counts the changes of the catalog, from 1. A change names the version that it expects. */
+  /** Starts at 1 and increases with each change. A change must state the version that it expects. */
   readonly version: number;
   readonly nextRouteId: number;
-  /** In the order of their keys. */
+  /** Sorted by key. */
   readonly routes: readonly Route[];
 }
 
-/** Its name in the store's small state. */
+/** The catalog's name in the store's small state. */
 export const CATALOG_STATE = "catalog";
-/** The first catalog takes this revision on every node, so the first put has 2, as in etcd. */
+/** The first catalog takes this revision on every node, so the first put gets revision 2, as in etcd. */
 export const CATALOG_REVISION = 1;
 
-/** One route, everything to group 1. */
 export const FIRST_CATALOG: Catalog = {
   version: 1,
   nextRouteId: 2,
@@ -35,8 +34,8 @@ export const FIRST_CATALOG: Catalog = {
 };
 
 /**
- * Gives a new store its first catalog: to be called before a group is attached. The same bytes on every node; does
- * nothing when a catalog is there. When it resolves, the catalog survives a power loss (S6).
+ * Durably writes the first catalog to a new store (S6), and does nothing if the store has one. Must be called before a
+ * group is attached.
  */
 export async function bootstrapCatalog(store: Store): Promise<void> {
   if (store.state(CATALOG_STATE) !== null) return;
@@ -48,15 +47,15 @@ export async function bootstrapCatalog(store: Store): Promise<void> {
 }
 
 /**
- * The catalog of a store; null before its bootstrap.
- * @throws {CatalogFormatError} the bytes are none.
+ * Returns the store's catalog, or null before `bootstrapCatalog`.
+ * @throws {CatalogFormatError} if the catalog is malformed.
  */
 export function readCatalog(store: Store): Catalog | null {
   const bytes = store.state(CATALOG_STATE);
   return bytes === null ? null : decodeCatalog(bytes);
 }
 
-/** JSON in ASCII, without spaces, its fields in the order of the types above; keys as hex digits. */
+/** Encodes the catalog as compact ASCII JSON with a fixed field order and hexadecimal keys. */
 export function encodeCatalog(catalog: Catalog): Uint8Array {
   const text = JSON.stringify({
     version: catalog.version,

@@ -1,27 +1,27 @@
-/** What falls due in log time. `dueMs` may move on at any time, back only through `DueQueue.add`. */
+/** An item with a deadline in log time. `dueMs` may increase at any time, but decreasing it requires `add`. */
 export interface Due {
   readonly id: number;
   dueMs: number;
-  /** It was removed from the queue. */
+  /** Whether the item was removed from the queue. */
   gone: boolean;
 }
 
-/** So many removed items stay whatever there is beside them. */
+/** The heap is not rebuilt for fewer removed items than this. */
 const GONE_MIN = 64;
 
 interface Place {
-  /** `item.dueMs` when it was put here: the time is not before this. */
+  /** `item.dueMs` when the node was last positioned, which is a lower bound on the deadline. */
   atMs: number;
   readonly item: Due;
 }
 
 /**
- * The next item to fall due, of many whose times move on with every keep-alive: so a move costs nothing, and the queue
- * finds out when the item comes first. A binary heap by the earliest possible time, then by id.
+ * A binary min-heap of deadlines, with ties broken by id. Every keep-alive postpones a deadline, so the heap is updated
+ * lazily: an item is repositioned only when it reaches the top.
  */
 export class DueQueue<Item extends Due> {
   #heap: { atMs: number; readonly item: Item }[] = [];
-  /** Items in it that were removed, which it forgets when it comes to them. */
+  /** The number of removed items that are still in the heap. */
   #goneCount = 0;
 
   add(item: Item): void {
@@ -30,7 +30,7 @@ export class DueQueue<Item extends Due> {
     this.#up(heap.length - 1);
   }
 
-  /** Costs nothing either, and what is gone never takes more room than what is there. */
+  /** Removes the item lazily. The heap is rebuilt once half of its items are removed. */
   remove(item: Item): void {
     if (item.gone) return;
     item.gone = true;
@@ -42,12 +42,12 @@ export class DueQueue<Item extends Due> {
     for (const { item: one } of left) this.add(one);
   }
 
-  /** Places that are taken, those of removed items included. */
+  /** The size of the heap, including removed items. */
   get places(): number {
     return this.#heap.length;
   }
 
-  /** What falls due first, at equal times the lowest id; null when there is nothing. */
+  /** Returns the item with the earliest deadline, or null if the queue is empty. */
   first(): Item | null {
     for (;;) {
       const top = this.#heap[0];
@@ -62,7 +62,7 @@ export class DueQueue<Item extends Due> {
     }
   }
 
-  /** What is due at `nowMs`, in order, at most `countMax`. */
+  /** Returns up to `countMax` items that are due at `nowMs`, earliest first, and leaves them in the queue. */
   due(nowMs: number, countMax: number): Item[] {
     const items: Item[] = [];
     for (let item = this.first(); item !== null && item.dueMs <= nowMs; item = this.first()) {
@@ -105,7 +105,6 @@ export class DueQueue<Item extends Due> {
     }
   }
 
-  /** `child` takes the place of `parent` when it is earlier. */
   #swapIfEarlier(child: number, parent: number): boolean {
     const heap = this.#heap;
     const a = heap[child];

@@ -3,37 +3,37 @@ import { DUE_MARKS_FROM, dueMark } from "./lease-numbers.js";
 
 export interface DueKey {
   readonly key: Uint8Array;
-  /** In elapsed time (F11). */
+  /** The expiry time, in elapsed time (F11). */
   readonly dueMs: number;
 }
 
 /**
- * The keys that have a due time of their own. They stand in the store's index of leases, and not in the small state. What is kept here is this
- * replica's own, and no entry depends on it (F1).
+ * Finds the keys that have their own expiry time, which are stored in the store's lease index. The fields of this class
+ * are local to the replica, and no entry's result depends on them (F1).
  */
 export class ExpiringKeys {
   readonly #store: Store;
   #earliestMs = Infinity;
-  /** Keys that expired since this state machine was made. */
+  /** The number of keys that have expired since this state machine was created. */
   expired = 0;
 
   constructor(store: Store) {
     this.#store = store;
   }
 
-  /** A key was given this mark. */
+  /** Called when a key is given an expiry time, encoded as a lease number (see `dueMark`). */
   marked(lease: number): void {
     this.#earliestMs = Math.min(this.#earliestMs, lease - DUE_MARKS_FROM);
   }
 
-  /** The earliest due time that a key was given since the last call; Infinity if none was. */
+  /** Returns the earliest expiry time given to a key since the last call, or Infinity. */
   takeEarliestMs(): number {
     const earliestMs = this.#earliestMs;
     this.#earliestMs = Infinity;
     return earliestMs;
   }
 
-  /** The keys from `from` on that fall due before `toMs`, by time and then by key, while entries go on being applied. */
+  /** Lists the keys from `from` on that expire before `toMs`, by time and then key. May overlap with `apply`. */
   async between(
     from: DueKey,
     toMs: number,

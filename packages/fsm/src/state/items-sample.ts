@@ -1,23 +1,23 @@
 import { written } from "../bytes/byte-writer.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 
-/** Something in a collection whose places ascend. A place is never given twice. */
+/** An item in a collection that iterates in ascending order of `place`. Values of `place` are never reused. */
 interface Item {
   readonly place: number;
 }
 
-/** What one slice holds at least, unless it is the last: a millisecond or two (C5). */
+/** The minimum size of each slice but the last. Encoding this much takes a millisecond or two (C5). */
 export const SLICE_BYTES = 32 * 1024;
 
 /**
- * A collection as it was when the sample was made, written slice by slice while the collection goes on changing: an item that is
- * about to change before its turn is written first, and kept until then.
+ * A copy-on-write snapshot of a collection, encoded slice by slice while the collection keeps changing. An item that is
+ * about to change is encoded early, and its bytes are kept until its slice is built.
  */
 export class ItemsSample<One extends Item> {
   readonly #items: readonly One[];
   readonly #write: (writer: ByteWriter, item: One) => void;
   readonly #early = new Map<number, Uint8Array>();
-  /** Items below are in a slice that was handed out. */
+  /** The index of the next item to encode. */
   #at = 0;
 
   constructor(items: Iterable<One>, write: (writer: ByteWriter, item: One) => void) {
@@ -25,7 +25,7 @@ export class ItemsSample<One extends Item> {
     this.#write = write;
   }
 
-  /** To be called before an item changes or goes. */
+  /** Must be called before an item is changed or removed. */
   changing(item: One): void {
     const next = this.#items[this.#at];
     const last = this.#items.at(-1);
@@ -34,7 +34,7 @@ export class ItemsSample<One extends Item> {
     if (!this.#early.has(item.place)) this.#early.set(item.place, this.#written(item));
   }
 
-  /** How many items there are, then each; at least `sliceBytes` at a time. */
+  /** Yields the item count, then the items in slices of at least `sliceBytes`. */
   *slices(sliceBytes: number): Generator<Uint8Array, void, void> {
     yield written((writer) => writer.varint(this.#items.length));
     while (this.#at < this.#items.length) yield this.#slice(sliceBytes);
@@ -65,7 +65,7 @@ export class ItemsSample<One extends Item> {
   }
 }
 
-/** The samples of one collection that are being written. Nearly always none. */
+/** The snapshots of one collection that are currently being encoded. Usually there are none. */
 export class ItemsSamples<One extends Item> {
   readonly #open = new Set<ItemsSample<One>>();
   readonly #write: (writer: ByteWriter, item: One) => void;
@@ -74,18 +74,17 @@ export class ItemsSamples<One extends Item> {
     this.#write = write;
   }
 
-  /** To be called before an item changes or goes. */
+  /** Must be called before an item is changed or removed. */
   changing(item: One): void {
     if (this.#open.size === 0) return;
     for (const sample of this.#open) sample.changing(item);
   }
 
-  /** To be called before all of them change. */
   changingAll(items: Iterable<One>): void {
     if (this.#open.size > 0) for (const item of items) this.changing(item);
   }
 
-  /** The slices of the items as they are now. They must be taken to their end, or be ended by `return`. */
+  /** Snapshots the items. The caller must exhaust the generator or call its `return`. */
   take(items: Iterable<One>, sliceBytes: number): Generator<Uint8Array, void, void> {
     const sample = new ItemsSample(items, this.#write);
     this.#open.add(sample);

@@ -3,43 +3,41 @@ import type { ByteWriter } from "../bytes/byte-writer.js";
 import type { CommandResult } from "../command/result.js";
 import { readResult, resultBytes, writeResult } from "../command/result-codec.js";
 
-/** A result as it is kept: of a put that asked for nothing more, the commonest by far, its revision alone. */
+/** The result of a plain put, by far the most common, is stored as just its revision. */
 type Kept = number | CommandResult;
 
 const SLOTS_MIN = 8;
-/** So many slots stay, however few are taken: a session that is busy again need not grow anew. */
+/** A ring this small is never shrunk, so a session that becomes busy again need not regrow it. */
 const SLOTS_KEPT = 64;
 
 /**
- * The results of one session from `answeredBelow` on, by their numbers. A ring, since numbers come nearly in order and
- * go from below: so a put costs neither a hash nor an object.
+ * One session's unacknowledged results, indexed by sequence number. Numbers arrive nearly in order and are discarded
+ * from the low end, so a ring buffer stores a put's result without hashing or allocating.
  */
 export class KeptResults {
-  /** As many as a power of two; number `n` is at `n` modulo that. */
+  /** The length is a power of two. Sequence number `n` is at index `n % length`. */
   #slots: (Kept | undefined)[] = [];
-  /** Everything below is forgotten. */
   #below = 1;
-  /** Nothing at or above was recorded. */
   #end = 1;
-  /** What is kept takes, as `resultBytes` counts. */
+  /** The total `resultBytes` of the stored results. */
   bytes = 0;
 
-  /** Numbers below are forgotten: the client has their answers. It never goes back. */
+  /** The client has acknowledged all lower numbers, and their results are discarded. It never decreases. */
   get answeredBelow(): number {
     return this.#below;
   }
 
-  /** Nothing at or above was recorded. */
+  /** No result has been recorded at or above this number. */
   get end(): number {
     return this.#end;
   }
 
-  /** Numbers from `answeredBelow` to the last one that was recorded: room is taken for each. */
+  /** The count of numbers in [answeredBelow, end). Each occupies a slot, with or without a result. */
   get span(): number {
     return this.#end - this.#below;
   }
 
-  /** Slots that are there, taken or not. */
+  /** The ring's capacity. */
   get room(): number {
     return this.#slots.length;
   }
@@ -55,7 +53,7 @@ export class KeptResults {
     return typeof kept === "number" ? { kind: "put", revision: kept, previous: null } : kept;
   }
 
-  /** `number` is at or above `answeredBelow`, and has no result yet. */
+  /** `number` must be at least `answeredBelow` and must not have a result yet. */
   set(number: number, result: CommandResult, bytes: number): void {
     if (number - this.#below >= this.#slots.length) this.#resize(number - this.#below + 1);
     const plain = result.kind === "put" && result.previous === null;
@@ -76,11 +74,11 @@ export class KeptResults {
     if (number > this.#below) this.#below = number;
     if (this.#end < this.#below) this.#end = this.#below;
     const { span } = this;
-    // Room follows the span down too, so that a bound on spans bounds memory.
+    // The ring shrinks with the span, so that limiting spans also limits memory.
     if (this.#slots.length > SLOTS_KEPT && 4 * span < this.#slots.length) this.#resize(span);
   }
 
-  /** Where it begins, how many there are, then the distance of each from the one before and its result. */
+  /** Writes `answeredBelow`, the count, and each result preceded by its distance from the previous number. */
   write(writer: ByteWriter): void {
     writer.varint(this.#below);
     let count = 0;
@@ -107,13 +105,12 @@ export class KeptResults {
     }
   }
 
-  /** Makes room for numbers up to `span` from `answeredBelow` on. */
   #resize(span: number): void {
     const before = this.#slots;
     let slots = SLOTS_MIN;
     while (slots < span) slots *= 2;
     this.#slots = [];
-    // All at once: a batch of one session's commands brings up to six of these, and with `Array.from` it was a thirtieth of what a follower did.
+    // Setting the length is much faster than `Array.from`, which cost 3% of a follower's CPU time here.
     this.#slots.length = slots;
     for (let at = this.#below; at < this.#end; at++) {
       this.#slots[at % slots] = before[at % before.length];

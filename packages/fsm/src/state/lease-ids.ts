@@ -6,15 +6,15 @@ interface Handle {
   readonly place: number;
   readonly lease: number;
   readonly id: bigint;
-  /** The store's revision when the lease had ended; 0 while it lives. */
+  /** The store's revision after the lease was revoked or expired, or 0 while it is alive. */
   readonly endedAt: number;
 }
 
-/** The 64-bit ids behind the handles of leases. One is kept after its lease's end, since old versions of keys show it. */
+/** Maps lease handles to 64-bit ids. A mapping outlives its lease, because old versions of keys refer to it. */
 export class LeaseIds {
-  /** In the order of their last change, which is the same after a restart. */
+  /** Ordered by last change. A restart preserves the order. */
   readonly #byLease = new Map<number, Handle>();
-  /** In the order in which they ended. */
+  /** The handles of dead leases, oldest first. */
   readonly #ended = new Set<Handle>();
   readonly #samples = new ItemsSamples(writeHandle);
   #places = 0;
@@ -31,7 +31,7 @@ export class LeaseIds {
     this.#set(lease, id, 0);
   }
 
-  /** At most `endedMax` ended ones are kept; the oldest goes first. */
+  /** Marks a lease as dead. Keeps at most `endedMax` such handles and evicts the oldest first. */
   ended(lease: number, revision: number, endedMax: number): void {
     const handle = this.#byLease.get(lease);
     if (handle === undefined) return;
@@ -42,7 +42,7 @@ export class LeaseIds {
     }
   }
 
-  /** No version that can be read shows a lease that ended below the floor. */
+  /** Drops the handles of leases that ended below the compaction floor, since no readable version uses them. */
   compacted(floor: number): void {
     for (const oldest of this.#ended) {
       if (oldest.endedAt >= floor) break;
@@ -50,7 +50,7 @@ export class LeaseIds {
     }
   }
 
-  /** As they are at the call. A handle is replaced and never changed, so the sample need not be told. */
+  /** Encodes a snapshot of the handles. Handles are immutable, so `changing` need not be called. */
   slices(sliceBytes: number): Generator<Uint8Array, void, void> {
     return this.#samples.take(this.#byLease.values(), sliceBytes);
   }

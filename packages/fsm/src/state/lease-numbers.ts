@@ -1,10 +1,10 @@
-// What the lease number of a key means. The protocol's `lease-numbers.ts` has the same spans for those who show keys.
+// The ranges of a key's lease number. They must match `lease-numbers.ts` in the protocol package.
 
-/** A grant whose index a client has chosen as an id gets this number plus its index. */
+/** A lease's number is its entry's index. If a client has chosen that as an id, this offset is added. */
 export const SPARE_LEASES_FROM = 2 ** 50;
-/** A key with a due time of its own has this number plus that time. So the store's index of leases orders such keys by time (F9). */
+/** A key with its own expiry time has this number plus that time, so the lease index sorts it by time (F9). */
 export const DUE_MARKS_FROM = 2 ** 51;
-/** From here on a number is the handle of a chosen id that is negative or too large to stand for itself. */
+/** Numbers from here on are handles for client-chosen ids that are negative or too large to use directly. */
 export const HANDLES_FROM = 2 ** 52;
 
 export function isDueMark(lease: number): boolean {

@@ -7,7 +7,7 @@ import { ItemsSamples } from "./items-sample.js";
 interface Lease extends Due {
   readonly place: number;
   readonly ttlMs: number;
-  /** How many keys are attached. */
+  /** The number of attached keys. */
   keys: number;
 }
 
@@ -15,11 +15,10 @@ interface Lease extends Due {
 export interface LeaseStatus {
   readonly lease: number;
   readonly ttlMs: number;
-  /** In log time; 0 when it is due and no clock entry has ended it yet. */
+  /** Measured in log time. It is 0 if the lease is overdue but no clock entry has removed it yet. */
   readonly remainingMs: number;
 }
 
-/** The leases that are granted, by their numbers. */
 export class Leases {
   /** In the order in which they were granted. */
   readonly #byId = new Map<number, Lease>();
@@ -31,7 +30,6 @@ export class Leases {
     return this.#byId.size;
   }
 
-  /** When the next one falls due. */
   get nextDueMs(): number | null {
     return this.#queue.first()?.dueMs ?? null;
   }
@@ -44,12 +42,11 @@ export class Leases {
     this.#add({ id, place: this.#places++, ttlMs, dueMs: logTimeMs + ttlMs, keys: 0, gone: false });
   }
 
-  /** How many keys are attached to a lease; 0 when there is no such lease. */
+  /** Returns the number of keys attached to a lease, or 0 if the lease does not exist. */
   keysOf(id: number): number {
     return this.#byId.get(id)?.keys ?? 0;
   }
 
-  /** So many keys were attached, less those that were taken off, or deleted. */
   keysChanged(id: number, change: number): void {
     const lease = this.#byId.get(id);
     if (lease === undefined) return;
@@ -57,7 +54,7 @@ export class Leases {
     lease.keys += change;
   }
 
-  /** Its time to live in full again. Returns that; 0 when there is no such lease. */
+  /** Restarts the lease's TTL and returns the TTL, or 0 if the lease does not exist. */
   keepAlive(id: number, logTimeMs: number): number {
     const lease = this.#byId.get(id);
     if (lease === undefined) return 0;
@@ -66,7 +63,7 @@ export class Leases {
     return lease.ttlMs;
   }
 
-  /** The first entry of a term: nobody could keep anything alive while there was no leader (F5). */
+  /** Called for the first entry of a term, because clients could not renew while there was no leader (F5). */
   renewAll(logTimeMs: number): void {
     this.#samples.changingAll(this.#byId.values());
     for (const lease of this.#byId.values()) lease.dueMs = renewed(lease, logTimeMs);
@@ -80,14 +77,14 @@ export class Leases {
     this.#byId.delete(id);
   }
 
-  /** Whether an entry of that log time ends it. `renewedMs`: when the entry renews all before, being the first of its term; null: it does not. */
+  /** Whether an entry at `logTimeMs` expires the lease. `renewedMs` is as in `DecisionContext`. */
   isDue(id: number, logTimeMs: number, renewedMs: number | null): boolean {
     const lease = this.#byId.get(id);
     if (lease === undefined) return false;
     return (renewedMs === null ? lease.dueMs : renewed(lease, renewedMs)) <= logTimeMs;
   }
 
-  /** Ids of those that are due, in the order in which they fell due. */
+  /** Returns the ids of overdue leases, earliest deadline first. */
   due(logTimeMs: number, countMax: number): number[] {
     return this.#queue.due(logTimeMs, countMax).map((lease) => lease.id);
   }
@@ -97,14 +94,13 @@ export class Leases {
     return lease === undefined ? null : statusOf(lease, logTimeMs);
   }
 
-  /** In ascending order. */
   list(logTimeMs: number): LeaseStatus[] {
     return Array.from(this.#byId.values(), (lease) => statusOf(lease, logTimeMs)).sort(
       (a, b) => a.lease - b.lease,
     );
   }
 
-  /** As they are at the call: how many, then of each, in the order of granting: id, time to live, when it falls due, how many keys. */
+  /** Encodes a snapshot of the leases, in the order in which they were granted. */
   slices(sliceBytes: number): Generator<Uint8Array, void, void> {
     return this.#samples.take(this.#byId.values(), sliceBytes);
   }

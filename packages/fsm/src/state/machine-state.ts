@@ -27,7 +27,7 @@ const SETTINGS_STATE = "settings";
 const STREAMS_STATE = "streams";
 const USERS_STATE = "users";
 
-/** What the state machine knows beside the keys: the same on every replica at one applied index (F3). */
+/** The "small state": all replicated state except the keys. It is equal on all replicas at an index (F3). */
 export class MachineState {
   readonly sessions = new Sessions();
   readonly leases = new Leases();
@@ -39,15 +39,16 @@ export class MachineState {
   /** In the order in which they were raised. */
   alarms: readonly Alarm[] = [];
   settings: Settings = DEFAULT_SETTINGS;
-  /** The largest stamp that was applied (F5). */
+  /** The largest entry timestamp applied so far (F5). */
   logTimeMs = 0;
   readonly #groupId: number;
   #catalog: Catalog;
   #ownsAllKeys: boolean;
 
   /**
-   * From the pieces of a checkpoint, by their names; null is a piece that it does not have.
-   * @throws {CatalogFormatError | SmallStateFormatError} a piece is none. @throws {NewerFormatError} of a newer version.
+   * Loads the state from the named pieces of a checkpoint. `piece` returns null for a missing piece.
+   * @throws {CatalogFormatError | SmallStateFormatError} if a piece is malformed.
+   * @throws {NewerFormatError} if a newer version wrote it.
    */
   constructor(groupId: number, piece: (name: string) => Uint8Array | null, logFormat = LOG_FORMAT) {
     this.#groupId = groupId;
@@ -81,24 +82,24 @@ export class MachineState {
     this.#ownsAllKeys = ownsAllKeys(catalog, this.#groupId);
   }
 
-  /** No route needs to be looked at: the group has every key. */
+  /** If true, route checks can be skipped. */
   get ownsAllKeys(): boolean {
     return this.#ownsAllKeys;
   }
 
-  /** Log time and the gaps that the calendar has shown in it (F11). */
+  /** Log time plus the wall-clock time that passed while log time stood still (F11). */
   get elapsedMs(): number {
     return this.logTimeMs + this.calendar.skippedMs;
   }
 
-  /** Takes the stamp of an entry. `revision` is the store's before that entry. */
+  /** Advances log time to an entry's timestamp. `revision` is the store's revision before that entry. */
   advance(stampMs: number, revision: number): void {
     if (stampMs <= this.logTimeMs) return;
     this.calendar.advancing(this.logTimeMs, stampMs, revision);
     this.logTimeMs = stampMs;
   }
 
-  /** A format that comes into force converts the state that it has a new form for. */
+  /** Applies the changes, and migrates the state if they activate a new log format. */
   changeSettings(changes: Partial<Settings>): void {
     const { logFormat } = this.settings;
     this.settings = { ...this.settings, ...changes };
@@ -111,21 +112,21 @@ export class MachineState {
     return this.settings.logFormat >= CALENDAR_FORMAT;
   }
 
-  /** When the next lease or session falls due. */
+  /** The log time at which the next lease or session expires. */
   get nextDueMs(): number | null {
     const lease = this.calendar.isHeld ? null : this.leases.nextDueMs;
     const session = this.sessions.nextDueMs;
     return lease === null || session === null ? (lease ?? session) : Math.min(lease, session);
   }
 
-  /** `revision` is the store's behind the deletion of the lease's keys. */
+  /** `revision` is the store's revision after the lease's keys were deleted. */
   endLease(lease: number, revision: number): void {
     this.leases.remove(lease);
     this.leaseGuard.ended(lease);
     this.leaseIds.ended(lease, revision, this.settings.leasesMax);
   }
 
-  /** The first entry of a term: nobody could keep anything alive while there was no leader (F5), and log time stood still (F11). */
+  /** While there was no leader, clients could not renew anything (F5) and log time stood still (F11). */
   beginTerm(revision: number): void {
     if (this.#hasCalendar) this.calendar.lapse(this.logTimeMs, revision);
     this.leases.renewAll(this.logTimeMs);
@@ -133,12 +134,12 @@ export class MachineState {
   }
 
   /**
-   * The pieces as of the call, for the checkpoint, slice by slice: the same bytes on every replica, at `sliceBytes` of leases
-   * and sessions at a time, while entries go on being applied (C5). To be taken to the end.
+   * Encodes a snapshot of the state in slices of about `sliceBytes`, so that entries can be applied in between (C5).
+   * Every replica produces the same bytes. The caller must consume every slice.
    */
   encode(sliceBytes = SLICE_BYTES): Iterable<readonly [name: string, bytes: Uint8Array]> {
     const { alarms, leaseIds, streams } = this;
-    // A piece of format 6 is left out while it is empty, so that older members have the same pieces until then.
+    // Pieces added in format 6 are omitted while empty, so that older members have the same set of pieces.
     return slicesOf([
       [ALARMS_STATE, alarms.length === 0 ? [] : [encodePiece((writer) => writeAlarms(writer, alarms))]],
       [CALENDAR_STATE, this.#hasCalendar ? [encodePiece((writer) => this.calendar.write(writer))] : []],

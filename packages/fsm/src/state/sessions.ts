@@ -11,13 +11,13 @@ import { resultBytes } from "../command/result-codec.js";
 import { encodePiece } from "./small-state.js";
 import type { Settings } from "./settings.js";
 
-/** A client's session: what makes its retries harmless (F3). Its id is the index of the entry that opened it. */
+/** A client session, which deduplicates retries (F3). Its id is the index of the entry that opened it. */
 export class Session implements Due {
   readonly id: number;
   readonly ttlMs: number;
   dueMs: number;
   gone = false;
-  /** The id of the first user who used it, and nobody else may; 0 before that (A5). */
+  /** The id of the first user to use the session, or 0. No other user may use it (A5). */
   owner = 0;
   readonly results = new KeptResults();
 
@@ -32,18 +32,18 @@ export class Session implements Due {
   }
 }
 
-/** Refusals that are not recorded: a retry under the same number is to be judged anew. */
+/** These refusals are not recorded, so a retry with the same sequence number is evaluated again. */
 const NOT_RECORDED: ReadonlySet<string> = new Set(["OUT_OF_ORDER", "SESSION_EXPIRED", "OVERLOADED"]);
 
-/** The sessions that are open, and the results that their clients have not confirmed yet. */
+/** The open sessions, and the results that their clients have not acknowledged yet. */
 export class Sessions {
-  /** In ascending order: ids come out of the log. */
+  /** Ordered by id, because ids are log indexes. */
   readonly #byId = new Map<number, Session>();
   readonly #queue = new DueQueue<Session>();
-  /** Found last: commands of one session come in runs. */
+  /** Caches the last lookup, since one session's commands tend to arrive together. */
   #last: Session | null = null;
   #keptBytes = 0;
-  /** Numbers that their results span, all together. */
+  /** The sum of `results.span` over all sessions. */
   #span = 0;
   readonly #samples = new ItemsSamples(writeSession);
 
@@ -51,7 +51,6 @@ export class Sessions {
     return this.#byId.size;
   }
 
-  /** When the next one falls due. */
   get nextDueMs(): number | null {
     return this.#queue.first()?.dueMs ?? null;
   }
@@ -81,8 +80,8 @@ export class Sessions {
   }
 
   /**
-   * What a command is answered without being carried out: the first answer, when it has been; a refusal, when it must
-   * not be now. Null: it is to be carried out. Changes nothing.
+   * Returns the recorded result if the command is a retry, a refusal if it cannot run now, or null if it should be
+   * executed. Changes no state.
    */
   answerTo(session: Session | null, envelope: Envelope, settings: Settings): CommandResult | null {
     const { number, predecessor } = envelope;
@@ -106,9 +105,9 @@ export class Sessions {
   }
 
   /**
-   * What a command is refused with, for good, since its predecessor was: nothing of an appender slips through behind a
-   * failure. Null: there is no predecessor, or it was carried out, or its answer is forgotten; then none that names it
-   * and was sent before the failure was known is under way any more (F3). The same before and behind `heard`.
+   * Refuses a command permanently if its predecessor was refused, so that no append overtakes a failed one. An
+   * acknowledged predecessor is not checked: the client acknowledges a failure only when no successor is in flight
+   * (F3). The result is the same before and after `heard`.
    */
   refusalBehind(session: Session, { answeredBelow, predecessor }: Envelope): Refused | null {
     if (predecessor === 0 || predecessor < answeredBelow) return null;
@@ -116,7 +115,7 @@ export class Sessions {
     return refused("PREDECESSOR_FAILED", { predecessor });
   }
 
-  /** A command of the session was applied, whatever came of it: it lives on, and what its client has is forgotten. */
+  /** Renews the session and discards acknowledged results. Called for every command, even a refused one. */
   heard(session: Session, answeredBelow: number, logTimeMs: number): void {
     this.#samples.changing(session);
     session.dueMs = logTimeMs + session.ttlMs;
@@ -128,7 +127,7 @@ export class Sessions {
     this.#span += results.span - span;
   }
 
-  /** Keeps the answer for a retry; a large one is replaced by where it was carried out, `revision`. */
+  /** Stores a result for retries. If the result is too large, only `revision` is stored. */
   record(
     session: Session,
     number: number,
@@ -151,18 +150,18 @@ export class Sessions {
     this.#span += results.span - span;
   }
 
-  /** The first entry of a term: nobody could keep anything alive while there was no leader (F5). */
+  /** Called for the first entry of a term, because clients could not renew while there was no leader (F5). */
   renewAll(logTimeMs: number): void {
     this.#samples.changingAll(this.#byId.values());
     for (const session of this.#byId.values()) session.dueMs = logTimeMs + session.ttlMs;
   }
 
-  /** Ids of those that are due, in the order in which they fell due. */
+  /** Returns the ids of overdue sessions, earliest deadline first. */
   due(logTimeMs: number, countMax: number): number[] {
     return this.#queue.due(logTimeMs, countMax).map((session) => session.id);
   }
 
-  /** As they are at the call: how many, then of each, by id: id, time to live, when it falls due, its results. */
+  /** Encodes a snapshot of the sessions, ordered by id. */
   slices(sliceBytes: number): Generator<Uint8Array, void, void> {
     return this.#samples.take(this.#byId.values(), sliceBytes);
   }
@@ -179,7 +178,7 @@ export class Sessions {
     }
   }
 
-  /** The owners are a piece of their own, so that older versions still read the sessions. Null if there is none. */
+  /** Encodes the owners, if any, as a separate piece, so that older versions can still read the sessions. */
   ownersPiece(): Uint8Array | null {
     const owned: Session[] = [];
     for (const session of this.#byId.values()) if (session.owner !== 0) owned.push(session);
@@ -201,8 +200,9 @@ export class Sessions {
   }
 
   /**
-   * Whether a session may not span that much, since all together do too much. Its share it always has: so who does not confirm
-   * holds nobody up who does. A number within what it spans already takes no room: refused, it would keep all behind it unconfirmed.
+   * Whether growing a session to `span` would exceed the limit for all sessions. Each session is guaranteed a fair
+   * share, so a client that never acknowledges cannot block the others. A number within the current span is always
+   * accepted: it needs no new slot, and refusing it would keep all later results unacknowledged.
    */
   #spansTooMuch(results: KeptResults, span: number, { allResultsMax, sessionsMax }: Settings): boolean {
     if (span <= results.span) return false;

@@ -4,35 +4,35 @@ import { NewerFormatError } from "../errors.js";
 import { LOG_FORMAT, LOG_FORMAT_BASE } from "../command/log-format.js";
 
 /**
- * Limits that only apply can check. They are part of the replicated state and change through the log alone: a limit of
- * a node's own would make replicas differ (F1).
+ * Limits that can only be checked when an entry is applied. They are replicated and change only through the log,
+ * because per-node limits would make replicas diverge (F1).
  */
 export interface Settings {
-  /** Sessions that are open at a time; another one is refused `OVERLOADED`. */
+  /** The maximum number of open sessions. Opening another fails with `OVERLOADED`. */
   readonly sessionsMax: number;
-  /** How far a session's numbers may run ahead of the answers that its client has received. */
+  /** How far a session's sequence numbers may run ahead of the results that its client has acknowledged. */
   readonly sessionResultsMax: number;
-  /** A larger answer is not kept: a retry learns only at which revision it was carried out. */
+  /** A larger result is not stored, and a retry learns only the revision at which the command ran. */
   readonly resultBytesMax: number;
-  /** The same for all that is kept in all sessions together. */
+  /** The maximum total size of the stored results of all sessions. */
   readonly allResultBytesMax: number;
   /**
-   * Numbers that all sessions together may span, each from what its client has confirmed to its last one: as many answers as
-   * are kept at most. Beyond that a session is refused `OVERLOADED`, but for its share: this over `sessionsMax`, 1 at least.
+   * The maximum number of unacknowledged sequence numbers over all sessions. Beyond it, a session gets `OVERLOADED`
+   * unless it is within its fair share, which is this limit divided by `sessionsMax` and at least 1.
    */
   readonly allResultsMax: number;
-  /** Keys that a command may delete by a range, or look at by a range beside a write. */
+  /** The maximum number of keys that one command may delete by range, or scan without returning them. */
   readonly rangeDeleteKeysMax: number;
-  /** Keys and values in the answer of a transaction or a range delete. */
+  /** The maximum size of the keys and values returned by a transaction or a range delete. */
   readonly answerBytesMax: number;
   readonly leasesMax: number;
-  /** Keys attached to one lease: they go in one entry. */
+  /** The maximum number of keys per lease, since a single entry must delete them all. */
   readonly leaseKeysMax: number;
-  /** Keys that go with expired leases in one entry; at least one lease goes, whole. */
+  /** The maximum number of keys that one clock entry deletes. It always expires at least one whole lease. */
   readonly leaseExpiryKeysMax: number;
-  /** No limit: the newest format that a leader may propose commands of; see `LOG_FORMAT`. It never falls. */
+  /** The newest log format that the leader may propose (see `LOG_FORMAT`). It never decreases. */
   readonly logFormat: number;
-  /** Absent until a leader sets it, since formats before 6 have no such setting; `DEFAULT_STREAMS_MAX` holds then. */
+  /** Absent until a leader sets it, since formats before 6 lack it. `DEFAULT_STREAMS_MAX` applies then. */
   readonly streamsMax?: number;
 }
 
@@ -52,7 +52,7 @@ export const DEFAULT_SETTINGS: Settings = {
   logFormat: LOG_FORMAT_BASE,
 };
 
-/** Their numbers in the log and in the checkpoint, never given twice; a setting's number is its place, from 1. */
+/** A setting is encoded as its position in this list, starting at 1. Never reuse a position. */
 const NAMES = [
   "sessionsMax",
   "sessionResultsMax",
@@ -71,8 +71,8 @@ const NAMES = [
 export const SETTING_NAMES: readonly (keyof Settings)[] = NAMES;
 
 /**
- * How many there are, then number and value of each, by number. The base format is not written: as long as it is in force, members
- * that know of none read what they always did.
+ * Writes the count, then each setting's number and value in order. `logFormat` is omitted while it is the base format,
+ * so that members which predate that setting can still read the result.
  */
 export function writeSettings(writer: ByteWriter, settings: Partial<Settings>): void {
   const given = NAMES.filter(
@@ -85,7 +85,7 @@ export function writeSettings(writer: ByteWriter, settings: Partial<Settings>): 
   }
 }
 
-/** @throws {NewerFormatError} a format is in force that is not known here; it comes before what it has brought. */
+/** @throws {NewerFormatError} if `logFormat` is too new. It is encoded before any newer setting. */
 export function readSettings(reader: ByteReader, knownFormat: number = LOG_FORMAT): Partial<Settings> {
   const settings: { -readonly [Name in keyof Settings]?: Settings[Name] } = {};
   for (let left = reader.varint(); left > 0; left--) {

@@ -3,15 +3,15 @@ import { written } from "../bytes/byte-writer.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { NewerFormatError, SmallStateFormatError } from "../errors.js";
 
-/** What the state machine keeps beside the keys, as pieces of the checkpoint and the snapshot (F3); docs/internals/command-format.md. */
+/** The format of the named pieces in which `MachineState` is stored (F3). See docs/internals/command-format.md. */
 export const SMALL_STATE_FORMAT = 2;
 
-/** The first slice of a piece. */
+/** Returns the first slice of a piece. */
 export function pieceHead(): Uint8Array {
   return Uint8Array.of(SMALL_STATE_FORMAT);
 }
 
-/** A piece: its format, then what `write` writes. */
+/** Encodes a piece: the format byte, followed by the output of `write`. */
 export function encodePiece(write: (writer: ByteWriter) => void): Uint8Array {
   return written((writer) => {
     writer.byte(SMALL_STATE_FORMAT);
@@ -20,8 +20,8 @@ export function encodePiece(write: (writer: ByteWriter) => void): Uint8Array {
 }
 
 /**
- * Reads a piece to its end; null is that of a store that never had one, and reads nothing.
- * @throws {SmallStateFormatError} it is none. @throws {NewerFormatError} a newer version wrote it.
+ * Decodes a whole piece with `read`. Does nothing if `bytes` is null.
+ * @throws {SmallStateFormatError | NewerFormatError} if the piece is malformed or of a newer format.
  */
 export function decodePiece(
   name: string,

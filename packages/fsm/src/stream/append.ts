@@ -12,10 +12,10 @@ import type { Stream } from "./stream.js";
 import { NO_FENCE } from "../command/stream-codec.js";
 import type { Streams } from "./streams.js";
 
-/** A lone append's key and chunk are put together here, since the store copies them at once. */
+/** Holds the key and chunk of a standalone append. It can be reused because the store copies them at once. */
 let scratch = new Uint8Array(64 * 1024);
 
-/** An append by itself, to a stream that exists: the commonest entry after a put. */
+/** Executes a standalone append to an existing stream, the most common entry after a put. */
 export function evaluateAppend(
   append: TxnAppend,
   stream: Stream,
@@ -46,14 +46,14 @@ export function evaluateAppend(
 
 interface Staged {
   readonly name: Uint8Array;
-  /** Null: the transaction creates it. */
+  /** Null if the transaction creates the stream. */
   readonly stream: Stream | null;
-  /** Of the first chunk that the transaction appends. */
+  /** The timestamp of the first chunk that the transaction appends. */
   readonly timestampMs: number;
   tail: ChunkPlace;
 }
 
-/** The appends of a transaction. The streams learn of them only once the whole of it is known to pass (F7). */
+/** Buffers a transaction's appends. Streams change only once the whole transaction is known to succeed (F7). */
 export class StagedAppends {
   readonly #state: MachineState;
   readonly #staged = new Map<string, Staged>();
@@ -68,7 +68,7 @@ export class StagedAppends {
     return [...this.#staged.values()].filter(({ stream }) => stream === null).map(({ name }) => name);
   }
 
-  /** Returns the put of the chunk, and what the client is told. `occupied`: see `isOccupied`. */
+  /** Returns the put that stores the chunk, and the client's result. `occupied` comes from `isOccupied`. */
   stage(
     append: TxnAppend,
     occupied: boolean,
@@ -96,7 +96,7 @@ export class StagedAppends {
     };
   }
 
-  /** To be called in the turn in which the chunks take effect. */
+  /** Must be called in the event-loop turn in which the chunks take effect. */
   commit(): void {
     const { streams } = this.#state;
     for (const { name, stream, timestampMs, tail } of this.#staged.values())
@@ -121,7 +121,7 @@ function isFencedOff(carried: Uint8Array, { fence, settings }: Stream): boolean 
   return carried.length === 0 ? settings.requireFence : compareBytes(carried, fence) !== 0;
 }
 
-/** Timestamps never fall, whatever the clocks of leaders and clients do. */
+/** Timestamps never decrease, whatever the clocks of leaders and clients do. */
 function headAt({ seq, offset, ordinal, timestampMs }: ChunkPlace, append: TxnAppend): ChunkHead {
   const count = countRecords(append.records);
   return { seq, offset, ordinal, timestampMs: Math.max(timestampMs, append.timestampMs ?? 0), count };
@@ -134,7 +134,7 @@ function placeBehind(
   return { seq: seq + count, offset: offset + records.length, ordinal: ordinal + 1, timestampMs };
 }
 
-/** `timestampMs` is that of the first chunk that is added. */
+/** `timestampMs` is the timestamp of the first added chunk. */
 function advance(stream: Stream, timestampMs: number, tail: ChunkPlace, streams: Streams): void {
   streams.changing(stream);
   if (stream.isEmpty) stream.head = { ...stream.tail, timestampMs };

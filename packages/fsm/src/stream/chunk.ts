@@ -1,4 +1,4 @@
-// The key and the head of a chunk; docs/internals/command-format.md. Clients read them with the protocol's `chunk.ts`.
+// A chunk holds the records of one append. This file encodes its key and header (docs/internals/command-format.md).
 import type { KeyRange } from "@raftkv/protocol/model";
 import type { KeyValue } from "@raftkv/store";
 import { ByteReader } from "../bytes/byte-reader.js";
@@ -10,19 +10,19 @@ export const HEAD_BYTES = 23;
 const SEQ_DIGITS = 16;
 const HALF_DIGITS = SEQ_DIGITS / 2;
 const HALF_UNIT = 10 ** HALF_DIGITS;
-/** What a chunk's key has behind the stream's name: a zero byte and the digits. */
+/** The length of a chunk key after the stream's name: a zero byte and the digits of the sequence number. */
 export const KEY_TAIL_BYTES = 1 + SEQ_DIGITS;
 const ZERO = 0x30;
 
-/** Where a chunk stands in its stream, or where the next one will. */
+/** The position of a chunk in its stream, or of the next chunk to be appended. */
 export interface ChunkPlace {
-  /** The number of its first record. */
+  /** The sequence number of the chunk's first record. */
   readonly seq: number;
-  /** The bytes of all records before it, trimmed ones too. */
+  /** The total size of all earlier records, including trimmed ones. */
   readonly offset: number;
-  /** The number of chunks before it. */
+  /** The number of earlier chunks. */
   readonly ordinal: number;
-  /** Its own; for the next one, the lowest that it may get. */
+  /** The chunk's timestamp. For the next chunk to be appended, the lowest allowed timestamp. */
   readonly timestampMs: number;
 }
 
@@ -38,7 +38,7 @@ export function chunkKey(name: Uint8Array, seq: number): Uint8Array {
   return key;
 }
 
-/** Writes it at the start of `target`, and returns its length. */
+/** Writes the key at the start of `target` and returns its length. */
 export function writeChunkKey(target: Uint8Array, name: Uint8Array, seq: number): number {
   const { length } = name;
   target.set(name);
@@ -49,7 +49,7 @@ export function writeChunkKey(target: Uint8Array, name: Uint8Array, seq: number)
   return length + KEY_TAIL_BYTES;
 }
 
-/** Half of the digits fit into 32 bits, where a division by ten is a multiplication. */
+/** Eight digits fit in a 32-bit integer, for which V8 turns division by ten into a multiplication. */
 function writeHalf(target: Uint8Array, from: number, half: number): void {
   let rest = half | 0;
   for (let at = from + HALF_DIGITS - 1; at >= from; at--) {
@@ -71,12 +71,11 @@ export function hasChunkShape(key: Uint8Array): boolean {
   return key.subarray(nameBytes + 1).every((byte) => byte >= ZERO && byte <= ZERO + 9);
 }
 
-/** All keys that begin with the name and a zero byte. They are the stream's while it exists. */
+/** Returns the range reserved for a stream: all keys that begin with its name and a zero byte. */
 export function streamRange(name: Uint8Array): KeyRange {
   return { start: Uint8Array.of(...name, 0), end: Uint8Array.of(...name, 1) };
 }
 
-/** Writes head and records at `at`. */
 export function writeChunk(target: Uint8Array, at: number, head: ChunkHead, records: Uint8Array): void {
   const writer = new ByteWriter(target, at);
   writer.byte(CHUNK_FORMAT);
@@ -100,7 +99,7 @@ export function headOf({ key, value }: KeyValue): ChunkHead {
   };
 }
 
-/** It jumps from length to length. The leader has checked them before it proposed the append. */
+/** Assumes that the records are well formed. The leader validated them before proposing the append. */
 export function countRecords(records: Uint8Array): number {
   reader.open(records);
   let count = 0;

@@ -1,4 +1,4 @@
-// The keys of a stream are written by its own commands alone, so that it has no gaps and nothing foreign in it (F8).
+// Only a stream's own commands may write its keys, so that the stream has no gaps and no foreign data (F8).
 import type { MutationBatch, PlacedPut, Store } from "@raftkv/store";
 import { KEY_TAIL_BYTES, chunkKey, hasChunkShape, streamRange } from "./chunk.js";
 import type { MachineState } from "../state/machine-state.js";
@@ -8,7 +8,7 @@ import { DEFAULT_STREAMS_MAX } from "../state/settings.js";
 import { APPENDS_PER_LOOK } from "./stream.js";
 import type { Stream } from "./stream.js";
 
-/** False for nearly every put, which then needs no view of its key. */
+/** A fast pre-check that lets nearly every put avoid allocating a view of its key. */
 export function mayBeReserved({ keySource, keyFrom, keyTo }: PlacedPut, state: MachineState): boolean {
   if (keyTo - keyFrom > KEY_TAIL_BYTES && keySource[keyTo - KEY_TAIL_BYTES] === 0) return true;
   if (state.streams.size === 0 && state.streams.vacated.isEmpty) return false;
@@ -16,15 +16,15 @@ export function mayBeReserved({ keySource, keyFrom, keyTo }: PlacedPut, state: M
   return false;
 }
 
-/** Refuses to write or delete a key of a stream. */
+/** Refuses to write or delete a key that belongs to a stream. */
 export function streamsKey(key: Uint8Array, state: MachineState): Refused | null {
   const owner = state.streams.ownerOf(key);
   return owner === null ? null : refusedFor("RESERVED_KEY", owner.name);
 }
 
 /**
- * Refuses to create a key that looks like a chunk, from the cluster's first stream on: until then, programs that are older than
- * streams write such keys as they always did. One that is there stays an ordinary key.
+ * Refuses to create a key that looks like a chunk key. Existing keys stay writable. The check starts with the cluster's
+ * first stream, so that programs which predate streams can still write such keys.
  */
 export function chunkShaped(
   key: Uint8Array,
@@ -35,7 +35,7 @@ export function chunkShaped(
   return keys.peek(key) === null ? refused("RESERVED_KEY") : null;
 }
 
-/** Looks at one key with each step, and not at all while there is no stream. */
+/** Applies `streamsKey` to each key, yielding after each one. */
 export function* streamsKeyAmong(
   keys: Iterable<Uint8Array>,
   state: MachineState,
@@ -49,7 +49,7 @@ export function* streamsKeyAmong(
   return null;
 }
 
-/** Whether ordinary keys stand where a new stream's would. Nothing may be applied meanwhile. */
+/** Whether a new stream's range holds ordinary keys. No entry may be applied in the meantime. */
 export async function isOccupied(name: Uint8Array, store: Store, state: MachineState): Promise<boolean> {
   if (state.streams.vacated.has(name)) return false;
   if (await store.isBlank(streamRange(name))) {
@@ -60,14 +60,14 @@ export async function isOccupied(name: Uint8Array, store: Store, state: MachineS
   return found.entries.length > 0;
 }
 
-/** Renews `Stream.isBlankAhead`. Once it is true it stays so, since only the stream's appends write there. */
+/** Refreshes `Stream.isBlankAhead`. Once true it stays true, since only the stream's appends write there. */
 export async function lookAhead(stream: Stream, store: Store): Promise<void> {
   const { name, next } = stream;
   stream.isBlankAhead = await store.isBlank({ ...streamRange(name), start: chunkKey(name, next) });
   stream.appendsUntilLook = APPENDS_PER_LOOK;
 }
 
-/** Why a stream cannot be created, if the same entry creates `others` before it. */
+/** Returns why a stream cannot be created, or null. `others` counts streams created earlier in the entry. */
 export function creationRefusal(
   name: Uint8Array,
   occupied: boolean,

@@ -1,4 +1,4 @@
-// Finds a chunk without a scan: by one look backwards for a number, by bisection for a time or an offset.
+// Finds a chunk without scanning: by one reverse lookup for a sequence number, by bisection for a time or offset.
 import { invariant } from "@raftkv/store";
 import type { HeldRevision } from "@raftkv/store";
 import { chunkKey, headOf } from "./chunk.js";
@@ -6,14 +6,14 @@ import type { ChunkHead, ChunkPlace } from "./chunk.js";
 
 export type ChunkSource = Pick<HeldRevision, "get" | "range">;
 
-/** A stream's chunks as they stand at the revision that is read. */
+/** A stream's first and next chunk at the revision that is being read. */
 export interface ChunkSpan {
   readonly name: Uint8Array;
   readonly head: ChunkPlace;
   readonly tail: ChunkPlace;
 }
 
-/** The chunk that holds `seq`: the head for a lower number, the tail for one that no record has yet. */
+/** Returns the chunk that contains `seq`, clamped to the stream's head and tail. */
 export async function chunkHolding(
   source: ChunkSource,
   { name, head, tail }: ChunkSpan,
@@ -23,7 +23,7 @@ export async function chunkHolding(
   return seq <= head.seq ? head : lookBack(source, name, head.seq, seq);
 }
 
-/** The first chunk for which `holds` is true, as it must be for all behind that one; the tail if there is none. */
+/** Returns the first chunk that satisfies `holds`, or the tail. All later chunks must satisfy it too. */
 export async function firstChunkWhere(
   source: ChunkSource,
   { name, head, tail }: ChunkSpan,
@@ -39,7 +39,7 @@ export async function firstChunkWhere(
   return high;
 }
 
-/** A chunk begins at `from`, which is not above `seq`. */
+/** Returns the chunk that contains `seq`. A chunk must start at `from`, with `from <= seq`. */
 async function lookBack(
   source: ChunkSource,
   name: Uint8Array,

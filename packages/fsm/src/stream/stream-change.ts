@@ -1,4 +1,4 @@
-// Everything that changes a stream but an append. It is planned while nothing is applied, and takes effect in one turn.
+// Stream changes other than appends. Each is planned while applying is paused, then takes effect atomically.
 import type { StreamChange } from "@raftkv/protocol/model";
 import type { Store } from "@raftkv/store";
 import { chunkKey, seqOf, streamRange } from "./chunk.js";
@@ -14,18 +14,18 @@ import type { ChunkSource } from "./seek.js";
 import type { Stream } from "./stream.js";
 import type { Streams } from "./streams.js";
 
-/** Chunks that a stream's deletion takes along, so that the name of all but a long one is free at once. */
+/** How many chunks a stream deletion removes at once. The name of a shorter stream is free immediately. */
 const DELETE_CHUNKS_MAX = 10_000;
-/** The same for a trim and for the leader's upkeep: the entries behind one wait for it. */
+/** How many chunks a trim or upkeep removes at once. It is small because later entries have to wait. */
 const TRIM_CHUNKS_MAX = 1_000;
 
 type ChangeCommand = Extract<Command, { readonly kind: "streamChange" }>;
 export type StreamCommand = ChangeCommand | StreamUpkeep;
 
 export interface StreamPlan {
-  /** The chunks to delete. */
+  /** The keys of the chunks to delete. */
   readonly keys: readonly Uint8Array[];
-  /** Changes the stream. `revision` is the store's behind the deletions. */
+  /** Updates the stream. `revision` is the store's revision after the deletions. */
   readonly conclude: (revision: number) => CommandResult;
 }
 
@@ -111,7 +111,7 @@ interface Trim {
   readonly carryOut: (streams: Streams) => void;
 }
 
-/** Readers lose the records below `seq` at once. Their chunks go from the oldest on, up to `chunksMax` now. */
+/** Hides all records below `seq` at once, and deletes up to `chunksMax` of their chunks, oldest first. */
 async function planTrim(
   stream: Stream,
   { seq, nowMs, deletes }: { readonly seq: number; readonly nowMs: number; readonly deletes: boolean },

@@ -8,14 +8,14 @@ import type { Stream } from "./stream.js";
 import type { Streams, StreamsQuery } from "./streams.js";
 
 export interface SoughtChunk {
-  /** At this revision the chunks are as `stream` says. */
+  /** The revision at which `stream` was read. */
   readonly revision: number;
   readonly stream: StreamInfo | null;
-  /** The first number of the chunk; the stream's next number if there is no such chunk. */
+  /** The chunk's first sequence number, or the stream's next one if no chunk matches. */
   readonly chunk: number;
 }
 
-/** What clients and the leader ask about streams, while entries go on being applied. Nothing here changes anything. */
+/** Read-only stream queries for clients and the leader. They may run while entries are being applied. */
 export class StreamReads {
   readonly #streams: Streams;
   readonly #store: Store;
@@ -25,26 +25,26 @@ export class StreamReads {
     this.#store = store;
   }
 
-  /** Those that are being deleted count. */
+  /** Includes streams that are being deleted. */
   get count(): number {
     return this.#streams.size;
   }
 
-  /** Chunks of all streams that are trimmed and not deleted yet. */
+  /** The number of chunks, over all streams, that are trimmed but not yet deleted. */
   get chunksWaiting(): number {
     let chunks = 0;
     for (const stream of this.#streams.all()) chunks += stream.chunksWaiting;
     return chunks;
   }
 
-  /** What the records of all streams take. */
+  /** The total size of the records in all streams. */
   get bytes(): number {
     let bytes = 0;
     for (const { head, tail } of this.#streams.all()) bytes += tail.offset - head.offset;
     return bytes;
   }
 
-  /** Records that this replica has appended since it was opened. */
+  /** The number of records that this replica has appended since it was opened. */
   get appended(): number {
     return this.#streams.appended;
   }
@@ -57,12 +57,11 @@ export class StreamReads {
     return this.#streams.list(query);
   }
 
-  /** Null if there is no such stream. */
   info(name: Uint8Array): StreamInfo | null {
     return this.#streams.find(name)?.info ?? null;
   }
 
-  /** Answers as of the call. */
+  /** Finds a chunk by sequence number or by time, at the revision that is current when called. */
   async seek(name: Uint8Array, { by, at }: StreamSeek): Promise<SoughtChunk> {
     const { revision } = this.#store;
     const stream = this.#streams.find(name);
@@ -76,21 +75,21 @@ export class StreamReads {
     return { revision, stream: info, chunk: seq };
   }
 
-  /** The names of the streams that the leader has something to do for, at this time of the cluster. */
+  /** Returns the names of the streams that need trimming or deleting at cluster time `nowMs`. */
   needingUpkeep(nowMs: number): Uint8Array[] {
     const names: Uint8Array[] = [];
     for (const stream of this.#streams.all()) if (needsUpkeep(stream, nowMs)) names.push(stream.name);
     return names;
   }
 
-  /** The command that deletes more of a stream's trimmed chunks; null if none waits. */
+  /** Returns the command that deletes more of a stream's trimmed chunks, or null if none are left. */
   sweep(name: Uint8Array, nowMs: number): StreamUpkeep | null {
     const stream = this.#streams.find(name);
     if (stream === null || stream.chunksWaiting === 0) return null;
     return { kind: "streamUpkeep", name, version: stream.version, seq: 0, nowMs };
   }
 
-  /** Works out how far the settings trim a stream, so that no replica searches while it applies. Null: nothing is to be done. */
+  /** Computes the trim point on the leader, so that replicas need not search. Returns null if nothing is due. */
   async upkeep(name: Uint8Array, nowMs: number): Promise<StreamUpkeep | null> {
     const stream = this.#streams.find(name);
     if (stream === null || !needsUpkeep(stream, nowMs)) return null;

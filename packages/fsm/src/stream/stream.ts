@@ -9,42 +9,43 @@ import {
   writeStreamSettings,
 } from "../command/stream-codec.js";
 
-/** A look at the store pays for itself after some hundred appends. */
+/** The lookup in `lookAhead` pays for itself only after several hundred appends. */
 export const APPENDS_PER_LOOK = 1_024;
 
-/** What a stream knows of itself. It changes in the same turn as its chunks (F7), and only after `Streams.changing`. */
+/** A stream's metadata. It changes atomically with the chunks (F7), and only after `Streams.changing`. */
 export class Stream {
-  /** Its id, from the counter of all streams. */
+  /** The stream's id, taken from `Streams.nextVersion`. */
   readonly place: number;
   readonly name: Uint8Array;
-  /** Taken from that counter anew whenever the settings change. */
+  /** Taken from the same counter whenever the settings change. */
   version: number;
   settings: StreamSettings = NO_STREAM_SETTINGS;
   fence: Uint8Array = NO_FENCE;
-  /** Readers see nothing below this number. */
+  /** The first sequence number that readers can see. */
   first: number;
-  /** The chunk that holds `first`; the same as `tail` while the stream is empty. */
+  /** The chunk that contains `first`. It equals `tail` while the stream is empty. */
   head: ChunkPlace;
-  /** The number of the next record. */
+  /** The sequence number of the next record. */
   next = 0;
-  /** The rest of `tail` is kept in fields. Among many streams an object for each append would live until V8 has moved it twice. */
+  /** `tail` is stored as plain fields. With many streams, an object per append would survive two scavenges. */
   #offset = 0;
   #ordinal = 0;
   #timestampMs = 0;
-  /** No chunk is left below this number. */
+  /** All chunks below this sequence number have been deleted. */
   sweptSeq: number;
-  /** So many chunks were deleted. */
+  /** The number of deleted chunks. */
   swept = 0;
-  /** The cluster's time when it was created, or last became empty. */
+  /** The cluster time at which the stream was created or last became empty. */
   emptySinceMs = 0;
-  /** It is gone for clients, and keeps its name until its chunks are gone too. */
+  /** Clients see the stream as deleted, but its name stays reserved until all its chunks are deleted. */
   isDeleting = false;
   /**
-   * The store knows of no key from the tail on, not even of a deletion that an earlier stream of this name has left. So a chunk is put
-   * without a search for the version before it. This is the replica's own knowledge, and changes nothing but the cost (F1).
+   * Whether the store has no keys from the tail on, not even tombstones of an earlier stream with this name. If so, a
+   * chunk is written without looking up its previous version. The flag is local to the replica and affects only
+   * performance (F1).
    */
   isBlankAhead = false;
-  /** So many single appends do without that knowledge before the store is asked. */
+  /** The number of standalone appends until `lookAhead` checks `isBlankAhead` again. */
   appendsUntilLook = APPENDS_PER_LOOK;
 
   constructor(id: number, name: Uint8Array, startSeq: number) {
@@ -57,7 +58,7 @@ export class Stream {
     this.sweptSeq = startSeq;
   }
 
-  /** Where the next chunk goes. */
+  /** The position of the next chunk. */
   get tail(): ChunkPlace {
     return { seq: this.next, offset: this.#offset, ordinal: this.#ordinal, timestampMs: this.#timestampMs };
   }
@@ -73,7 +74,7 @@ export class Stream {
     return this.first === this.next;
   }
 
-  /** Chunks that are trimmed and not deleted yet. */
+  /** The number of chunks that are trimmed but not yet deleted. */
   get chunksWaiting(): number {
     return this.head.ordinal - this.swept;
   }
@@ -93,7 +94,7 @@ export class Stream {
     };
   }
 
-  /** Whether it is to delete itself at this time of the cluster. */
+  /** Whether the stream has been empty for `deleteEmptyMs` at cluster time `nowMs`. */
   isAbandoned(nowMs: number): boolean {
     const { deleteEmptyMs } = this.settings;
     return deleteEmptyMs !== 0 && this.isEmpty && nowMs - this.emptySinceMs >= deleteEmptyMs;

@@ -8,32 +8,32 @@ import { VacatedNames } from "./vacated-names.js";
 
 export interface StreamsQuery {
   readonly prefix: Uint8Array;
-  /** Only names behind this one; null: from the first. */
+  /** Lists only names after this one. Null starts at the beginning. */
   readonly after: Uint8Array | null;
   readonly limit: number;
-  /** Streams for which this is false are left out. */
+  /** Streams for which this returns false are omitted. */
   readonly isShown?: (name: Uint8Array) => boolean;
 }
 
-/** All streams, as a piece of the small state. */
+/** The replicated metadata of all streams. */
 export class Streams {
-  /** In the order of their ids. */
+  /** Ordered by stream id. */
   readonly #byName = new Map<string, Stream>();
-  /** The stream that was found last, and its name. An append asks twice, and appends to one stream come in runs. */
+  /** Caches the last lookup. Each append looks its stream up twice, and appends tend to arrive in runs. */
   #last: Stream | null = null;
   #lastName = "";
-  /** Ascending. It is made by the first listing, and kept in order from then on. */
+  /** The sorted names. The first listing builds the array, and later changes keep it sorted. */
   #sorted: string[] | null = null;
   readonly #samples = new ItemsSamples(writeStream);
-  /** The last id or version that was given. */
+  /** The last id or version that was assigned. */
   #counter = 0;
-  /** Records that this replica has appended since it was opened. It is no part of the replicated state. */
+  /** The number of records that this replica has appended since it was opened. Not replicated. */
   appended = 0;
   readonly vacated = new VacatedNames();
-  /** Names under which the store was found blank. Each is the object in the command that asked, so it counts for no other. */
+  /** Names whose range `isOccupied` found blank. Keyed by identity, so each applies only to its own command. */
   readonly foundBlank = new WeakSet<Uint8Array>();
 
-  /** Those that are being deleted count. */
+  /** Includes streams that are being deleted. */
   get size(): number {
     return this.#byName.size;
   }
@@ -46,7 +46,7 @@ export class Streams {
     return this.#byName.values();
   }
 
-  /** It finds one that is being deleted too. */
+  /** Also finds a stream that is being deleted. */
   find(name: Uint8Array): Stream | null {
     if (this.#last !== null && isNameOf(this.#lastName, name)) return this.#last;
     this.#lastName = nameOf(name);
@@ -54,7 +54,7 @@ export class Streams {
     return this.#last;
   }
 
-  /** The stream whose name and a zero byte the key begins with. */
+  /** Returns the stream whose reserved range contains the key, or null. */
   ownerOf(key: Uint8Array): Stream | null {
     if (this.#byName.size === 0) return null;
     const nameBytes = key.indexOf(0);
@@ -75,7 +75,7 @@ export class Streams {
     return this.#counter;
   }
 
-  /** To be called before a stream changes. */
+  /** Must be called before a stream is changed. */
   changing(stream: Stream): void {
     this.#samples.changing(stream);
   }
@@ -88,7 +88,7 @@ export class Streams {
     this.#sorted?.splice(firstFrom(this.#sorted, text), 1);
   }
 
-  /** By ascending name, without those that are being deleted. */
+  /** Lists streams by name, omitting those that are being deleted. */
   list(query: StreamsQuery): { readonly streams: StreamInfo[]; readonly more: boolean } {
     const sorted = (this.#sorted ??= [...this.#byName.keys()].sort());
     const prefix = nameOf(query.prefix);
@@ -104,7 +104,7 @@ export class Streams {
     }
   }
 
-  /** As they are at the call: the counter, how many there are, then each by id. */
+  /** Encodes a snapshot: the counter, the number of streams, then the streams by id. */
   slices(sliceBytes: number): Iterable<Uint8Array> {
     const counter = written((writer) => writer.varint(this.#counter));
     return behindFirst(counter, this.#samples.take(this.#byName.values(), sliceBytes));
@@ -119,7 +119,7 @@ export class Streams {
   }
 }
 
-/** Whether `nameOf(bytes)` would give `text`. Names that differ mostly do so at their end. */
+/** Whether `nameOf(bytes) === text`. Compares backwards, since names usually differ near the end. */
 function isNameOf(text: string, bytes: Uint8Array): boolean {
   if (text.length !== bytes.length) return false;
   for (let at = text.length - 1; at >= 0; at--) if (text.charCodeAt(at) !== bytes[at]) return false;
@@ -131,7 +131,7 @@ function* behindFirst(first: Uint8Array, rest: Iterable<Uint8Array>): Generator<
   yield* rest;
 }
 
-/** The place of the first name that is not below `name`. */
+/** Returns the index of the first name that is at or above `name`. */
 function firstFrom(sorted: readonly string[], name: string): number {
   let [low, high] = [0, sorted.length];
   while (low < high) {

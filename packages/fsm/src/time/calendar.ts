@@ -4,44 +4,45 @@ import type { ByteWriter } from "../bytes/byte-writer.js";
 import type { Command } from "../command/command.js";
 import { HistoryAges } from "./history-ages.js";
 
-/** Wall clocks that differ by no more than this agree. Each gap is counted this much shorter, so that their difference ends nothing early. */
+/** Wall clocks within this distance agree. Gaps are shortened by it, so that skew expires nothing early. */
 export const CLOCK_TOLERANCE_MS = 1_000;
 
 /**
- * - `current`: the leader of this term has told the time on which the voters agree.
- * - `lapsed`: time may have passed that log time has not seen.
- * - `forfeited`: a key got its time to live while the calendar was lapsed. The gap lies before that key, and must not shorten its life.
+ * - `current`: this term's leader has logged the wall-clock time agreed by the voters.
+ * - `lapsed`: real time may have passed that log time does not include.
+ * - `forfeited`: a key was given a TTL while lapsed. The gap predates that key, so it is not counted.
  */
 const STATES = ["current", "lapsed", "forfeited"] as const;
 
 export type CalendarView = Readonly<Pick<Calendar, "originMs" | "skippedMs" | "isHeld" | "isCurrent">>;
 
 /**
- * Relates log time to the calendar (F11). Log time stands still while no leader runs. The gaps that the calendar shows are summed up here, and
- * log time plus that sum is the *elapsed time*, by which keys expire and history ages. It never goes back.
+ * Relates log time to wall-clock time (F11). Log time stands still while there is no leader. This class sums those gaps
+ * as measured by the wall clock. Log time plus that sum is the *elapsed time*, which drives key expiry and history
+ * retention and never decreases.
  */
 export class Calendar {
-  /** The calendar's time minus log time, as the last leader told it; 0 if none has. */
+  /** Wall-clock time minus log time, as last logged by a leader, or 0 if never logged. */
   originMs = 0;
   /** The sum of the gaps. */
   skippedMs = 0;
-  /** A restore has suspended all expiry and trimming until the operator resumes them. */
+  /** Set by a restore to suspend all expiry and trimming until the operator resumes them. */
   isHeld = false;
   readonly history = new HistoryAges();
   #state: (typeof STATES)[number] = "current";
-  /** The calendar was set back by this much, so a return to where it was is no gap. */
+  /** How far the wall clock was set back. A later jump forward by this amount is not counted as a gap. */
   #setBackMs = 0;
 
   get isCurrent(): boolean {
     return this.#state === "current";
   }
 
-  /** Notes the age of `revision` before log time moves on from `fromMs`. A revision of a lapsed calendar has no known age yet. */
+  /** Samples the age of `revision` before log time advances. While lapsed, ages are unknown. */
   advancing(fromMs: number, toMs: number, revision: number): void {
     if (this.isCurrent) this.history.advancing(fromMs + this.skippedMs, toMs + this.skippedMs, revision);
   }
 
-  /** A new term begins, or the voters have ceased to agree. */
+  /** Called when a new term begins or the voters' clocks stop agreeing. */
   lapse(logTimeMs: number, revision: number): void {
     if (!this.isCurrent) return;
     this.history.note(logTimeMs + this.skippedMs, revision);
@@ -52,11 +53,11 @@ export class Calendar {
     if (this.#state === "lapsed" && givesTimeToLive(command)) this.#state = "forfeited";
   }
 
-  /** Takes the time on which the voters agree, as its difference to log time. */
+  /** Adopts the wall-clock time agreed by the voters, given as its offset from log time. */
   agree(originMs: number): void {
     let gapMs = this.originMs === 0 ? 0 : originMs - this.originMs;
     if (gapMs < -CLOCK_TOLERANCE_MS) this.#setBackMs -= gapMs;
-    // Clocks seldom return to exactly where they were.
+    // A corrected clock seldom returns to exactly where it was, so half the distance counts as a return.
     else if (gapMs >= this.#setBackMs / 2) {
       const returnedMs = Math.min(gapMs, this.#setBackMs);
       gapMs -= returnedMs;
@@ -67,7 +68,7 @@ export class Calendar {
     this.#state = "current";
   }
 
-  /** Until log format 7 each replica has only the ages that it saw since its start. They go when the calendar becomes replicated state. */
+  /** Called when log format 7 takes effect. Earlier age samples differ between replicas and are discarded. */
   becomeReplicated(): void {
     this.history.clear();
     this.#state = "lapsed";

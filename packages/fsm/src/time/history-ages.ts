@@ -1,9 +1,9 @@
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 
-/** The last revision of each such span of elapsed time is noted. */
+/** The last revision in each interval of this length is sampled. */
 const SLOT_MS = 100;
-/** Neighbouring samples lie at most this part of their age apart. So a year takes a few hundred of them. */
+/** Samples are thinned to a spacing of at most this fraction of their age, so a year needs a few hundred. */
 const SPACING = 1 / 10;
 
 interface Sample {
@@ -12,9 +12,9 @@ interface Sample {
   readonly revision: number;
 }
 
-/** Tells which revision the store had at an earlier time, for any limit on the age of history that a leader may have. */
+/** Maps past times to revisions, so that a leader can compact history by any age limit. */
 export class HistoryAges {
-  /** Ascending in both fields. */
+  /** Sorted by both time and revision. */
   #samples: Sample[] = [];
 
   advancing(fromMs: number, toMs: number, revision: number): void {
@@ -25,7 +25,7 @@ export class HistoryAges {
     const samples = this.#samples;
     if (samples.at(-1)?.revision === revision) return;
     samples.push({ atMs, revision });
-    // One sample goes for one that comes, once there are enough. The oldest stays.
+    // Drops at most one redundant sample for each new one, and never the oldest.
     const spare = samples.findLastIndex((_, at) => {
       const [before, after] = [samples[at - 1], samples[at + 1]];
       if (before === undefined || after === undefined) return false;
@@ -34,7 +34,7 @@ export class HistoryAges {
     if (spare !== -1) samples.splice(spare, 1);
   }
 
-  /** Returns a revision that the store had reached at `atMs`; 0 if none is known. */
+  /** Returns a revision that the store had reached at `atMs`, or 0 if none is known. */
   revisionAt(atMs: number): number {
     return this.#samples.findLast((sample) => sample.atMs <= atMs)?.revision ?? 0;
   }

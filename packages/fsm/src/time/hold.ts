@@ -5,8 +5,8 @@ import { MachineState } from "../state/machine-state.js";
 type Pieces = ReadonlyMap<string, Uint8Array>;
 
 /**
- * Returns the small state of a snapshot with all expiry and trimming held (F11). It puts the calendar's format into force, so that an older
- * version refuses the data instead of ignoring the hold.
+ * Returns a snapshot's small state with all expiry and trimming suspended (F11). Also raises the log format to
+ * `CALENDAR_FORMAT`, so that an older version refuses the data instead of ignoring the suspension.
  */
 export function withExpiryHeld(pieces: Pieces, groupId: number): Promise<Pieces> {
   const state = new MachineState(groupId, (name) => pieces.get(name) ?? null);

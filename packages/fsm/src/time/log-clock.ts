@@ -1,30 +1,31 @@
 /**
- * The leader's log time (F5): the last stamp in the log, plus the leader's monotonic time since its first entry was
- * applied. The time that nobody led does not count, and neither does the time until then: leases and sessions are
- * renewed in full by that entry, so nothing falls due before it should. For the same reason nothing counts that this
- * server told in an earlier leadership and that is not in the log. In a leadership never back, and never a wall clock.
+ * The leader's log time (F5): the last timestamp in the log, plus the monotonic time since the first entry of this term
+ * was applied. Time before that entry does not count, and the entry renews all leases and sessions, so nothing expires
+ * early. Uncommitted timestamps from this server's earlier terms do not count either. Within a term the clock never
+ * goes back.
  */
 export class LogClock {
   #lastMs = 0;
   #base: { readonly nowMs: number; readonly logTimeMs: number } | null = null;
 
   /**
-   * The first entry of this server's leadership was applied, `logTimeMs` being the state machine's time then.
-   * @param nowMs of a monotonic clock.
+   * Starts the clock once the first entry of this leader's term is applied.
+   * @param nowMs the time on a monotonic clock.
+   * @param logTimeMs the state machine's log time after that entry.
    */
   elected(nowMs: number, logTimeMs: number): void {
     this.#base = { nowMs, logTimeMs };
   }
 
-  /** It does not lead any more: the clock stands still, at 0, since only the log knows how far the time is now. */
+  /** Stops the clock and resets it to 0, since the next leader continues from the time in the log. */
   deposed(): void {
     this.#base = null;
     this.#lastMs = 0;
   }
 
   /**
-   * What an entry that is encoded now carries, whole milliseconds. 0 while no entry of this leadership is applied; the
-   * state machine takes the largest stamp that it has seen, so a low one does no harm.
+   * Returns the timestamp for a new entry, in whole milliseconds, or 0 while the clock is stopped. A low timestamp is
+   * harmless, because the state machine keeps the largest one that it has seen.
    */
   stampMs(nowMs: number): number {
     const base = this.#base;
@@ -35,7 +36,7 @@ export class LogClock {
     return this.#lastMs;
   }
 
-  /** Milliseconds until log time reaches `dueMs`; 0 when it has; null while the clock stands still. */
+  /** Returns the milliseconds until log time reaches `dueMs` (at least 0), or null while the clock is stopped. */
   untilMs(dueMs: number, nowMs: number): number | null {
     return this.#base === null ? null : Math.max(0, dueMs - this.stampMs(nowMs));
   }
