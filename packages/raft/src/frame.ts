@@ -5,12 +5,12 @@ import type { EntryKind, GroupId, LogIndex, Term } from "./core/types.js";
 import { readUint32, writeUint32 } from "./uint32.js";
 
 /**
- * An entry is encoded once, into a frame. The same bytes go into the leader's log, over the wire, and into each
- * follower's log, and the checksum that the leader made travels with them end to end (W2).
+ * An entry is encoded once, as a frame. The same bytes go into the leader's log, over the wire and into each follower's
+ * log, so the leader's checksum protects them end to end (W2).
  *
  *     offset  size  field
  *          0     4  length of the whole frame in bytes, header included
- *          4     4  CRC-32 of everything behind this field
+ *          4     4  CRC-32 of everything after this field
  *          8     1  format, 1
  *          9     1  kind: 1 command, 2 noop, 3 configuration
  *         10     2  zero
@@ -28,8 +28,8 @@ const KIND_CODES: Readonly<Record<EntryKind, number>> = { command: 1, noop: 2, c
 const KINDS: readonly (EntryKind | undefined)[] = [undefined, "command", "noop", "configuration"];
 
 /**
- * A frame whose bytes were checked: it lies in `source` from `start` on, and is not a copy. It has no Buffer of its own,
- * which would take more room than all its fields, and of which each entry would leave several to the garbage collector.
+ * A validated frame, located in `source` at `start`. It holds offsets instead of its own Buffer view, because a view is
+ * larger than all these fields together and would add garbage for every entry.
  */
 export class Frame {
   readonly group: GroupId;
@@ -38,7 +38,7 @@ export class Frame {
   readonly kind: EntryKind;
   readonly source: Buffer;
   readonly start: number;
-  /** Of the whole frame in bytes, header included. */
+  /** The size in bytes, including the header. */
   readonly size: number;
 
   constructor(header: FrameHeader, source: Buffer, start: number, size: number) {
@@ -51,32 +51,32 @@ export class Frame {
     this.size = size;
   }
 
-  /** Where the body begins, which goes on to `end`. */
+  /** The offset of the body in `source`. */
   get bodyFrom(): number {
     return this.start + FRAME_HEADER_BYTES;
   }
 
-  /** Where the next one begins when they lie one behind the other. */
+  /** The offset in `source` just after the frame. */
   get end(): number {
     return this.start + this.size;
   }
 
-  /** The whole frame as a new view, header included. */
+  /** A new view of the whole frame. */
   get bytes(): Buffer {
     return this.source.subarray(this.start, this.start + this.size);
   }
 
-  /** What is behind the header as a new view. */
+  /** A new view of the body. */
   get body(): Buffer {
     return this.source.subarray(this.bodyFrom, this.end);
   }
 }
 
-/** Bytes that are not the frame they claim to be. Says what was wrong, and where when the caller knows. */
+/** The bytes are not a valid frame. */
 export class FrameError extends Error {
   override readonly name = "FrameError";
   readonly code = "BAD_FRAME";
-  /** Its checksum is right: this version cannot read what somebody wrote. */
+  /** True if the checksum matched, so the frame is intact but this version cannot read it. */
   readonly isWhole: boolean;
   constructor(message: string, { isWhole } = { isWhole: false }) {
     super(message);
@@ -91,14 +91,13 @@ export interface FrameHeader {
   readonly kind: EntryKind;
 }
 
-/** Bytes that a body of `bodyBytes` takes as a frame. */
 export function frameSize(bodyBytes: number): number {
   return FRAME_HEADER_BYTES + bodyBytes;
 }
 
 /**
- * Writes the header of a frame around a body that already stands at `offset + FRAME_HEADER_BYTES` in `target`.
- * Returns the frame, which lies in `target`.
+ * Writes the header for a body that is already in `target` at `offset + FRAME_HEADER_BYTES`. The returned frame refers
+ * to `target`.
  */
 export function sealFrame(target: Buffer, offset: number, bodyBytes: number, header: FrameHeader): Frame {
   const end = offset + FRAME_HEADER_BYTES + bodyBytes;
@@ -114,7 +113,7 @@ export function sealFrame(target: Buffer, offset: number, bodyBytes: number, hea
   return new Frame(header, target, offset, end - offset);
 }
 
-/** Encodes one frame into a buffer of its own. */
+/** Encodes a frame into a new buffer. */
 export function encodeFrame(header: FrameHeader, body: Uint8Array): Frame {
   const target = Buffer.allocUnsafe(frameSize(body.byteLength));
   target.set(body, FRAME_HEADER_BYTES);
@@ -122,8 +121,8 @@ export function encodeFrame(header: FrameHeader, body: Uint8Array): Frame {
 }
 
 /**
- * Reads the frame at `offset` of `source`, checksum included.
- * @throws {FrameError} it is cut short, of another format, or its checksum does not match (W2).
+ * Reads and verifies the frame at `offset`.
+ * @throws {FrameError} if it is truncated, has an unknown format or fails its checksum (W2).
  */
 export function readFrame(source: Buffer, offset: number): Frame {
   const left = source.length - offset;
@@ -147,14 +146,13 @@ export function readFrame(source: Buffer, offset: number): Frame {
   return frameOf(source, offset, kind);
 }
 
-/** The frame at `offset` of `source`, whose bytes were checked before. */
+/** Like `readFrame`, for bytes that have already been verified. */
 export function checkedFrame(source: Buffer, offset: number): Frame {
   const kind = KINDS[source[offset + 9] ?? 0];
   invariant(kind !== undefined, "bytes that were checked are a frame");
   return frameOf(source, offset, kind);
 }
 
-/** What the frame at `offset` takes. */
 export function frameSizeAt(source: Buffer, offset: number): number {
   return readUint32(source, offset);
 }
@@ -169,12 +167,12 @@ function frameOf(source: Buffer, offset: number, kind: EntryKind): Frame {
   return new Frame(header, source, offset, frameSizeAt(source, offset));
 }
 
-/** The checksum that the leader gave the entry. */
+/** Returns the checksum that the leader computed for the entry. */
 export function frameChecksum(frame: Frame): number {
   return readUint32(frame.source, frame.start + 4);
 }
 
-/** Reads the frames that fill `source` from end to end. */
+/** Reads consecutive frames, which must fill `source` exactly. */
 export function readFrames(source: Buffer): Frame[] {
   const frames: Frame[] = [];
   for (let offset = 0; offset < source.length;) {
@@ -195,7 +193,7 @@ function writeSafeInteger(target: Buffer, value: number, offset: number): void {
 function readSafeInteger(source: Buffer, offset: number): number {
   const high = readUint32(source, offset + 4);
   const low = readUint32(source, offset);
-  // Times anything so large, 0 too is a floating-point number to V8, and so is all that is reckoned with it.
+  // V8 treats even 0 * 2 ** 32 as a double, which would slow down all later arithmetic on the result.
   if (high === 0) return low;
   const value = high * TWO_POW_32 + low;
   if (!Number.isSafeInteger(value)) throw new FrameError(`a number at byte ${offset} is above 2^53 - 1`);

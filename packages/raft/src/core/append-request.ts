@@ -6,19 +6,17 @@ import type { RaftState } from "./state.js";
 import { logIndex, term } from "./types.js";
 import type { EntryShapes, LogIndex } from "./types.js";
 
-/**
- * Receiver of AppendEntries (thesis §3.5, figure 3.1). The term is the current one and the sender leads it.
- */
+/** Handles AppendEntries from the current term's leader (thesis §3.5, figure 3.1). */
 export function handleAppendRequest(state: RaftState, message: AppendRequest): void {
   const { log } = state;
   const end = logIndex(message.entries.to - 1);
   if (message.prevLogIndex < state.commitIndex) {
     if (end <= state.commitIndex) {
-      // Wholly below what is committed here: the leader learns how far that is (R10).
+      // All these entries are already committed here, so reply with the commit index (R10).
       acknowledge(state, message, state.commitIndex);
       return;
     }
-    // Committed entries agree with every later leader's log, so the rest can be joined to them.
+    // Committed entries match every later leader's log, so the consistency check can be skipped.
   } else if (log.termAt(message.prevLogIndex) !== message.prevLogTerm) {
     refuse(state, message);
     return;
@@ -34,11 +32,11 @@ export function handleAppendRequest(state: RaftState, message: AppendRequest): v
     state.outbox.saveEntriesFrom(from);
   }
   acknowledge(state, message, end);
-  // Only up to what this message vouches for: entries behind it may be another leader's (figure 3.1, step 5).
+  // Commit only what this message covers: later entries may be another leader's (figure 3.1, step 5).
   advanceCommit(state, logIndex(Math.min(message.commitIndex, end)));
 }
 
-/** The first entry that the log does not hold already; truncation happens at a real conflict only (R10). */
+/** Returns the first index that is missing or conflicts, so that only a real conflict truncates (R10). */
 function firstNewIndex(state: RaftState, entries: EntryShapes): LogIndex {
   const { log } = state;
   for (const run of entries.runs) {
@@ -64,11 +62,11 @@ function acknowledge(state: RaftState, request: AppendRequest, matchIndex: LogIn
   });
 }
 
-/** Says where the logs may still agree, so that the leader probes once a term, not once an entry (R13). */
+/** Hints at the last index where the logs may match, so the leader can skip a whole term per probe (R13). */
 function refuse(state: RaftState, request: AppendRequest): void {
   const { log } = state;
   const hintIndex = log.lastAtOrBelow(request.prevLogIndex, request.prevLogTerm);
-  // It promises no entry, so it does not wait for those that are on their way to the disk.
+  // A rejection acknowledges no entries, so it need not wait for pending writes of entries.
   replyOnceTermIsDurable(state, {
     kind: "appendResponse",
     from: request.to,

@@ -4,8 +4,8 @@ import { isVoter } from "./quorum.js";
 import type { ProgressStatus, RaftStatus } from "./status.js";
 
 /**
- * The invariants of one server, over one state and over two that follow each other. Pure; run after every step in
- * tests and in simulation. `packages/raft/test/core/README.md` lists them.
+ * Checks one server's invariants, on a single state and across two consecutive states. Tests and the simulator call it
+ * after every step. `packages/raft/test/core/README.md` lists the invariants.
  */
 export function checkInvariants(now: RaftStatus, before: RaftStatus | null): void {
   checkPointers(now);
@@ -14,7 +14,6 @@ export function checkInvariants(now: RaftStatus, before: RaftStatus | null): voi
   if (before !== null) checkTransition(now, before);
 }
 
-/** base <= applied <= committed <= last, and what is durable lies within. */
 function checkPointers(now: RaftStatus): void {
   invariant(now.base.index === now.firstIndex - 1, "the log begins right behind its base");
   invariant(now.base.index <= now.appliedIndex, "what is compacted was applied (S4)");
@@ -156,7 +155,7 @@ function checkWithinTerm(now: RaftStatus, before: RaftStatus): void {
   }
 }
 
-/** At most one voter comes or goes: then every old and every new majority share a server. */
+/** Whether at most one voter was added or removed, so that every old majority overlaps every new one. */
 function oneStep(now: RaftStatus, before: RaftStatus): boolean {
   const { voters } = now.configuration;
   const kept = before.configuration.voters.filter((id) => voters.includes(id)).length;

@@ -3,8 +3,8 @@ import type { RaftState } from "./state.js";
 import type { LogIndex } from "./types.js";
 
 /**
- * The log lacks what this server acknowledged: its disk is an older copy of itself, or files of the log are gone. Its votes may be forgotten as
- * well, so it must not take part any more (R1, R25).
+ * The log lacks entries that this server acknowledged, because its directory is an old copy or log files are missing.
+ * The server may also have forgotten its votes, so it must not rejoin (R1, R25).
  */
 export class EntriesLostError extends Error {
   override readonly name = "EntriesLostError";
@@ -12,8 +12,8 @@ export class EntriesLostError extends Error {
 }
 
 /**
- * A leader tells a follower no more of what is committed than that has acknowledged (R10).
- * @throws {EntriesLostError} this one has not got it any more.
+ * Adopts a commit index from the leader, which never exceeds what this follower has acknowledged (R10).
+ * @throws {EntriesLostError} if the log ends before `index`.
  */
 export function commitAcknowledged(state: RaftState, index: LogIndex): void {
   const { lastIndex } = state.log;
@@ -26,7 +26,7 @@ export function commitAcknowledged(state: RaftState, index: LogIndex): void {
   advanceCommit(state, index);
 }
 
-/** Moves the commit index forward; a smaller one is old news. */
+/** Advances the commit index and returns true, or ignores a stale index and returns false. */
 export function advanceCommit(state: RaftState, index: LogIndex): boolean {
   if (index <= state.commitIndex) return false;
   invariant(index <= state.log.lastIndex, "only entries of the log are committed");

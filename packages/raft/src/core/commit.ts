@@ -4,8 +4,8 @@ import type { RaftState } from "./state.js";
 import { logIndex } from "./types.js";
 
 /**
- * The leader's commit rule (§3.6.2): a majority of the configuration in force has the entry on disk, and the entry is
- * of the leader's own term; older ones are committed along with it, never by counting (R9, figure 3.7).
+ * The leader's commit rule (§3.6.2): an entry of the current term is committed once a majority has it on disk. Older
+ * entries are committed along with it, never by counting replicas (R9, figure 3.7).
  */
 export function maybeCommit(state: RaftState): boolean {
   const { log, progress } = state;
@@ -13,13 +13,13 @@ export function maybeCommit(state: RaftState): boolean {
   if (reached <= state.commitIndex || reached > log.lastIndex) return false;
   const index = logIndex(reached);
   if (log.termAt(index) !== state.currentTerm) return false;
-  // Entries of earlier terms were never counted.
+  // `uncommittedBytes` does not include entries of earlier terms.
   const countedFrom = logIndex(Math.max(state.commitIndex + 1, log.lastTermFrom));
   state.uncommittedBytes -= log.bytesIn(countedFrom, logIndex(index + 1));
   return advanceCommit(state, index);
 }
 
-/** What a leader may rely on for reads: an entry of its own term is committed (R18). */
+/** The leader may serve reads only after it has committed an entry of its own term (R18). */
 export function hasCommittedInTerm(state: RaftState): boolean {
   return state.log.termAt(state.commitIndex) === state.currentTerm;
 }

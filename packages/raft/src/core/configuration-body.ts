@@ -1,15 +1,15 @@
 import { serverId } from "./types.js";
 import type { Configuration, LeaseSettings, MemberDirectory, MemberEntry, ServerId } from "./types.js";
 
-/** Bytes in front of an entry's body, as it is stored and sent. */
+/** The size of an entry's header, on disk and on the wire. */
 export const ENTRY_HEADER_BYTES = 32;
 
-/** The body of a configuration entry: JSON, since it is small, rare, and worth reading in a dump of the log. */
+/** Configurations are stored as JSON, since they are small, rare and useful to read in a log dump. */
 export function encodeConfiguration(configuration: Configuration): string {
   return JSON.stringify(configuration);
 }
 
-/** Size of the whole entry in bytes, its body in UTF-8. */
+/** Returns the size of a configuration entry: the header plus the UTF-8 body. */
 export function configurationEntryBytes(configuration: Configuration): number {
   let bytes = ENTRY_HEADER_BYTES;
   for (const character of encodeConfiguration(configuration)) {
@@ -21,7 +21,7 @@ export function configurationEntryBytes(configuration: Configuration): number {
   return bytes;
 }
 
-/** @throws {TypeError} the text is no configuration; where a checksum matched, a newer version wrote it. */
+/** @throws {TypeError} if the body is not a configuration. With a valid checksum, a newer version wrote it. */
 export function decodeConfiguration(body: string): Configuration {
   const value = JSON.parse(body) as Partial<Record<keyof Configuration, unknown>> | null;
   if (typeof value?.autoLeave !== "boolean") {

@@ -12,13 +12,13 @@ import type { RaftState } from "./state.js";
 import { term } from "./types.js";
 import type { LogIndex, ServerId, Term } from "./types.js";
 
-/** The election timer fired: asks first whether an election could be won at all (thesis §9.6). */
+/** Starts a pre-vote round when the election timer fires (thesis §9.6). */
 export function campaign(state: RaftState): void {
-  // Its own candidacy would break the promise as much as a vote for another (R19); it campaigns once that has ended.
+  // Campaigning would break the lease promise just as voting for another server would (R19).
   if (isPromised(state)) return;
   restartElectionTimer(state);
   if (!mayCampaign(state)) {
-    // A learner cannot win, and has lost its leader all the same: reads that wait for it are told so.
+    // A learner cannot campaign, but it still forgets the leader so that waiting reads are rejected.
     if (state.leader !== null) becomeFollower(state, state.currentTerm, null);
     return;
   }
@@ -48,15 +48,15 @@ export function campaign(state: RaftState): void {
 }
 
 /**
- * A server that is no voter of its latest configuration still campaigns while that may not be committed: it can be the
- * only one whose log is long enough for the others to elect (§4.2.2). It does not count itself then.
+ * A server that the latest configuration removes as a voter still campaigns until that is committed, because it may
+ * have the only electable log (§4.2.2). Its own vote does not count then.
  */
 function mayCampaign(state: RaftState): boolean {
   const { commitIndex, log, options } = state;
   return log.configurationsFrom(commitIndex).some((configuration) => isVoter(configuration, options.id));
 }
 
-/** A real election (§3.4). Requests leave, and the own vote counts, only when term and vote are on disk (R1). */
+/** Starts an election (§3.4). The requests and the server's own vote wait until term and vote are synced (R1). */
 export function startElection(state: RaftState, { transfer }: { readonly transfer: boolean }): void {
   leaveRole(state);
   state.role = "candidate";
@@ -77,7 +77,7 @@ export function startElection(state: RaftState, { transfer }: { readonly transfe
   }
 }
 
-/** Term and vote reached the disk: a candidate's own vote counts from now on. */
+/** Counts a candidate's own vote once its term and vote are on disk. */
 export function countOwnVote(state: RaftState): void {
   if (state.role !== "candidate") return;
   if (state.durableTerm !== state.currentTerm || state.durableVote !== state.options.id) return;
@@ -85,8 +85,8 @@ export function countOwnVote(state: RaftState): void {
 }
 
 /**
- * A pre-vote changes no term, no vote, no timer (R2). It is refused while a leader is heard (R4).
- * The asked term lies above this server's own, or the request is answered as outdated (R3).
+ * A pre-vote changes no term, vote or timer (R2), and is rejected while the server hears from a leader (R4). The
+ * requested term must be above the current term (R3).
  */
 export function handlePreVoteRequest(state: RaftState, message: PreVoteRequest): void {
   const granted =
@@ -97,7 +97,7 @@ export function handlePreVoteRequest(state: RaftState, message: PreVoteRequest):
     kind: "preVoteResponse",
     from: state.options.id,
     to: message.from,
-    // A grant echoes the asked term, a refusal carries the voter's own (R2).
+    // A grant echoes the requested term, and a rejection carries the voter's own (R2).
     term: granted ? message.term : state.currentTerm,
     granted,
   });
@@ -115,12 +115,12 @@ export function handlePreVoteResponse(state: RaftState, message: PreVoteResponse
   }
 }
 
-/** RequestVote's receiver (§3.4, §3.6.1). The term is the current one by now. */
+/** Handles RequestVote (§3.4, §3.6.1). The message's term is already the current term. */
 export function handleVoteRequest(state: RaftState, message: VoteRequest): void {
   const free = state.votedFor === message.from || (state.votedFor === null && state.leader === null);
-  // Whatever brought this server into the candidate's term took nothing from what it promised to its leader (R8, R19).
+  // A lease promise to the old leader still holds after the server has moved to a new term (R8, R19).
   const bound = isPromised(state) && state.promisedTo !== message.from && !message.transfer;
-  // Nobody looks at a configuration here: a learner votes when asked (R5).
+  // The configuration is not consulted, so a learner votes too when asked (R5).
   const mayVote = free && (!bound || state.votedFor === message.from);
   const granted = mayVote && isUpToDate(state, message.lastLogTerm, message.lastLogIndex);
   const response: VoteResponse = {
@@ -134,7 +134,7 @@ export function handleVoteRequest(state: RaftState, message: VoteRequest): void 
     replyOnceTermIsDurable(state, response);
     return;
   }
-  // It has helped another: its own question, whether it could win, is settled for now.
+  // Having voted for another server, a pre-candidate abandons its own campaign.
   if (state.role === "preCandidate") becomeFollower(state, state.currentTerm, null);
   if (state.votedFor === null) {
     state.votedFor = message.from;
@@ -149,9 +149,8 @@ export function handleVoteResponse(state: RaftState, message: VoteResponse): voi
 }
 
 /**
- * True while a leader other than `candidate` was heard within the shortest election timeout, or is kept by a promise
- * (R4, R8, R19). A leader that wants to lead again is not kept from it by having been heard. One whose connection was
- * seen to drop was not heard.
+ * Whether a leader other than `candidate` holds this server's lease promise, or was heard from within the minimum
+ * election timeout and has not disconnected since (R4, R8, R19).
  */
 export function hearsAnotherLeader(state: RaftState, candidate: ServerId): boolean {
   if (state.role === "leader") return true;
@@ -176,8 +175,8 @@ function recordVote(state: RaftState, voter: ServerId, granted: boolean): void {
 }
 
 /**
- * All but one have answered an election that nobody has won yet, some of them with a refusal. That one is the leader that
- * was lost: two asked at one time, each got a part of the votes, and both would wait for a whole timeout.
+ * Detects a likely split vote: there is no winner, some voters have rejected, and at most one has not answered. That
+ * one is presumably the failed leader, so without a quick retry all candidates would wait a full timeout.
  */
 function isSplit({ log, votes }: RaftState): boolean {
   const { voters, outgoing } = log.configuration;
@@ -185,7 +184,7 @@ function isSplit({ log, votes }: RaftState): boolean {
   return unanswered.length <= 1 && [...votes.values()].includes(false);
 }
 
-/** Opens the term with an empty entry, so that everything before it can be committed (§6.4, R9). */
+/** Starts the term with a no-op entry, so that all earlier entries can be committed (§6.4, R9). */
 function becomeLeader(state: RaftState): void {
   invariant(
     state.durableTerm === state.currentTerm && state.durableVote === state.votedFor,
@@ -196,20 +195,20 @@ function becomeLeader(state: RaftState): void {
   state.leader = state.options.id;
   state.quickCampaigns = 0;
   state.electionElapsedTicks = 0;
-  // Fires with the next tick: the window in which nobody hears this leader stays short.
+  // The first heartbeats go out on the next tick, so that the followers learn of the new leader quickly.
   state.heartbeatElapsedTicks = state.options.heartbeatTicks;
   trackMembers(state);
   appendOwn(state, null);
   noteOwnDurable(state);
 }
 
-/** A leader's own copy counts after its fsync, as any other's (R1, §10.2.1). */
+/** The leader counts its own copy of an entry only after it is synced (R1, §10.2.1). */
 export function noteOwnDurable(state: RaftState): void {
   const own = state.progress.get(state.options.id);
   if (own?.acknowledged(state.outbox.durableIndex) === true) maybeCommit(state);
 }
 
-/** Logs are compared by the last entry's term, then by length, and by nothing else (§3.6.1, R5). */
+/** Compares logs by the term of the last entry, then by length (§3.6.1, R5). */
 function isUpToDate(state: RaftState, lastLogTerm: Term, lastLogIndex: LogIndex): boolean {
   const { log } = state;
   return lastLogTerm > log.lastTerm || (lastLogTerm === log.lastTerm && lastLogIndex >= log.lastIndex);

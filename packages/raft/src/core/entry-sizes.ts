@@ -1,28 +1,28 @@
 import { SizeSums } from "./size-sums.js";
 
 const CHUNK_ENTRIES = 4096;
-/** So many chunks of settled entries stay exact: what a follower usually lacks is among them. */
+/** How many chunks of committed entries keep exact sizes. A lagging follower is usually within this range. */
 const EXACT_CHUNKS = 16;
 
 /**
- * How many bytes each entry of a log takes. A number for each would be gigabytes where a witness keeps the log for a member that
- * is away for days (R24). So settled entries have one sum for many as soon as they are far behind the end: a message of them
- * is about as large as it may be.
+ * The size of each log entry. One number per entry would take gigabytes on a witness that keeps the log for days while
+ * a member is down (R24). Old committed entries therefore have only approximate sizes (`SizeSums`), which are good
+ * enough for sizing messages.
  */
 export class EntrySizes {
-  /** Chunk k holds the sizes of the entries [k x 4096, (k + 1) x 4096), counted from `#firstChunk`. */
+  /** Each chunk holds the exact sizes of CHUNK_ENTRIES entries. #chunks[0] is chunk number #firstChunk. */
   readonly #chunks: Uint32Array[] = [];
   #firstChunk: number;
-  /** Of the entries before those that have a size of their own. */
+  /** The approximate sizes of the entries before the exact ones. */
   #sums: SizeSums;
 
-  /** Empty; the first entry that is appended has the index `from`. */
+  /** `from` is the index of the first entry to be appended. */
   constructor(from: number) {
     this.#firstChunk = Math.floor(from / CHUNK_ENTRIES);
     this.#sums = new SizeSums(from);
   }
 
-  /** `index` is the next one. */
+  /** `index` must follow the last appended index. */
   append(index: number, bytes: number): void {
     const at = Math.floor(index / CHUNK_ENTRIES) - this.#firstChunk;
     let chunk = this.#chunks[at];
@@ -33,7 +33,7 @@ export class EntrySizes {
     chunk[index % CHUNK_ENTRIES] = bytes;
   }
 
-  /** Nobody counts on the exact sizes of the entries up to `index` any more. */
+  /** Allows the sizes of entries up to `index` to become approximate. */
   settle(index: number): void {
     while ((this.#firstChunk + 1 + EXACT_CHUNKS) * CHUNK_ENTRIES <= index) this.#sumFirstChunk();
   }
@@ -54,7 +54,7 @@ export class EntrySizes {
     return bytes;
   }
 
-  /** The end of the longest range from `from` on, within [from, to), that takes at most `bytesMax`; but it has one entry at least. */
+  /** Returns the end of the longest prefix of [from, to) that fits in `bytesMax`, with at least one entry. */
   endWithin(from: number, to: number, bytesMax: number): number {
     let end = from;
     let bytes = 0;
@@ -70,7 +70,7 @@ export class EntrySizes {
     return end;
   }
 
-  /** Forgets the entries at and above `from`. */
+  /** Drops the entries at and above `from`. */
   truncate(from: number): void {
     if (from < this.#sums.end) {
       this.#sums.truncate(from);
@@ -79,7 +79,6 @@ export class EntrySizes {
     } else this.#chunks.splice(Math.floor((from - 1) / CHUNK_ENTRIES) - this.#firstChunk + 1);
   }
 
-  /** Forgets the entries below `index`. */
   dropBefore(index: number): void {
     if (index < this.#sums.end) {
       this.#sums.dropBefore(index);

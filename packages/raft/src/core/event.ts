@@ -3,54 +3,54 @@ import type { MembershipChange } from "./membership-change.js";
 import type { LeaseSettings, LogBase, LogIndex, ServerId, Term } from "./types.js";
 
 /**
- * A command that a client wants in the log. The core looks at the size only; the shell may extend the object with
- * whatever it needs to answer the client.
+ * A command to append to the log. The core reads only its size, and the shell may add any fields that it needs to
+ * answer the client.
  */
 export interface Proposal {
-  /** Size of the entry as it is stored and sent, in bytes. */
+  /** The size of the entry on disk and on the wire. */
   readonly bytes: number;
 }
 
-/** What happens to the core. Time comes in beside it (see `Raft.step`). */
+/** An input to the core. The current time is a separate argument of `Raft.step`. */
 export type RaftEvent<P extends Proposal = Proposal> =
-  /** One tick of the shell's clock has passed; timeouts are counted in ticks. */
+  /** One tick of the shell's clock has passed. Timeouts are counted in ticks. */
   | { readonly kind: "tick" }
   | { readonly kind: "receive"; readonly message: Message }
   | { readonly kind: "propose"; readonly proposals: readonly P[] }
-  /** The write with this number, and every one before it, is on disk. Never an index: no ABA (R15). */
+  /** This write and all earlier ones are on disk. It is not named by index, since entries can be replaced (R15). */
   | { readonly kind: "persisted"; readonly writeSeq: number }
-  /** The state machine has applied everything up to here. */
+  /** The state machine has applied all entries up to `index`. */
   | { readonly kind: "applied"; readonly index: LogIndex }
-  /** A linearizable read wants to know which index must be applied first. `readId` comes back in a grant or a rejection. */
+  /** Requests the read index for a linearizable read. `readId` is returned in a grant or a rejection. */
   | { readonly kind: "read"; readonly readId: number }
-  /** The same, of a read that no lease may grant: one that it granted had ended before the answer was there (R19). */
+  /** Like `read`, but never granted by a lease. Retries a read whose lease expired before it was answered (R19). */
   | { readonly kind: "readByMajority"; readonly readId: number }
-  /** What was in flight to a peer may be lost: a leader probes again where the logs agree. */
+  /** Messages in flight to the peer may have been lost. A leader goes back to probing it. */
   | { readonly kind: "unreachable"; readonly peer: ServerId }
   /**
-   * The connection from a peer dropped. At a leader it means `unreachable` as well; a follower whose leader it was
-   * counts that leader as not heard and campaigns soon (R4), unless the group uses leases. It may be wrong.
+   * The connection from a peer dropped, which may be a false alarm. A leader treats this as `unreachable`. If the peer
+   * was the leader, a follower campaigns early (R4), unless the group uses leases.
    */
   | { readonly kind: "connectionLost"; readonly peer: ServerId }
   /**
-   * Hand leadership over (§3.10); null leaves the choice to the core. Success shows in the soft state; everything else
-   * in `refused`, the expiry after one election timeout included.
+   * Transfers leadership (§3.10). If `to` is null, the core picks the target. Success shows in `Ready.softState`, and
+   * any failure, including a timeout, in `Ready.refused`.
    */
   | { readonly kind: "transferLeadership"; readonly to: ServerId | null }
-  /** Change the members (§4). The configuration entry comes back in `appended`, or the reason in `refused`. */
+  /** Changes the membership (§4). The outcome is reported in `Ready.appended` or `Ready.refused`. */
   | { readonly kind: "changeMembership"; readonly change: MembershipChange }
-  /** Leave a joint configuration that does not leave on its own (§4.3). */
+  /** Leaves a joint configuration that is not left automatically (§4.3). */
   | { readonly kind: "leaveJoint" }
-  /** Switch leases on, off, or to other figures; a configuration entry as well (R19). */
+  /** Enables, disables or reconfigures leader leases by appending a configuration entry (R19). */
   | { readonly kind: "changeLease"; readonly lease: LeaseSettings | null }
   /**
-   * The log was compacted: the base that `Raft.baseAt(index)` named is on disk, and what it covers is gone (§5.1). Never
-   * past the store's checkpoint (S4); at a witness never past `Ready.compactable` (R24).
+   * The shell has synced the base from `Raft.baseAt(index)` and discarded the entries up to it (§5.1). `index` must not
+   * exceed the store's checkpoint (S4) or, on a witness, `Ready.compactable` (R24).
    */
   | { readonly kind: "compacted"; readonly index: LogIndex }
   /**
-   * The data of a snapshot is complete, verified and durable beside the live store. `from` and `term` are those of the
-   * message that announced it: of another leader or term it is refused (R23). `base` is what the data covers.
+   * A snapshot that covers `base` is complete, verified and durable next to the live store. `from` and `term` come from
+   * its `installSnapshot` message, and the snapshot is discarded if they are outdated (R23).
    */
   | {
       readonly kind: "snapshotReceived";
@@ -58,9 +58,9 @@ export type RaftEvent<P extends Proposal = Proposal> =
       readonly term: Term;
       readonly base: LogBase;
     }
-  /** The leader's shell is done with sending a snapshot to a peer. Comes once for every `installSnapshot` with data. */
+  /** The leader's shell has finished sending a snapshot. Step this once per `installSnapshot` with data. */
   | { readonly kind: "snapshotReported"; readonly peer: ServerId; readonly ok: boolean }
-  /** The store is damaged: the shell applies nothing more, and keeps the log as it is, until `storeRestored` (R26). */
+  /** The store is damaged. Until `storeRestored`, the shell neither applies nor compacts entries (R26). */
   | { readonly kind: "storeDamaged" }
-  /** A snapshot of `index` has taken the damaged store's place: one that `Raft.mayRestoreStore` allowed, or one to `install`. */
+  /** A snapshot at `index` has replaced the damaged store, after `Raft.mayRestoreStore` or an `install` task. */
   | { readonly kind: "storeRestored"; readonly index: LogIndex };

@@ -8,9 +8,9 @@ import type { RaftState } from "./state.js";
 import type { ServerId } from "./types.js";
 
 /**
- * The connection from a peer dropped. A follower that saw its leader's drop counts it as not heard (R4) and campaigns
- * after a few ticks instead of an election timeout. Pre-vote keeps that harmless where the notice is wrong: whoever
- * still hears the leader refuses. Never with leases: they rest on every follower waiting its timeout out (R19).
+ * When a follower loses its connection to the leader, it campaigns after a few ticks instead of an election timeout
+ * (R4). A false alarm is harmless, because servers that still hear the leader reject the pre-vote. This is disabled
+ * with leases, which rely on every follower waiting for its full timeout (R19).
  */
 export function handleConnectionLost(state: RaftState, peer: ServerId): void {
   if (state.role === "leader") {
@@ -23,8 +23,8 @@ export function handleConnectionLost(state: RaftState, peer: ServerId): void {
   if (leaseSettings(state) !== null || isPromised(state)) return;
   state.leaderConnectionLost = true;
   if (!isVoter(state.log.configuration, id) || lacksData(state)) return;
-  // Everyone sees the same drop in the same moment, and two that ask together would split the votes and wait for a whole
-  // timeout after all. So one after the other, the higher priorities first, at random within each one's turn.
+  // All followers see the disconnect at once and would split the vote if they campaigned together. They take turns
+  // instead, higher priorities first, each at a random point within its turn.
   const candidates = successors(state, peer);
   const turn = (PRIORITY_MAX - priority) * candidates.length + candidates.indexOf(id);
   const delay = 1 + turn * fastFailoverTicks + state.random.below(fastFailoverTicks);
@@ -32,7 +32,7 @@ export function handleConnectionLost(state: RaftState, peer: ServerId): void {
   if (soon < state.electionTimeoutTicks) state.electionTimeoutTicks = soon;
 }
 
-/** Who may lead after `lost`, in an order that is the same everywhere. */
+/** Returns the servers that could succeed `lost`, in the same order on every server. */
 function successors(state: RaftState, lost: ServerId): ServerId[] {
   const { voters, outgoing } = state.log.configuration;
   const all = new Set([...voters, ...outgoing]);

@@ -1,7 +1,7 @@
 import type { ProgressStatus, RaftStatus } from "./status.js";
 import type { Configuration } from "./types.js";
 
-/** What a person wants to know of one server, in a few lines. `nowMicros`: the clock that is given to `step`, or null. */
+/** Formats a server's status as a few readable lines. `nowMicros` is on the clock passed to `Raft.step`. */
 export function formatStatus(status: RaftStatus, nowMicros: number | null = null): string {
   const { base, configuration, transfer, incomingSnapshot } = status;
   const lines = [
@@ -25,7 +25,7 @@ export function formatStatus(status: RaftStatus, nowMicros: number | null = null
   return lines.join("\n");
 }
 
-/** The members by kind: `voters a b c, learners d`; `(w)` marks a witness, `joint` both halves. */
+/** Formats the members like `voters a b c(w), learners d`, where `(w)` marks a witness. */
 export function formatConfiguration(configuration: Configuration): string {
   const { voters, outgoing, learners, witnesses, autoLeave } = configuration;
   const list = (ids: readonly string[]): string =>

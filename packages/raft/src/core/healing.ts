@@ -4,36 +4,32 @@ import { drawElectionTimeout, isWitness } from "./state.js";
 import type { RaftState } from "./state.js";
 import type { LogIndex } from "./types.js";
 
-/**
- * The store is damaged. Log and votes are whole, so the server goes on as a witness would, until a snapshot has taken the
- * store's place (R26).
- */
+/** The log and the vote are intact, so the server acts like a witness until a snapshot replaces the store (R26). */
 export function handleStoreDamaged(state: RaftState): void {
   if (state.isStoreDamaged) return;
   state.isStoreDamaged = true;
   drawElectionTimeout(state);
-  // The data of these snapshots will not come.
+  // The data of pending snapshots cannot be sent any more.
   for (const [peer, progress] of state.progress) {
     if (progress.state === "snapshot" && !isWitness(state, peer)) progress.snapshotDone(false);
   }
 }
 
 /**
- * Whether a snapshot of `index`, from any member, may take the place of the damaged store while the log stays as it is (R26).
- * Below what was applied it could leave a gap before the log. Above what is committed and durable here, a crash could leave a
- * store that the log does not reach, or contradicts (S2).
+ * Whether a snapshot at `index`, from any member, may replace the damaged store while the log is kept (R26). A snapshot
+ * below the applied index could leave a gap before the log. With one above what is committed and durable here, a crash
+ * could leave a store that is ahead of the log or contradicts it (S2).
  */
 export function mayRestoreStore(state: RaftState, index: LogIndex): boolean {
   if (!state.isStoreDamaged || index < state.appliedIndex) return false;
   return index < state.applyFrom && index <= state.outbox.durableIndex;
 }
 
-/** A snapshot of `index` is the store now. */
 export function handleStoreRestored(state: RaftState, index: LogIndex): void {
   invariant(index < state.applyFrom, "a restored store holds only what is committed here (R26)");
   state.isStoreDamaged = false;
   if (index > state.appliedIndex) state.appliedIndex = index;
-  // The snapshot may cover the entry that opened this term, and a leader's duties begin when that one is applied (F5).
+  // A leader's duties start when it applies its term's first entry, which the snapshot may have skipped (F5).
   if (state.role === "leader") becomeFollower(state, state.currentTerm, null);
   else drawElectionTimeout(state);
 }

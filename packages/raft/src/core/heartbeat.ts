@@ -10,14 +10,14 @@ import { logIndex } from "./types.js";
 import type { ServerId } from "./types.js";
 import { leastDataDurable } from "./witness.js";
 
-/** To every member. Each carries the newest confirmation round, so a lost one is made good by the next (R18). */
+/** Every heartbeat carries the latest read round, so the next one makes up for a lost one (R18). */
 export function broadcastHeartbeats(state: RaftState): void {
   state.heartbeatElapsedTicks = 0;
   if (state.leaderReads.round !== null) state.leaderReads.round.askedAll = true;
   sendHeartbeats(state, state.progress.keys());
 }
 
-/** To some of the members, for a confirmation round; the next ones to all come when they are due all the same. */
+/** Sends heartbeats to some members, without resetting the heartbeat timer. */
 export function sendHeartbeats(state: RaftState, peers: Iterable<ServerId>): void {
   const { options, outbox, progress } = state;
   const dataDurableIndex = leastDataDurable(state);
@@ -30,7 +30,7 @@ export function sendHeartbeats(state: RaftState, peers: Iterable<ServerId>): voi
       from: options.id,
       to: peer,
       term: state.currentTerm,
-      // Never more than this member is known to hold: it may have other entries above that (R10).
+      // Capped at matchIndex, because the follower may have conflicting entries above it (R10).
       commitIndex: logIndex(Math.min(known.matchIndex, state.commitIndex)),
       readRound: state.leaderReads.lastRound,
       sentMicros: promiseAsked(state, known),
@@ -62,8 +62,8 @@ export function handleHeartbeatResponse(state: RaftState, message: HeartbeatResp
 }
 
 /**
- * A leader that has not heard a majority for an election timeout steps down, and with that stops its heartbeats, so that
- * it does not keep others from electing one who can commit (R7, thesis §6.2).
+ * A leader that has not heard from a majority for an election timeout steps down. Otherwise its heartbeats would keep
+ * the followers that it still reaches from electing a leader that can commit (R7, thesis §6.2).
  */
 export function checkQuorum(state: RaftState): void {
   const { options, progress } = state;

@@ -1,8 +1,8 @@
 import type { LogIndex } from "./types.js";
 
 /**
- * Appends that were sent to a follower and not yet acknowledged: a ring of (last index, bytes), bounded by both.
- * A message that is larger than the whole byte budget goes when nothing else is in flight.
+ * The window of unacknowledged appends to one follower, limited by count and by bytes. The last append may overshoot
+ * the byte limit, so an entry larger than the whole window can still be sent.
  */
 export class Inflights {
   readonly #messagesMax: number;
@@ -29,7 +29,6 @@ export class Inflights {
     return this.count >= this.#messagesMax || this.#bytes >= this.#bytesMax;
   }
 
-  /** Bytes that may still go before the window is full. */
   get bytesLeft(): number {
     return Math.max(0, this.#bytesMax - this.#bytes);
   }
@@ -40,7 +39,7 @@ export class Inflights {
     this.#bytes += bytes;
   }
 
-  /** Everything up to `index` arrived. */
+  /** Frees the appends whose entries are all at or below `index`. */
   release(index: LogIndex): void {
     while (this.#head < this.#lastIndexes.length && (this.#lastIndexes[this.#head] ?? Infinity) <= index) {
       this.#bytes -= this.#sizes[this.#head] ?? 0;

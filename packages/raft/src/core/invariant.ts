@@ -1,14 +1,14 @@
-/** Our own bug. Caught only at the top of the process, which exits (C6). */
+/** Signals a bug. It is caught only at the top level of the process, which then exits (C6). */
 export class InvariantViolation extends Error {
   override readonly name = "InvariantViolation";
 }
 
-/** @throws {InvariantViolation} `condition` is false; `what` says what must have held. */
+/** @throws {InvariantViolation} if `condition` is false. `what` states the invariant. */
 export function invariant(condition: boolean, what: string): asserts condition {
   if (!condition) throw new InvariantViolation(what);
 }
 
-/** For the end of a `switch` that the compiler proves complete. */
+/** Marks the default case of an exhaustive `switch`. */
 export function unreachable(value: never): never {
   throw new InvariantViolation(`no case for ${JSON.stringify(value)}`);
 }

@@ -7,8 +7,8 @@ import type { RaftState } from "./state.js";
 import type { ServerId } from "./types.js";
 
 /**
- * Hands leadership to another voter (§3.10): proposals are refused from now on (R20), the target is brought up to date,
- * and then told to campaign at once.
+ * Transfers leadership to another voter (§3.10). The leader stops accepting proposals (R20), brings the target up to
+ * date, and then tells it to campaign.
  */
 export function handleTransferLeadership(state: RaftState, to: ServerId | null): void {
   if (state.role !== "leader") {
@@ -27,7 +27,7 @@ export function handleTransferLeadership(state: RaftState, to: ServerId | null):
   startTransfer(state, target, { commanded: true });
 }
 
-/** A lease ends with it, and stays ended for the term: the election that follows asks nobody to wait (R19). */
+/** Also ends the lease for the rest of the term, because voters ignore their promises in a transfer (R19). */
 export function startTransfer(
   state: RaftState,
   to: ServerId,
@@ -37,7 +37,7 @@ export function startTransfer(
   state.leaseEnded = true;
 }
 
-/** Once the target has everything it is told to campaign. */
+/** Sends TimeoutNow once the target has the whole log. */
 export function advanceTransfer(state: RaftState): void {
   const { log, progress, transfer } = state;
   if (transfer === null || transfer.asked) return;
@@ -56,7 +56,7 @@ export function askToCampaign(state: RaftState, to: ServerId): void {
   });
 }
 
-/** A transfer that did not succeed within an election timeout is given up, and the leader leads on (R20). */
+/** Aborts a transfer that has not succeeded within an election timeout (R20). */
 export function tickTransfer(state: RaftState): void {
   const { transfer } = state;
   if (transfer === null) return;
@@ -69,19 +69,20 @@ export function tickTransfer(state: RaftState): void {
   if (transfer.commanded) refuse(state, "expired");
 }
 
-/** The leader asks this server to take over. The term is the current one by now; the rest must be as it was then (R20). */
+/** Starts an election at the leader's request, unless the leader or the log has changed since (R20). */
 export function handleTimeoutNow(state: RaftState, message: TimeoutNow): void {
   const stale = message.lastLogIndex !== state.log.lastIndex || state.leader !== message.from;
   if (stale || state.role !== "follower" || !isVoter(state.log.configuration, state.options.id)) return;
-  // It would only hand over again, perhaps back to a leader that is damaged as well (R26).
+  // A server with a damaged store would only transfer again, perhaps back to another damaged server (R26).
   if (state.isStoreDamaged) return;
-  // No pre-vote, and voters do not wait: the leader itself wants it (§3.10, R4).
+  // A transfer skips the pre-vote, and voters grant it even while they hear from the leader (§3.10, R4).
   startElection(state, { transfer: true });
 }
 
 /**
- * The voter with data that lacks the least, among those that were heard lately. Of several the next one in the ring of names: two
- * that cannot serve, as their disks are full, would otherwise hand over to each other for good (W12). Those that have declined come last.
+ * Picks the most up-to-date voter that has data and was heard from recently. Voters that failed to take over before are
+ * tried last. Ties go to the next id in ring order, so that two servers with full disks do not pass leadership back and
+ * forth forever (W12).
  */
 export function bestTarget(state: RaftState): ServerId | null {
   const { options, progress, ticks } = state;
@@ -102,12 +103,12 @@ export function bestTarget(state: RaftState): ServerId | null {
   return best;
 }
 
-/** Whether `a` comes before `b` on the way from `own` to the greatest name, and on from the smallest. */
+/** Whether `a` precedes `b` in the ring of ids that starts after `own`. */
 function comesSooner(own: ServerId, a: ServerId, b: ServerId): boolean {
   return a > own === b > own ? a < b : a > own;
 }
 
-/** While joint, also who is a voter of the old half alone: it may be the only data member that has everything (R24). */
+/** Outgoing voters of a joint configuration qualify too: one may be the only up-to-date data member (R24). */
 function mayLead(state: RaftState, id: ServerId): boolean {
   return id !== state.options.id && isVoter(state.log.configuration, id) && !isWitness(state, id);
 }

@@ -12,15 +12,15 @@ import type {
   TermRun,
 } from "./types.js";
 
-/** Where a run of equal terms begins; it ends where the next begins. */
+/** The first index of a run of entries with the same term. */
 interface RunStart {
   readonly term: Term;
   readonly from: LogIndex;
 }
 
 /**
- * The shape of the log: terms as runs, sizes, configurations with their place. It stays small however long the log is.
- * The bodies are the shell's. Indexes are those of the whole log; everything up to `base.index` is compacted.
+ * The log's metadata: terms, entry sizes and configurations. It stays small however long the log is, because the shell
+ * keeps the entry bodies. All entries up to `base.index` are compacted.
  */
 export class LogShape {
   #base: LogBase;
@@ -39,7 +39,7 @@ export class LogShape {
     return this.#base;
   }
 
-  /** The last index, or the base's when the log is empty. */
+  /** Equals `base.index` if the log is empty. */
   get lastIndex(): LogIndex {
     return this.#lastIndex;
   }
@@ -48,22 +48,22 @@ export class LogShape {
     return this.#runs.at(-1)?.term ?? this.#base.term;
   }
 
-  /** The latest configuration in the log, committed or not, is the one in force (§4.1, R21). */
+  /** The latest configuration in the log, which applies whether or not it is committed (§4.1, R21). */
   get configuration(): Configuration {
     return this.#configurations.at(-1)?.configuration ?? this.#base.configuration;
   }
 
-  /** The index of the configuration in force; the base's when none is in the log. */
+  /** The index of the latest configuration, or `base.index` if the log has no configuration entry. */
   get configurationIndex(): LogIndex {
     return this.#configurations.at(-1)?.index ?? this.#base.index;
   }
 
-  /** Where the entries of the last term begin; without entries the base, which is of that term. */
+  /** The first index of the last term, or `base.index` if the log is empty. */
   get lastTermFrom(): LogIndex {
     return this.#runs.at(-1)?.from ?? this.#base.index;
   }
 
-  /** What stands at `index` as a base: for a snapshot, or to compact up to there. Null outside the log. */
+  /** Returns the base for a snapshot or compaction at `index`, or null if `index` is outside the log. */
   baseAt(index: LogIndex): LogBase | null {
     const entryTerm = this.termAt(index);
     if (entryTerm === null) return null;
@@ -75,7 +75,7 @@ export class LogShape {
     return { index, term: entryTerm, configuration };
   }
 
-  /** The configuration in force at `index`, and every later one. */
+  /** Returns the configuration that applies at `index`, followed by all later ones. */
   configurationsFrom(index: LogIndex): Configuration[] {
     const found = [this.#base.configuration];
     for (const at of this.#configurations) {
@@ -85,7 +85,7 @@ export class LogShape {
     return found;
   }
 
-  /** Lets go of everything up to `index`, which becomes the base (§5.1). */
+  /** Discards the entries up to `index`, which becomes the base (§5.1). */
   compact(index: LogIndex): void {
     const base = this.baseAt(index);
     invariant(base !== null && index >= this.#base.index, "the log is compacted inside itself");
@@ -96,7 +96,7 @@ export class LogShape {
     this.#sizes.dropBefore(index + 1);
   }
 
-  /** Nothing is left but a new base (R23). */
+  /** Discards the whole log and starts again at `base` (R23). */
   reset(base: LogBase): void {
     this.#base = base;
     this.#lastIndex = base.index;
@@ -105,28 +105,25 @@ export class LogShape {
     this.#configurations.length = 0;
   }
 
-  /** The term at `index`, the base's own included; null below the base and above the end. */
+  /** Returns the term at `index`, or null if `index` is outside [base.index, lastIndex]. */
   termAt(index: LogIndex): Term | null {
     if (index > this.#lastIndex || index < this.#base.index) return null;
     if (index === this.#base.index) return this.#base.term;
     return this.#runs[this.#runAt(index)]?.term ?? null;
   }
 
-  /** Of a settled entry far behind the end it is about the size, as in all that is told of bytes here. */
+  /** Sizes of old committed entries are approximate, here and in the other methods. */
   sizeAt(index: LogIndex): number {
     invariant(index > this.#base.index && index <= this.#lastIndex, "a size is asked for inside the log");
     return this.#sizes.at(index);
   }
 
-  /**
-   * The entries up to `index` are committed: what counts the bytes of uncommitted ones (R14) is done with them, and their
-   * sizes need not be exact any more.
-   */
+  /** Lets the sizes of committed entries become approximate. Only `uncommittedBytes` needs exact sizes (R14). */
   settle(index: LogIndex): void {
     this.#sizes.settle(index);
   }
 
-  /** Takes over what was on disk above the base, for a log that has nothing else yet. */
+  /** Loads the entries recovered from disk. The log must be empty. */
   restore({ configurations, from, runs, sizes, to }: RestartEntries): void {
     invariant(from === this.#lastIndex + 1, "entries are appended without a gap");
     if (sizes instanceof EntrySizes) this.#sizes = sizes;
@@ -139,7 +136,7 @@ export class LogShape {
     this.#lastIndex = logIndex(to - 1);
   }
 
-  /** Adds one entry at the end; returns its index. */
+  /** Appends one entry and returns its index. */
   append(entryTerm: Term, bytes: number, configuration: Configuration | null): LogIndex {
     invariant(entryTerm >= this.lastTerm, "terms in a log never fall");
     const index = logIndex(this.#lastIndex + 1);
@@ -151,7 +148,7 @@ export class LogShape {
     return index;
   }
 
-  /** Adds what `shapes` holds from `from` on. `from` is the next index. */
+  /** Appends the entries of `shapes` from index `from` on, which must be `lastIndex + 1`. */
   appendShapes(shapes: EntryShapes, from: LogIndex): void {
     invariant(from === this.#lastIndex + 1, "entries are appended without a gap");
     let next = 0;
@@ -167,7 +164,7 @@ export class LogShape {
     }
   }
 
-  /** Drops everything at and above `from`; the configuration before comes back into force (R21). */
+  /** Drops the entries at and above `from`, which may restore an earlier configuration (R21). */
   truncate(from: LogIndex): void {
     invariant(from > this.#base.index && from <= this.#lastIndex, "only entries of the log are truncated");
     while ((this.#runs.at(-1)?.from ?? 0) >= from) this.#runs.pop();
@@ -176,7 +173,7 @@ export class LogShape {
     this.#lastIndex = logIndex(from - 1);
   }
 
-  /** The end (exclusive) of a message that begins at `from`: at most `bytesMax`, but at least one entry. */
+  /** Returns the exclusive end of a message that starts at `from`: at most `bytesMax`, but at least one entry. */
   endWithin(from: LogIndex, bytesMax: number): LogIndex {
     return logIndex(this.#sizes.endWithin(from, this.#lastIndex + 1, bytesMax));
   }
@@ -186,7 +183,7 @@ export class LogShape {
     return this.#sizes.bytesIn(from, to);
   }
 
-  /** The runs that cover [from, to), clipped to it. */
+  /** Returns the term runs that cover [from, to), clipped to that range. */
   runsIn(from: LogIndex, to: LogIndex): TermRun[] {
     const runs: TermRun[] = [];
     if (from >= to) return runs;
@@ -203,7 +200,6 @@ export class LogShape {
     return runs;
   }
 
-  /** What travels of the entries [from, to); empty when both are equal. */
   shapes(from: LogIndex, to: LogIndex): EntryShapes {
     const sizes: number[] = [];
     for (let index = from; index < to; index = logIndex(index + 1)) sizes.push(this.sizeAt(index));
@@ -215,9 +211,9 @@ export class LogShape {
   }
 
   /**
-   * The largest index at or below `index` whose term is at most `maxTerm`: the last place at which this log may
-   * agree with one whose entry at `index` has `maxTerm`. Both sides of a refusal use it: one probe a term (R13).
-   * Below the base when that place is not in the log any more.
+   * Returns the largest index at or below `index` whose term is at most `maxTerm`. That is the last point where this
+   * log can match a log that has `maxTerm` at `index`. Leader and follower both use it to skip a whole term per
+   * rejected append (R13). The result is below the base if that point is compacted.
    */
   lastAtOrBelow(index: LogIndex, maxTerm: Term): LogIndex {
     const baseIndex = this.#base.index;
@@ -230,7 +226,7 @@ export class LogShape {
     return logIndex(at === baseIndex && this.#base.term > maxTerm ? baseIndex - 1 : at);
   }
 
-  /** Position in `#runs` of the run that holds `index`; most look-ups are at the end. */
+  /** Returns the position in #runs of the run that contains `index`. Most lookups hit the last run. */
   #runAt(index: LogIndex): number {
     let low = 0;
     let high = this.#runs.length - 1;

@@ -2,11 +2,11 @@ import { unreachable } from "./invariant.js";
 import type { Configuration, LeaseSettings, MemberDirectory, ServerId } from "./types.js";
 
 /**
- * One member's change.
- * - `addLearner`: gets the log, has no vote. A witness stores the log and nothing else (R24).
- * - `promote`: a learner that is nearly caught up gets a vote (R22). What is a witness stays one.
- * - `demote`: a voter keeps the log and loses its vote.
- * - `remove`: a voter or learner leaves.
+ * A change to one member.
+ * - `addLearner`: adds a member that receives the log but has no vote. A witness stores only the log (R24).
+ * - `promote`: makes a nearly caught-up learner a voter (R22). A witness remains a witness.
+ * - `demote`: makes a voter a learner.
+ * - `remove`: removes a voter or learner.
  */
 export type MemberChange =
   | { readonly kind: "addLearner"; readonly id: ServerId; readonly witness: boolean }
@@ -14,31 +14,29 @@ export type MemberChange =
   | { readonly kind: "demote"; readonly id: ServerId }
   | { readonly kind: "remove"; readonly id: ServerId };
 
-/** A change of the members (§4), or of their directory alone. All of it takes effect together. */
+/** An atomic change to the members (§4), to their directory, or to both. */
 export interface MembershipChange {
   readonly members: readonly MemberChange[];
   /**
-   * - `auto`: one step when at most one voter comes or goes, for then every old and every new majority share a server
-   *   (§4.2); through a joint configuration otherwise (§4.3).
-   * - `always`: through a joint configuration that the leader leaves on its own.
-   * - `manual`: through a joint configuration that waits for `leaveJoint`.
+   * - `auto`: uses a joint configuration (§4.3) only if more than one voter is added or removed (§4.2).
+   * - `always`: uses a joint configuration, which the leader leaves automatically.
+   * - `manual`: uses a joint configuration, which stays until `leaveJoint`.
    */
   readonly joint: "auto" | "always" | "manual";
-  /** Takes the place of the directory in force; left out, that stays. */
+  /** Replaces the current directory. If omitted, the directory is unchanged. */
   readonly directory?: MemberDirectory;
 }
 
 /**
- * Why a membership is not changed.
- * - `changeInFlight`: the one before is not committed, or a joint configuration was not left (R21), or leadership is being
- *   handed over (R20).
- * - `termNotCommitted`: no entry of this leader's own term is committed yet (R21).
- * - `alreadyMember`, `notMember`, `notLearner`, `notVoter`: the member is not what the change takes it for.
- * - `notCaughtUp`: the learner lacks too many entries, or has acknowledged none to this leader yet (R22); or it lacks what
- *   witnesses may have compacted (R24).
- * - `noDataVoter`: nobody would be left who votes and has the data.
- * - `noChange`: nothing would be different, or there is no joint configuration to leave.
- * - `badLease`: the lease's figures are out of range.
+ * Why a membership change was refused.
+ * - `changeInFlight`: the previous change is uncommitted or still joint (R21), or a transfer is in progress (R20).
+ * - `termNotCommitted`: the leader has not yet committed an entry of its own term (R21).
+ * - `alreadyMember`, `notMember`, `notLearner`, `notVoter`: the server's current role does not fit the change.
+ * - `notCaughtUp`: the learner is too far behind, has not acknowledged anything to this leader (R22), or lacks
+ *   entries that witnesses may have compacted (R24).
+ * - `noDataVoter`: no voter with data would remain.
+ * - `noChange`: the change has no effect, or there is no joint configuration to leave.
+ * - `badLease`: the lease settings are out of range.
  */
 export type MembershipRefusal =
   | "notLeader"
@@ -59,7 +57,7 @@ export const isJoint = (configuration: Configuration): boolean => configuration.
 export const isMember = ({ voters, outgoing, learners }: Configuration, id: ServerId): boolean =>
   voters.includes(id) || outgoing.includes(id) || learners.includes(id);
 
-/** The configuration that `change` makes of one that is not joint, or why it makes none. */
+/** Applies `change` to a non-joint configuration. Returns the new configuration or a refusal. */
 export function changed(from: Configuration, change: MembershipChange): Configuration | MembershipRefusal {
   const voters = new Set(from.voters);
   const learners = new Set(from.learners);
@@ -81,20 +79,20 @@ export function changed(from: Configuration, change: MembershipChange): Configur
     autoLeave: change.joint !== "manual",
     ...(directory === undefined ? {} : { directory }),
   };
-  // Who leaves by way of a joint configuration is what it was until then.
+  // A removed witness remains a witness for as long as the joint configuration includes it.
   return {
     ...next,
     witnesses: [...new Set([...from.witnesses, ...witnesses])].filter((id) => isMember(next, id)),
   };
 }
 
-/** The new half alone (§4.3). */
+/** Returns the configuration that follows a joint one (§4.3). */
 export function withoutOutgoing(joint: Configuration): Configuration {
   const left = { ...joint, outgoing: [] };
   return { ...left, witnesses: joint.witnesses.filter((id) => isMember(left, id)) };
 }
 
-/** Whether the figures make sense: a time, and a margin that leaves something of it. */
+/** Whether the lease settings are valid. */
 export function isLease({ electionTimeoutMicros, marginPercent }: LeaseSettings): boolean {
   return (
     Number.isSafeInteger(electionTimeoutMicros) &&
@@ -113,7 +111,7 @@ function changeMember(
   const { id } = member;
   switch (member.kind) {
     case "addLearner":
-      // Adding a member that is one would change its kind behind the operator's back (R22).
+      // Adding an existing member again could silently change its role (R22).
       if (voters.has(id) || learners.has(id)) return "alreadyMember";
       learners.add(id);
       if (member.witness) witnesses.add(id);

@@ -11,7 +11,7 @@ import type { Configuration, LeaseSettings } from "./types.js";
 
 type Command = "changeMembership" | "leaveJoint" | "changeLease";
 
-/** Changes the members: in one step where that is safe, through a joint configuration otherwise (§4.2, §4.3). */
+/** Changes the membership in one step if that is safe, otherwise through a joint configuration (§4.2, §4.3). */
 export function handleChangeMembership(state: RaftState, change: MembershipChange): void {
   const early = cannotChange(state);
   if (early !== null) {
@@ -24,7 +24,6 @@ export function handleChangeMembership(state: RaftState, change: MembershipChang
   else if (typeof next !== "string") enter(state, next);
 }
 
-/** For joint configurations that wait for it. */
 export function handleLeaveJoint(state: RaftState): void {
   const { log } = state;
   let refusal = cannotLead(state);
@@ -34,7 +33,7 @@ export function handleLeaveJoint(state: RaftState): void {
   else enter(state, withoutOutgoing(log.configuration));
 }
 
-/** Leases are in force, or not, where the entry is in the log: as the members are (R19, R21). */
+/** Lease settings are part of the configuration, so they apply as soon as the entry is appended (R19, R21). */
 export function handleChangeLease(state: RaftState, lease: LeaseSettings | null): void {
   let refusal = cannotChange(state);
   if (refusal === null && lease !== null && !isLease(lease)) refusal = "badLease";
@@ -46,10 +45,7 @@ export function handleChangeLease(state: RaftState, lease: LeaseSettings | null)
   enter(state, { ...state.log.configuration, lease });
 }
 
-/**
- * Leaves a joint configuration as soon as it is committed; a new leader does so with one that it finds (§4.3, R21).
- * Leaving again is not possible: what is in force then is not joint.
- */
+/** Leaves a committed joint configuration, including one inherited from the previous leader (§4.3, R21). */
 export function leaveJointWhenCommitted(state: RaftState): void {
   const { log } = state;
   const { configuration } = log;
@@ -59,8 +55,8 @@ export function leaveJointWhenCommitted(state: RaftState): void {
 }
 
 /**
- * A leader that is no voter of the configuration any more leads until that is committed, and then steps down (§4.2.2).
- * It tells the others how far they may commit, and the best of them to campaign, so that nobody waits for a timeout.
+ * A leader that is removed as a voter steps down once that change is committed (§4.2.2). It first broadcasts the commit
+ * index and asks the best successor to campaign, so that the group need not wait for a timeout.
  */
 export function stepDownWhenRemoved(state: RaftState): void {
   const { log, options } = state;
@@ -73,7 +69,7 @@ export function stepDownWhenRemoved(state: RaftState): void {
 
 function enter(state: RaftState, configuration: Configuration): void {
   appendOwn(state, configuration);
-  // The majority may be a smaller one from now on.
+  // The new configuration may have a smaller quorum.
   maybeCommit(state);
 }
 
@@ -82,22 +78,22 @@ function cannotLead(state: RaftState): MembershipRefusal | null {
   return state.leader === null ? "noLeader" : "notLeader";
 }
 
-/** One change at a time, and none before this leader knows what is committed (§4.1, R21). */
+/** Allows one change at a time, and none before the leader has committed an entry of its term (§4.1, R21). */
 function cannotChange(state: RaftState): MembershipRefusal | null {
   const { log } = state;
   const refusal = cannotLead(state);
   if (refusal !== null) return refusal;
   if (!hasCommittedInTerm(state)) return "termNotCommitted";
-  // The target was told to take over at the end that the log has now (R20).
+  // A transfer requires that the log does not grow (R20).
   if (state.transfer !== null) return "changeInFlight";
   return isJoint(log.configuration) || log.configurationIndex > state.commitIndex ? "changeInFlight" : null;
 }
 
 /**
- * A voter that has everything still to get counts for the majority and helps nobody reach it (§4.2.1, R22). One that has not
- * acknowledged anything, or needs a snapshot, lacks everything, however few the entries are.
- * Where there are witnesses it has the configuration in force, so everything from before it became a member: that, witnesses
- * may have compacted without it, and could never bring it up to date once the other data members are gone (R24).
+ * Refuses to promote a lagging learner, which would enlarge the quorum without helping to reach it (§4.2.1, R22). A
+ * learner that is being probed or needs a snapshot counts as lagging, however short the log is. In a group with
+ * witnesses, the learner must also have the current configuration entry. Witnesses may have compacted the entries from
+ * before it joined, and could not bring it up to date if the other data members failed (R24).
  */
 function lagging(state: RaftState, change: MembershipChange): MembershipRefusal | null {
   const { log, options, progress } = state;

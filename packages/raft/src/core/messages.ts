@@ -4,11 +4,11 @@ interface Envelope<Kind extends string> {
   readonly kind: Kind;
   readonly from: ServerId;
   readonly to: ServerId;
-  /** The sender's term; in a pre-vote request, and in its grant, the term that is asked for (R2). */
+  /** The sender's term. A pre-vote request and its grant carry the proposed term instead (R2). */
   readonly term: Term;
 }
 
-/** Would you vote for me? Changes nothing at the receiver (thesis §9.6, R2). */
+/** Asks whether the receiver would grant a vote, without changing its state (thesis §9.6, R2). */
 export interface PreVoteRequest extends Envelope<"preVoteRequest"> {
   readonly lastLogIndex: LogIndex;
   readonly lastLogTerm: Term;
@@ -22,7 +22,7 @@ export interface PreVoteResponse extends Envelope<"preVoteResponse"> {
 export interface VoteRequest extends Envelope<"voteRequest"> {
   readonly lastLogIndex: LogIndex;
   readonly lastLogTerm: Term;
-  /** The leader itself asked for this election, so its being heard is no reason to refuse (§3.10, R4). */
+  /** Set for a leadership transfer, in which servers vote even though they still hear the leader (§3.10, R4). */
   readonly transfer: boolean;
 }
 
@@ -30,7 +30,7 @@ export interface VoteResponse extends Envelope<"voteResponse"> {
   readonly granted: boolean;
 }
 
-/** AppendEntries (thesis §3.5). The core names a range; the shell puts the bodies in. */
+/** AppendEntries (thesis §3.5). The core specifies the range, and the shell adds the entry bodies. */
 export interface AppendRequest extends Envelope<"appendRequest"> {
   readonly prevLogIndex: LogIndex;
   readonly prevLogTerm: Term;
@@ -40,43 +40,43 @@ export interface AppendRequest extends Envelope<"appendRequest"> {
 
 export interface AppendResponse extends Envelope<"appendResponse"> {
   readonly success: boolean;
-  /** `prevLogIndex` of the request: tells a stale refusal from a fresh one (R11). */
+  /** Echoed from the request, so that the leader can recognize a stale rejection (R11). */
   readonly prevLogIndex: LogIndex;
-  /** On success: everything up to here is the leader's and durable at the sender. 0 on refusal. */
+  /** On success, the follower's durable log matches the leader's up to this index. Otherwise 0. */
   readonly matchIndex: LogIndex;
-  /** On refusal: the last place at which the logs may agree, and the term there (R13). 0 on success. */
+  /** On rejection, the last index at which the logs may match, and its term (R13). Otherwise 0. */
   readonly hintIndex: LogIndex;
   readonly hintTerm: Term;
 }
 
-/** Keeps followers from campaigning; confirms leadership for reads. Never queues behind entries (C5). */
+/** Keeps followers from campaigning and confirms leadership for reads. Never queued behind entries (C5). */
 export interface HeartbeatRequest extends Envelope<"heartbeatRequest"> {
-  /** min(matchIndex of the receiver, commitIndex) (R10). */
+  /** The leader's commit index, capped at the receiver's matchIndex (R10). */
   readonly commitIndex: LogIndex;
-  /** The newest confirmation round of the leader's term; 0 is none (R18). */
+  /** The leader's latest read confirmation round in this term, or 0 (R18). */
   readonly readRound: number;
-  /** The leader's clock when this was made; 0: it asks for no promise. A lease starts here, not at the answer (R19). */
+  /** The leader's clock at send time, from which its lease runs, or 0 to request no lease promise (R19). */
   readonly sentMicros: number;
-  /** Every data member has everything up to here on disk: as far as a witness may compact (R24). */
+  /** All data members have the log on disk up to this index, so a witness may compact that far (R24). */
   readonly dataDurableIndex: LogIndex;
 }
 
 export interface HeartbeatResponse extends Envelope<"heartbeatResponse"> {
-  /** Echoed: confirms every round up to it (R18). */
+  /** Echoed from the request. It confirms this round and all earlier ones (R18). */
   readonly readRound: number;
-  /** Echoed as a promise to keep this leader for an election timeout; 0 promises nothing (R19). */
+  /** Echoed as a promise to elect no other leader for an election timeout, or 0 for no promise (R19). */
   readonly sentMicros: number;
 }
 
-/** Tells a follower a new commit index when no entry is about to carry it. Not answered. */
+/** Sends a follower a new commit index when no append is about to carry it. There is no response. */
 export interface CommitNotice extends Envelope<"commitNotice"> {
-  /** min(matchIndex of the receiver, commitIndex) (R10). */
+  /** The leader's commit index, capped at the receiver's matchIndex (R10). */
   readonly commitIndex: LogIndex;
 }
 
-/** A follower asks for the index that its waiting reads need (thesis §6.4). */
+/** A follower's request for a read index (thesis §6.4). */
 export interface ReadIndexRequest extends Envelope<"readIndexRequest"> {
-  /** Counts up for the life of the process; with the boot epoch it is never used twice (R18). */
+  /** Increases for the lifetime of the process. Together with `bootEpoch` it is unique (R18). */
   readonly readRound: number;
   readonly bootEpoch: number;
 }
@@ -87,19 +87,19 @@ export interface ReadIndexResponse extends Envelope<"readIndexResponse"> {
   readonly readIndex: LogIndex;
 }
 
-/** Campaign now (§3.10). Names what the receiver must be at for it to mean anything: a stale one is ignored (R20). */
+/** Tells the receiver to campaign now (§3.10). Ignored unless the receiver's log ends at `lastLogIndex` (R20). */
 export interface TimeoutNow extends Envelope<"timeoutNow"> {
   readonly lastLogIndex: LogIndex;
 }
 
 /**
- * The receiver needs what this leader's log does not hold any more (§5.3, R23). The data travels beside it, from shell
- * to shell; it is answered by an append response once the snapshot is installed.
+ * Announces a snapshot to a follower that needs compacted entries (§5.3, R23). The shells transfer the data separately.
+ * The follower replies with an `AppendResponse` once it has installed the snapshot.
  */
 export interface InstallSnapshot extends Envelope<"installSnapshot"> {
-  /** What the snapshot must cover at least. */
+  /** The snapshot covers at least this base. */
   readonly base: LogBase;
-  /** False for a witness: its snapshot is the base alone (R24). */
+  /** False if the receiver is a witness, which needs only the base (R24). */
   readonly withData: boolean;
 }
 

@@ -2,37 +2,37 @@ import type { EntrySizes } from "./entry-sizes.js";
 import { invariant } from "./invariant.js";
 import type { EntryShapes, HardState, LogBase, LogIndex, ServerId } from "./types.js";
 
-/** What a server of a group is configured with. Everything that could differ between two runs comes in here. */
+/** The options of one server in a group. They include every source of nondeterminism. */
 export interface RaftOptions {
   readonly id: ServerId;
-  /** Seed of the randomised timeouts. */
+  /** The seed for the randomized timeouts. */
   readonly seed: number;
-  /** Grows with every start of this server; never used twice (R18). */
+  /** Must increase with every start of this server (R18). */
   readonly bootEpoch: number;
   /** A leader's heartbeat interval. */
   readonly heartbeatTicks: number;
-  /** The shortest election timeout; the actual one is drawn from [this, 1.5 x this). At least 3 heartbeats. */
+  /** The timeout is drawn from [this, 1.5 x this). Must be at least 3 heartbeat intervals. */
   readonly electionTimeoutTicks: number;
-  /** Bytes of entries in one append. One larger entry still goes, alone. */
+  /** The maximum size of the entries in one append. A larger entry is sent by itself. */
   readonly messageBytesMax: number;
-  /** Appends in flight to one follower. */
+  /** The maximum number of unacknowledged appends per follower. */
   readonly inflightMessagesMax: number;
-  /** Bytes in flight to one follower. */
+  /** The maximum size of the unacknowledged entries per follower. */
   readonly inflightBytesMax: number;
-  /** Bytes of proposals that are appended and not yet committed (R14). */
+  /** The maximum size of the leader's uncommitted entries (R14). */
   readonly uncommittedBytesMax: number;
   /**
-   * 0 to 10. A server waits one election timeout longer for each step below 10 before it campaigns (after a dropped
-   * connection: `fastFailoverTicks` longer).
+   * The election priority, from 0 to 10. Each step below 10 delays a campaign by one election timeout, or by
+   * `fastFailoverTicks` per candidate after a dropped connection.
    */
   readonly priority: number;
   /**
-   * After its leader's connection dropped the first of the other voters campaigns within 1 + [0, this) ticks, each
-   * further one this many ticks later; where nobody wins, another campaign follows nearly as soon. 0: dropped connections
-   * are not looked at (R4), and every campaign waits for an election timeout.
+   * After the leader's connection drops, the first voter campaigns within this many ticks, and each further voter this
+   * many ticks later. A failed campaign is retried almost as quickly. With 0, dropped connections are ignored and every
+   * campaign waits for an election timeout (R4).
    */
   readonly fastFailoverTicks: number;
-  /** A learner that lacks more entries than this is not promoted (R22). */
+  /** A learner that is more than this many entries behind is not promoted (R22). */
   readonly promotionLagEntriesMax: number;
 }
 
@@ -48,20 +48,20 @@ export const DEFAULT_RAFT_LIMITS = {
   promotionLagEntriesMax: 1024,
 } as const;
 
-/** The shape of everything that was on disk above the base. */
+/** The metadata of the recovered entries after the base. */
 export interface RestartEntries extends Omit<EntryShapes, "sizes"> {
-  /** As the log hands them over, to one `Raft` alone; or one for each entry, which takes more memory while it starts. */
+  /** An `EntrySizes` is taken over by one `Raft` and must not be shared. An array needs more memory at startup. */
   readonly sizes: EntrySizes | ArrayLike<number>;
 }
 
-/** What was on disk. */
+/** The persistent state that a server starts from. */
 export interface RaftRestart {
   readonly hardState: HardState;
   readonly base: LogBase;
   readonly entries: RestartEntries;
-  /** Applied durably: the checkpoint's D. Known to be committed. */
+  /** The index of the store's last checkpoint. Entries up to it are known to be committed. */
   readonly appliedIndex: LogIndex;
-  /** The store cannot be used; `appliedIndex` is the base's index then (R26). */
+  /** Set if the store is unusable. `appliedIndex` must then be `base.index` (R26). */
   readonly isStoreDamaged?: boolean;
 }
 

@@ -13,20 +13,20 @@ import type {
 import { logIndex } from "./types.js";
 import type { HardState, LogBase, LogIndex, ServerId, Term } from "./types.js";
 
-/** Shared by every Ready that has none of a kind: most have few kinds. */
+/** A shared empty list, since most lists in most Readys are empty. */
 const NOTHING: readonly never[] = [];
 
-/** A write that was handed to the shell and is not known to be on disk. */
+/** A write that was handed to the shell but is not yet reported durable. */
 interface PendingWrite {
   readonly writeSeq: number;
   readonly hardState: HardState | null;
-  /** The last index this write makes durable, less what was overwritten since (R15). 0: it held no entries. */
+  /** The last index that this write makes durable, or 0 if none. Lowered if the log is truncated (R15). */
   lastIndex: LogIndex;
 }
 
 /**
- * Collects effects until the shell takes them. It decides which messages may leave at once and which wait for the
- * disk (R1), and remembers what each write in flight will have made durable.
+ * Collects the core's effects until the shell takes them. It holds back messages that must wait for the disk (R1), and
+ * tracks what each pending write will make durable.
  */
 export class Outbox<P extends Proposal> {
   appended: AppendedProposals<P>[] = [];
@@ -38,7 +38,7 @@ export class Outbox<P extends Proposal> {
   #promises: Message[] = [];
   #hardState: HardState | null = null;
   #base: LogBase | null = null;
-  /** Where the entries begin that no write holds yet; null when every entry is in a write. */
+  /** The first index that is not part of any write yet, or null if there is none. */
   #unwrittenFrom: LogIndex | null = null;
   readonly #pending: PendingWrite[] = [];
   #lastWriteSeq = 0;
@@ -48,17 +48,17 @@ export class Outbox<P extends Proposal> {
     this.#durableIndex = durableIndex;
   }
 
-  /** Entries up to here are on this server's own disk. */
+  /** The last index that is on this server's own disk. */
   get durableIndex(): LogIndex {
     return this.#durableIndex;
   }
 
-  /** For messages that promise nothing about this server's disk. */
+  /** Queues a message that does not depend on this server's disk. */
   send(message: Message): void {
     this.#sendNow.push(message);
   }
 
-  /** For messages that promise term, vote or entries: they leave after everything so far is on disk (R1). */
+  /** Queues a message that vouches for a term, vote or entries. It is sent after all writes so far (R1). */
   promise(message: Message): void {
     if (message.kind === "appendResponse" && message.success) this.#dropCoveredAck(message);
     this.#promises.push(message);
@@ -68,12 +68,12 @@ export class Outbox<P extends Proposal> {
     this.#hardState = { currentTerm, votedFor };
   }
 
-  /** The log has new entries from `from` on; what stood there is gone. */
+  /** Schedules the entries from `from` on for writing, replacing any that the disk has there. */
   saveEntriesFrom(from: LogIndex): void {
     if (this.#unwrittenFrom === null || from < this.#unwrittenFrom) this.#unwrittenFrom = from;
   }
 
-  /** Entries at and above `from` were overwritten: no write in flight may claim them any more (R15). */
+  /** Keeps pending writes from making the truncated indexes, `from` and above, count as durable (R15). */
   truncated(from: LogIndex): void {
     const last = logIndex(from - 1);
     for (const write of this.#pending) if (write.lastIndex > last) write.lastIndex = last;
@@ -81,7 +81,7 @@ export class Outbox<P extends Proposal> {
     if (this.#unwrittenFrom !== null && this.#unwrittenFrom > from) this.#unwrittenFrom = from;
   }
 
-  /** An installed snapshot replaced the whole log: what was to be written is void, what is in flight counts for nothing. */
+  /** Called when a snapshot replaces the whole log. Unwritten and pending entries are void. */
   replaced(base: LogBase): void {
     for (const write of this.#pending) write.lastIndex = logIndex(0);
     if (this.#durableIndex > base.index) this.#durableIndex = base.index;
@@ -89,7 +89,7 @@ export class Outbox<P extends Proposal> {
     this.#base = base;
   }
 
-  /** The write with this number is on disk, and so is every one before it. Returns the newest hard state among them. */
+  /** Marks all writes up to `writeSeq` as durable, and returns the latest hard state among them. */
   persisted(writeSeq: number): HardState | null {
     invariant(writeSeq <= this.#lastWriteSeq, "only a write that was handed out can be persisted");
     let hardState: HardState | null = null;
@@ -104,7 +104,6 @@ export class Outbox<P extends Proposal> {
     return hardState;
   }
 
-  /** Whether a Ready would hold anything of this. */
   get isEmpty(): boolean {
     return (
       this.#sendNow.length === 0 &&
@@ -128,8 +127,8 @@ export class Outbox<P extends Proposal> {
   }
 
   /**
-   * The write that is due, or null. Messages that wait for the disk while nothing is to be written and nothing is in
-   * flight leave at once: what they promise is on disk already.
+   * Returns the next write, or null. If nothing is unwritten or pending, held-back messages are released for immediate
+   * sending, because everything that they vouch for is already on disk.
    */
   takeWrite(log: LogShape): StorageWrite | null {
     const { lastIndex } = log;
@@ -198,7 +197,7 @@ export class Outbox<P extends Proposal> {
     return taken;
   }
 
-  /** One acknowledgement of the largest match says what several would. */
+  /** Drops the previous queued acknowledgement if `message` supersedes it. */
   #dropCoveredAck(message: Extract<Message, { kind: "appendResponse" }>): void {
     const last = this.#promises.at(-1);
     if (

@@ -4,8 +4,8 @@ import type { RaftState } from "./state.js";
 import type { Configuration, LogIndex } from "./types.js";
 
 /**
- * Appends an entry that no client asked for: the no-op that opens a leader's term (§6.4), or a configuration, which is
- * in force from this moment on (§4.1, R21). Never refused for want of room (R14).
+ * Appends a new leader's no-op (§6.4) or a configuration, which takes effect immediately (§4.1, R21). These entries are
+ * exempt from the limit on uncommitted bytes (R14).
  */
 export function appendOwn(state: RaftState, configuration: Configuration | null): LogIndex {
   const { log, outbox } = state;

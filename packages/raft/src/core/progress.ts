@@ -5,45 +5,45 @@ import { logIndex } from "./types.js";
 import type { LogIndex } from "./types.js";
 
 /**
- * - `probe`: where the logs agree is not known; one append at a time, until one succeeds.
- * - `replicate`: appends are pipelined, `nextIndex` runs ahead of the acknowledgements.
- * - `snapshot`: the member needs what is compacted; nothing is appended until it has a snapshot (§5.3).
+ * - `probe`: the leader does not know where the logs match, and sends one append at a time until one succeeds.
+ * - `replicate`: appends are pipelined, and `nextIndex` runs ahead of the acknowledgements.
+ * - `snapshot`: the member needs compacted entries, and gets no appends until it has a snapshot (§5.3).
  */
 export type ProgressState = "probe" | "replicate" | "snapshot";
 
-/** What a leader knows of one member's log (§3.5). `matchIndex < nextIndex` always (R11). */
+/** The leader's view of one member's log (§3.5). `matchIndex < nextIndex` always holds (R11). */
 export class Progress {
   matchIndex: LogIndex = logIndex(0);
   nextIndex: LogIndex;
   state: ProgressState = "probe";
-  /** While probing: an append is out, and nothing more goes until it, or a heartbeat, is answered. */
+  /** Whether a probe is outstanding. The next one waits for a response to it or to a heartbeat. */
   probeSent = false;
-  /** The leader's tick at which it last answered anything (R7). */
+  /** The leader's tick count at the member's last response (R7). */
   heardTick: number;
-  /** In the state `snapshot`: the index that the snapshot under way covers; otherwise 0. */
+  /** The index of the snapshot being sent, or 0. */
   snapshotIndex: LogIndex = logIndex(0);
-  /** It was sent a snapshot, and has not had all since that was committed: cut now, the log would bring it another one (R23). */
+  /** Set from a snapshot until the member reaches the commit index. Compacting meanwhile would force another (R23). */
   catchingUp = false;
-  /** The leader's clock in the newest heartbeat that this member answered with a promise (R19). */
+  /** The send time of the latest heartbeat that this member answered with a lease promise (R19). */
   promisedSentMicros = 0;
-  /** The commit index that this member was last told. */
+  /** The last commit index sent to this member. */
   commitSent: LogIndex = logIndex(0);
-  /** The leader's tick at which a heartbeat's answer last brought an empty append, or a probe once more (R12). */
+  /** The tick at which a heartbeat response last triggered an empty append or a repeated probe (R12). */
   askedAgainTick = -Infinity;
-  /** The newest confirmation round that this member answered (R18). */
+  /** The latest read confirmation round that this member answered (R18). */
   readRoundAcked = 0;
-  /** The leader's tick at which it was last found not to take over when told to, as with a damaged store; 0: never (R26). */
+  /** The tick at which the member last failed to take over leadership, e.g. with a damaged store, or 0 (R26). */
   declinedTick = 0;
   readonly inflights: Inflights;
 
   constructor(nextIndex: LogIndex, options: RaftOptions, nowTick: number) {
     this.nextIndex = nextIndex;
-    // It has an election timeout to answer for the first time.
+    // A new member gets one election timeout for its first response.
     this.heardTick = nowTick;
     this.inflights = new Inflights(options.inflightMessagesMax, options.inflightBytesMax);
   }
 
-  /** Nothing may be sent but an empty append after a heartbeat reply (R12). */
+  /** While paused, the leader sends only an empty append after each heartbeat response (R12). */
   get paused(): boolean {
     switch (this.state) {
       case "probe":
@@ -71,7 +71,7 @@ export class Progress {
     this.catchingUp = true;
   }
 
-  /** The snapshot was delivered (or was not): it is found out with the next heartbeat's answer where the logs agree. */
+  /** Returns to probing after a snapshot was sent or failed. The next heartbeat response triggers the probe. */
   snapshotDone(ok: boolean): void {
     const behind = ok ? Math.max(this.matchIndex, this.snapshotIndex) : this.matchIndex;
     this.catchingUp &&= ok;
@@ -88,7 +88,7 @@ export class Progress {
     this.inflights.clear();
   }
 
-  /** An append with entries up to `lastIndex` left. */
+  /** Records that an append with entries up to `lastIndex` was sent. */
   sent(lastIndex: LogIndex, bytes: number): void {
     if (this.state === "probe") {
       this.probeSent = true;
@@ -98,7 +98,7 @@ export class Progress {
     this.inflights.add(lastIndex, bytes);
   }
 
-  /** Returns whether `matchIndex` grew; a stale acknowledgement changes nothing (R11). */
+  /** Returns whether `matchIndex` advanced. A stale acknowledgement changes nothing (R11). */
   acknowledged(index: LogIndex): boolean {
     if (index <= this.matchIndex) return false;
     this.matchIndex = index;
@@ -108,14 +108,14 @@ export class Progress {
   }
 
   /**
-   * A refusal of the append behind `prevLogIndex`; `retryFrom` is the last place where the logs may agree.
-   * Returns whether it was news (R11).
+   * Handles a rejected append. `retryFrom` is the last index at which the logs may match. Returns false if the
+   * rejection is stale (R11).
    */
   refused(prevLogIndex: LogIndex, retryFrom: LogIndex): boolean {
-    // Known already: that is why a snapshot is under way.
+    // A snapshot is already on its way to repair the log.
     if (this.state === "snapshot") return false;
     if (this.state === "replicate") {
-      // Everything up to matchIndex was acknowledged, so such a refusal is older than that acknowledgement.
+      // The member has since acknowledged this index, so the rejection is stale.
       if (prevLogIndex <= this.matchIndex) return false;
       this.becomeProbe();
       return true;

@@ -4,7 +4,7 @@ import { isWitness } from "./state.js";
 import type { RaftState } from "./state.js";
 import type { LogIndex } from "./types.js";
 
-/** Appends what a leader may append; everything else is refused with the reason and the leader, and nothing is done. */
+/** Appends as many proposals as allowed, and rejects the rest with a reason and a leader hint. */
 export function handlePropose<P extends Proposal>(state: RaftState<P>, proposals: readonly P[]): void {
   if (state.role !== "leader") {
     reject(state, proposals, state.leader === null ? "noLeader" : "notLeader");
@@ -14,7 +14,7 @@ export function handlePropose<P extends Proposal>(state: RaftState<P>, proposals
     reject(state, proposals, "storeDamaged");
     return;
   }
-  // The target must hold everything when it campaigns, so nothing is added meanwhile (§3.10, R20).
+  // The transfer target needs the whole log to campaign, so the log must not grow (§3.10, R20).
   if (state.transfer !== null) {
     reject(state, proposals, "transferring");
     return;
@@ -45,7 +45,7 @@ export function handlePropose<P extends Proposal>(state: RaftState<P>, proposals
   if (accepted < proposals.length) reject(state, proposals.slice(accepted), "overloaded");
 }
 
-/** Never refuses when nothing is uncommitted, however large the entry (R14). */
+/** If nothing is uncommitted, an entry of any size fits (R14). */
 function fits(state: RaftState, bytes: number): boolean {
   return state.uncommittedBytes === 0 || state.uncommittedBytes + bytes <= state.options.uncommittedBytesMax;
 }

@@ -5,12 +5,12 @@ import { lacksData } from "./state.js";
 import type { RaftState } from "./state.js";
 
 /**
- * The leader is lost, and nobody has its place yet. Who asked may have come to somebody who still counted that leader as
- * heard, or who has entries that the candidate lacks; or two asked at one time, and each voted for itself. So the next
- * campaign follows soon, and not after an election timeout. Its pre-vote disturbs nobody who hears a leader (R4).
+ * Schedules another campaign well before the election timeout, while a lost leader has no successor. The last campaign
+ * may have failed because voters still counted the old leader as alive, had longer logs, or split the vote. Retrying is
+ * harmless, since a pre-vote cannot disturb a working leader (R4).
  *
- * Never with leases, which rest on every follower waiting its timeout out (R19); nor at a witness, which would only hand
- * over again (R24).
+ * This is disabled with leases, which rely on every follower waiting for its full timeout (R19), and on a witness,
+ * which would only transfer leadership again (R24).
  */
 export function campaignSoon(state: RaftState): void {
   const { configuration } = state.log;
@@ -21,7 +21,7 @@ export function campaignSoon(state: RaftState): void {
   const soon = fastFailoverTicks + (PRIORITY_MAX - priority) * round + state.random.below(round);
   const at = state.electionElapsedTicks + soon;
   if (at >= state.electionTimeoutTicks) return;
-  // Until a leader is heard: then the timeout is drawn again.
+  // The flag makes the server draw a normal timeout again when it hears from a leader.
   state.leaderConnectionLost = true;
   state.electionTimeoutTicks = at;
 }

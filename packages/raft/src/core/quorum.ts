@@ -2,14 +2,13 @@ import type { Configuration, ServerId } from "./types.js";
 
 export type VoteOutcome = "won" | "lost" | "pending";
 
-/** A strict majority. */
 export function majority(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
 /**
- * The largest number that a majority of `voters` has reached; the minimum over both halves while joint (§4.3).
- * `reachedBy` gives what one voter has reached. Infinity when there are no voters at all.
+ * Returns the largest value that a majority of voters has reached, or Infinity if there are no voters. A joint
+ * configuration needs a majority of both halves (§4.3).
  */
 export function quorumReached(configuration: Configuration, reachedBy: (voter: ServerId) => number): number {
   const incoming = halfReached(configuration.voters, reachedBy);
@@ -23,7 +22,7 @@ const scratch: number[] = [];
 function halfReached(voters: readonly ServerId[], reachedBy: (voter: ServerId) => number): number {
   if (voters.length === 0) return Infinity;
   scratch.length = 0;
-  // Sorted while it is filled, the largest first: groups are small, and a general sort costs more than it saves.
+  // An insertion sort in descending order. Groups are small, so this is faster than `Array.sort`.
   for (const voter of voters) {
     const reached = reachedBy(voter);
     let at = scratch.length;
@@ -36,7 +35,7 @@ function halfReached(voters: readonly ServerId[], reachedBy: (voter: ServerId) =
   return scratch[majority(voters.length) - 1] ?? 0;
 }
 
-/** Tells whether an election is decided. While joint it takes a majority of both halves (§4.3). */
+/** Tallies an election. A joint configuration needs a majority of both halves (§4.3). */
 export function voteOutcome(
   configuration: Configuration,
   votes: ReadonlyMap<ServerId, boolean>,
@@ -65,7 +64,7 @@ export function isVoter(configuration: Configuration, id: ServerId): boolean {
   return configuration.voters.includes(id) || configuration.outgoing.includes(id);
 }
 
-/** Everyone who gets the log: voters of both halves and learners, each once, in a fixed order. */
+/** Returns all voters, outgoing voters and learners, without duplicates and in a fixed order. */
 export function members(configuration: Configuration): ServerId[] {
   return [...new Set([...configuration.voters, ...configuration.outgoing, ...configuration.learners])];
 }

@@ -34,17 +34,16 @@ import type { Configuration, IndexRange, LogBase, LogIndex, ServerId, Term } fro
 import { handOverFromWitness, witnessCompactable } from "./witness.js";
 
 /**
- * One server of one group: events in, effects out. Synchronous and total; no clock, no I/O, no randomness of its own.
- *
- * The contract of the shell:
- * - step everything that has arrived, then take one `ready()`;
- * - put the bodies of `appended` (and of received entries) where `write`, `sendNow` and `apply` will look for them;
- * - send `sendNow` at once; hand `write` to the log, and when it is on disk send its `thenSend` and step `persisted`;
- *   writes reach the disk in the order of their numbers;
- * - apply `apply` in order, and step `applied`; it may overlap with writes;
- * - do what `snapshots` says in order, before the `apply` of the same Ready; an `installSnapshot` that is sent with data
- *   is followed by the data, and by `snapshotReported`;
- * - a failed write is the end of this server (R17, W1): stop stepping it.
+ * One server of one Raft group: events in, effects out. It is synchronous and has no clock, I/O or randomness of its
+ * own. The caller that supplies those is the *shell*, and it must:
+ * - step all events that have arrived, then call `ready()` once;
+ * - keep the bodies of `appended` and received entries, which `write`, `sendNow` and `apply` refer to;
+ * - send `sendNow` at once;
+ * - persist each `write` in order, and once it is on disk, send its `thenSend` and step `persisted`;
+ * - apply `apply` in order and step `applied`, which may overlap with writes;
+ * - perform `snapshots` in order, before the `apply` of the same Ready;
+ * - follow an `installSnapshot` that has `withData` by the data, then step `snapshotReported`;
+ * - stop stepping for good after a failed write (R17, W1).
  */
 export class Raft<P extends Proposal = Proposal> {
   readonly #state: RaftState<P>;
@@ -58,10 +57,10 @@ export class Raft<P extends Proposal = Proposal> {
   }
 
   /**
-   * Takes in one event. Effects are collected until `ready()` is called.
-   * @param nowMicros a monotonic clock in whole microseconds, above 0, read after the event happened. With every step or
-   *   with none; where there is none no lease is ever used (R19).
-   * @throws {InvariantViolation} our own bug, here or in the shell; the process must end (C6).
+   * Processes one event. Its effects are collected until `ready()` is called.
+   * @param nowMicros a monotonic clock in whole microseconds, above 0, read after the event happened. Pass it on
+   *   every step or on none. Without it, leases are never used (R19).
+   * @throws {InvariantViolation} on a bug in the core or the shell. The process must exit (C6).
    */
   step(event: RaftEvent<P>, nowMicros: number | null = null): void {
     const state = this.#state;
@@ -127,7 +126,7 @@ export class Raft<P extends Proposal = Proposal> {
     if (state.role === "leader") this.#leaderDuties();
   }
 
-  /** Everything that is to be done since the last call, or null. */
+  /** Returns the effects collected since the last call, or null if there are none. */
   ready(): Ready<P> | null {
     const state = this.#state;
     const { log, outbox } = state;
@@ -137,7 +136,7 @@ export class Raft<P extends Proposal = Proposal> {
     const apply = this.#takeApply();
     const compactable = this.#takeCompactable();
     if (softState === null && apply === null && compactable === null && outbox.isEmpty) return null;
-    // Messages that need not wait after all join those that leave now.
+    // `takeWrite` must come first, because it can release held-back messages into `sendNow`.
     const write = outbox.takeWrite(log);
     return {
       softState,
@@ -153,7 +152,6 @@ export class Raft<P extends Proposal = Proposal> {
     };
   }
 
-  /** For people, metrics and the checker of invariants. */
   status(): RaftStatus {
     return raftStatus(this.#state);
   }
@@ -164,29 +162,29 @@ export class Raft<P extends Proposal = Proposal> {
   }
 
   /**
-   * What stands at `index` as the base under a log: to be written before `compacted` is stepped, and the name of a
-   * snapshot that is taken there. Null outside the log.
+   * Returns the log base at `index`, or null outside the log. The shell persists it before stepping `compacted`, and
+   * uses it to label a snapshot taken at `index`.
    */
   baseAt(index: LogIndex): LogBase | null {
     return this.#state.log.baseAt(index);
   }
 
-  /** Whether a read that was granted may be answered now that its value was read: its lease may have ended (R19). */
+  /** Whether a granted read may still be answered. Call it after reading the value, as leases expire (R19). */
   leaseHolds(grant: ReadGrant, nowMicros: number): boolean {
     return leaseHolds(this.#state, grant, nowMicros);
   }
 
-  /** Whether chunks of a snapshot that `from` began to send in `sentTerm` are to be taken in (R23). */
+  /** Whether to accept chunks of a snapshot that `from` began to send in `sentTerm` (R23). */
   expectsSnapshot(from: ServerId, sentTerm: Term): boolean {
     return expectsSnapshot(this.#state, from, sentTerm);
   }
 
-  /** Whether a snapshot of `index` may take the place of the damaged store now, with the log left as it is (R26). */
+  /** Whether a snapshot at `index` may replace the damaged store now, while the log is kept (R26). */
   mayRestoreStore(index: LogIndex): boolean {
     return mayRestoreStore(this.#state, index);
   }
 
-  /** A follower with data that has nothing to do: `ready()` would give null. False also where only `ready()` itself can tell. */
+  /** If true, `ready()` would return null. It is always false on a leader, a candidate or a witness. */
   get isIdle(): boolean {
     const { applyFrom, commitIndex, followerReads, log, options, outbox, role } = this.#state;
     if (role !== "follower" || log.configuration.witnesses.includes(options.id)) return false;
@@ -198,12 +196,11 @@ export class Raft<P extends Proposal = Proposal> {
     return this.#state.role === "leader";
   }
 
-  /** The one in force: the latest in the log (R21). Another object whenever it is another one. */
+  /** The latest configuration in the log (R21). A change always produces a new object. */
   get configuration(): Configuration {
     return this.#state.log.configuration;
   }
 
-  /** Where it stands in the log. */
   get configurationIndex(): LogIndex {
     return this.#state.log.configurationIndex;
   }
@@ -212,12 +209,12 @@ export class Raft<P extends Proposal = Proposal> {
     return this.#state.commitIndex;
   }
 
-  /** What a leader does on its own as soon as it can, whatever the event was. */
+  /** Runs the steps that a leader takes on its own initiative, after every event. */
   #leaderDuties(): void {
     const state = this.#state;
     leaveJointWhenCommitted(state);
     handOverFromWitness(state);
-    // A witness that is of no use has left it to another one.
+    // A witness that cannot help any data member may just have stepped down.
     if (state.role !== "leader") return;
     advanceTransfer(state);
     stepDownWhenRemoved(state);
@@ -237,7 +234,7 @@ export class Raft<P extends Proposal = Proposal> {
   #applied(index: LogIndex): void {
     const state = this.#state;
     invariant(index < state.applyFrom, "only what was handed out is applied");
-    // What was being applied when a snapshot took its place is covered by that (R23).
+    // A snapshot installed in the meantime may already have advanced the index further (R23).
     if (index > state.appliedIndex) state.appliedIndex = index;
   }
 

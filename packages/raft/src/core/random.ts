@@ -1,6 +1,6 @@
-/** Source of the randomised election timeouts. The core has no randomness of its own: everything follows from the seed. */
+/** A seeded generator for election timeouts, which keeps the core deterministic. */
 export interface Random {
-  /** A whole number in [0, bound). */
+  /** Returns an integer in [0, bound). */
   below(bound: number): number;
 }
 

@@ -7,28 +7,28 @@ import type { RemoteRead } from "./read-state.js";
 import type { RaftState } from "./state.js";
 import type { LogIndex } from "./types.js";
 
-/** A linearizable read of this server's own clients (thesis §6.4). */
+/** Queues a linearizable read from a local client (thesis §6.4). */
 export function handleRead(state: RaftState, readId: number): void {
   if (state.role === "leader") state.leaderReads.waiting.push(readId);
   else if (state.leader !== null) state.followerReads.waiting.push(readId);
   else state.outbox.rejected.push({ kind: "read", readId, reason: "noLeader", leader: null });
 }
 
-/** A read of its own clients that a lease had granted, and that was not answered before the lease ended (R19). */
+/** Queues a read again whose lease expired before it was answered (R19). */
 export function handleReadByMajority(state: RaftState, readId: number): void {
   if (state.role === "leader") state.leaderReads.waitingForMajority.push(readId);
-  // Only leaders grant by a lease.
+  // Followers never grant reads by lease, so an ordinary read will do.
   else handleRead(state, readId);
 }
 
 export function handleReadIndexRequest(state: RaftState, message: ReadIndexRequest): void {
   if (state.role !== "leader") return;
   const { from, readRound, bootEpoch } = message;
-  // An answer to a round serves the earlier ones of the same life, so the newest is all that is kept of a follower.
+  // A response also covers the follower's earlier rounds, so only its latest request is kept.
   state.leaderReads.waitingRemote.set(from, { from, readRound, bootEpoch });
 }
 
-/** An answer to a round serves every earlier one too, and none of another life of this server (R18). */
+/** A response covers its round and all earlier ones, but none from before this server restarted (R18). */
 export function handleReadIndexResponse(state: RaftState, message: ReadIndexResponse): void {
   if (message.bootEpoch !== state.options.bootEpoch) return;
   const { followerReads, outbox } = state;
@@ -45,8 +45,8 @@ export function handleReadIndexResponse(state: RaftState, message: ReadIndexResp
 }
 
 /**
- * Once a Ready: confirms the round under way if a majority has answered it, and starts the next with everything that
- * waits. A round's heartbeats leave after the reads in it came, never before (R18).
+ * Called once per Ready. Confirms the current round if a majority has answered, and starts the next round for all
+ * waiting reads. A round's heartbeats are always sent after its reads arrived (R18).
  */
 export function advanceReads(state: RaftState): void {
   if (state.role === "leader") {
@@ -58,7 +58,7 @@ export function advanceReads(state: RaftState): void {
   }
 }
 
-/** Counted by the shell's ticks: a request or its answer may have been lost. */
+/** Called on every tick. Resends the read index request, in case it or its response was lost. */
 export function repeatReadRequest(state: RaftState): void {
   const { followerReads, options } = state;
   if (state.leader === null || followerReads.asked.length === 0) return;
@@ -66,7 +66,7 @@ export function repeatReadRequest(state: RaftState): void {
   if (followerReads.elapsedTicks >= options.heartbeatTicks) sendReadRequest(state);
 }
 
-/** The leader's own reads need nobody's answer while its lease lasts (R19). Those of followers are always confirmed. */
+/** Grants the leader's local reads while its lease is valid (R19). Followers' reads always need a round. */
 function grantByLease(state: RaftState): void {
   const { leaderReads } = state;
   if (leaderReads.waiting.length === 0) return;
@@ -81,7 +81,7 @@ function startRound(state: RaftState): void {
   const { waiting, waitingForMajority, waitingRemote } = leaderReads;
   const count = waiting.length + waitingForMajority.length + waitingRemote.size;
   if (leaderReads.round !== null || count === 0) return;
-  // Before the leader's own first entry is committed, its commit index may lie behind what was acknowledged (R18).
+  // Until the leader commits an entry of its term, its commit index may lag behind acknowledged writes (R18).
   if (!hasCommittedInTerm(state)) return;
   leaderReads.lastRound += 1;
   leaderReads.round = {
@@ -96,7 +96,7 @@ function startRound(state: RaftState): void {
   leaderReads.waitingForMajority = [];
   waitingRemote.clear();
   askForRound(state);
-  // A group of one is its own majority.
+  // A single voter is its own majority.
   confirmRound(state);
 }
 

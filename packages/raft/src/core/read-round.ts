@@ -3,16 +3,16 @@ import { quorumReached } from "./quorum.js";
 import type { RaftState } from "./state.js";
 import type { ServerId } from "./types.js";
 
-/** After so many ticks without a confirmation everybody is asked: one of the few may be gone, and another one would do. */
+/** A round that is unconfirmed after this many ticks is sent to all members, in case a fast one has failed. */
 const PATIENCE_TICKS = 2;
 
 /**
- * Whom a confirmation round goes to. A majority must answer (R18), and more heartbeats than that are for nothing: with three
- * members half of what a round costs, and rounds are most of what a read costs when few wait for each.
+ * Sends a read confirmation round to as few members as possible. Only a majority must answer (R18). With three members
+ * that halves the cost of a round, which dominates the cost of reads under light load.
  *
- * So a round goes to those who confirmed the last one that everybody was asked for. Everybody is asked for a round that is
- * under way at one of the leader's regular heartbeats, and the answers say who is quick now; also when the few do not answer
- * for a moment, or the connection to one of them drops.
+ * The round goes to the members that confirmed the last broadcast round. A round is broadcast if it is pending at a
+ * regular heartbeat, if the chosen members are slow to answer, or if one of them disconnects. The responses then show
+ * which members are fastest now.
  */
 export function askForRound(state: RaftState): void {
   const { quick } = state.leaderReads;
@@ -20,7 +20,7 @@ export function askForRound(state: RaftState): void {
   else broadcastHeartbeats(state);
 }
 
-/** The round that was just confirmed tells who is quick. */
+/** Remembers the members that confirmed a broadcast round first. */
 export function noteQuick(state: RaftState, round: number): void {
   const quick: ServerId[] = [];
   for (const [peer, { readRoundAcked }] of state.progress) {
@@ -36,7 +36,7 @@ export function tickRound(state: RaftState): void {
   if (round.ticks >= PATIENCE_TICKS) broadcastHeartbeats(state);
 }
 
-/** The connection from a member dropped: it will not answer. */
+/** Called when a member disconnects. If it was one of the fast members, falls back to broadcasting. */
 export function notQuick(state: RaftState, peer: ServerId): void {
   const { leaderReads } = state;
   if (leaderReads.quick?.includes(peer) !== true) return;

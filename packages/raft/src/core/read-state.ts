@@ -1,43 +1,43 @@
 import type { LogIndex, ServerId } from "./types.js";
 
-/** A round of a follower's reads that waits at the leader. */
+/** A follower's read index request that is waiting at the leader. */
 export interface RemoteRead {
   readonly from: ServerId;
   readonly readRound: number;
   readonly bootEpoch: number;
 }
 
-/** Reads at a leader. One confirmation round serves all that wait (R18). */
+/** The leader's pending reads. One confirmation round serves all reads that waited for it (R18). */
 export interface LeaderReads {
-  /** The number of the newest round of this term; 0 before the first. */
+  /** The latest round number in this term, or 0. */
   lastRound: number;
-  /** The round whose confirmation is under way, or null. */
+  /** The round that awaits confirmation, or null. */
   round: {
     readonly number: number;
     readonly readIndex: LogIndex;
     readonly local: readonly number[];
     readonly remote: readonly RemoteRead[];
-    /** Every member was asked, and not those alone who answered quickly before. */
+    /** Whether the round was sent to all members, and not just to the fast ones. */
     askedAll: boolean;
     ticks: number;
   } | null;
-  /** Who confirmed the last round that every member was asked for; null: to be found out. */
+  /** The members that confirmed the last broadcast round, or null if unknown. */
   quick: readonly ServerId[] | null;
-  /** The leader's own reads that came after that round was sent: they go into the next one. */
+  /** Local reads that wait for the next round. */
   waiting: number[];
-  /** As `waiting`, of reads that no lease may grant (R19). */
+  /** Like `waiting`, for reads that must not be granted by a lease (R19). */
   waitingForMajority: number[];
-  /** The newest waiting round of each follower. */
+  /** The latest waiting request of each follower. */
   readonly waitingRemote: Map<ServerId, RemoteRead>;
 }
 
-/** Reads at a follower, on their way to the leader. */
+/** A follower's reads that await a read index from the leader. */
 export interface FollowerReads {
-  /** Never goes back while the process lives; with the boot epoch it is unique (R18). */
+  /** Increases for the lifetime of the process. Together with the boot epoch it is unique (R18). */
   lastRound: number;
-  /** Asked for with `round`; an answer to a round serves every earlier one too. */
+  /** Reads whose request was sent. A response covers its round and all earlier ones. */
   asked: { readonly readId: number; readonly round: number }[];
-  /** Not asked for yet. */
+  /** Reads whose request has not been sent yet. */
   waiting: number[];
   elapsedTicks: number;
 }

@@ -14,7 +14,7 @@ import type {
 
 export type Role = "follower" | "preCandidate" | "candidate" | "leader";
 
-/** Who leads, as far as this server knows. */
+/** This server's role and its view of the leadership. */
 export interface SoftState {
   readonly role: Role;
   readonly currentTerm: Term;
@@ -22,31 +22,31 @@ export interface SoftState {
 }
 
 /**
- * One atomic batch for the log (W3). `thenSend` leaves only after its fsync (§3.8, R1).
- * With neither hard state, base nor entries it is a barrier: its messages wait for the writes before it.
+ * One atomic batch for the log (W3). `thenSend` may be sent only after the fsync (§3.8, R1). A write without hard
+ * state, base or entries is a barrier: its messages wait for the earlier writes.
  */
 export interface StorageWrite {
-  /** Counts up from 1. Comes back in `persisted`. */
+  /** Counts up from 1. The shell returns it in the `persisted` event. */
   readonly writeSeq: number;
   readonly hardState: HardState | null;
-  /** An installed snapshot's: everything that the log held is gone, `entries` follow it (R23). */
+  /** The base of an installed snapshot. It replaces the whole log, and `entries` follow it (R23). */
   readonly base: LogBase | null;
   /**
-   * Ascending and contiguous. The first one's `from` may lie inside the log: what stood there and behind is replaced.
-   * The bodies are those that were proposed or received with the same index and term.
+   * Ascending and contiguous runs. If they start inside the log, they replace all entries from there on. The bodies are
+   * the ones that were proposed or received with the same index and term.
    */
   readonly entries: readonly TermRun[];
   readonly thenSend: readonly Message[];
 }
 
-/** Proposals that now stand in the log, at `firstIndex` and following. Appended, not committed. */
+/** Proposals that were appended from `firstIndex` on. They are not committed yet. */
 export interface AppendedProposals<P extends Proposal> {
   readonly firstIndex: LogIndex;
   readonly term: Term;
-  /** Empty for the entries that are the leader's own: the no-op, a configuration. */
+  /** Empty for a no-op or a configuration entry. */
   readonly proposals: readonly P[];
   readonly kind: "command" | "noop" | "configuration";
-  /** Of a configuration entry, whose body is `encodeConfiguration` of it; otherwise null. */
+  /** Set only for a configuration entry, whose body is `encodeConfiguration(configuration)`. */
   readonly configuration: Configuration | null;
 }
 
@@ -56,21 +56,21 @@ export interface ReadGrant {
   readonly index: LogIndex;
   readonly term: Term;
   /**
-   * Granted by a lease that ends then; null: confirmed by a majority. `Raft.leaseHolds` says, once the value was read
-   * and before it is answered, whether it may be (R19).
+   * The expiry of the lease that granted the read, or null if a majority confirmed it. Check `Raft.leaseHolds` after
+   * reading the value and before answering (R19).
    */
   readonly leaseEndMicros: number | null;
 }
 
 /**
- * - `notLeader`: this server does not lead; `leader` is the hint.
- * - `noLeader`: nobody is known to lead.
- * - `leadershipLost`: the read was waiting for a confirmation that will not come.
- * - `overloaded`: the cap on uncommitted bytes is reached (R14).
- * - `transferring`: leadership is being handed over (R20).
- * - `witness`: this server leads, but only until a data member has caught up (R24).
- * - `storeDamaged`: the same, of a server whose store is damaged (R26).
- * Nothing was appended in any of them.
+ * Why a proposal or read was rejected. A rejected proposal was not appended.
+ * - `notLeader`: this server is not the leader. `leader` is a hint.
+ * - `noLeader`: no leader is known.
+ * - `leadershipLost`: the leader changed while the read awaited confirmation.
+ * - `overloaded`: the limit on uncommitted bytes is reached (R14).
+ * - `transferring`: a leadership transfer is in progress (R20).
+ * - `witness`: this leader is a witness, and leads only until a data member has caught up (R24).
+ * - `storeDamaged`: this leader's store is damaged, and it leads only as a witness would (R26).
  */
 export type RejectionReason =
   | "notLeader"
@@ -96,14 +96,14 @@ export type Rejection<P extends Proposal> =
     };
 
 /**
- * Why leadership is not handed over.
- * - `inProgress`: a transfer to another member is under way.
- * - `noTarget`: the member named is no voter with data, or is this leader; or none can be chosen.
- * - `expired`: the target did not take over within an election timeout; proposals are accepted again (R20).
+ * Why a leadership transfer failed.
+ * - `inProgress`: a transfer to another member is in progress.
+ * - `noTarget`: the target is the leader itself or not a voter with data, or no suitable target exists.
+ * - `expired`: the target did not take over within an election timeout. Proposals are accepted again (R20).
  */
 export type TransferRefusal = "notLeader" | "noLeader" | "inProgress" | "noTarget" | "expired";
 
-/** A command of an operator that was not, or could not be, carried out. Nothing was appended. */
+/** An administrative command that was refused or failed. Nothing was appended. */
 export type Refusal =
   | {
       readonly command: "transferLeadership";
@@ -117,12 +117,11 @@ export type Refusal =
     };
 
 /**
- * What to do about a snapshot (R23).
- * - `receive`: the leader `from` is about to send one; take its data in beside the live store, then step
- *   `snapshotReceived`. Chunks of another leader or term are refused.
- * - `install`: make the received data live, after the `write` of the same Ready is on disk and before anything behind it
- *   is applied.
- * - `discard`: what was received, or is still coming, is not needed.
+ * A snapshot action for the shell (R23).
+ * - `receive`: store the data from leader `from` next to the live store, then step `snapshotReceived`. Reject
+ *   chunks from any other leader or term.
+ * - `install`: make the received data live, after this Ready's `write` is on disk and before applying later entries.
+ * - `discard`: drop the data that was received or is still arriving.
  */
 export type SnapshotTask =
   | { readonly kind: "receive"; readonly from: ServerId; readonly term: Term; readonly base: LogBase }
@@ -130,23 +129,22 @@ export type SnapshotTask =
   | { readonly kind: "discard" };
 
 /**
- * What the shell must do now, in any order, save that `appended` names bodies that the other parts refer to, and that
- * `snapshots` come before `apply`.
+ * The work for the shell. It may be done in any order, except that `appended` comes first, because other fields refer
+ * to its bodies, and `snapshots` come before `apply`.
  */
 export interface Ready<P extends Proposal = Proposal> {
-  /** Set when role, term or leader changed since the last Ready. */
+  /** Set if the role, term or leader changed since the last Ready. */
   readonly softState: SoftState | null;
   readonly appended: readonly AppendedProposals<P>[];
-  /** A leader's appends do not wait for its own disk (thesis §10.2.1). */
+  /** Messages to send at once. A leader's appends do not wait for its own disk (thesis §10.2.1). */
   readonly sendNow: readonly Message[];
   readonly write: StorageWrite | null;
-  /** Committed and contiguous; may be applied while `write` is in flight. */
+  /** Committed entries, which may be applied while `write` is in flight. */
   readonly apply: IndexRange | null;
   readonly reads: readonly ReadGrant[];
   readonly rejected: readonly Rejection<P>[];
-  /** Commands of an operator that were refused. */
   readonly refused: readonly Refusal[];
   readonly snapshots: readonly SnapshotTask[];
-  /** At a witness: how far its log may be compacted now; null when that did not change (R24). */
+  /** On a witness, the index up to which the log may now be compacted, or null if unchanged (R24). */
   readonly compactable: LogIndex | null;
 }

@@ -21,7 +21,7 @@ import type { RaftState } from "./state.js";
 import { logIndex, term } from "./types.js";
 import type { LogIndex } from "./types.js";
 
-/** Brings the term into line (§3.3), then hands the message to the one who knows its kind. */
+/** Compares the message's term with the current term (§3.3), then dispatches the message. */
 export function receive(state: RaftState, message: Message): void {
   invariant(message.to === state.options.id, "a message is stepped by the server that it names");
   if (message.term < state.currentTerm) {
@@ -78,17 +78,17 @@ export function receive(state: RaftState, message: Message): void {
   }
 }
 
-/** A message of a later term. Returns whether it is to be looked at further. */
+/** Handles a message from a later term. Returns whether to go on processing it. */
 function adoptTerm(state: RaftState, message: Message): boolean {
   switch (message.kind) {
     case "preVoteRequest":
       return true;
     case "preVoteResponse":
-      // A grant names the asked term and changes nothing; a refusal shows that this server is behind (R2).
+      // A grant only echoes the proposed term, but a rejection shows that this server is behind (R2).
       if (message.granted) return true;
       break;
     case "voteRequest":
-      // A server that hears its leader does not let others disturb it, unless that leader wants it (§4.2.3, R4).
+      // A server that hears from its leader ignores vote requests, except in a transfer (§4.2.3, R4).
       if (!message.transfer && hearsAnotherLeader(state, message.from)) return false;
       break;
     default:
@@ -98,7 +98,7 @@ function adoptTerm(state: RaftState, message: Message): boolean {
   return true;
 }
 
-/** The leader of the current term speaks: whoever campaigned in it has lost. */
+/** Accepts the sender as the leader of the current term, which ends any campaign of this server. */
 function follow(state: RaftState, message: Message): void {
   invariant(state.role !== "leader", "one leader a term (election safety, §3.4)");
   if (state.role !== "follower" || state.leader !== message.from) {
@@ -107,7 +107,7 @@ function follow(state: RaftState, message: Message): void {
   heardLeader(state, message.from);
 }
 
-/** Without an answer, a server that is stuck at a later term would never rejoin, or elections deadlock (R3). */
+/** Tells a stale sender the current term. Otherwise elections could deadlock, or this server never rejoin (R3). */
 function answerOutdated(state: RaftState, message: Message): void {
   const reply = { from: state.options.id, to: message.from, term: state.currentTerm } as const;
   switch (message.kind) {

@@ -8,7 +8,7 @@ import type { RaftState } from "./state.js";
 import { logIndex } from "./types.js";
 import type { LogIndex, ServerId } from "./types.js";
 
-/** Sends every follower what its window takes. Once a Ready, so that a burst of proposals is one message each. */
+/** Fills each follower's window. Runs once per Ready, so a burst of proposals becomes one message each. */
 export function replicateToAll(state: RaftState): void {
   for (const [peer, progress] of state.progress) {
     if (peer === state.options.id) continue;
@@ -28,7 +28,7 @@ function replicate(state: RaftState, peer: ServerId, progress: Progress): void {
   }
 }
 
-/** One append from `nextIndex` on, as large as message and window allow; or a snapshot, and then false. */
+/** Sends the largest allowed append from `nextIndex`. Returns false if a snapshot is needed instead. */
 function sendAppend(state: RaftState, peer: ServerId, progress: Progress): boolean {
   const { log, options } = state;
   const from = progress.nextIndex;
@@ -43,9 +43,9 @@ function sendAppend(state: RaftState, peer: ServerId, progress: Progress): boole
   return true;
 }
 
-/** Finds out, after a heartbeat reply, whether everything before `nextIndex` arrived. Carries nothing (R12). */
+/** Sends an append without entries to learn whether everything before `nextIndex` arrived (R12). */
 function sendEmptyAppend(state: RaftState, peer: ServerId, progress: Progress): void {
-  // What is in flight may be lost and is compacted by now: the window would stay full for ever.
+  // The entries in flight may be lost and are now compacted, so only a snapshot can unblock the window.
   if (progress.nextIndex <= state.log.base.index) {
     sendSnapshot(state, peer, progress);
     return;
@@ -56,10 +56,9 @@ function sendEmptyAppend(state: RaftState, peer: ServerId, progress: Progress): 
 }
 
 /**
- * At most once each half heartbeat interval: rounds of reads are answered as heartbeats are, thousands a second, and what is
- * merely on its way would be asked after each time, by a probe with all of its entries. All of that, and the acknowledgements,
- * pile up behind a slow disk. Half, so that without reads none is left out because a heartbeat's answer was quicker than the
- * one before.
+ * Limits retransmissions to one per half heartbeat interval. Read rounds produce thousands of heartbeat responses per
+ * second, and resending a probe for each would pile up behind a slow disk. Using half the interval ensures that jitter
+ * never makes a regular heartbeat miss its retransmission.
  */
 function mayAskAgain(state: RaftState, progress: Progress): boolean {
   if (state.ticks - progress.askedAgainTick < state.options.heartbeatTicks / 2) return false;
@@ -91,7 +90,7 @@ function emitAppend(
   });
 }
 
-/** A new commit index goes out at once, so that followers apply and serve reads without waiting for a heartbeat. */
+/** Sends a new commit index at once, so that followers can apply and serve reads before the next heartbeat. */
 function tellCommit(state: RaftState, peer: ServerId, progress: Progress): void {
   const commitIndex = logIndex(Math.min(progress.matchIndex, state.commitIndex));
   if (commitIndex <= progress.commitSent) return;
@@ -105,20 +104,20 @@ function tellCommit(state: RaftState, peer: ServerId, progress: Progress): void 
   });
 }
 
-/** The leader's side of AppendEntries' answer (§3.5). */
+/** Handles an AppendEntries response on the leader (§3.5). */
 export function handleAppendResponse(state: RaftState, message: AppendResponse): void {
   const progress = state.progress.get(message.from);
   if (progress === undefined) return;
   progress.heardTick = state.ticks;
   if (!message.success) {
-    // This log's last place with a term no later than the follower's: skips the whole conflicting term (R13).
+    // Skip the whole conflicting term, back to the last entry whose term is at most the follower's (R13).
     const retryFrom = state.log.lastAtOrBelow(message.hintIndex, message.hintTerm);
     progress.refused(message.prevLogIndex, retryFrom);
     return;
   }
   const advanced = progress.acknowledged(message.matchIndex);
-  // While probing, an acknowledgement that is not older than matchIndex shows where the logs agree. While a snapshot is
-  // under way only one that reaches what it covers does, and with that the log's first entry as it was then (R23).
+  // Probing ends with any acknowledgement that is not older than matchIndex. The snapshot state ends only with one that
+  // reaches the snapshot's index, since earlier entries are compacted (R23).
   const agrees =
     progress.state === "probe"
       ? message.matchIndex >= progress.matchIndex
@@ -128,17 +127,17 @@ export function handleAppendResponse(state: RaftState, message: AppendResponse):
   if (progress.matchIndex >= state.commitIndex) progress.catchingUp = false;
 }
 
-/** The follower is alive: what was lost on the way is found out and sent again (R12). */
+/** A heartbeat response shows that the follower is alive, so retransmit whatever may have been lost (R12). */
 export function resumeAfterHeartbeat(state: RaftState, peer: ServerId, progress: Progress): void {
   if (progress.probeSent && mayAskAgain(state, progress)) progress.probeSent = false;
   if (progress.state === "replicate" && progress.matchIndex < state.log.lastIndex) {
     sendEmptyAppend(state, peer, progress);
   }
-  // A witness gets the base alone, in this one message: there is no transfer of data whose end would tell of its loss.
+  // A witness's snapshot is a single message. No data transfer would report its loss, so it is resent.
   if (progress.state === "snapshot" && isWitness(state, peer)) sendSnapshot(state, peer, progress);
 }
 
-/** The connection to this member dropped: what was in flight may be lost, so agreement is probed again. */
+/** Goes back to probing a member whose connection dropped, since appends in flight may be lost. */
 export function handleUnreachable(state: RaftState, peer: ServerId): void {
   const progress = state.progress.get(peer);
   if (progress?.state === "replicate") progress.becomeProbe();

@@ -1,7 +1,7 @@
 import type { Message } from "./messages.js";
 import type { RaftState } from "./state.js";
 
-/** For replies that promise the current term and nothing else: they wait for the disk only while it does not have it (R1). */
+/** Sends a reply that vouches only for the current term, so it waits only if that term is not on disk (R1). */
 export function replyOnceTermIsDurable(state: RaftState, message: Message): void {
   if (state.durableTerm === state.currentTerm) state.outbox.send(message);
   else state.outbox.promise(message);

@@ -2,27 +2,27 @@ const STRETCH_BYTES_MIN = 64 * 1024;
 const STRETCHES_MAX = 256 * 1024;
 
 /**
- * About how many bytes entries take that stand one behind the other, in bounded memory: one sum for each stretch of up to
- * 64 KiB, or of one larger entry. Within a stretch all count as equally large. Above 262,144 stretches, which are 4 MiB of
- * numbers, they become twice as long.
+ * Approximate sizes of consecutive entries, in bounded memory. Entries are grouped into stretches of up to 64 KiB, or
+ * of one larger entry, and all entries in a stretch count as equally large. At 262,144 stretches (4 MiB of numbers),
+ * the stretch size doubles.
  */
 export class SizeSums {
-  /** Where each stretch begins … */
+  /** The first index of each stretch. */
   #starts: number[] = [];
-  /** … and what everything before it takes, counted from where the sums once began. */
+  /** The total size of all entries before each stretch. */
   #before: number[] = [];
   #end: number;
   #bytes = 0;
   #stretchBytes = STRETCH_BYTES_MIN;
-  /** The stretch that was looked up last. */
+  /** Caches the position of the last stretch that was looked up. */
   #lookedUp = 0;
 
-  /** Empty; the first entry that is added has the index `from`. */
+  /** `from` is the index of the first entry to be added. */
   constructor(from: number) {
     this.#end = from;
   }
 
-  /** The index behind the last entry. */
+  /** The index after the last entry. */
   get end(): number {
     return this.#end;
   }
@@ -38,7 +38,7 @@ export class SizeSums {
     this.#bytes += bytes;
   }
 
-  /** What the entries before `index` take. Only the difference between two of these means anything. */
+  /** Returns the total size of the entries before `index`. Only differences between results are meaningful. */
   before(index: number): number {
     if (index >= this.#end) return this.#bytes;
     const at = this.#stretchWith(index);
@@ -49,7 +49,7 @@ export class SizeSums {
     return bytesFrom + Math.floor(((bytesTo - bytesFrom) * (index - from)) / (to - from));
   }
 
-  /** The end of the longest range from `from` on that takes at most `bytesMax`; `from` when not even one entry does. */
+  /** Returns the end of the longest range that starts at `from` and fits in `bytesMax`. It may be empty. */
   endWithin(from: number, bytesMax: number): number {
     const most = this.before(from) + bytesMax;
     let low = from;
@@ -62,7 +62,7 @@ export class SizeSums {
     return low;
   }
 
-  /** Forgets the entries at and above `from`. */
+  /** Drops the entries at and above `from`. */
   truncate(from: number): void {
     this.#bytes = this.before(from);
     while ((this.#starts.at(-1) ?? 0) >= from) {
@@ -72,7 +72,7 @@ export class SizeSums {
     this.#end = from;
   }
 
-  /** Forgets the entries below `index`, by whole stretches. */
+  /** Drops the stretches that lie entirely below `index`. */
   dropBefore(index: number): void {
     let covered = 0;
     while ((this.#starts[covered + 1] ?? Infinity) <= index) covered += 1;
@@ -80,7 +80,7 @@ export class SizeSums {
     this.#before.splice(0, covered);
   }
 
-  /** Where the stretch stands that has `index`. The sizes of a message are asked for one by one, so most are in the same. */
+  /** Returns the position of the stretch that contains `index`. Consecutive lookups usually hit the same one. */
   #stretchWith(index: number): number {
     const last = this.#lookedUp;
     if ((this.#starts[last] ?? Infinity) <= index && index < (this.#starts[last + 1] ?? Infinity))
@@ -96,7 +96,7 @@ export class SizeSums {
     return low;
   }
 
-  /** Puts neighbours together as far as they are short enough. */
+  /** Doubles the stretch size and merges neighboring stretches that fit. */
   #thin(): void {
     this.#stretchBytes *= 2;
     const starts: number[] = [];

@@ -8,8 +8,8 @@ import { logIndex, term } from "./types.js";
 import type { LogBase, LogIndex, ServerId, Term } from "./types.js";
 
 /**
- * What the member needs next is compacted: it gets a snapshot (§5.3). Not before it was heard lately, for the data would
- * go nowhere; and a leader without data leaves it to the member that it hands over to (R24, R26).
+ * Sends a snapshot to a member that needs compacted entries (§5.3), but only if the member was heard from recently. A
+ * leader without data leaves this to its successor (R24, R26).
  */
 export function sendSnapshot(state: RaftState, peer: ServerId, progress: Progress): void {
   const { log, options } = state;
@@ -27,13 +27,13 @@ export function sendSnapshot(state: RaftState, peer: ServerId, progress: Progres
   });
 }
 
-/** The leader's shell is done with the data of a snapshot. A failure is tried again after the next heartbeat's answer. */
+/** Handles the end of a snapshot transfer. A failed one is retried after the next heartbeat response. */
 export function handleSnapshotReported(state: RaftState, peer: ServerId, ok: boolean): void {
   const progress = state.progress.get(peer);
   if (state.role === "leader" && progress?.state === "snapshot") progress.snapshotDone(ok);
 }
 
-/** A snapshot is announced. The term is the current one and the sender leads it. */
+/** Handles a snapshot announcement from the current term's leader. */
 export function handleInstallSnapshot(state: RaftState, message: InstallSnapshot): void {
   const { base, from } = message;
   if (hasAlready(state, base)) {
@@ -56,7 +56,7 @@ export function handleInstallSnapshot(state: RaftState, message: InstallSnapshot
   state.outbox.snapshots.push({ kind: "receive", from, term: state.currentTerm, base });
 }
 
-/** Its data is complete. What another leader, or this one in an earlier term, began is refused (R23). */
+/** Installs a fully received snapshot, unless it comes from another leader or an earlier term (R23). */
 export function handleSnapshotReceived(
   state: RaftState,
   from: ServerId,
@@ -66,7 +66,7 @@ export function handleSnapshotReceived(
   const incoming = state.incomingSnapshot;
   if (incoming === null || !expectsSnapshot(state, from, sentTerm) || base.index < incoming.base.index) {
     state.outbox.snapshots.push({ kind: "discard" });
-    // A newer one was announced in the same turn: what fetches it would have been discarded as well.
+    // The discard also cancels a newer snapshot announced in the same turn, so request that one again.
     if (incoming !== null) state.outbox.snapshots.push({ kind: "receive", ...incoming });
     return;
   }
@@ -79,7 +79,7 @@ export function handleSnapshotReceived(
   install(state, base, from, { withData: true });
 }
 
-/** Whether chunks that `from` sends in `sentTerm` belong to the snapshot that is awaited (R23). */
+/** Whether chunks that `from` sends in `sentTerm` belong to the expected snapshot (R23). */
 export function expectsSnapshot(state: RaftState, from: ServerId, sentTerm: Term): boolean {
   const incoming = state.incomingSnapshot;
   return (
@@ -90,16 +90,16 @@ export function expectsSnapshot(state: RaftState, from: ServerId, sentTerm: Term
   );
 }
 
-/** The log up to `index` is gone; the base that the shell wrote stands there now (§5.1). */
+/** Drops the entries up to `index`, after the shell has persisted the new base (§5.1). */
 export function handleCompacted(state: RaftState, index: LogIndex): void {
-  // A snapshot that was installed meanwhile went further.
+  // A snapshot installed in the meantime may have moved the base further.
   if (index <= state.log.base.index) return;
   invariant(index <= state.appliedIndex, "only what is applied is compacted (S4)");
   invariant(index <= state.outbox.durableIndex, "only what is durable is compacted");
   state.log.compact(index);
 }
 
-/** The log holds what the snapshot covers: it is of use for the commit index alone (R23). */
+/** Whether the log already covers the snapshot, which then only advances the commit index (R23). */
 function hasAlready(state: RaftState, base: LogBase): boolean {
   return base.index <= state.commitIndex || state.log.termAt(base.index) === base.term;
 }
@@ -109,7 +109,7 @@ function takeCommitted(state: RaftState, base: LogBase, leader: ServerId): void 
   acknowledge(state, leader, state.commitIndex);
 }
 
-/** The snapshot takes the place of the log, which conflicts with it or ends before it (R23). */
+/** Replaces the log, which conflicts with the snapshot or ends before it (R23). */
 function install(
   state: RaftState,
   base: LogBase,

@@ -11,27 +11,27 @@ import type { Role } from "./ready.js";
 import { logIndex } from "./types.js";
 import type { LogBase, LogIndex, ServerId, Term } from "./types.js";
 
-/** For the place of one lost leader. Whoever is cut off asks no more often than that, and then waits its timeouts out. */
+/** The number of quick campaigns per lost leader. A partitioned server then falls back to normal timeouts. */
 const QUICK_CAMPAIGNS = 4;
 
-/** A hand-over of leadership that is under way (§3.10). */
+/** A leadership transfer in progress (§3.10). */
 export interface Transfer {
   readonly to: ServerId;
-  /** An operator asked for it, and is told when it fails; a witness hands over on its own. */
+  /** Whether the shell requested the transfer and must be told if it fails. A witness starts its own. */
   readonly commanded: boolean;
   elapsedTicks: number;
-  /** TimeoutNow left: the target has everything. */
+  /** Whether the target has caught up and was sent TimeoutNow. */
   asked: boolean;
 }
 
-/** A snapshot that a leader announced and whose data is on its way. */
+/** A snapshot that the leader has announced and whose data is still arriving. */
 export interface IncomingSnapshot {
   readonly from: ServerId;
   readonly term: Term;
   readonly base: LogBase;
 }
 
-/** Everything that one server of one group knows. Only the files of this folder change it. */
+/** The complete state of one server in one group. Only code in this folder modifies it. */
 export interface RaftState<P extends Proposal = Proposal> {
   readonly options: RaftOptions;
   readonly random: Random;
@@ -43,54 +43,51 @@ export interface RaftState<P extends Proposal = Proposal> {
   votedFor: ServerId | null;
   leader: ServerId | null;
   commitIndex: LogIndex;
-  /** Applied by the state machine. */
   appliedIndex: LogIndex;
-  /** The first entry that was not handed out for applying. */
+  /** The first index that has not yet been handed to the shell for applying. */
   applyFrom: LogIndex;
 
-  /** The store serves and applies nothing until a snapshot has taken its place (R26). */
+  /** If set, the store serves and applies nothing until a snapshot replaces it (R26). */
   isStoreDamaged: boolean;
 
-  /** Term and vote as they are known to be on disk. */
+  /** The term and vote that are known to be on disk. */
   durableTerm: Term;
   durableVote: ServerId | null;
 
-  /** Ticks since the start. */
   ticks: number;
-  /** The shell's monotonic clock when it last stepped; null: it gives none, and leases are not used (R19). */
+  /** The shell's monotonic clock at the last step, or null if it provides none, which disables leases (R19). */
   nowMicros: number | null;
-  /** Ticks since the election timer was last restarted. */
   electionElapsedTicks: number;
-  /** When the timer fires: drawn from [electionTimeoutTicks, 1.5 x that), later with a low priority or at a witness. */
+  /** The current randomized timeout (see `drawElectionTimeout`). */
   electionTimeoutTicks: number;
-  /** Ticks since a leader of the current term was heard; what R4 looks at. Infinity: not heard at all. */
+  /** Ticks since the last message from the current term's leader, or Infinity if there was none (R4). */
   leaderHeardTicks: number;
-  /** The timer was cut short: the connection from the leader dropped since it was last heard (R4), or it fell silent. */
+  /** Whether the election timeout was shortened because the leader disconnected or fell silent (R4). */
   leaderConnectionLost: boolean;
-  /** Campaigns that another one may still follow soon; all of them again once a leader is heard. */
+  /** The number of quick campaigns left. Hearing from a leader resets it to QUICK_CAMPAIGNS. */
   quickCampaigns: number;
   heartbeatElapsedTicks: number;
 
-  /** Until then this server keeps the leader that it heard: it promised so (R19), or may have before it started (R8). */
+  /** Until this time the server supports no other leader, as it promised (R19) or may have before a restart (R8). */
   promisedUntilMicros: number;
-  /** To whom; null after a start, when it is forgotten. */
+  /** The leader that holds the promise, or null after a restart. */
   promisedTo: ServerId | null;
-  /** A start whose clock was not seen yet, in a group with leases (R8). */
+  /** True until the first clock reading after a start, which renews a possibly forgotten promise (R8). */
   promiseAtStart: boolean;
-  /** A leader's lease ended for the rest of its term: a transfer began (R19). */
+  /** Set when a transfer starts. The leader then has no lease for the rest of its term (R19). */
   leaseEnded: boolean;
-  /** When this leader last changed the lease's figures; 0: it found them. Promises for heartbeats up to then do not count (R19). */
+  /** When this leader last changed the lease settings, or 0. Promises for earlier heartbeats do not count (R19). */
   leaseSinceMicros: number;
 
-  /** Votes or pre-votes of the campaign under way. */
+  /** The votes or pre-votes of the current campaign. */
   readonly votes: Map<ServerId, boolean>;
-  /** A leader's view of every member, itself included; empty otherwise. */
+  /** The leader's view of every member, including itself. Empty on other servers. */
   readonly progress: Map<ServerId, Progress>;
-  /** Bytes of this leader's own term that are not yet committed (R14). */
+  /** The size of the uncommitted entries of this leader's own term (R14). */
   uncommittedBytes: number;
   transfer: Transfer | null;
   incomingSnapshot: IncomingSnapshot | null;
-  /** Every data member has everything up to here on disk, as the leader last said (R24). */
+  /** According to the leader, all data members have the log on disk up to this index (R24). */
   dataDurableIndex: LogIndex;
   readonly leaderReads: LeaderReads;
   readonly followerReads: FollowerReads;
@@ -102,23 +99,23 @@ export function restartElectionTimer(state: RaftState): void {
   drawElectionTimeout(state);
 }
 
-/** Draws a timeout anew and lets the time that has passed count. */
+/** Draws a new random election timeout without resetting the elapsed time. */
 export function drawElectionTimeout(state: RaftState): void {
   const { electionTimeoutTicks, priority } = state.options;
-  // Whoever should rather not lead lets the others try first; it is as late as its priority is low, but not for ever.
-  // A server without data would only hand over again (R24, R26).
+  // A server with a low priority lets the others campaign first. So does a server without data, which would only
+  // transfer leadership again (R24, R26).
   const handicap = (PRIORITY_MAX - priority + (lacksData(state) ? 1 : 0)) * electionTimeoutTicks;
-  // Half of it is room enough for two not to ask at one time (thesis §9.3), and a new leader is there within two of it, the votes included.
+  // This spread makes split votes rare (thesis §9.3) and still elects a leader within two timeouts.
   const spread = Math.ceil(electionTimeoutTicks / 2);
   state.electionTimeoutTicks = electionTimeoutTicks + handicap + state.random.below(spread);
 }
 
-/** A message of the current leader came: the timer restarts, also when the message is then refused (R6). */
+/** Restarts the election timer on any message from the current leader, even a rejected one (R6). */
 export function heardLeader(state: RaftState, leader: ServerId): void {
   state.leader = leader;
   state.leaderHeardTicks = 0;
   if (state.leaderConnectionLost) {
-    // It lives after all: the timeout that was cut short is drawn again.
+    // The leader is alive after all, so go back to a normal timeout.
     state.leaderConnectionLost = false;
     restartElectionTimer(state);
   }
@@ -126,14 +123,14 @@ export function heardLeader(state: RaftState, leader: ServerId): void {
   state.electionElapsedTicks = 0;
   const lease = state.log.configuration.lease ?? null;
   if (lease !== null && state.nowMicros !== null) {
-    // Never taken back, also when the lease's figures became smaller meanwhile.
+    // A promise is never shortened, even if the lease duration has been reduced since.
     const until = state.nowMicros + lease.electionTimeoutMicros;
     if (until > state.promisedUntilMicros) state.promisedUntilMicros = until;
     state.promisedTo = leader;
   }
 }
 
-/** Gives every member of the configuration in force a progress, and forgets the others. */
+/** Updates `state.progress` to track exactly the members of the current configuration. */
 export function trackMembers(state: RaftState): void {
   const now = members(state.log.configuration);
   for (const id of state.progress.keys()) if (!now.includes(id)) state.progress.delete(id);
@@ -144,16 +141,16 @@ export function trackMembers(state: RaftState): void {
   }
 }
 
-/** Whether this server has no store to apply to or to send: it is a witness, or its store is damaged (R24, R26). */
+/** Whether this server has no usable store, because it is a witness or its store is damaged (R24, R26). */
 export function lacksData(state: RaftState): boolean {
   return state.isStoreDamaged || isWitness(state, state.options.id);
 }
 
-/** Whether this server votes and stores the log, and has no data (R24). */
+/** Whether member `id` stores only the log and has no data (R24). */
 export function isWitness(state: RaftState, id: ServerId): boolean {
   const { log } = state;
   if (log.configuration.witnesses.includes(id)) return true;
-  // One whose removal is not committed has no more data than before (§4.2.2).
+  // A removed witness still counts as a witness until its removal is committed (§4.2.2).
   if (log.configurationIndex <= state.commitIndex) return false;
   return log.configurationsFrom(state.commitIndex).some(({ witnesses }) => witnesses.includes(id));
 }

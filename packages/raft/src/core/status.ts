@@ -15,15 +15,15 @@ export interface ProgressStatus {
   readonly inflightBytes: number;
   readonly inflightFull: boolean;
   readonly recentlyActive: boolean;
-  /** Ticks since it answered anything. */
+  /** Ticks since the member's last response. */
   readonly heardTicksAgo: number;
-  /** The index of the snapshot under way; 0: none. */
+  /** The index of the snapshot being sent, or 0. */
   readonly snapshotIndex: LogIndex;
-  /** It was sent a snapshot, and has not had all since that was committed. */
+  /** Whether the member was sent a snapshot and has not reached the commit index since. */
   readonly catchingUp: boolean;
 }
 
-/** One server of a group at one moment: for people, metrics and the checker of invariants. */
+/** A point-in-time view of one server, for operators, metrics and invariant checks. */
 export interface RaftStatus {
   readonly id: ServerId;
   readonly role: Role;
@@ -38,27 +38,27 @@ export interface RaftStatus {
   readonly durableVote: ServerId | null;
   readonly commitIndex: LogIndex;
   readonly appliedIndex: LogIndex;
-  /** It waits for a snapshot to take the place of its store (R26). */
+  /** Whether the server is waiting for a snapshot to replace its store (R26). */
   readonly isStoreDamaged: boolean;
   readonly uncommittedBytes: number;
   readonly configuration: Configuration;
   readonly configurationIndex: LogIndex;
-  /** What the log begins behind. */
+  /** The last compacted index, with its term and configuration. */
   readonly base: LogBase;
-  /** When this leader's lease ends on the shell's clock; null: it has none (R19). */
+  /** When this leader's lease expires on the shell's clock, or null if it has none (R19). */
   readonly leaseEndMicros: number | null;
-  /** Until when this server keeps the leader that it heard; 0: it never promised to (R19). */
+  /** When this server's lease promise expires, or 0 if it never made one (R19). */
   readonly promisedUntilMicros: number;
   readonly transfer: { readonly to: ServerId; readonly elapsedTicks: number; readonly asked: boolean } | null;
-  /** A snapshot whose data is awaited. */
+  /** The snapshot that is being received, if any. */
   readonly incomingSnapshot: { readonly from: ServerId; readonly index: LogIndex } | null;
-  /** How far this server may compact when it is a witness; otherwise the base's index (R24). */
+  /** On a witness, the index up to which the log may be compacted. Otherwise `base.index` (R24). */
   readonly witnessCompactable: LogIndex;
-  /** Every data member has everything up to here on its disk, as this leader knows, or was told by the last one. */
+  /** According to the latest leader, all data members have the log on disk up to this index. */
   readonly dataDurableIndex: LogIndex;
   readonly electionElapsedTicks: number;
   readonly electionTimeoutTicks: number;
-  /** Empty unless this server leads. */
+  /** Empty unless this server is the leader. */
   readonly progress: readonly ProgressStatus[];
 }
 

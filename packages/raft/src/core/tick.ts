@@ -5,7 +5,7 @@ import { repeatReadRequest } from "./read-index.js";
 import { tickRound } from "./read-round.js";
 import type { RaftState } from "./state.js";
 
-/** One tick of the shell's clock: everything in the core that happens for want of something else. */
+/** Advances all timers by one tick of the shell's clock. */
 export function tick(state: RaftState): void {
   state.ticks += 1;
   state.leaderHeardTicks += 1;
@@ -14,7 +14,7 @@ export function tick(state: RaftState): void {
     return;
   }
   repeatReadRequest(state);
-  // A campaign begins when its requests leave: on a slow disk the timer waits for the candidate's own vote (R1).
+  // Vote requests wait for the disk (R1), so the timer waits too. Otherwise a slow disk could use up the timeout.
   if (state.role === "candidate" && state.durableTerm !== state.currentTerm) return;
   state.electionElapsedTicks += 1;
   if (state.electionElapsedTicks >= state.electionTimeoutTicks) campaign(state);
@@ -22,7 +22,7 @@ export function tick(state: RaftState): void {
 
 function tickLeader(state: RaftState): void {
   checkQuorum(state);
-  // Stepped down: its heartbeats stop with this tick (R7).
+  // A leader that has just stepped down sends no more heartbeats (R7).
   if (state.role !== "leader") return;
   tickTransfer(state);
   tickRound(state);

@@ -8,8 +8,9 @@ import { logIndex } from "./types.js";
 import type { LogIndex, ServerId } from "./types.js";
 
 /**
- * A witness leads only to bring a data member up to date, and hands over to the first voter that is (R24). So does a server
- * whose store is damaged (R26). A voter that has declined may be damaged too, so it is asked again only after all others.
+ * A witness leads only to bring a data member up to date, and transfers leadership to the first voter that catches up
+ * (R24). A leader with a damaged store does the same (R26). A voter that failed to take over before may be damaged too,
+ * so it is tried last.
  */
 export function handOverFromWitness(state: RaftState): void {
   if (state.transfer !== null || !lacksData(state)) return;
@@ -32,12 +33,13 @@ export function handOverFromWitness(state: RaftState): void {
 }
 
 /**
- * What the data members lack is not in this log: it was compacted elsewhere, and this witness got the base alone. Another
- * witness, or a member whose store is damaged, may have it, so each gets its turn; not before an election timeout, for there may be none that has.
+ * Passes leadership on when the data members need entries that this witness has compacted or never had. Another witness
+ * or a member with a damaged store may still have them, so each leads in turn. A turn lasts at least an election
+ * timeout, since possibly none of them has the entries.
  */
 function leaveToOtherWitness(state: RaftState): void {
   const { log, options, progress, ticks } = state;
-  // Nobody hears itself: that is when it won.
+  // The leader never updates its own heardTick, so that is the tick at which it was elected.
   const wonTick = progress.get(options.id)?.heardTick ?? ticks;
   if (ticks - wonTick < options.electionTimeoutTicks) return;
   const witnesses = heardVoters(state)
@@ -51,7 +53,7 @@ function leaveToOtherWitness(state: RaftState): void {
   becomeFollower(state, state.currentTerm, null);
 }
 
-/** While joint, one of the old half will do where none of the new one has everything yet. */
+/** Returns the recently active voters. Outgoing voters come last, as a fallback. */
 function heardVoters({ log, options, progress, ticks }: RaftState): (readonly [ServerId, Progress])[] {
   const heard: (readonly [ServerId, Progress])[] = [];
   for (const voter of [...log.configuration.voters, ...log.configuration.outgoing]) {
@@ -63,9 +65,9 @@ function heardVoters({ log, options, progress, ticks }: RaftState): (readonly [S
 }
 
 /**
- * What every data member has on its disk: nobody will ever ask a witness for it (R24). A member whose removal is not
- * committed counts: the entry may be truncated, and then it is one again. This leader does not follow its progress any
- * more, so for as long nothing new is promised.
+ * Returns the index up to which all data members have the log on disk, so that witnesses can compact it (R24). A member
+ * whose removal is uncommitted still counts, because the removal may be rolled back. The leader does not track such a
+ * member, so the index stops advancing until the removal is committed.
  */
 export function leastDataDurable(state: RaftState): LogIndex {
   let least: number = state.commitIndex;
@@ -78,7 +80,7 @@ export function leastDataDurable(state: RaftState): LogIndex {
   return logIndex(least);
 }
 
-/** How far this server's log may be compacted when it is a witness; the base otherwise. */
+/** Returns the index up to which a witness may compact its log. For other servers, returns the base index. */
 export function witnessCompactable(state: RaftState): LogIndex {
   const { log, options } = state;
   if (!isWitness(state, options.id)) return log.base.index;
