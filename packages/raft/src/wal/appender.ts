@@ -12,13 +12,13 @@ import { SegmentPreparer } from "./segment-preparer.js";
 import { CONTROL_RECORDS, WrittenGroup } from "./written-group.js";
 import { queueMicrotask } from "../timers.js";
 
-/** One append as the appender takes it: encoded control records and frames, and what they do to the group. */
+/** One append: its encoded control records and frames, and their effect on the group's state. */
 export interface Append extends BatchPart {
   readonly seq: number;
   readonly group: GroupId;
   readonly hardState: HardState | null;
   readonly base: LogBase | null;
-  /** What the log keeps above `base`; without meaning when that is null. */
+  /** The log's last index once `base` is set. Ignored if `base` is null. */
   readonly baseLastIndex: LogIndex;
 }
 
@@ -27,11 +27,11 @@ export interface SegmentUse {
   readonly path: string;
   readonly epoch: number;
   readonly seed: number;
-  /** Bytes in use from the file's start, header included. */
+  /** The number of bytes in use, including the header. */
   bytes: number;
-  /** Another batch stands behind its first one, here or in the next segment: damage in that is not taken for a torn tail any more (W3). */
+  /** Whether the segment's first batch has a successor, so damage in it cannot pass for a torn tail (W3). */
   isFollowed: boolean;
-  /** Its file has the size of a new segment, so it can become one (W13). An opening cuts the files that it finds. */
+  /** Whether the file has the standard size (W13). Recovered files do not, because opening truncates them. */
   readonly isRecyclable: boolean;
 }
 
@@ -50,10 +50,9 @@ export interface AppenderOptions {
 }
 
 /**
- * The primitive, and the only code that writes the log: one batch at a time at the tail, atomic and in order.
- * A batch is written only after the one before it is synced, so a crash tears at most the last one (W3). After a
- * failure it takes nothing more (W1). Several appends that come together become one batch on disk: one write, one
- * sync, and after a crash all of them or none.
+ * Writes batches at the tail of the log, atomically and in order. A batch is written only after the previous one is
+ * synced, so a crash tears at most the last one (W3). The appends in a batch share one write and one sync, and survive
+ * a crash together or not at all. After a failure, all further batches are rejected (W1).
  */
 export class WalAppender {
   readonly epoch: number;
@@ -66,7 +65,7 @@ export class WalAppender {
   #use: SegmentUse | null = null;
   #nextBatch: number;
   #lastSeq: number;
-  /** Of the batch that is under way. */
+  /** The callback of the batch in progress. */
   #done: Completion | null = null;
   #failed: Error | null = null;
   #batches = 0;
@@ -81,24 +80,22 @@ export class WalAppender {
     this.#preparer = new SegmentPreparer(options);
   }
 
-  /** See `SegmentPreparer`. */
   get spares(): string[] {
     return this.#preparer.spares;
   }
 
-  /** Batches written since opening, sealing ones included. */
+  /** The number of batches written since opening, including seals. */
   get batches(): number {
     return this.#batches;
   }
 
-  /** Syncs of batches since opening. */
   get syncs(): number {
     return this.#syncs;
   }
 
   /**
-   * Writes `appends` as one batch and syncs it; without any, a sealing batch (W3). `done` is called when the batch
-   * is durable, or has failed, in which case nothing is known of it. One call at a time.
+   * Writes and syncs `appends` as one batch. An empty list writes a seal (W3). `done` is called when the batch is
+   * durable or has failed, in which case its state on disk is unknown. Calls must not overlap.
    */
   append(appends: readonly Append[], done: Completion): void {
     if (this.#failed !== null || this.#done !== null) {
@@ -119,15 +116,12 @@ export class WalAppender {
     );
   }
 
-  /** Something else of the log has failed: this takes nothing more either (W1). */
+  /** Rejects all further batches, because another part of the log has failed (W1). */
   fail(error: Error): void {
     this.#failed ??= error;
   }
 
-  /**
-   * Ends the log. A clean end gives back what is reserved and unused; after a failure the files stay as they are.
-   * No batch is under way.
-   */
+  /** Frees the unused preallocated space, unless the log has failed. No batch may be in progress. */
   async close(): Promise<void> {
     const segment = this.#segment;
     const clean = this.#failed === null;
@@ -142,7 +136,7 @@ export class WalAppender {
     if (clean) await this.#options.fileSystem.syncDirectory(this.#options.dir);
   }
 
-  /** Goes on in the next segment, which begins with the state of every group (W10), in the same batch. */
+  /** Switches to the next segment, whose first batch starts with the state of every group (W10). */
   async #rotate(appends: readonly Append[]): Promise<{
     readonly segment: OpenSegment;
     readonly use: SegmentUse;
@@ -172,7 +166,7 @@ export class WalAppender {
     return { segment, use, parts };
   }
 
-  /** `parts` is what goes to the disk, of which `appends` is new. */
+  /** Writes `parts`, which consist of `appends`, preceded in a new segment by the groups' state. */
   #write(
     segment: OpenSegment,
     use: SegmentUse,
@@ -206,10 +200,11 @@ export class WalAppender {
           this.#batches += 1;
           this.#syncs += 1;
           use.bytes = end;
-          // The batch before this one may be in the segment before, which holds no other where batches are as large as segments.
+          // If this is a segment's first batch, its predecessor is in the previous segment and may be the only one
+          // there.
           const followed = this.segments.at(offset > SEGMENT_HEADER_BYTES ? -1 : -2);
           if (followed !== undefined) followed.isFollowed = true;
-          // Half a segment ahead leaves the disk time, and a log that stays small with one segment.
+          // Waiting until half full leaves the disk enough time, and lets a small log stay in one segment.
           if (use.bytes * 2 > segment.bytes) void this.#preparer.prepare();
         }
         this.#finish(syncError);
@@ -217,7 +212,7 @@ export class WalAppender {
     });
   }
 
-  /** Folds what was written into its groups. The first `controlParts` parts of the batch held two records each. */
+  /** Updates the groups' state. The appends were preceded by `controlParts` parts of two records each. */
   #note(appends: readonly Append[], segment: number, offset: number, controlParts: number): void {
     let record = controlParts * CONTROL_RECORDS;
     for (const append of appends) {

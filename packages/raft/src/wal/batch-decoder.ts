@@ -20,14 +20,14 @@ import {
 } from "./record.js";
 import type { LogRecord } from "./record.js";
 
-/** Bytes that are not a batch: what should stand there, and what does. `offset` counts from the batch's start. */
+/** Describes why bytes are not a valid batch. `offset` is relative to the start of the batch. */
 export class Damage {
   readonly offset: number;
   readonly expected: string;
   readonly found: string;
-  /** Every checksum is right, and this version cannot read it all the same: so it is no torn tail, whatever follows (W3). */
+  /** All checksums match but this version cannot read the batch, so it cannot be a torn tail (W3). */
   readonly isWhole: boolean;
-  /** The file ends before the batch does. A segment's room is there before anything is written into it (W4), so no crash does that. */
+  /** The file ends inside the batch. Segments are preallocated (W4), so a crash cannot cause this. */
   readonly isCutShort: boolean;
   constructor(
     offset: number,
@@ -54,19 +54,16 @@ export interface BatchHeader {
   readonly lastSeq: number;
 }
 
-/** Where the bytes came from, which is part of what makes them a batch (W2). */
+/** Where the bytes were read. A batch is valid only at the location for which it was written (W2). */
 export interface BatchOrigin {
   readonly seed: number;
   readonly epoch: number;
   readonly offset: number;
-  /** Bytes from the batch's start to the end of the file. */
+  /** The number of bytes from the start of the batch to the end of the file. */
   readonly available: number;
 }
 
-/**
- * Reads the header at the start of `bytes`, as far as it can be judged alone: its length can be relied on only
- * once the whole batch has been decoded.
- */
+/** Parses and sanity-checks a batch header. Its fields are verified only by the checksum in `decodeBatch`. */
 export function readBatchHeader(bytes: Buffer, origin: BatchOrigin): BatchHeader | Damage {
   if (bytes.length < BATCH_HEADER_BYTES)
     return new Damage(0, "a batch header", `${bytes.length} bytes to the end of the file`, {
@@ -108,8 +105,8 @@ interface RawRecord {
 }
 
 /**
- * Decodes a whole batch (`bytes` is exactly `header.length` long), every checksum included. Frames are views.
- * Nothing of a batch is used when anything in it is damaged.
+ * Verifies and decodes a batch. `bytes` must be exactly `header.length` long, and the returned frames refer to it. Any
+ * damage invalidates the whole batch.
  */
 export function decodeBatch(bytes: Buffer, header: BatchHeader, seed: number): LogRecord[] | Damage {
   const raw = splitRecords(bytes, header.records);
@@ -126,7 +123,7 @@ export function decodeBatch(bytes: Buffer, header: BatchHeader, seed: number): L
   return records;
 }
 
-/** Walks the batch by its lengths and gathers what the checksum covers. */
+/** Splits the batch into records, and adds the checksummed bytes to `digest`. */
 function splitRecords(bytes: Buffer, count: number): RawRecord[] | Damage {
   digest.clear();
   digest.add(bytes, BATCH_CHECKED_FROM, BATCH_HEADER_BYTES);

@@ -13,11 +13,11 @@ import {
   writeRecordHeader,
 } from "./record.js";
 
-/** What one append adds to a batch: control records as they are on disk, then entries of one group. */
+/** One append's share of a batch: encoded control records, then entries of one group. */
 export interface BatchPart {
   readonly control: readonly Buffer[];
   readonly entries: readonly Frame[];
-  /** Bytes that the records take, headers included. */
+  /** The size of the records, including their headers. */
   readonly bytes: number;
 }
 
@@ -36,20 +36,20 @@ export function recordBytes(control: readonly Buffer[], entries: readonly Frame[
   return bytes;
 }
 
-/** Bytes that the parts take as one batch on disk. */
+/** Returns the on-disk size of a batch made of `parts`. */
 export function batchBytes(parts: readonly BatchPart[]): number {
   let bytes = BATCH_HEADER_BYTES;
   for (const part of parts) bytes += part.bytes;
   return align(bytes);
 }
 
-/** Encodes one batch at a time; what it returns is valid until the next one. */
+/** Encodes one batch at a time. The returned buffers are valid until the next call. */
 export class BatchEncoder {
   readonly #gather = new Gather();
   readonly #digest = new Digest();
   #records = 0;
 
-  /** The buffers of the batch, to be written one behind the other at `place.offset`. Frames are not copied when large. */
+  /** Returns the buffers to write consecutively at `place.offset`. Large frames are not copied. */
   encode(parts: readonly BatchPart[], place: BatchPlace): Buffer[] {
     let unpadded = BATCH_HEADER_BYTES;
     this.#records = 0;
@@ -95,8 +95,8 @@ export class BatchEncoder {
   }
 
   /**
-   * Adds the frames from `at` on that stand one behind the other in one memory, as one piece: entries that came in
-   * one message, or were encoded together, are one. Returns where the next run begins.
+   * Adds the frames from `at` on that are adjacent in memory as one piece, and returns the position of the next frame.
+   * Entries that arrived in one message or were encoded together are adjacent.
    */
   #addRun(frames: readonly Frame[], at: number): number {
     const first = frames[at];

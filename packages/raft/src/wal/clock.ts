@@ -1,14 +1,14 @@
 import { clearTimeout, performance, setTimeout } from "../timers.js";
 
-/** Monotonic time, for what the log does after a while (W3). The simulator puts a clock of its own here. */
+/** A monotonic clock for the log's seal timer (W3). The simulator substitutes its own. */
 export interface LogClock {
-  /** Milliseconds since any fixed moment. */
+  /** Milliseconds since an arbitrary origin. */
   now(): number;
-  /** Calls `run` once, after so many milliseconds. Returns what calls that off. */
+  /** Calls `run` once after `delayMs`, and returns a function that cancels the call. */
   after(delayMs: number, run: () => void): () => void;
 }
 
-/** The process's own. It keeps no process alive: what the log would do then holds no data. */
+/** The real clock. Its timers do not keep the process alive, since a seal contains no data. */
 export const processClock: LogClock = {
   now: () => performance.now(),
   after: (delayMs, run) => {

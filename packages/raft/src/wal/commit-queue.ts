@@ -1,11 +1,11 @@
 import type { Append } from "./appender.js";
 
-/** Bounds how long one sync is put off by the write before it: 4 MiB, or half a segment where that is less. */
+/** Caps the batch size, so that a large write does not delay a sync for long. */
 const BATCH_BYTES = 4 * 1024 * 1024;
 
 /**
- * The appends that are not known to be on disk, in order. `snapshot` says which of them make the next batch and
- * leaves them here; only `commit` takes them out. So a write that fails loses none (W1).
+ * The appends that are not yet durable, in order. `snapshot` selects the next batch, but only `commit` removes it from
+ * the queue, so a failed write loses nothing (W1).
  */
 export class CommitQueue {
   readonly #bytesMax: number;
@@ -30,7 +30,7 @@ export class CommitQueue {
     this.#bytes += append.bytes;
   }
 
-  /** The appends of the next batch: all that wait, as far as they fit, but at least one. */
+  /** Selects the next batch: as many waiting appends as fit, and at least one. */
   snapshot(): readonly Append[] {
     let count = 0;
     for (let bytes = 0; count < this.#waiting.length; count += 1) {
@@ -46,7 +46,7 @@ export class CommitQueue {
     return this.#taken;
   }
 
-  /** The snapshot is on disk. */
+  /** Removes and returns the selected appends once they are on disk. */
   commit(): readonly Append[] {
     const taken = this.#taken;
     this.#taken = [];

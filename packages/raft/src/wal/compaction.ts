@@ -8,31 +8,30 @@ import type { WrittenGroup } from "./written-group.js";
 export interface CompactionOptions {
   readonly fileSystem: FileSystem;
   readonly dir: string;
-  /** By number. What is deleted here is taken out; the appender adds to it. */
+  /** Ordered by number. Shared with the appender, which adds segments while compaction removes them. */
   readonly segments: SegmentUse[];
-  /** The files that wait to be recycled. The appender takes from it. */
+  /** The files waiting to be recycled. Shared with the appender, which consumes them. */
   readonly spares: string[];
   readonly groups: ReadonlyMap<GroupId, WrittenGroup>;
   readonly onEvent: WalEventHandler;
 }
 
-/** What a compaction has given back. */
 export interface DeletedSegments {
   readonly segments: number;
-  /** Bytes that were in use in them. */
+  /** The bytes that were in use in the deleted segments. */
   readonly bytes: number;
 }
 
-/** The oldest segment that must stay; `group` is the one that needs entries in it, null when none does. */
+/** The oldest segment that must be kept, and the group that needs its entries, if any. */
 export interface Pin {
   readonly segment: number;
   readonly group: GroupId | null;
 }
 
 /**
- * Deletes whole segments that no group needs any more (W5). What decides is what is on disk: a group needs every segment
- * from the one with its first entry above the base on. Term, vote, base and configuration need none but the last: each
- * segment begins with those of every group, so they are written again before an old one goes (W10).
+ * Deletes whole segments that no group needs any more (W5). A group needs all segments from the one that holds its
+ * first entry above the durable base. Its term, vote, base and configuration pin no old segment, because every segment
+ * starts with a copy of them (W10).
  */
 export class Compaction {
   readonly #options: CompactionOptions;
@@ -42,10 +41,9 @@ export class Compaction {
     this.#options = options;
   }
 
-  /** Which segment, and which group, keeps the log from becoming shorter. */
   pin(): Pin {
     const { groups, segments } = this.#options;
-    // What stands in for an older segment is the first batch of a newer one: durable, and not the last of all.
+    // The state copied into a segment's first batch counts only once another batch follows it.
     const last = segments.findLast((segment) => segment.isFollowed);
     let pin: Pin = { segment: last?.number ?? 0, group: null };
     for (const group of groups.values()) {
@@ -56,9 +54,9 @@ export class Compaction {
   }
 
   /**
-   * Deletes what is older than the pin, oldest first, and each name's end is durable before the next goes: so a crash
-   * leaves the newer ones without a gap between them. Stops early once `stopped` says so. One call runs at a time.
-   * Up to `sparesMax` files stay under a temporary name, to be recycled (W13).
+   * Deletes the segments before the pin, oldest first, until `stopped` returns true. Each unlink is synced before the
+   * next, so a crash leaves no gap. Up to `sparesMax` files are kept under a temporary name for recycling (W13).
+   * Concurrent calls are serialized.
    */
   run(stopped: () => boolean, sparesMax: number): Promise<DeletedSegments> {
     const run = this.#running.then(() => this.#delete(stopped, sparesMax));
@@ -66,7 +64,7 @@ export class Compaction {
     return run;
   }
 
-  /** Resolves when no deletion is under way. */
+  /** Resolves when no deletion is in progress. */
   async idle(): Promise<void> {
     await this.#running;
   }
@@ -83,7 +81,7 @@ export class Compaction {
       await fileSystem.unlink(oldest.path);
       await patiently(() => fileSystem.syncDirectory(dir));
       segments.shift();
-      // No crash can bring the old name back now, so the file may get other contents.
+      // A crash can no longer bring back the old name, so the file is safe to overwrite.
       if (spare !== null) spares.push(spare);
       count += 1;
       bytes += oldest.bytes;

@@ -3,8 +3,8 @@ import { crc32 } from "node:zlib";
 const SMALL_BYTES = 32;
 
 /**
- * Gathers the scattered bytes that a batch's checksum covers, to run the checksum once over them: one native call a
- * batch instead of one for each entry. The buffer is kept for the next batch.
+ * Collects the scattered bytes that a batch's checksum covers, so that the CRC takes one native call per batch instead
+ * of one per entry. The buffer is reused across batches.
  */
 export class Digest {
   #bytes = Buffer.allocUnsafeSlow(4096);
@@ -14,12 +14,11 @@ export class Digest {
     this.#length = 0;
   }
 
-  /** Adds `source` from `from` to `to`. */
   add(source: Uint8Array, from: number, to: number): void {
     const end = this.#length + to - from;
     if (end > this.#bytes.length) this.#grow(end);
     if (to - from <= SMALL_BYTES) {
-      // A loop beats the call that a copy costs: this runs once for each entry, over eight bytes.
+      // This copies eight bytes per entry, for which a loop is faster than a native call.
       for (let at = from, target = this.#length; at < to; at += 1, target += 1)
         this.#bytes[target] = source[at] ?? 0;
     } else {

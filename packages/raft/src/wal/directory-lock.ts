@@ -4,10 +4,9 @@ import { WalLockedError } from "./errors.js";
 import type { DirectoryLock } from "./file-system.js";
 
 /**
- * Takes `<dir>/LOCK` for this process (W6). The lock is the kernel's, on the open file: it goes with the process,
- * also by kill -9, and stays with one that is merely stopped. The file holds the holder's process id as text, for the
- * message that the second one gets; an id left over from a holder that is gone keeps nobody out.
- * @throws {WalLockedError} another open file holds it, in this process or another.
+ * Takes a kernel lock on `<dir>/LOCK` (W6). The lock is released when the process dies, even by kill -9, but not when
+ * it is merely paused. The pid in the file only serves the error message, so a stale pid blocks nobody.
+ * @throws {WalLockedError} if the lock is already held, in this process or another.
  */
 export async function lockDirectory(dir: string): Promise<DirectoryLock> {
   const file = await open(`${dir}/LOCK`, "a+", 0o640);

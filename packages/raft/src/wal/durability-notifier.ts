@@ -1,6 +1,6 @@
 import { queueMicrotask } from "../timers.js";
 
-/** Called with null when the position is durable, with the error when it never will be. */
+/** Called with null once the position is durable, or with an error if it never will be. */
 export type DurabilityCallback = (error: Error | null) => void;
 
 interface Waiter {
@@ -9,28 +9,27 @@ interface Waiter {
 }
 
 /**
- * One source of "durable up to seq", and many who wait for it.
+ * Notifies waiters when the log is durable up to their position (`seq`).
  *
- * - Waiters are released by seq, and those of one seq in the order in which they came; a jump releases all it covers.
- * - A waiter that is covered already is called as well, but never from inside `wait`.
- * - A log that failed or was closed fails every waiter, present and future.
- * - Callbacks run when the state is settled, one after the other; one that throws does not stop the others, and its
- *   error goes to `onCallbackError`.
+ * - Waiters are called in order of `seq`, and in order of arrival for equal `seq`.
+ * - A waiter whose position is already durable is called too, but never synchronously from `wait`.
+ * - Once the log has failed or is closed, all current and future waiters get the error.
+ * - Callbacks run after the state is updated. An exception goes to `onCallbackError` and does not stop the others.
  */
 export class DurabilityNotifier {
   #durableSeq: number;
-  /** By seq; nearly always appended to at the end. */
+  /** Sorted by `seq`. New waiters nearly always belong at the end. */
   #waiters: Waiter[] = [];
   #ended: Error | null = null;
   readonly #onCallbackError: (error: unknown) => void;
 
-  /** By default an error of a callback is thrown where nobody can swallow it, and ends the process. */
+  /** By default, an exception from a callback is rethrown as an uncaught exception. */
   constructor(durableSeq: number, onCallbackError: (error: unknown) => void = throwOutside) {
     this.#durableSeq = durableSeq;
     this.#onCallbackError = onCallbackError;
   }
 
-  /** Everything up to this position is on disk; 0 for nothing (W7). */
+  /** The last position that is on disk, or 0 (W7). */
   get durableSeq(): number {
     return this.#durableSeq;
   }
@@ -50,14 +49,14 @@ export class DurabilityNotifier {
     else this.#waiters.splice(this.#firstAbove(seq), 0, waiter);
   }
 
-  /** Everything up to `seq` is durable now. Never goes back. */
+  /** Marks all positions up to `seq` as durable. A lower `seq` than before is ignored. */
   advance(seq: number): void {
     if (this.#ended !== null || seq <= this.#durableSeq) return;
     this.#durableSeq = seq;
     this.#release(this.#firstAbove(seq), null);
   }
 
-  /** Nothing more becomes durable. The first reason stays. */
+  /** Fails all current and future waiters. Only the first error is kept. */
   end(error: Error): void {
     if (this.#ended !== null) return;
     this.#ended = error;

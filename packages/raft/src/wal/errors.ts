@@ -1,17 +1,17 @@
 import type { GroupId, LogIndex } from "../core/types.js";
 
-/** Base of every error that the log gives in operation. Callers match on `code`, never on the message. */
+/** The base class of the log's operational errors. Callers match on `code`, never on the message. */
 export abstract class WalError extends Error {
   abstract readonly code: string;
 }
 
-/** An option of the log has a value that it cannot have. */
+/** An option has an invalid value. */
 export class WalOptionError extends WalError {
   override readonly name = "WalOptionError";
   readonly code = "WAL_OPTION";
 }
 
-/** The directory belongs to a running writer (W6). `pid` is null in the instant before the holder has written it. */
+/** Another writer has locked the directory (W6). `pid` is null if that writer has not recorded its pid yet. */
 export class WalLockedError extends WalError {
   override readonly name = "WalLockedError";
   readonly code = "WAL_LOCKED";
@@ -24,7 +24,7 @@ export class WalLockedError extends WalError {
   }
 }
 
-/** Where the damage is, and what stands there. Offsets are bytes from the start of the file. */
+/** The location and nature of corruption. `offset` is in bytes from the start of the file. */
 export interface DamagePlace {
   readonly file: string;
   readonly offset: number;
@@ -32,7 +32,7 @@ export interface DamagePlace {
   readonly found: string;
 }
 
-/** What is on the disk is not what was written there (W2, W3). The node must stop, and never vote on what is left. */
+/** The data on disk differs from what was written (W2, W3). The node must stop, and must not vote with this log. */
 export class WalCorruptError extends WalError {
   override readonly name: string = "WalCorruptError";
   readonly code: string = "WAL_CORRUPT";
@@ -51,7 +51,7 @@ export class WalCorruptError extends WalError {
   }
 }
 
-/** Damage met while entries were read back. `index` is the first entry that could not be had. */
+/** Corruption found while reading entries. `index` is the first entry that could not be read. */
 export class LogCorruptError extends WalCorruptError {
   override readonly name = "LogCorruptError";
   override readonly code = "LOG_CORRUPT";
@@ -64,7 +64,7 @@ export class LogCorruptError extends WalCorruptError {
   }
 }
 
-/** A segment of an older writer stands behind one of a newer (W6): somebody put it there, or two have written. */
+/** A segment has an older epoch than its predecessor (W6). It was copied in, or two writers ran at once. */
 export class WalEpochError extends WalError {
   override readonly name = "WalEpochError";
   readonly code = "WAL_EPOCH";
@@ -79,7 +79,7 @@ export class WalEpochError extends WalError {
   }
 }
 
-/** A newer version wrote this. Names both versions. */
+/** A newer version wrote the segment. */
 export class WalFormatError extends WalError {
   override readonly name = "WalFormatError";
   readonly code = "WAL_FORMAT";
@@ -92,7 +92,7 @@ export class WalFormatError extends WalError {
   }
 }
 
-/** A write or a sync failed: nothing is known of what reached the disk, and nothing is tried again (W1). */
+/** A write or sync failed. The state on disk is unknown, so nothing is retried (W1). */
 export class WalPoisonedError extends WalError {
   override readonly name = "WalPoisonedError";
   readonly code = "WAL_POISONED";
@@ -109,7 +109,7 @@ export class WalClosedError extends WalError {
   }
 }
 
-/** Asked for what only the memtable can give, of a log that was opened without one. */
+/** The operation needs the memtable, but the log was opened without one. */
 export class MemtableDisabledError extends WalError {
   override readonly name = "MemtableDisabledError";
   readonly code = "MEMTABLE_DISABLED";
@@ -118,7 +118,7 @@ export class MemtableDisabledError extends WalError {
   }
 }
 
-/** The entry is at or below the base: a snapshot covers it (thesis §5.1). */
+/** The entry is at or below the base, so only a snapshot has it (thesis §5.1). */
 export class LogCompactedError extends WalError {
   override readonly name = "LogCompactedError";
   readonly code = "LOG_COMPACTED";
@@ -133,7 +133,7 @@ export class LogCompactedError extends WalError {
   }
 }
 
-/** The range is empty, or ends behind the last entry. */
+/** The range is empty or extends past the last entry. */
 export class LogRangeError extends WalError {
   override readonly name = "LogRangeError";
   readonly code = "LOG_RANGE";

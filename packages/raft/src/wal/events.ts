@@ -1,4 +1,4 @@
-/** What the log tells whoever opened it, for its log lines. Given in the order of happening. */
+/** Events that the write-ahead log reports for diagnostics, in the order in which they happen. */
 export type WalEvent =
   | {
       readonly kind: "opened";
@@ -8,7 +8,7 @@ export type WalEvent =
       readonly bytes: number;
       readonly groups: number;
     }
-  /** The last batch was torn by a crash and is cut off. Nothing in it was acknowledged (W3). */
+  /** The last batch was torn by a crash and has been truncated. Nothing in it was acknowledged (W3). */
   | {
       readonly kind: "tail-cut";
       readonly file: string;
@@ -18,7 +18,7 @@ export type WalEvent =
       readonly found: string;
     }
   | { readonly kind: "segment-started"; readonly file: string; readonly number: number }
-  /** Nothing in it was needed any more (W5). */
+  /** Compaction deleted a segment that no group needed any more (W5). */
   | {
       readonly kind: "segment-deleted";
       readonly file: string;

@@ -1,66 +1,63 @@
-/** Called once, never before the call that it was given to has returned. */
+/** A callback that is called exactly once, and never synchronously. */
 export type Completion = (error: Error | null) => void;
 
 /**
- * `create` makes a new empty file, or empties the one that is there. What is written to a `synced` file is on the disk when `writev` calls
- * back, where the system writes and syncs in one call; `datasync` is to be called all the same, and finds nothing to do there.
+ * `create` creates or truncates the file. With `synced`, `writev` also syncs if the platform supports that. The caller
+ * must still call `datasync`, which is then a no-op.
  */
 export type FileAccess = "read" | "write" | "create" | "synced";
 
 /**
- * One open file. What a batch needs on its way to the disk (`writev`, `datasync`) takes a callback, which costs
- * nothing; the rest are promises. Errors are those of the system, with their `code`.
+ * An open file. The hot-path methods, `writev` and `datasync`, take callbacks because those are cheaper than promises.
+ * System errors are passed on with their `code`.
  */
 export interface LogFile {
-  /** Writes the buffers one behind the other at `position`. May write less than all of them (W9). */
+  /** Writes the buffers consecutively at `position`. The write may be short (W9). */
   writev(
     buffers: readonly Buffer[],
     position: number,
     done: (error: Error | null, bytesWritten: number) => void,
   ): void;
-  /** The data written so far, and the size that is needed to read it, are on the disk. */
+  /** Flushes the data and the file size to disk, like fdatasync. */
   datasync(done: Completion): void;
-  /** As `datasync`, with all metadata. */
+  /** Flushes the data and all metadata to disk, like fsync. */
   sync(): Promise<void>;
-  /** Fills `target` from `position` on; returns the bytes read, fewer only at the end of the file. */
+  /** Fills `target` from `position` and returns the bytes read. A short read means the end of the file. */
   read(target: Buffer, position: number): Promise<number>;
   truncate(bytes: number): Promise<void>;
   size(): Promise<number>;
   close(): Promise<void>;
-  /** Keeps the writer from recycling this file until it is closed (W13). Only a file system that others read needs it. */
+  /** Keeps the writer from recycling this file until it is closed (W13). Needed only for concurrent readers. */
   hold?(): void;
-  /** Whether a reader holds the file. It must be open for writing. */
+  /** Whether a reader has called `hold`. This file must be open for writing. */
   isHeld?(): boolean;
 }
 
-/** Held until released, or until the process is gone, however it goes (W6). */
+/** A lock that is held until it is released or the process dies (W6). */
 export interface DirectoryLock {
   release(): Promise<void>;
 }
 
 /**
- * All that the log asks of the operating system: the seam under which tests put a disk that loses what was not
- * synced. Paths are joined with "/".
+ * The log's interface to the operating system. Tests substitute a disk that loses unsynced data. Paths are joined with
+ * "/".
  */
 export interface FileSystem {
   open(path: string, access: FileAccess): Promise<LogFile>;
-  /** Gives the file a second name. Fails with EEXIST when that name is taken (W4). */
+  /** Creates a hard link. Fails with EEXIST if `newPath` exists (W4). */
   link(path: string, newPath: string): Promise<void>;
   unlink(path: string): Promise<void>;
-  /** The names in `dir`, in any order. */
+  /** Returns the names in `dir`, in any order. */
   list(dir: string): Promise<string[]>;
-  /** Makes `dir` and those above it where missing; their names are durable when the promise resolves. */
+  /** Durably creates `dir` and any missing parents. */
   makeDirectory(dir: string): Promise<void>;
-  /** Names made, changed and removed in `dir` so far are durable. */
+  /** Makes all earlier links, renames and unlinks in `dir` durable. */
   syncDirectory(dir: string): Promise<void>;
-  /** @throws {WalLockedError} another writer holds the directory. */
+  /** @throws {WalLockedError} if another writer holds the lock. */
   lock(dir: string): Promise<DirectoryLock>;
 }
 
-/**
- * Writes all of `buffers`, also when the system takes them in pieces: what was not written is written next, in
- * order (W9).
- */
+/** Writes all of `buffers`, continuing after short writes (W9). */
 export function writeFully(
   file: LogFile,
   buffers: readonly Buffer[],
@@ -101,7 +98,7 @@ function dropFront(buffers: readonly Buffer[], bytes: number): Buffer[] {
   return rest;
 }
 
-/** `writeFully` for where a promise costs nothing that matters. */
+/** The promise version of `writeFully`, for use outside the hot path. */
 export function writeAll(file: LogFile, buffers: readonly Buffer[], position: number): Promise<void> {
   return new Promise((resolve, reject) => {
     writeFully(file, buffers, position, (error) => (error === null ? resolve() : reject(error)));

@@ -1,8 +1,8 @@
-/** The part that is used of a package that ships no types. */
+/** The package ships no types, so this declares the one function that the log uses. */
 declare module "fs-native-extensions" {
   /**
-   * Asks for a lock on the whole file, by default an exclusive one (an open-file-description lock on Linux, flock on macOS).
-   * Returns false when another open file holds one that conflicts. Does not wait.
+   * Tries to lock the whole file, exclusively by default, and returns false on a conflict instead of waiting. Uses an
+   * open file description lock on Linux and flock on macOS.
    */
   export function tryLock(fd: number, options?: { readonly shared?: boolean }): boolean;
 }

@@ -1,21 +1,20 @@
 const ARENA_BYTES = 256 * 1024;
 
 /**
- * Collects the pieces of one gathered write. Small pieces are copied together into an arena that is used again for
- * the next write, large ones are taken as they are: a copy below `COPY_BYTES_MAX` costs less than one more element
- * of a `writev` (docs/internals/decisions/0003-log-io.md).
+ * Up to this size, copying a piece is cheaper than another `writev` element (docs/internals/decisions/0003-log-io.md).
  */
 export const COPY_BYTES_MAX = 1024;
 
+/** Collects the buffers of one `writev`. Small pieces are copied into a reusable arena, and large ones are not. */
 export class Gather {
   readonly #first = Buffer.allocUnsafeSlow(ARENA_BYTES);
   #arena = this.#first;
-  /** What stands in the arena from `#from` to `#to` is not yet among the buffers. */
+  /** The arena's bytes in [#from, #to) have not been added to #buffers yet. */
   #from = 0;
   #to = 0;
   #buffers: Buffer[] = [];
 
-  /** Room for `bytes` bytes that the caller fills before the write begins. */
+  /** Reserves space in the arena, which the caller must fill before the write starts. */
   reserve(bytes: number): Buffer {
     if (this.#to + bytes > this.#arena.length) {
       this.#flush();
@@ -37,7 +36,7 @@ export class Gather {
     }
   }
 
-  /** The pieces in order. They are valid until the next one is reserved or added: the write must be over by then. */
+  /** Returns the pieces in order. The write must finish before the next `reserve` or `add` reuses the arena. */
   take(): Buffer[] {
     this.#flush();
     const buffers = this.#buffers;

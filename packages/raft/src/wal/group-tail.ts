@@ -9,18 +9,18 @@ import type { TermRuns } from "./term-runs.js";
 import type { LogBatch } from "./types.js";
 
 const NO_ENTRIES = logIndex(0);
-/** Leaves half of the largest batch for the state of all groups, which the first batch of a segment carries too. */
+/** Leaves half of the largest batch for the state of all groups, which a segment's first batch also carries. */
 const APPEND_BYTES_MAX = BATCH_BYTES_MAX / 2;
 
-/** An index that an append not yet durable writes again, so that the disk's version of it no longer counts. */
+/** The pending append `seq` replaces the entries from `from` on, so their copies on disk are stale. */
 interface Overwrite {
   readonly seq: number;
   readonly from: LogIndex;
 }
 
 /**
- * One group's log as it was submitted, which runs ahead of what is written: what the next append must follow, and
- * from where on the disk cannot be read yet.
+ * One group's log including appends that are not written yet. It validates each new append and tracks which entries can
+ * be read from disk.
  */
 export class GroupTail {
   readonly group: GroupId;
@@ -28,10 +28,10 @@ export class GroupTail {
   #base: LogBase | null;
   #lastIndex: LogIndex;
   readonly #runs: TermRuns;
-  /** The entries before this are durable, and not being written again. */
+  /** Entries below this index are durable and are not being overwritten. */
   #stable: LogIndex;
   #overwrites: Overwrite[] = [];
-  /** Counts what may make an answer of the disk wrong that is under way. */
+  /** Counts overwrites, so that a disk read can detect that it raced with one. */
   #rewrites = 0;
 
   constructor(options: {
@@ -67,9 +67,9 @@ export class GroupTail {
   }
 
   /**
-   * Takes a batch as the next of this group and encodes its control records.
-   * A base keeps the entries above it when the log has its (index, term), and replaces the whole log otherwise (R23).
-   * @throws {InvariantViolation} the entries do not follow the log, or the base goes back. Nothing is changed then.
+   * Validates the group's next batch and encodes its control records. A new base keeps the entries above it if the log
+   * contains its index and term, and otherwise replaces the whole log (R23).
+   * @throws {InvariantViolation} if the entries leave a gap or the base moves back. Nothing is changed then.
    */
   accept(batch: LogBatch, seq: number): Append {
     const baseLastIndex = this.#lastIndexWith(batch.base);
@@ -84,7 +84,7 @@ export class GroupTail {
     return appendOf(batch, seq, control, baseLastIndex);
   }
 
-  /** `append`, and so all that were accepted before it, is on disk. */
+  /** Called when `append` and all earlier appends are on disk. */
   settle(append: Append): void {
     if (append.base === null && append.entries.length === 0) return;
     if (this.#overwrites.length > 0)
@@ -95,13 +95,13 @@ export class GroupTail {
     this.memtable?.evict(this.#stable);
   }
 
-  /** Whether the log has the (index, term) of `base`: as an entry, or as its own base. */
+  /** Whether the log contains the index and term of `base`, as an entry or as its own base. */
   holds(base: LogBase): boolean {
     const held = base.index === this.baseIndex ? (this.#base?.term ?? base.term) : this.#runs.at(base.index);
     return base.index <= this.#lastIndex && held === base.term;
   }
 
-  /** The last index that the log has once `base` is set. */
+  /** Returns the log's last index after `base` is set. */
   #lastIndexWith(base: LogBase | null): LogIndex {
     if (base === null) return this.#lastIndex;
     return this.holds(base) ? this.#lastIndex : base.index;

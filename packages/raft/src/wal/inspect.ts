@@ -9,38 +9,38 @@ import type { ReadBatch, TornTail } from "./recovery.js";
 import { segmentNumber } from "./segment.js";
 import { StableView } from "./stable-view.js";
 
-/** One entry, one control record, or a batch without any, as it stands in the log. */
+/** An entry, a control record or a seal (an empty batch), as stored in the log. */
 export interface InspectedRecord {
   readonly file: string;
-  /** Bytes from the start of the file, and how many. A seal's are those of its batch. */
+  /** The record's location in the file, in bytes. For a seal, the location of its batch. */
   readonly offset: number;
   readonly length: number;
-  /** The position of the last append that is in the log with this record's batch. */
+  /** The position (`seq`) of the last append written up to and including this batch. */
   readonly position: number;
   readonly batch: number;
   /** Null for a seal. */
   readonly group: GroupId | null;
-  /** An entry's, or a base's. */
+  /** Set for entries and bases. */
   readonly index: LogIndex | null;
-  /** An entry's, a base's, or the current one of a hard state. */
+  /** The term of an entry or base, or the current term of a hard state. */
   readonly term: Term | null;
   readonly type: "command" | "noop" | "configuration" | "hardState" | "base" | "seal";
-  /** An entry's own; of the others, that of the batch, which covers them. */
+  /** An entry's own checksum. For other records, the checksum of their batch. */
   readonly checksum: number;
 }
 
 export interface InspectOptions {
-  /** The directory of the segments. */
+  /** The directory that holds the segments. */
   readonly dir: string;
-  /** Called for each batch in order, and waited for; only for positions from `from` on. */
+  /** Called and awaited for each batch whose position is at least `from`, in order. */
   readonly onRecords?: (records: readonly InspectedRecord[]) => void | Promise<void>;
   readonly from?: number;
-  /** Called now and then with the bytes that were read. */
+  /** Called periodically with the number of bytes read so far. */
   readonly onProgress?: (bytes: number, bytesTotal: number) => void;
   readonly fileSystem?: FileSystem;
 }
 
-/** What a log that is sound holds. */
+/** The summary of a valid log. */
 export interface Inspection {
   readonly segments: number;
   readonly bytes: number;
@@ -54,7 +54,7 @@ export interface Inspection {
     readonly lastIndex: LogIndex;
     readonly term: Term;
   }[];
-  /** A batch that a crash tore, or that is being written: nothing in it was acknowledged (W3). */
+  /** A batch that a crash tore or that is still being written. Nothing in it was acknowledged (W3). */
   readonly tornTail: {
     readonly file: string;
     readonly offset: number;
@@ -65,9 +65,9 @@ export interface Inspection {
 }
 
 /**
- * Reads a whole log and judges it as an opening would, without a lock and without changing anything: also beside a node
- * that writes it.
- * @throws {WalCorruptError} @throws {WalEpochError} @throws {WalFormatError}; errors of the file system as they are.
+ * Verifies a whole log as recovery would. It takes no lock and changes nothing, so it can run beside a live node. File
+ * system errors are passed on unchanged.
+ * @throws {WalCorruptError | WalEpochError | WalFormatError}
  */
 export async function inspectLog(options: InspectOptions): Promise<Inspection> {
   const { dir, from = 0, onProgress, onRecords } = options;

@@ -6,11 +6,11 @@ export function writeInteger(target: Buffer, value: number, offset: number): voi
   target.writeUInt32LE(Math.floor(value / TWO_POW_32), offset + 4);
 }
 
-/** Reads eight bytes. A value above 2^53 - 1 comes back inexact, which no checksummed field ever is. */
+/** Reads eight bytes, little-endian. Values above 2^53 - 1 are inexact, but the log never writes any. */
 export function readInteger(source: Buffer, offset: number): number {
   const high = source.readUInt32LE(offset + 4);
   const low = source.readUInt32LE(offset);
-  // Times anything so large, 0 too is a floating-point number to V8, and so is all that is reckoned with it.
+  // V8 treats even 0 * 2 ** 32 as a double, which would slow down all later arithmetic on the result.
   return high === 0 ? low : high * TWO_POW_32 + low;
 }
 

@@ -1,45 +1,45 @@
 const BLOCK_BYTES_MAX = 512 * 1024;
-/** Blocks that are kept beyond what the entries fill: the newest and the oldest are filled in part, and what is being written to the log cannot go. */
+/** Extra blocks to keep, since the first and last are partly filled and unsynced entries cannot be evicted. */
 const BLOCKS_BESIDE = 4;
-/** So many blocks hold what a memtable has, or more of `BLOCK_BYTES_MAX`. */
+/** The memtable is divided into this many blocks, or more if they would exceed `BLOCK_BYTES_MAX`. */
 const BLOCKS_MIN = 8;
 
-/** Memory that is filled from the front. */
 export interface Block {
   readonly bytes: Buffer;
   used: number;
-  /** So many runs of entries stand in it. */
+  /** The number of runs of entries stored in the block. */
   runs: number;
 }
 
 /**
- * The memory of a memtable: blocks of one size that are taken once and used again and again; a larger entry has a block of its own. Buffers that came with the entries would live for a second or so each: long enough to get into V8's old
- * space, where 64 MiB of them bring a collection of the whole heap, every few seconds under load.
+ * A pool of equally sized blocks that hold the memtable's entries. An oversized entry gets its own block. Keeping the
+ * entries' original buffers instead would promote them to V8's old space, where every 64 MiB triggers a full garbage
+ * collection, every few seconds under load.
  *
- * Nobody else may hold on to what is in here: it is written over once it is given back.
+ * Released blocks are overwritten, so references to them must not escape the memtable.
  */
 export class MemtableBlocks {
   readonly #blockBytes: number;
   readonly #blocksMax: number;
   readonly #spares: Block[] = [];
-  /** Of `#blockBytes`, spares included. */
+  /** The number of standard-size blocks, including spares. */
   #blocks = 0;
   #filling: Block = { bytes: Buffer.alloc(0), used: 0, runs: 0 };
 
-  /** `bytesMax`: what the entries take as a rule. Blocks beyond that are not kept. */
+  /** `bytesMax` is the memtable's normal size. Blocks beyond that are freed instead of pooled. */
   constructor(bytesMax: number) {
     this.#blockBytes = Math.min(Math.max(1, Math.ceil(bytesMax / BLOCKS_MIN)), BLOCK_BYTES_MAX);
     this.#blocksMax = Math.ceil(bytesMax / this.#blockBytes) + BLOCKS_BESIDE;
   }
 
-  /** How many bytes `copy` can take next: `bytes` at least. */
+  /** Ensures that the next `copy` has room for at least `bytes`, and returns the available room. */
   roomFor(bytes: number): number {
     const { bytes: memory, used } = this.#filling;
     if (used + bytes > memory.length) this.#begin(bytes);
     return this.#filling.bytes.length - this.#filling.used;
   }
 
-  /** Copies source[from, to) behind what was copied last. Returns the block, where it ends at `used`. */
+  /** Appends source[from, to) to the current block and returns that block. The copy ends at `block.used`. */
   copy(source: Buffer, from: number, to: number): Block {
     const block = this.#filling;
     source.copy(block.bytes, block.used, from, to);
@@ -47,7 +47,7 @@ export class MemtableBlocks {
     return block;
   }
 
-  /** A run less stands in the block. It is used again when none does. */
+  /** Releases one run. The block is reused once it holds no runs. */
   release(block: Block): void {
     block.runs -= 1;
     if (block.runs > 0) return;

@@ -4,10 +4,10 @@ import type { Frame } from "../frame.js";
 import { MemtableBlocks } from "./memtable-blocks.js";
 import type { Block } from "./memtable-blocks.js";
 
-/** More entries in one run would take long to find. */
+/** Finding an entry in a run is a linear scan, so runs are kept short. */
 const RUN_ENTRIES_MAX = 64;
 
-/** Entries [from, to), which lie one behind the other in a block, from `start` to `end`. */
+/** The entries [from, to), stored consecutively in the block's bytes [start, end). */
 interface Run {
   readonly block: Block;
   from: number;
@@ -17,27 +17,27 @@ interface Run {
 }
 
 /**
- * The recent entries of one group, for replication and apply. Bounded in bytes: the oldest go first, but none goes
- * before it can be read back from the disk.
+ * Caches one group's recent entries for replication and apply. The size is bounded: the oldest entries are evicted
+ * first, but never before they can be read from disk.
  *
- * They are copied into memory that is used again and again, and copied out of it for who asks: that takes a thirtieth of a microsecond for an entry, and what came with them
- * is free as soon as the log has written it. Those that came together lie together, and are held as one: as a frame each they would be some 25,000 objects that live a second or so, long enough for the garbage collector to
- * move every one of them twice and to look for it in the old space later.
+ * Entries are copied into pooled blocks and copied out on reads, at about 30 ns each, so their original buffers can be
+ * freed as soon as they are written. They are tracked in runs, because an object per entry would mean some 25,000
+ * objects that live just long enough to be promoted to V8's old space.
  */
 export class GroupMemtable {
   readonly #bytesMax: number;
   readonly #blocks: MemtableBlocks;
-  /** Ascending and without gaps; those before `#head` were dropped. */
+  /** Ascending and contiguous. The slots before #head have been evicted. */
   #runs: (Run | undefined)[] = [];
   #head = 0;
   #firstIndex: number;
   #nextIndex: number;
   #bytes = 0;
-  /** What was added last, which is asked for most: as it came. */
+  /** The frames of the last `add`. They are requested most often, so they are returned without copying. */
   #latest: readonly Frame[] = [];
   #latestFrom = 0;
 
-  /** Empty, with `nextIndex` as the next entry that can be added. */
+  /** `nextIndex` is the index of the first entry to be added. */
   constructor(bytesMax: number, nextIndex: number) {
     this.#bytesMax = bytesMax;
     this.#blocks = new MemtableBlocks(bytesMax);
@@ -57,7 +57,7 @@ export class GroupMemtable {
     return this.#nextIndex;
   }
 
-  /** Adds entries; the first replaces what stands at its index, and everything behind that. */
+  /** Adds consecutive entries, replacing all existing entries from the first one's index on. */
   add(frames: readonly Frame[]): void {
     const first = frames[0];
     if (first === undefined) return;
@@ -82,7 +82,7 @@ export class GroupMemtable {
     this.#latestFrom = first.index;
   }
 
-  /** Forgets the entries at and above `from`. */
+  /** Drops the entries at and above `from`. */
   truncate(from: number): void {
     if (from >= this.#nextIndex) return;
     this.#latest = [];
@@ -98,7 +98,7 @@ export class GroupMemtable {
     this.#nextIndex = Math.max(from, this.#firstIndex);
   }
 
-  /** Forgets all; the next entry is `nextIndex`. */
+  /** Drops all entries and continues at `nextIndex`. */
   restart(nextIndex: number): void {
     for (let at = this.#head; at < this.#runs.length; at += 1)
       this.#blocks.release((this.#runs[at] as Run).block);
@@ -110,7 +110,6 @@ export class GroupMemtable {
     this.#nextIndex = nextIndex;
   }
 
-  /** Forgets the entries before `index`. */
   dropBefore(index: LogIndex): void {
     if (index >= this.#nextIndex) {
       this.restart(index);
@@ -129,14 +128,14 @@ export class GroupMemtable {
     this.#compact();
   }
 
-  /** Forgets the oldest entries until the rest fits, as far as they are before `stable`: readable from the disk. Those that came together go together. */
+  /** Evicts the oldest runs until the rest fits, but only runs below `stable`, which can be read from disk. */
   evict(stable: LogIndex): void {
     while (this.#bytes > this.#bytesMax && (this.#runs[this.#head]?.to ?? Infinity) <= stable)
       this.#dropFirst();
     this.#compact();
   }
 
-  /** Entries [from, to), cut once they reach `bytesMax` but at least one; null when one of them is not here. */
+  /** Returns [from, to), cut to `bytesMax` but at least one entry. Returns null unless all of it is cached. */
   get(from: LogIndex, to: LogIndex, bytesMax: number): Frame[] | null {
     if (from < this.#firstIndex || to > this.#nextIndex || from >= to) return null;
     const latestFrom = this.#latest.length === 0 ? Infinity : this.#latestFrom;
@@ -154,7 +153,7 @@ export class GroupMemtable {
     return frames;
   }
 
-  /** Copies the entries before `to` that begin with `begin` and end at `end`, one behind the other: into the last run, where that is short, else as one more. */
+  /** Copies the adjacent frames from `begin` up to index `to` and offset `end`, extending the last run if possible. */
   #copy(begin: Frame, to: number, end: number): void {
     const bytes = end - begin.start;
     const block = this.#blocks.copy(begin.source, begin.start, end);
@@ -170,7 +169,7 @@ export class GroupMemtable {
     this.#runs.push({ block, from: begin.index, to, start, end: block.used });
   }
 
-  /** Entries [from, to), cut as `get` says, in memory of their own. */
+  /** Copies the entries [from, to) into a new buffer, limited as in `get`. */
   #read(from: number, to: number, bytesMax: number): Frame[] {
     const pieces: { readonly source: Buffer; readonly start: number; readonly end: number }[] = [];
     let bytes = 0;
@@ -200,7 +199,7 @@ export class GroupMemtable {
     return frames;
   }
 
-  /** Where the run stands that has `index`. */
+  /** Returns the position in #runs of the run that contains `index`. */
   #runWith(index: number): number {
     let low = this.#head;
     let high = this.#runs.length - 1;
@@ -226,7 +225,7 @@ export class GroupMemtable {
     if (run.to > this.#latestFrom) this.#latest = [];
   }
 
-  /** The room of what was dropped is given back when it is the larger half. */
+  /** Removes the evicted slots once they make up half of #runs. */
   #compact(): void {
     if (this.#head < 64 || this.#head * 2 < this.#runs.length) return;
     this.#runs = this.#runs.slice(this.#head);
@@ -234,7 +233,7 @@ export class GroupMemtable {
   }
 }
 
-/** Where entry `index` of a run begins. */
+/** Returns the offset of entry `index` in the run's block. */
 function placeIn(run: Run, index: number): number {
   let place = run.start;
   for (let at = run.from; at < index; at += 1) place += frameSizeAt(run.block.bytes, place);

@@ -26,8 +26,8 @@ const truncateFile = promisify(ftruncate);
 const statFile = promisify(fstat);
 
 /**
- * Linux syncs each write to a file that is opened so: a batch takes one way to libuv's threads and back, not two. Elsewhere it is not relied on: on macOS
- * it leaves the drive's own cache out, which libuv's `fdatasync` does not (docs/internals/decisions/0003-log-io.md).
+ * On Linux, O_DSYNC writes and syncs a batch in one thread pool round trip instead of two. On macOS it would not flush
+ * the drive's cache, while libuv's `fdatasync` does (docs/internals/decisions/0003-log-io.md).
  */
 const SYNC_WRITES = process.platform === "linux" ? constants.O_DSYNC : 0;
 
@@ -38,10 +38,10 @@ const FLAGS: Readonly<Record<FileAccess, number>> = {
   synced: constants.O_RDWR | SYNC_WRITES,
 };
 
-/** Linux takes no more buffers in one call. libuv would make several of more, and tells of no error behind the first one. */
+/** Linux's IOV_MAX. libuv would split a longer list into several calls and hide errors after the first. */
 const PIECES_MAX = 1_024;
 
-/** A write that is to be synced in one piece came to an end before all was written. */
+/** An O_DSYNC write was short. */
 class PartlySyncedError extends Error {
   override readonly name = "PartlySyncedError";
   readonly code = "EIO";
@@ -51,7 +51,6 @@ class PartlySyncedError extends Error {
   }
 }
 
-/** A file descriptor of the operating system. */
 class NodeFile implements LogFile {
   readonly #fd: number;
   readonly #syncsWrites: boolean;
@@ -73,8 +72,8 @@ class NodeFile implements LogFile {
     }
     const bytes = bytesOf(pieces);
     writev(this.#fd, pieces, position, (error, written) => {
-      // Of a file with all its blocks Linux writes all or fails. libuv goes on behind a part, and keeps to itself how that ends: perhaps
-      // a sync failed, and to write the rest again would be to try it again (W1).
+      // On a preallocated file, Linux writes everything or fails. A short write means that libuv continued after a
+      // partial write and hid the error. That may have been a failed sync, which must not be retried (W1).
       const failed = error ?? (written < bytes ? new PartlySyncedError(written, bytes) : null);
       done(failed, written);
     });
@@ -119,10 +118,10 @@ class NodeFile implements LogFile {
 
   hold(): void {
     try {
-      // It is refused only while the writer recycles the file, whose name is gone by then.
+      // This fails only while the writer is recycling the file, which is already unlinked by then.
       tryLock(this.#fd, { shared: true });
     } catch {
-      // A file system without locks has no writer (W6).
+      // No writer can run on a file system without locks (W6), so there is nothing to guard against.
     }
   }
 
@@ -131,7 +130,7 @@ class NodeFile implements LogFile {
   }
 }
 
-/** The real file system, over node:fs. Needs hard links and directories that can be synced (Linux, macOS). */
+/** The real file system. It must support hard links and syncing directories, as on Linux and macOS. */
 export const nodeFileSystem: FileSystem = {
   async open(path: string, access: FileAccess): Promise<LogFile> {
     const flags = FLAGS[access];
@@ -145,7 +144,7 @@ export const nodeFileSystem: FileSystem = {
   async makeDirectory(dir: string): Promise<void> {
     const first = await mkdir(dir, { recursive: true, mode: 0o750 });
     if (first === undefined) return;
-    // Each new name stands in the directory above it, and is durable only once that one is synced.
+    // A new directory is durable only once its parent has been synced.
     const top = dirname(resolve(first));
     for (let path = dirname(resolve(dir)); ; path = dirname(path)) {
       await syncDirectory(path);

@@ -13,9 +13,9 @@ export interface OpenedLog {
 }
 
 /**
- * Opens the log in a directory that is locked: reads it, makes durable what was read, claims the next epoch with a
- * new segment, and writes the state of every group into it. After that everything recovered is followed by a valid
- * batch, so later damage in it can be told from a torn tail (W3, W6, W10, W11).
+ * Opens the log in a locked directory. It recovers the contents, makes them durable, and claims the next epoch with a
+ * new segment that holds every group's state. All recovered data is then followed by a valid batch, so later corruption
+ * cannot be mistaken for a torn tail (W3, W6, W10, W11).
  */
 export async function openLog(options: Required<LogWriterOptions>): Promise<OpenedLog> {
   const { fileSystem, dir, onEvent, onProgress } = options;

@@ -6,29 +6,29 @@ import type { FileSystem } from "./file-system.js";
 import { nodeFileSystem } from "./node-file-system.js";
 
 export interface LogWriterOptions {
-  /** Made where missing. */
+  /** The log's directory, which is created if missing. */
   readonly dir: string;
-  /** Size of a segment, reserved ahead: a multiple of 4,096 from 4 KiB to 1 GiB. Default 64 MiB. */
+  /** The preallocated size of a segment: a multiple of 4,096, from 4 KiB to 1 GiB. Default 64 MiB. */
   readonly segmentBytes?: number;
-  /** A sealing batch follows after so long without a write (W3). From 1 to 60,000. Default 100. */
+  /** The idle time after which an empty batch seals the log (W3). From 1 to 60,000. Default 100. */
   readonly sealAfterMs?: number;
-  /** Keep the recent entries in memory. Default true; false is WAL-only mode. */
+  /** Whether to cache recent entries in memory. Default true. False is called WAL-only mode. */
   readonly enableMemtable?: boolean;
-  /** Bound of the memtable for each group. Default 64 MiB. */
+  /** The size limit of each group's memtable. Default 64 MiB. */
   readonly memtableBytes?: number;
   readonly fileSystem?: FileSystem;
-  /** Time, for sealing. Default: the process's own. */
+  /** The clock for the seal timer. Defaults to the real clock. */
   readonly clock?: LogClock;
   readonly onEvent?: WalEventHandler;
-  /** Told while the log is opened how many of its segments were read: a long one takes its time. */
+  /** Called after each segment is read during recovery, which can take a while for a long log. */
   readonly onProgress?: (segments: number, segmentsTotal: number) => void;
-  /** How long it took to write a batch and sync it. */
+  /** Called with the time that it took to write and sync a batch. */
   readonly onSynced?: (tookMs: number) => void;
 }
 
 const MIB = 1024 * 1024;
 
-/** Fills in what was left out. @throws {WalOptionError} a value that cannot be; says what can. */
+/** Fills in the defaults. @throws {WalOptionError} if a value is out of range. */
 export function checkOptions(options: LogWriterOptions): Required<LogWriterOptions> {
   const checked = {
     dir: options.dir,

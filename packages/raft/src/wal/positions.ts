@@ -1,43 +1,43 @@
 import type { LogIndex } from "../core/types.js";
 
-/** Bytes of the log between two marks, as long as there are few: what a read may have to pass over before its first entry. */
+/** The initial distance between marks, which bounds how much a read skips before its first entry. */
 const STRIDE_BYTES_MIN = 64 * 1024;
 const MARKS_MAX = 16_384;
 
-/** A record: the `record`-th, counted from 0, of the batch at `offset` of `segment`. */
+/** Locates record number `record`, counted from 0, in the batch at `offset` of `segment`. */
 export interface RecordPlace {
   readonly segment: number;
   readonly offset: number;
   readonly record: number;
 }
 
-/** Entries from `index` on stand, in order, in this record and behind it. */
+/** The entries from `index` on are stored in this record and the following ones. */
 export interface Mark extends RecordPlace {
   readonly index: LogIndex;
-  /** Set where entries were written again or the log began anew: what stands before it is not followed by this. */
+  /** Set where entries were overwritten or the log restarted. A scan from an earlier mark must jump here. */
   readonly boundary: boolean;
 }
 
 /**
- * Where one group's entries are on disk. It keeps a mark every 64 KiB and at each overwritten suffix, and reads pass
- * over what is between; above 16,384 marks they stand twice as far apart. So its memory is bounded however long the log is
- * (boundaries are never dropped, but there is at most one for each change of leader above the base).
+ * A sparse index from one group's entries to their location on disk. It has a mark every 64 KiB and a boundary mark at
+ * each overwrite, and reads scan forward from the nearest mark. Above 16,384 marks the spacing doubles, which bounds
+ * the memory. Boundaries are never dropped, but there is at most one per leader change above the base.
  *
- * The entries of [mark, next mark) are the first ones with their indexes behind the mark's place: had one of them
- * been written again later, that place would be a boundary, and so the next mark.
+ * For an index between two marks, the first entry with that index after the earlier mark is the current one. A later
+ * overwrite would have added a boundary.
  */
 export class Positions {
   #marks: Mark[] = [];
   #strideBytes = STRIDE_BYTES_MIN;
 
-  /** Where the first entry is, or a little before; null when there is none. */
+  /** The segment of the first mark, which is at or shortly before the first entry. Null if the log is empty. */
   get firstSegment(): number | null {
     return this.#marks[0]?.segment ?? null;
   }
 
   /**
-   * The first mark from which on the log is at most `bytesMax` long, where `bytesBehind` tells how long it is from a mark
-   * to its end; null when it is longer even from the last.
+   * Returns the index of the first mark that is at most `bytesMax` from the end of the log, or null. `bytesBehind`
+   * gives a mark's distance from the end.
    */
   firstWithin(bytesMax: number, bytesBehind: (mark: RecordPlace) => number): LogIndex | null {
     let low = 0;
@@ -51,7 +51,7 @@ export class Positions {
     return this.#marks[low]?.index ?? null;
   }
 
-  /** Notes that the entries from `first` on were written at `place`; `lastIndex` was the last one until then. */
+  /** Records that entries from `first` on were written at `place`. `lastIndex` is the previous last index. */
   note(first: LogIndex, lastIndex: LogIndex, place: RecordPlace): void {
     const boundary = first <= lastIndex || this.#marks.length === 0;
     this.truncate(first);
@@ -62,12 +62,12 @@ export class Positions {
     if (this.#marks.length > MARKS_MAX) this.#thin();
   }
 
-  /** Forgets the entries at and above `from`. */
+  /** Drops the marks at and above `from`. */
   truncate(from: LogIndex): void {
     while ((this.#marks.at(-1)?.index ?? 0) >= from) this.#marks.pop();
   }
 
-  /** Forgets the entries at and below `index`, as far as the marks are that fine. */
+  /** Drops the marks that are needed only for entries at or below `index`. */
   dropThrough(index: LogIndex): void {
     let covered = 0;
     while ((this.#marks[covered + 1]?.index ?? Infinity) <= index + 1) covered += 1;
@@ -79,7 +79,7 @@ export class Positions {
     this.#strideBytes = STRIDE_BYTES_MIN;
   }
 
-  /** The marks that lead to the entries [from, to), in order: the first is at or below `from`. */
+  /** Returns the marks needed to read the entries [from, to). The first one is at or below `from`. */
   covering(from: LogIndex, to: LogIndex): Mark[] {
     let low = 0;
     let high = this.#marks.length - 1;
@@ -97,7 +97,10 @@ export class Positions {
     return before.segment === place.segment && place.offset - before.offset < this.#strideBytes;
   }
 
-  /** Evenly: were it every other one each time, the oldest would stand ever further apart, and a follower far behind read hundreds of mebibytes for each append. */
+  /**
+   * Thins by distance. Repeatedly dropping every other mark would leave the oldest ones hundreds of MiB apart, and a
+   * lagging follower would have to scan that much per append.
+   */
   #thin(): void {
     this.#strideBytes *= 2;
     const kept: Mark[] = [];
@@ -105,7 +108,7 @@ export class Positions {
       const before = kept.at(-1);
       if (mark.boundary || before === undefined || !this.#isNear(before, mark)) kept.push(mark);
     }
-    // Each segment has one at least.
+    // Every segment keeps a mark, so with very many segments, thinning by distance is not enough.
     const isEnough = kept.length <= MARKS_MAX / 2;
     this.#marks = isEnough ? kept : kept.filter((mark, at) => mark.boundary || at % 2 === 0);
   }

@@ -21,14 +21,14 @@ export interface EntryRequest {
 }
 
 /**
- * Reads entries back from the segments: from the mark at or before the first one forward, in pieces of 1 MiB, so that
- * the event loop is never held for long (C5). What is asked for is durable and not being written again.
+ * Reads entries from the segments, scanning forward from the nearest mark in 1 MiB pieces so that the event loop is
+ * never blocked for long (C5). The requested entries must be durable and not being overwritten.
  */
 export class EntryReader {
   readonly #fileSystem: FileSystem;
-  /** By number; the appender adds to it. */
+  /** Ordered by number and shared with the appender. */
   readonly #segments: readonly SegmentUse[];
-  /** A follower that is far behind is sent a megabyte, or a large batch, in several pieces: it is read once. What is durable never changes. */
+  /** Caches the last read, which a lagging follower consumes in several messages. Durable bytes never change. */
   #last: { readonly segment: number; readonly read: ReadBytes } | null = null;
 
   constructor(fileSystem: FileSystem, segments: readonly SegmentUse[]) {
@@ -37,14 +37,13 @@ export class EntryReader {
   }
 
   /**
-   * Entries [from, to), ascending and without gaps, each checked against its checksum (W2). Stops once they reach
-   * `bytesMax`, but returns at least one.
-   * @throws {LogCorruptError} what is on disk is not what was written there.
+   * Returns the entries [from, to), verified by checksum (W2) and cut to `bytesMax`, but at least one entry.
+   * @throws {LogCorruptError} if the data on disk is corrupt.
    */
   async read(positions: Positions, request: EntryRequest): Promise<Frame[]> {
     const walk = new EntryWalk(request);
     const marks = positions.covering(request.from, request.to);
-    // Behind a boundary the entries go on elsewhere; the other marks lie on the way.
+    // The scan must jump at each boundary. It passes all other marks on its way.
     const legs = marks.filter((mark, at) => at === 0 || mark.boundary);
     for (let at = 0; at < legs.length && !walk.full; at += 1) {
       const leg = legs[at];
@@ -56,7 +55,7 @@ export class EntryReader {
 
   async #readLeg(walk: EntryWalk, leg: Mark, to: LogIndex): Promise<void> {
     let { offset, record } = leg;
-    // A copy: compaction may take segments out while this reads.
+    // Iterate over a copy, because compaction may remove segments during the read.
     for (const segment of this.#segments.filter(({ number }) => number >= leg.segment)) {
       const file = await patiently(() => this.#fileSystem.open(segment.path, "read"));
       try {
@@ -82,7 +81,7 @@ export class EntryReader {
   }
 }
 
-/** The entries gathered so far, and the next one that is looked for. */
+/** The state of one scan: the entries collected so far and the next index to find. */
 class EntryWalk {
   readonly frames: Frame[] = [];
   readonly #request: EntryRequest;
@@ -107,7 +106,7 @@ class EntryWalk {
     return this.#full || this.#next >= to;
   }
 
-  /** Takes what is wanted of the batch at `offset`, from its `record`-th record on; returns the batch's length. */
+  /** Collects the wanted entries from the batch at `offset`, starting at `record`. Returns the batch's length. */
   async batch(
     window: FileWindow,
     segment: SegmentUse,
@@ -148,7 +147,7 @@ class EntryWalk {
       if (body.length - at < FRAME_HEADER_BYTES)
         throw this.corrupt(file, offset + at, "an entry", `${body.length - at} bytes`);
       const length = body.readUInt32LE(at);
-      // Cheap enough to pass over what stands before the first entry: only what is returned is checked in full.
+      // Only the entries that are returned are verified, which keeps skipping cheap.
       if (readInteger(body, at + INDEX_OFFSET) === this.#next) {
         this.#take(body, at, file, offset);
       } else if (length < FRAME_HEADER_BYTES || length > body.length - at) {
@@ -180,5 +179,5 @@ class EntryWalk {
   }
 }
 
-/** Where a frame keeps its index (see frame.ts). */
+/** The offset of the index in a frame header (see frame.ts). */
 const INDEX_OFFSET = 24;

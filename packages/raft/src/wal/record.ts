@@ -4,7 +4,7 @@ import type { Frame } from "../frame.js";
 import { readInteger, writeInteger } from "./integers.js";
 
 /**
- * What a batch on disk is made of (all numbers little-endian):
+ * The on-disk format of a batch and its records. All numbers are little-endian.
  *
  *     batch   offset  size  field
  *                  0     4  magic, "RWAB"
@@ -14,31 +14,30 @@ import { readInteger, writeInteger } from "./integers.js";
  *                 16     8  batch number: contiguous over all segments and openings (W3)
  *                 24     8  epoch of the writer (W6)
  *                 32     8  offset of this batch in its file (W2)
- *                 40     8  position (`append`'s seq) of the last append that is in the log with this batch
- *                 48     …  records, one behind the other, then zeros up to the length
+ *                 40     8  position (`seq`) of the last append written up to and including this batch
+ *                 48     …  records, then zero padding
  *
  *     record       0     1  kind: 1 entries, 2 hard state, 3 base
  *                  1     1  format of the body, 1
  *                  2     2  zero
  *                  4     4  group
  *                  8     4  length of the body in bytes
- *                 12     4  entries: how many; otherwise zero
+ *                 12     4  number of entries, or zero for other kinds
  *                 16     …  body
  *
- * Bodies: entries are frames end to end. A hard state is the term (8), a byte that is 1 when there is a vote, and the
- * voted server's id in UTF-8. A base is index (8), term (8), the log's last index once the base is set (8), and the
- * configuration as JSON in UTF-8.
+ * The body of an entries record is a sequence of frames. A hard state is the term (8), a byte that is 1 if there is a
+ * vote, and the candidate's id in UTF-8. A base is its index (8), its term (8), the log's last index once the base is
+ * set (8), and the configuration as JSON in UTF-8.
  *
- * The checksum runs over the batch header behind itself, every record header, the bodies of hard states and bases,
- * and the first eight bytes of every frame: its length, and the checksum that covers the rest of it (W2). The
- * padding is checked for being zero. So every byte of a batch is covered once.
+ * The checksum covers the rest of the batch header, all record headers, the bodies of hard states and bases, and each
+ * frame's length and checksum. The frame's own checksum covers the rest of the frame (W2), and the padding must be
+ * zero, so every byte is verified exactly once.
  */
 export const BATCH_HEADER_BYTES = 48;
 export const BATCH_ALIGNMENT_BYTES = 8;
 export const BATCH_MAGIC = 0x42415752;
 /** The first byte that the checksum covers. */
 export const BATCH_CHECKED_FROM = 8;
-/** The largest batch that can be written or read. */
 export const BATCH_BYTES_MAX = 1024 * 1024 * 1024;
 
 export const RECORD_HEADER_BYTES = 16;
@@ -47,7 +46,7 @@ export const ENTRIES = 1;
 export const HARD_STATE = 2;
 export const BASE = 3;
 
-/** How much of a frame the batch's checksum covers: its length and its own checksum. */
+/** A batch's checksum covers only each frame's length and checksum. */
 export const FRAME_CHECKED_BYTES = 8;
 
 export type LogRecord =
@@ -57,7 +56,7 @@ export type LogRecord =
       readonly kind: "base";
       readonly group: GroupId;
       readonly base: LogBase;
-      /** The last index of the group's log once the base is set: what it keeps, or the base's own. */
+      /** The last index of the group's log once the base is set. It equals `base.index` if no entries are kept. */
       readonly lastIndex: LogIndex;
     };
 
@@ -77,7 +76,7 @@ export function writeRecordHeader(target: Buffer, offset: number, header: Record
   target.writeUInt32LE(header.count, offset + 12);
 }
 
-/** A whole record, header included. */
+/** Encodes a complete record, including its header. */
 export function encodeHardState(group: GroupId, hardState: HardState): Buffer {
   const voted = hardState.votedFor === null ? null : Buffer.from(hardState.votedFor, "utf8");
   const record = allocateRecord(HARD_STATE, group, 9 + (voted?.length ?? 0));
@@ -94,7 +93,7 @@ export function decodeHardState(body: Buffer): HardState {
   };
 }
 
-/** A whole record, header included. */
+/** Encodes a complete record, including its header. */
 export function encodeBase(group: GroupId, base: LogBase, lastIndex: LogIndex): Buffer {
   const configuration = Buffer.from(JSON.stringify(base.configuration), "utf8");
   const record = allocateRecord(BASE, group, 24 + configuration.length);
@@ -120,7 +119,6 @@ function allocateRecord(kind: number, group: number, bodyBytes: number): Buffer 
   return record;
 }
 
-/** `bytes` rounded up to where the next batch may begin. */
 export function align(bytes: number): number {
   return Math.ceil(bytes / BATCH_ALIGNMENT_BYTES) * BATCH_ALIGNMENT_BYTES;
 }

@@ -16,22 +16,21 @@ import type { SegmentHeader } from "./segment.js";
 import { ShapeBuilder } from "./shapes.js";
 import { WrittenGroup } from "./written-group.js";
 
-/** A segment as it was found. */
 export interface FoundSegment extends SegmentHeader {
   readonly path: string;
   readonly fileBytes: number;
-  /** Where the next batch would have stood: everything before is whole. */
+  /** The offset just after the last valid batch. */
   readonly end: number;
 }
 
-/** A batch that a crash tore: not one byte of it was ever acknowledged (W3). */
+/** A batch that was torn by a crash. Nothing in it was acknowledged (W3). */
 export interface TornTail {
   readonly segment: FoundSegment;
   readonly expected: string;
   readonly found: string;
 }
 
-/** The place of the last whole batch, which may have been read from the page cache alone (W11). */
+/** The location of the last valid batch, which may exist only in the page cache (W11). */
 export interface LastBatch {
   readonly path: string;
   readonly offset: number;
@@ -39,13 +38,13 @@ export interface LastBatch {
 }
 
 export interface Recovery {
-  /** By number. */
+  /** Ordered by number. */
   readonly segments: readonly FoundSegment[];
   readonly temporaries: readonly string[];
   readonly groups: ReadonlyMap<GroupId, RecoveredLog>;
   readonly lastBatch: LastBatch | null;
   readonly torn: TornTail | null;
-  /** 0 when there is no batch. */
+  /** 0 if the log has no batch. */
   readonly lastBatchNumber: number;
   readonly lastSeq: number;
   readonly newestEpoch: number;
@@ -57,10 +56,10 @@ export interface RecoveredLog {
 }
 
 /**
- * Reads the whole log and changes nothing.
- * @throws {WalCorruptError} something that was synced is not what it was (W3).
- * @throws {WalEpochError} an older epoch stands behind a newer one (W6).
- * @throws {WalFormatError} a newer version wrote it.
+ * Reads and verifies the whole log without changing it.
+ * @throws {WalCorruptError} if synced data is corrupt (W3).
+ * @throws {WalEpochError} if a segment has an older epoch than its predecessor (W6).
+ * @throws {WalFormatError} if a newer version wrote the log.
  */
 export async function recover(
   fileSystem: FileSystem,
@@ -84,29 +83,29 @@ export async function recover(
   return run.finish(names.filter(isTemporaryName).map((name) => `${dir}/${name}`));
 }
 
-/** Where a segment stopped being readable before its end. */
+/** The point at which a segment's valid batches are followed by garbage. */
 interface Stop {
   readonly segment: FoundSegment;
   readonly step: Exclude<CursorStep, { kind: "batch" }>;
 }
 
-/** A batch that was read and found to be whole and in its place. */
+/** A batch that has passed all checks. */
 export interface ReadBatch extends Omit<Extract<CursorStep, { kind: "batch" }>, "kind"> {
   readonly path: string;
 }
 
-/** Reads segment after segment, in order, and judges what it finds. */
+/** Reads the segments in order, and distinguishes a torn tail from corruption. */
 export class RecoveryRun {
   readonly #segments: FoundSegment[] = [];
   readonly #groups = new Map<GroupId, RecoveredLog>();
-  /** Segments since the last whole batch in which a write has left something behind the end. */
+  /** The segments with garbage after their last valid batch. More than one means corruption. */
   readonly #stops: Stop[] = [];
   #lastBatch: LastBatch | null = null;
   #lastBatchNumber = 0;
   #lastSeq = 0;
   #newestEpoch = 0;
   readonly #dir: string;
-  /** Null: nobody keeps anything of a batch. */
+  /** If null, no frames are retained, so the read buffer can be reused. */
   readonly #onBatch: ((batch: ReadBatch) => void | Promise<void>) | null;
 
   constructor(dir: string, onBatch: ((batch: ReadBatch) => void | Promise<void>) | null = null) {
@@ -114,7 +113,7 @@ export class RecoveryRun {
     this.#onBatch = onBatch;
   }
 
-  /** `fileBytes`: how much of the file counts. */
+  /** Reads the first `fileBytes` bytes of a segment. */
   async readSegment(file: LogFile, path: string, number: number, fileBytes: number): Promise<void> {
     const window = new FileWindow(file, fileBytes, this.#onBatch !== null);
     const header = readSegmentHeader(await window.read(0, SEGMENT_HEADER_BYTES), path, number);
@@ -142,7 +141,7 @@ export class RecoveryRun {
     const { offset, header, records } = step;
     const torn = this.#stops[0];
     if (torn !== undefined) {
-      // A torn tail is cut, and the cut durable, before anything is written behind it (W3): so this is no torn tail.
+      // A torn tail is durably truncated before anything else is written (W3), so this must be corruption.
       throw this.#damagedBefore(torn.segment.path, torn.step, `batch ${header.number} follows in ${path}`);
     }
     const expected = this.#lastBatchNumber + 1;
@@ -206,7 +205,7 @@ export class RecoveryRun {
 
   finish(temporaries: readonly string[]): Recovery {
     const [torn, second] = this.#stops;
-    // One batch is under way at a time, so a crash tears one place.
+    // Only one batch is written at a time, so a crash cannot tear two.
     if (torn !== undefined && second !== undefined) {
       throw this.#damagedBefore(torn.segment.path, torn.step, `${second.segment.path} is torn as well`);
     }

@@ -6,10 +6,9 @@ import type { FoundSegment, LastBatch, Recovery } from "./recovery.js";
 import { SEGMENT_HEADER_BYTES } from "./segment.js";
 
 /**
- * Makes what recovery has read as durable as it looks, before anything is promised on it:
- * the torn tail is cut off (W3), and the last whole batch is written once more in place (W11). Names that were found
- * become durable with the directory's sync when the next segment is made, before anything is written to that.
- * Room that was reserved and not used is given back, so that restarts do not leave a segment's size each.
+ * Makes the recovered log durable before anything relies on it. The torn tail is truncated (W3) and the last valid
+ * batch is rewritten in place (W11). Unused preallocated space is freed, so that each restart does not waste a segment.
+ * The directory itself is synced later, when the next segment is created.
  */
 export async function repair(
   fileSystem: FileSystem,
@@ -24,8 +23,8 @@ export async function repair(
   }
   if (recovery.lastBatch !== null) await rewrite(fileSystem, recovery.lastBatch);
   for (const segment of recovery.segments) {
-    // An opening that was killed between its cut and the sync leaves a file that only looks cut: the last batch's is synced
-    // with that, one without a batch here.
+    // An earlier recovery may have been killed between truncating a file and syncing it. `rewrite` synced the last
+    // batch's file, and files without a batch are synced here.
     const isEmpty = segment.end === SEGMENT_HEADER_BYTES;
     if (segment.fileBytes > segment.end || isEmpty) await cut(fileSystem, segment);
   }
@@ -33,8 +32,8 @@ export async function repair(
 }
 
 /**
- * Removes the segments that were prepared and never written to. Only once the segment of the new epoch stands:
- * one of these may be all that knows the last epoch (W6). Returns the segments that stay.
+ * Deletes the segments that have no batch, and returns the others. Call it only after the new epoch's segment exists,
+ * because an empty segment may be the only record of the previous epoch (W6).
  */
 export async function removeEmpty(
   fileSystem: FileSystem,
@@ -47,7 +46,7 @@ export async function removeEmpty(
   return segments.filter((segment) => segment.end > SEGMENT_HEADER_BYTES);
 }
 
-/** The same bytes again: the page cache may have had them and the disk not (W11). */
+/** Rewrites the batch unchanged, because it may have been in the page cache but not on disk (W11). */
 async function rewrite(fileSystem: FileSystem, batch: LastBatch): Promise<void> {
   const file = await fileSystem.open(batch.path, "write");
   try {
@@ -55,7 +54,7 @@ async function rewrite(fileSystem: FileSystem, batch: LastBatch): Promise<void> 
     const read = await file.read(bytes, batch.offset);
     if (read !== batch.length) throw new Error(`${batch.path} became shorter while it was opened`);
     await writeAll(file, [bytes], batch.offset);
-    // All of it: that the file is shorter than it was needs no datasync to tell.
+    // A full fsync, because fdatasync need not persist an earlier truncation.
     await file.sync();
   } finally {
     await file.close();
@@ -63,8 +62,8 @@ async function rewrite(fileSystem: FileSystem, batch: LastBatch): Promise<void> 
 }
 
 /**
- * A file that ends within a batch is damaged (W4). A power loss may leave a cut half done, and must not make that of it: so the torn batch has no head any
- * more when the cut begins.
+ * Zeroes the torn batch's header before truncating. Otherwise a power loss during the truncation could leave a file
+ * that ends inside a batch, which recovery treats as corruption (W4).
  */
 async function blankHead(fileSystem: FileSystem, { end, fileBytes, path }: FoundSegment): Promise<void> {
   const file = await fileSystem.open(path, "write");

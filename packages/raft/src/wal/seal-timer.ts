@@ -1,9 +1,6 @@
 import type { LogClock } from "./clock.js";
 
-/**
- * Calls back once nothing was written for a while. One timer that looks when it fires, instead of one that is set
- * anew for each batch.
- */
+/** Calls `onIdle` after `idleMs` without a write. It re-arms when it fires, instead of on every write. */
 export class SealTimer {
   readonly #clock: LogClock;
   readonly #idleMs: number;
@@ -17,7 +14,7 @@ export class SealTimer {
     this.#onIdle = onIdle;
   }
 
-  /** Something was written that should be sealed. */
+  /** Records a write that needs sealing. */
   written(): void {
     this.#writtenAt = this.#clock.now();
     this.#cancel ??= this.#clock.after(this.#idleMs, () => this.#fired());

@@ -11,22 +11,22 @@ const NOTHING_READ: ReadBytes = { offset: 0, bytes: Buffer.alloc(0) };
 const ZEROS = Buffer.alloc(CHUNK_BYTES);
 const ZERO_HEADER = ZEROS.subarray(0, BATCH_HEADER_BYTES);
 
-/** What was read of a file last. */
+/** A range of a file that has been read into memory. */
 export interface ReadBytes {
   readonly offset: number;
   readonly bytes: Buffer;
 }
 
-/** A file read through a window of 1 MiB, or of one batch where that is more. */
+/** Reads a file through a window of 1 MiB, or of one batch if that is larger. */
 export class FileWindow {
   readonly file: LogFile;
   readonly fileBytes: number;
-  /** Null: each window is memory of its own. */
+  /** The buffer shared by all reads, or null if each read allocates its own. */
   readonly #reused: Buffer<ArrayBuffer> | null;
   #bytes: Buffer;
   #offset: number;
 
-  /** @param keeps frames of it may be kept; otherwise what was read is good until the next read, which takes its place. */
+  /** @param keeps whether the caller retains the returned bytes. If not, the next read overwrites them. */
   constructor(file: LogFile, fileBytes: number, keeps = true, last: ReadBytes = NOTHING_READ) {
     this.file = file;
     this.fileBytes = fileBytes;
@@ -39,7 +39,7 @@ export class FileWindow {
     return { offset: this.#offset, bytes: this.#bytes };
   }
 
-  /** The bytes [offset, offset + length), or fewer at the end of the file, as a view. */
+  /** Returns a view of the bytes [offset, offset + length), or of fewer at the end of the file. */
   async read(offset: number, length: number): Promise<Buffer> {
     const end = Math.min(offset + length, this.fileBytes);
     if (offset < this.#offset || end > this.#offset + this.#bytes.length) {
@@ -62,14 +62,14 @@ export type CursorStep =
       readonly offset: number;
       readonly header: BatchHeader;
       readonly records: LogRecord[];
-      /** The batch as it stands there. */
+      /** The encoded batch. */
       readonly bytes: Buffer;
     }
-  /** Nothing was written from here on: zeros, or the end of the file. */
+  /** No batch starts here: there are only zeros, or the file ends. */
   | { readonly kind: "end"; readonly offset: number }
   | { readonly kind: "damage"; readonly offset: number; readonly damage: Damage };
 
-/** Reads one segment batch by batch, and judges nothing: what damage means is recovery's to say. */
+/** Reads one segment batch by batch. It reports damage, and leaves interpreting it to recovery. */
 export class SegmentCursor {
   readonly #window: FileWindow;
   readonly #segment: SegmentHeader;
@@ -106,12 +106,12 @@ export class SegmentCursor {
   }
 
   /**
-   * What stands from `offset` to the end of the file: whether a write has left anything there, and where the first whole batch
-   * begins, if there is one. A batch can stand at every aligned place, since a damaged length leads nowhere (W3).
+   * Scans the rest of the file. Reports whether anything was written there, and the offset of the first valid batch, if
+   * any. It tries every aligned offset, because a damaged length field cannot be followed (W3).
    */
   async survey(from: number): Promise<{ readonly written: boolean; readonly batchAt: number | null }> {
     const { isRecycled } = this.#segment;
-    // What stands behind an end mark may be the file's old contents (W13).
+    // In a recycled file, the bytes after the end mark may be old contents (W13).
     let written = isRecycled && (await this.#batchAt(from)).kind !== "end";
     const magic = Buffer.alloc(4);
     magic.writeUInt32LE(BATCH_MAGIC);
@@ -123,7 +123,7 @@ export class SegmentCursor {
         if ((offset + at) % BATCH_ALIGNMENT_BYTES !== 0) continue;
         if ((await this.#batchAt(offset + at)).kind === "batch")
           return { written: true, batchAt: offset + at };
-        // What stood there may have led the window on.
+        // Trying that offset may have moved the window.
         chunk = await this.#window.read(offset, CHUNK_BYTES);
       }
     }

@@ -7,19 +7,19 @@ export interface PreparerOptions {
   readonly dir: string;
   readonly epoch: number;
   readonly segmentBytes: number;
-  /** The number of the first segment that is prepared. */
+  /** The number of the first segment to prepare. */
   readonly nextNumber: number;
 }
 
 type Prepared = { readonly segment: OpenSegment } | { readonly error: unknown };
 
-/** Makes the next segment in the background, so that the writer finds it ready when the present one is full (W4). */
+/** Creates the next segment in the background, so that it is ready when the current one is full (W4). */
 export class SegmentPreparer {
-  /** The paths of compacted segments that wait to be recycled (W13). Compaction adds to it, and may take from it. */
+  /** The paths of compacted segments waiting to be recycled (W13). Shared with `Compaction`. */
   readonly spares: string[] = [];
   readonly #options: PreparerOptions;
   #nextNumber: number;
-  /** Never rejects: a failure is told to whoever takes the segment. */
+  /** Never rejects. A failure is thrown later, by `take`. */
   #prepared: Promise<Prepared> | null = null;
 
   constructor(options: PreparerOptions) {
@@ -27,18 +27,18 @@ export class SegmentPreparer {
     this.#nextNumber = options.nextNumber;
   }
 
-  /** Starts to prepare a segment unless one is prepared or being prepared. */
+  /** Starts preparing a segment, unless one is already prepared or in progress. */
   prepare(): Promise<Prepared> {
     this.#prepared ??= this.#make();
     return this.#prepared;
   }
 
-  /** The next segment, at least `bytesMin` large: prepared already, or as soon as it is. */
+  /** Returns the next segment once it is ready, grown to at least `bytesMin`. */
   async take(bytesMin: number): Promise<OpenSegment> {
     let prepared = await this.prepare();
     this.#prepared = null;
     if ("error" in prepared && (isOutOfFiles(prepared.error) || isOutOfSpace(prepared.error))) {
-      // That may have been hours ago. It is another file: nothing that failed is tried again (W1).
+      // The failure may be hours old. The new attempt uses a new file, so no failed write is retried (W1).
       prepared = await this.prepare();
       this.#prepared = null;
     }
@@ -64,7 +64,7 @@ export class SegmentPreparer {
     return recycled ?? createSegment(fileSystem, dir, plan);
   }
 
-  /** Ends what is under way. Spares and a segment that nobody took are removed, or left as they are after a failure (W1). */
+  /** Waits for any preparation in progress. With `remove`, deletes the spares and the unused segment. */
   async close(options: { readonly remove: boolean }): Promise<void> {
     const prepared = await this.#prepared;
     this.#prepared = null;

@@ -8,22 +8,22 @@ import { BATCH_HEADER_BYTES } from "./record.js";
 import { setTimeout } from "../timers.js";
 
 /**
- * A segment is one file of the log: a header of one disk sector, then batches, then zeros up to its size. A recycled one has
- * an end mark of zeros behind its batches, and then what the file held before. The header (all numbers little-endian):
+ * A segment is one file of the log: a one-sector header, then batches, then zeros. In a recycled segment, the batches
+ * are followed by an end mark of zeros and then by the file's old contents. The header's numbers are little-endian:
  *
  *     offset  size  field
  *          0     8  "RAFTWAL" and a zero
- *          8     4  CRC-32 of everything behind this field, up to the end of the header
+ *          8     4  CRC-32 of the rest of the header
  *         12     4  format: 1, or 2 for a recycled segment
  *         16     8  segment number, as in the file's name
  *         24     8  epoch of the writer that made it (W6)
- *         32    16  identity: random, so that no two segments are ever taken for each other (W2)
+ *         32    16  identity: random, so that one segment's batches are invalid in another (W2)
  *         48   464  zero
  */
 export const SEGMENT_HEADER_BYTES = 512;
 const ZEROED_FORMAT = 1;
 const RECYCLED_FORMAT = 2;
-/** An end mark reaches to the end of a page. Linux would read the rest of that page from the disk otherwise, while a batch waits. */
+/** An end mark extends to a page boundary. Otherwise Linux would first read the rest of the page from disk. */
 const PAGE_BYTES = 4096;
 
 const MAGIC = Buffer.from("RAFTWAL\0", "latin1");
@@ -38,13 +38,13 @@ const ZEROS = Buffer.alloc(1024 * 1024);
 export interface SegmentHeader {
   readonly number: number;
   readonly epoch: number;
-  /** Where the checksum of every batch in this segment starts from: the segment's identity is in it (W2). */
+  /** The initial value of every batch checksum in this segment, derived from the segment's identity (W2). */
   readonly seed: number;
-  /** Its file was an older segment, whose bytes stand behind the end mark and mean nothing (W13). */
+  /** Whether the file was an older segment, whose stale bytes follow the end mark (W13). */
   readonly isRecycled: boolean;
 }
 
-/** A segment that can be written. `bytes` is its size. */
+/** A segment that is open for writing. `bytes` is the size of its file. */
 export interface OpenSegment extends SegmentHeader {
   readonly path: string;
   readonly file: LogFile;
@@ -55,24 +55,24 @@ export function segmentName(number: number): string {
   return `${String(number).padStart(NAME_DIGITS, "0")}${SUFFIX}`;
 }
 
-/** The number in a segment's name; null for a name that is none. */
+/** Returns the number in a segment's file name, or null if the name is not a segment's. */
 export function segmentNumber(name: string): number | null {
   const digits = name.slice(0, -SUFFIX.length);
   const number = Number(digits);
   return Number.isSafeInteger(number) && number > 0 && name === segmentName(number) ? number : null;
 }
 
-/** Left behind by a crash: a segment that was being prepared (W4), or a spare (W13). The log needs nothing in it. */
+/** Matches a half-prepared segment (W4) or a spare (W13). Such files are safe to delete after a crash. */
 export function isTemporaryName(name: string): boolean {
   return name.endsWith(TEMPORARY_SUFFIX);
 }
 
-/** The name of a segment's file while it is not part of the log. */
+/** Returns the path of a segment's file while the file is not part of the log. */
 export function temporaryPath(path: string): string {
   return `${path}.tmp`;
 }
 
-/** The zeros that follow a batch which ends at `offset` of a recycled segment, in the same write (W13). */
+/** Returns the zeros to write along with a batch that ends at `offset` in a recycled segment (W13). */
 export function endMark(offset: number, segmentBytes: number): Buffer {
   const end = Math.ceil((offset + BATCH_HEADER_BYTES) / PAGE_BYTES) * PAGE_BYTES;
   return ZEROS.subarray(0, Math.min(end, segmentBytes) - offset);
@@ -90,10 +90,9 @@ function encodeSegmentHeader(number: number, epoch: number, format: number): Buf
 }
 
 /**
- * Reads the header of the segment at `path`, whose name says `number`.
- * A segment gets its name only when its header is durable, so a bad one is never a torn creation (W4).
- * @throws {WalCorruptError} it is not what was written there, or stands under another segment's name.
- * @throws {WalFormatError} a newer version wrote it.
+ * Parses a segment header. A segment is named only once its header is durable, so a bad one is never torn (W4).
+ * @throws {WalCorruptError} if the header is corrupt or does not match `number`, the number in the file name.
+ * @throws {WalFormatError} if a newer version wrote it.
  */
 export function readSegmentHeader(header: Buffer, path: string, number: number): SegmentHeader {
   const damaged = (offset: number, expected: string, found: string): WalCorruptError =>
@@ -115,7 +114,6 @@ export function readSegmentHeader(header: Buffer, path: string, number: number):
   return { number, epoch: readInteger(header, 24), seed, isRecycled };
 }
 
-/** What the next segment is to be. */
 export interface SegmentPlan {
   readonly number: number;
   readonly epoch: number;
@@ -123,8 +121,8 @@ export interface SegmentPlan {
 }
 
 /**
- * Makes a segment of `bytes` bytes: written in full under a temporary name and synced, then named where none is, and
- * the name synced (W4). When the promise resolves a record in it may be acknowledged as soon as it is synced itself.
+ * Creates a segment. The file is filled and synced under a temporary name and then durably given its real name (W4), so
+ * afterwards a batch needs only its own sync to be durable.
  */
 export async function createSegment(
   fileSystem: FileSystem,
@@ -138,7 +136,7 @@ export async function createSegment(
     await writeAll(prepared, [header], 0);
     await writeZeros(prepared, SEGMENT_HEADER_BYTES, segment.bytes);
   } catch (error) {
-    // What little room was left is the store's (W12).
+    // Free the partial file, because the store needs the remaining space (W12).
     if (isOutOfSpace(error)) await fileSystem.unlink(temporary);
     throw error;
   } finally {
@@ -148,8 +146,8 @@ export async function createSegment(
 }
 
 /**
- * Makes a segment of the file `spare`, which has its size and is not part of the log any more. It gets a new header and an end
- * mark, and is named as a new one is (W4, W13). Null: an inspection still reads the file, so it was removed instead.
+ * Turns the file `spare`, which must have the planned size, into a segment with a new header and an end mark (W4, W13).
+ * If an inspection is still reading the file, deletes it instead and returns null.
  */
 export async function recycleSegment(
   fileSystem: FileSystem,
@@ -165,7 +163,7 @@ export async function recycleSegment(
       return null;
     }
     await writeAll(prepared, [header, endMark(SEGMENT_HEADER_BYTES, segment.bytes)], 0);
-    // Should a crash tear the end mark off a batch that ends in the last bytes, old bytes there would look like a file that was cut.
+    // Zero the last bytes too. If a crash tore off an end mark there, stale bytes would look like a truncated batch.
     await writeAll(prepared, [ZEROS.subarray(0, BATCH_HEADER_BYTES)], segment.bytes - BATCH_HEADER_BYTES);
     await prepared.sync();
   } finally {
@@ -174,7 +172,7 @@ export async function recycleSegment(
   return nameSegment(fileSystem, dir, spare, header, segment);
 }
 
-/** Gives the synced file `temporary` its name in the log, durably, and opens it for batches. */
+/** Durably gives the synced file `temporary` its real name, and opens it for writing. */
 async function nameSegment(
   fileSystem: FileSystem,
   dir: string,
@@ -186,12 +184,11 @@ async function nameSegment(
   await fileSystem.link(temporary, path);
   await fileSystem.unlink(temporary);
   await patiently(() => fileSystem.syncDirectory(dir));
-  // Opened again under its name: whoever looks at the process from outside sees the segment, not a deleted file.
+  // Reopened under its real name, so that tools such as lsof do not show a deleted file.
   const file = await patiently(() => fileSystem.open(path, "synced"));
   return { ...readSegmentHeader(header, path, number), path, file, bytes };
 }
 
-/** Too many files are open at the moment. */
 export function isOutOfFiles(error: unknown): boolean {
   const { code } = error as NodeJS.ErrnoException;
   return code === "EMFILE" || code === "ENFILE";
@@ -202,8 +199,8 @@ export function isOutOfSpace(error: unknown): boolean {
 }
 
 /**
- * Descriptors that others hold come free again, and until a file is open nothing was done that could have failed (W1): a log that is full in an hour
- * must not end for it.
+ * Retries `open` while the process is out of file descriptors. The shortage is usually brief and should not fail the
+ * log. Retrying is safe, because nothing has been written yet (W1).
  */
 export async function patiently<Result>(open: () => Promise<Result>): Promise<Result> {
   for (let tries = 1; ; tries += 1) {
@@ -216,15 +213,15 @@ export async function patiently<Result>(open: () => Promise<Result>): Promise<Re
   }
 }
 
-/** Makes a segment that holds nothing yet larger, for a batch that fits into none of the usual size. */
+/** Grows an empty segment for a batch that exceeds the standard size. */
 export async function growSegment(segment: OpenSegment, bytes: number): Promise<OpenSegment> {
   await writeZeros(segment.file, segment.bytes, bytes);
   return { ...segment, bytes };
 }
 
 /**
- * Reserves room by writing: node has no fallocate, and a truncate reserves nothing. Each piece is synced before the next: batches of the log, which is written
- * meanwhile, would wait at the disk behind a whole segment otherwise.
+ * Preallocates by writing zeros, because Node.js has no fallocate and truncating allocates nothing. Each piece is
+ * synced separately, so that concurrent batches do not queue at the disk behind a whole segment.
  */
 async function writeZeros(file: LogFile, from: number, to: number): Promise<void> {
   for (let at = from; at < to; at += ZEROS.length) {

@@ -4,19 +4,19 @@ import type { LogBase, LogIndex, TermRun } from "../core/types.js";
 import { Frame } from "../frame.js";
 import { TermRuns } from "./term-runs.js";
 
-/** The shape of all entries above the base, as recovery found them: what the core starts from. */
+/** The metadata of the recovered entries above the base, from which the Raft core starts. */
 export interface RecoveredShapes {
   readonly from: LogIndex;
   /** Exclusive. Equal to `from` when the log is empty. */
   readonly to: LogIndex;
   readonly runs: readonly TermRun[];
-  /** Of the frames. For the core, which goes on with them. */
+  /** The frame sizes. The core takes ownership of this object. */
   readonly sizes: EntrySizes;
-  /** The frames of the configuration entries, ascending, as copies: their bodies are the caller's to decode (R21). */
+  /** Copies of the configuration entries, in order. The caller decodes their bodies (R21). */
   readonly configurations: readonly Frame[];
 }
 
-/** Builds the shape while recovery reads the log, in bounded memory however long that is. */
+/** Collects entry metadata during recovery, in bounded memory however long the log is. */
 export class ShapeBuilder {
   readonly runs = new TermRuns();
   #sizes = new EntrySizes(1);
@@ -24,7 +24,7 @@ export class ShapeBuilder {
   #to = 1;
   #configurations: Frame[] = [];
 
-  /** As the log: an index that is written again replaces what stood there and everything behind it. */
+  /** Adds consecutive entries, replacing all existing entries from the first one's index on. */
   add(frames: readonly Frame[]): void {
     const first = frames[0];
     if (first === undefined) return;
@@ -36,14 +36,14 @@ export class ShapeBuilder {
       this.#to += 1;
       if (frame.kind === "configuration") this.#configurations.push(copyOf(frame));
     }
-    // Uncommitted or not: what a leader counts by their sizes are entries of its own term, which come after a start (R14).
+    // Exact sizes are needed only for a leader's entries of its own term, which recovered entries never are (R14).
     this.#sizes.settle(this.#to - 1);
   }
 
-  /** `lastIndex` as in the record: what the log keeps above the base. */
+  /** `lastIndex` is the log's last index once the base is set. */
   setBase(base: LogBase, lastIndex: LogIndex): void {
     if (lastIndex <= base.index) this.#restart(base.index + 1);
-    // Entries that stand in segments that are gone already: the base that let them go follows (W5).
+    // These entries were in segments that have been deleted. A later base record covers them (W5).
     else if (lastIndex >= this.#to) this.#restart(lastIndex + 1);
     else {
       this.#truncate(logIndex(lastIndex + 1));
@@ -76,7 +76,7 @@ export class ShapeBuilder {
     this.#configurations = this.#configurations.filter((frame) => frame.index > index);
   }
 
-  /** The log goes on at `from`, and what was there is gone. */
+  /** Drops all entries and continues at `from`. */
   #restart(from: number): void {
     this.runs.clear();
     this.#sizes = new EntrySizes(from);
@@ -86,7 +86,7 @@ export class ShapeBuilder {
   }
 }
 
-/** What it lies in now is a whole piece of the log, and is used again for the next. */
+/** Copies a frame out of the read buffer, which is large and will be reused. */
 function copyOf(frame: Frame): Frame {
   return new Frame(frame, Buffer.from(frame.bytes), 0, frame.size);
 }

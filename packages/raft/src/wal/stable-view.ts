@@ -3,16 +3,15 @@ import { FileWindow, SegmentCursor } from "./segment-cursor.js";
 import { readSegmentHeader, SEGMENT_HEADER_BYTES, segmentName, segmentNumber } from "./segment.js";
 import { setTimeout } from "../timers.js";
 
-/** How often, and how long, a place at the tail is looked at again before it counts as what is there. */
+/** How often, and at what interval, an incomplete tail is reread before it is accepted as final. */
 const LOOKS = 20;
 const LOOK_AGAIN_MS = 25;
-/** The tail is in the last segment, or in the one before while that was only prepared. */
+/** The tail is in the last segment, or in the previous one if the last is only preallocated. */
 const TAIL_SEGMENTS = 2;
 
 /**
- * The log of a directory as it stands at one moment, for reading beside a writer that goes on: files that compaction
- * deletes meanwhile can still be read, and what is written after the moment is not seen. Without a writer it is all that
- * is there. Nothing is written, and the writer never waits.
+ * A read-only, point-in-time view of a log that a writer may still be using. Segments that compaction deletes stay
+ * readable, and later writes are not visible. The view never blocks the writer.
  */
 export class StableView {
   readonly #fileSystem: FileSystem;
@@ -28,7 +27,7 @@ export class StableView {
     const view = new StableView(fileSystem, dir);
     try {
       while (!(await view.#openAll())) await view.close();
-      // The newest first: once that has something, the one before it is complete.
+      // Newest first: once the newest segment has a batch, the previous one is complete.
       const tail = [...view.#files.keys()].toReversed().slice(0, TAIL_SEGMENTS);
       for (const path of tail) await view.#bound(path);
       return view;
@@ -38,19 +37,19 @@ export class StableView {
     }
   }
 
-  /** Bytes of all segments, as far as they are seen. */
+  /** The total visible size of all segments. */
   get bytes(): number {
     let bytes = 0;
     for (const file of this.#files.values()) bytes += file.bytes;
     return bytes;
   }
 
-  /** The names of the segments, ascending. */
+  /** Returns the segments' file names in order. */
   names(): string[] {
     return [...this.#files.keys()].map((path) => path.slice(this.#dir.length + 1));
   }
 
-  /** An open segment, which stays open until the view is closed. */
+  /** Returns a segment's file, which stays open until the view is closed. */
   file(path: string): { readonly file: LogFile; readonly bytes: number } {
     const file = this.#files.get(path);
     if (file === undefined) throw new Error(`${path} is not in the view`);
@@ -63,7 +62,7 @@ export class StableView {
     for (const { file } of files) await file.close();
   }
 
-  /** False when compaction deleted a segment before it was open and held: the list was too old. */
+  /** Returns false if compaction deleted a listed segment before it could be opened and held. */
   async #openAll(): Promise<boolean> {
     const numbers = (await this.#fileSystem.list(this.#dir))
       .map(segmentNumber)
@@ -86,8 +85,8 @@ export class StableView {
   }
 
   /**
-   * Ends the view of a segment where its whole batches end, if a writer is at work there or nothing stands behind them. What
-   * stands there and does not change is left in view: a torn tail, or damage.
+   * Limits the view of a segment to its complete batches, if the writer is active there or nothing follows them.
+   * Trailing bytes that do not change stay visible, since they are a torn tail or corruption.
    */
   async #bound(path: string): Promise<void> {
     const opened = this.#files.get(path);
@@ -107,7 +106,7 @@ export class StableView {
   }
 }
 
-/** Where the whole batches from `from` on end, and whether anything stands behind. Null: the header is damaged. */
+/** Returns where the valid batches end and whether other bytes follow, or null if the header is corrupt. */
 async function wholeUpTo(
   file: LogFile,
   path: string,
@@ -119,7 +118,7 @@ async function wholeUpTo(
   try {
     header = readSegmentHeader(await window.read(0, SEGMENT_HEADER_BYTES), path, number);
   } catch {
-    // For whoever reads the view to tell.
+    // The code that reads the view will report this.
     return null;
   }
   const cursor = new SegmentCursor(window, header, from);

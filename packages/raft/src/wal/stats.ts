@@ -1,34 +1,34 @@
 import type { GroupId } from "../core/types.js";
 import type { GroupTail } from "./group-tail.js";
 
-/** One group's log. Indexes as in Raft: 0 means none (W7). */
+/** Statistics of one group's log. An index of 0 means none (W7). */
 export interface GroupStats {
   readonly group: GroupId;
   readonly baseIndex: number;
-  /** The first entry that the log holds, or would. */
+  /** The index after the base, even if the log is empty. */
   readonly firstIndex: number;
-  /** The index of the next entry: one behind the last that was appended. */
+  /** The index that the next appended entry will get. */
   readonly nextIndex: number;
-  /** The last entry that is on disk and not being written again. */
+  /** The last entry that is on disk and not being overwritten. */
   readonly durableIndex: number;
   readonly memtableBytes: number;
 }
 
-/** Right from opening on, before any append (W8). */
+/** Statistics of the whole log. They are correct as soon as it is opened (W8). */
 export interface WalStats {
   readonly epoch: number;
   readonly groups: readonly GroupStats[];
   readonly nextSeq: number;
   readonly durableSeq: number;
   readonly segments: number;
-  /** Bytes in use in all segments, headers included. */
+  /** The bytes in use in all segments, including headers. */
   readonly bytes: number;
-  /** The group whose entries keep the oldest segment: compacting another one deletes nothing. Null when none does. */
+  /** The group that keeps the oldest segment from being deleted, or null. Compacting others frees nothing. */
   readonly pinnedBy: GroupId | null;
-  /** Appends that are not durable yet, and the bytes of their records. */
+  /** The number and size of the appends that are not durable yet. */
   readonly queuedAppends: number;
   readonly queuedBytes: number;
-  /** Batches written since opening: each is one write and one sync. Sealing batches are counted. */
+  /** The number of batches written since opening, including seals. Each takes one write and one sync. */
   readonly batches: number;
   readonly fsyncs: number;
 }

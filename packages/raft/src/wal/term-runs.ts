@@ -6,7 +6,7 @@ interface RunStart {
   readonly from: LogIndex;
 }
 
-/** The terms of the entries above the base, as runs: a few numbers however long the log is. */
+/** The terms of the entries above the base, run-length encoded. */
 export class TermRuns {
   #runs: RunStart[] = [];
 
@@ -20,12 +20,12 @@ export class TermRuns {
     return copy;
   }
 
-  /** Forgets the entries at and above `from`. */
+  /** Drops the entries at and above `from`. */
   truncate(from: LogIndex): void {
     while ((this.#runs.at(-1)?.from ?? 0) >= from) this.#runs.pop();
   }
 
-  /** Forgets the entries at and below `index`. */
+  /** Drops the entries at and below `index`. */
   dropThrough(index: LogIndex): void {
     let covered = 0;
     while ((this.#runs[covered + 1]?.from ?? Infinity) <= index + 1) covered += 1;
@@ -39,7 +39,7 @@ export class TermRuns {
     this.#runs = [];
   }
 
-  /** The term of the entry at `index`; null below the first run. The caller knows where the log ends. */
+  /** Returns the term at `index`, or null before the first run. The caller must check the end of the log. */
   at(index: LogIndex): Term | null {
     for (let run = this.#runs.length - 1; run >= 0; run -= 1) {
       const start = this.#runs[run];
@@ -48,7 +48,6 @@ export class TermRuns {
     return null;
   }
 
-  /** The runs of a log whose last entry is `lastIndex`. */
   toRuns(lastIndex: LogIndex): TermRun[] {
     return this.#runs.map((run, at) => ({
       term: run.term,

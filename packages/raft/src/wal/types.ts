@@ -2,23 +2,23 @@ import type { GroupId, HardState, LogBase, LogIndex } from "../core/types.js";
 import type { Frame } from "../frame.js";
 
 /**
- * One atomic batch for the log: all of it is there after a crash, or nothing (W3).
- * Entries at or above an index that is written again replace what stood there and everything behind it.
+ * An atomic append: after a crash, all of it is in the log or none of it (W3). If its first entry has an index that is
+ * already in the log, all existing entries from that index on are replaced.
  */
 export interface LogBatch {
   readonly group: GroupId;
   readonly hardState: HardState | null;
-  /** A new base under the log (an installed snapshot, the start of a new group). Written before `entries`. */
+  /** A new base, from a snapshot, a compaction or the creation of a group. It is applied before `entries`. */
   readonly base: LogBase | null;
   /** Ascending and without gaps. */
   readonly entries: readonly Frame[];
 }
 
-/** What recovery found for one group. */
+/** The recovered state of one group. */
 export interface RecoveredGroup {
   readonly group: GroupId;
   readonly hardState: HardState;
   readonly base: LogBase;
-  /** base.index when the log is empty. */
+  /** Equals `base.index` if the log is empty. */
   readonly lastIndex: LogIndex;
 }

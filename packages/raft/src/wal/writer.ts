@@ -31,9 +31,9 @@ import type { LogBatch, RecoveredGroup } from "./types.js";
 import { queueMicrotask } from "../timers.js";
 
 /**
- * The log's one entry point. Appends are queued, and everything that queued up while the batch before was written
- * and synced becomes the next batch: group commit, without a linger. An append stays in the queue until it is known
- * to be on disk; a failure poisons the writer and leaves the queue as it is (W1).
+ * The write-ahead log. Appends that arrive while one batch is being written and synced form the next batch, which gives
+ * group commit without any added delay. An append stays queued until it is known to be on disk. After a write fails,
+ * the writer is poisoned and rejects all further calls (W1).
  */
 export class LogWriter {
   readonly epoch: number;
@@ -54,13 +54,12 @@ export class LogWriter {
   #sealed = true;
   #ended: WalPoisonedError | WalClosedError | null = null;
   #closing: Promise<void> | null = null;
-  /** Called when nothing is queued and nothing is being written any more. */
+  /** Called when no append is queued or being written. */
   #onDrained: (() => void) | null = null;
 
   /**
-   * Locks and opens the log in `dir`, and recovers what is there.
-   * @throws {WalOptionError} @throws {WalLockedError} another writer has it. @throws {WalCorruptError}
-   * @throws {WalEpochError} @throws {WalFormatError}; and errors of the file system as they are.
+   * Locks, opens and recovers the log in `dir`. File system errors are passed on unchanged.
+   * @throws {WalOptionError | WalLockedError | WalCorruptError | WalEpochError | WalFormatError}
    */
   static async open(options: LogWriterOptions): Promise<LogWriter> {
     const checked = checkOptions(options);
@@ -114,19 +113,18 @@ export class LogWriter {
     });
   }
 
-  /** What recovery found for `group` at opening; null when the log did not know it. */
+  /** Returns the group's state as of opening, or null if the log did not contain the group. */
   recovered(group: GroupId): RecoveredGroup | null {
     return this.#recovered.get(group) ?? null;
   }
 
-  /** Every group that the log knows. */
   groups(): GroupId[] {
     return [...this.#tails.keys()];
   }
 
   /**
-   * The shape of the entries that recovery found above the base, for the core to start from. It is handed over: the
-   * log keeps none of it, and a second call gives null, as for a group that the log did not know at opening.
+   * Hands over the metadata of the group's recovered entries, from which the Raft core starts. Returns null on a second
+   * call, or if the log did not contain the group.
    */
   shapes(group: GroupId): RecoveredShapes | null {
     const shapes = this.#shapes.get(group);
@@ -135,11 +133,11 @@ export class LogWriter {
   }
 
   /**
-   * Queues one batch and returns its position, which `durability` tells of. Positions count up by one from the
-   * largest that recovery found (W8), over all groups. The entries can be read at once, before they are durable.
-   * A batch without anything in it is a barrier: durable as soon as everything before it is.
-   * @throws {WalPoisonedError} @throws {WalClosedError}
-   * @throws {InvariantViolation} the entries do not follow the group's log; nothing was queued.
+   * Queues a batch and returns its position, which can be awaited through `durability`. Positions are shared by all
+   * groups and continue from the highest recovered one (W8). The entries are readable at once. An empty batch is a
+   * barrier, which is durable once all earlier batches are.
+   * @throws {InvariantViolation} if the entries do not continue the group's log. Nothing is queued then.
+   * @throws {WalPoisonedError | WalClosedError}
    */
   append(batch: LogBatch): number {
     this.#checkOpen();
@@ -158,7 +156,7 @@ export class LogWriter {
     this.#tails.set(batch.group, tail);
     this.#lastSeq = seq;
     if (!this.#writing) {
-      // At the end of this turn's work: what else is appended until then goes into the same batch.
+      // Deferred to a microtask, so that other appends made by the current task join the same batch.
       this.#writing = true;
       queueMicrotask(this.#writeNext);
     }
@@ -166,9 +164,9 @@ export class LogWriter {
   }
 
   /**
-   * Entries [from, to) from memory, cut once they reach `maxBytes` but at least one; null when one of them is not in
-   * memory. Durable or not.
-   * @throws {MemtableDisabledError} in WAL-only mode. @throws {WalPoisonedError} @throws {WalClosedError}
+   * Returns the entries [from, to) from the memtable, durable or not, cut to `maxBytes` but at least one entry. Returns
+   * null unless the whole range is cached.
+   * @throws {MemtableDisabledError | WalPoisonedError | WalClosedError}
    */
   cached(group: GroupId, from: LogIndex, to: LogIndex, maxBytes: number): Frame[] | null {
     this.#checkOpen();
@@ -177,12 +175,12 @@ export class LogWriter {
   }
 
   /**
-   * Entries [from, to), ascending and without gaps, from memory or from disk. Stops once they reach `maxBytes`, but
-   * returns at least one. In WAL-only mode an entry that is not durable yet is waited for.
-   * @throws {LogCompactedError} `from` is at or below the base.
-   * @throws {LogRangeError} the range is empty, or ends behind the last entry.
-   * @throws {LogCorruptError} what is on disk is not what was written; names file and offset (W3).
-   * @throws {WalPoisonedError} also reads: what a broken node says is not to be trusted (W1). @throws {WalClosedError}
+   * Returns a prefix of the entries [from, to) from memory or disk, cut to `maxBytes` but at least one entry. Without a
+   * memtable, it waits for entries that are not durable yet.
+   * @throws {LogCompactedError} if `from` is at or below the base.
+   * @throws {LogRangeError} if the range is empty or extends past the last entry.
+   * @throws {LogCorruptError} if the data on disk is corrupt (W3).
+   * @throws {WalPoisonedError | WalClosedError} if the log has failed (W1) or is closed.
    */
   async read(group: GroupId, range: IndexRange, limit: { readonly maxBytes: number }): Promise<Frame[]> {
     const { from, to } = range;
@@ -206,22 +204,20 @@ export class LogWriter {
       const request = { group, from, to: end, bytesMax: limit.maxBytes };
       const read = await this.#reader.read(written.positions, request).catch((error: Error) => error);
       this.#checkOpen();
-      // What was read, or missed, counts only if none of it was replaced or compacted meanwhile.
+      // Retry if entries were overwritten or compacted during the read, whether it succeeded or failed.
       if (tail.rewrites !== rewrites || from <= tail.baseIndex) continue;
-      // An error is no array, in whichever context it was made.
+      // `instanceof Error` would miss an error that was created in another VM context.
       if (!Array.isArray(read)) throw read;
       return read;
     }
   }
 
   /**
-   * Lets go of everything up to `base.index` (§5.1): makes the base durable, then deletes the segments that no group needs
-   * any more, oldest first (W5). Reads at and below the base fail from the call on. The entries above stay; where nothing
-   * is to be deleted the base moves all the same. With a base that stands already it goes on where a crash ended it.
-   * Up to `sparesMax` of the files stay, to be recycled as later segments, and spares beyond that number are deleted (W13).
-   * @throws {InvariantViolation} `base` is not in the group's log, or goes back; nothing was queued.
-   * Closing ends it between two segments.
-   * @throws {WalPoisonedError} also when a deletion fails (W1). @throws {WalClosedError}
+   * Discards the entries up to `base.index` (§5.1), which become unreadable at once. It syncs the new base, then
+   * deletes the segments that no group needs, oldest first (W5). At most `sparesMax` files are kept for recycling
+   * (W13). Closing the log stops the deletion, and calling again with the same base resumes it, even after a crash.
+   * @throws {InvariantViolation} if `base` is not in the group's log or moves back. Nothing is queued then.
+   * @throws {WalPoisonedError | WalClosedError} if the log has failed or is closed. A failed deletion poisons it (W1).
    */
   async compact(
     group: GroupId,
@@ -240,8 +236,8 @@ export class LogWriter {
   }
 
   /**
-   * The first entry of the longest tail of the group's log that takes at most `bytesMax` bytes of the segments, what other
-   * groups wrote in between included, to within 64 KiB. One behind the last entry when not even that fits.
+   * Returns the first index of the longest suffix of the group's log that spans at most `bytesMax` on disk, to within
+   * 64 KiB and counting other groups' records. If nothing fits, returns the index after the last entry.
    */
   tailStart(group: GroupId, bytesMax: number): LogIndex {
     this.#checkOpen();
@@ -259,7 +255,7 @@ export class LogWriter {
     return first ?? logIndex((written?.lastIndex ?? 0) + 1);
   }
 
-  /** How many files wait to be recycled. Each takes the room of a segment. */
+  /** The number of segment-sized files that are waiting to be recycled. */
   get spareSegments(): number {
     return this.#appender.spares.length;
   }
@@ -283,8 +279,8 @@ export class LogWriter {
   }
 
   /**
-   * Takes nothing more, writes what is queued, seals the log and frees the directory. After a failure it only frees.
-   * Can be called again, and gives the same promise.
+   * Rejects further appends, writes the queued ones, seals the log and unlocks the directory. After a failure it only
+   * releases its resources. Repeated calls return the same promise.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();
@@ -336,7 +332,7 @@ export class LogWriter {
     this.#appender.append(appends, (error) => this.#written(error));
   };
 
-  /** A batch without records behind the last one, so that damage in that one can be told from a torn tail (W3). */
+  /** Writes an empty batch, so that corruption in the previous batch cannot be mistaken for a torn tail (W3). */
   #seal(): void {
     if (this.#writing || this.#sealed || this.#ended !== null) return;
     this.#writing = true;
@@ -352,7 +348,7 @@ export class LogWriter {
     }
     const appends = this.#queue.commit();
     for (const append of appends) this.#tails.get(append.group)?.settle(append);
-    // The disk goes on first; then those are told who wait for what it has done.
+    // Start the next write before notifying the waiters, to keep the disk busy.
     if (this.#queue.length > 0) this.#writeNext();
     else this.#rest();
     if (!this.#sealed && this.#closing === null) this.#sealTimer.written();
@@ -360,14 +356,14 @@ export class LogWriter {
     if (last !== undefined) this.durability.advance(last.seq);
   }
 
-  /** Nothing is being written, and nothing waits to be. */
+  /** Marks the writer as idle. */
   #rest(): void {
     this.#writing = false;
     this.#onDrained?.();
     this.#onDrained = null;
   }
 
-  /** Nothing is tried again: the kernel may have dropped the pages and call the next sync a success (W1). */
+  /** Fails the log permanently. The kernel may have dropped the dirty pages, so a retried sync could lie (W1). */
   #poison(cause: Error): Error {
     if (this.#ended !== null) return this.#ended;
     const error = new WalPoisonedError(cause);

@@ -4,7 +4,7 @@ import { Positions } from "./positions.js";
 import type { RecordPlace } from "./positions.js";
 import { encodeBase, encodeHardState } from "./record.js";
 
-/** Records that one group takes at the start of a segment. */
+/** The number of records per group at the start of a segment. */
 export const CONTROL_RECORDS = 2;
 
 const NO_STATE: HardState = { currentTerm: term(0), votedFor: null };
@@ -15,8 +15,8 @@ const NO_BASE: LogBase = {
 };
 
 /**
- * What the segments hold of one group, up to the last batch that was written (not of what is still queued).
- * Recovery folds every batch into it, and the appender goes on where recovery ended: one set of transitions.
+ * One group's state on disk, excluding queued appends. Recovery replays every batch into this object and the appender
+ * then keeps updating it, so both use the same state transitions.
  */
 export class WrittenGroup {
   readonly group: GroupId;
@@ -24,9 +24,9 @@ export class WrittenGroup {
   #hardState = NO_STATE;
   #base = NO_BASE;
   #lastIndex = logIndex(0);
-  /** The first entry that the segments hold; entries before it were in segments that are gone. */
+  /** The first index in the remaining segments. Earlier entries were in deleted segments. */
   #firstIndex = logIndex(1);
-  /** Whether anything has said where the group's log stands. */
+  /** Whether a base or entry record has established the group's last index. */
   #placed = false;
 
   constructor(group: GroupId) {
@@ -41,7 +41,7 @@ export class WrittenGroup {
     return this.#base;
   }
 
-  /** The base's when the log is empty. */
+  /** Equals `base.index` if the log is empty. */
   get lastIndex(): LogIndex {
     return this.#lastIndex;
   }
@@ -50,7 +50,7 @@ export class WrittenGroup {
     return this.#firstIndex;
   }
 
-  /** The oldest segment that holds an entry above the base, or one before it; null when there is no such entry. */
+  /** The oldest segment that the entries above the base may need, or null if there are no such entries. */
   get firstSegment(): number | null {
     return this.positions.firstSegment;
   }
@@ -60,8 +60,8 @@ export class WrittenGroup {
   }
 
   /**
-   * Sets the base. `lastIndex` says what the log keeps above it. The first base of a group that is met may speak of
-   * entries in segments that are gone (W10); a later one speaks only of what was there: false when it does not.
+   * Sets the base and the log's last index. Returns false if `lastIndex` refers to entries that were never seen. That
+   * is allowed only in the group's first record, since those entries may be in deleted segments (W10).
    */
   setBase(base: LogBase, lastIndex: LogIndex): boolean {
     if (this.#placed && lastIndex > this.#lastIndex && lastIndex > base.index) return false;
@@ -80,7 +80,7 @@ export class WrittenGroup {
     return true;
   }
 
-  /** Adds the entries [first, last], written at `place`; false when there is a gap before them. */
+  /** Adds the entries [first, last], written at `place`. Returns false if they do not continue the log. */
   addEntries(first: LogIndex, last: LogIndex, place: RecordPlace): boolean {
     if (first > this.#lastIndex + 1 || first <= this.#base.index) return false;
     this.#placed = true;
@@ -90,7 +90,7 @@ export class WrittenGroup {
     return true;
   }
 
-  /** The records that a new segment begins with, so that those before it can go (W10). */
+  /** Returns the records that start each new segment, so that older segments can be deleted (W10). */
   controlRecords(): Buffer[] {
     return [
       encodeHardState(this.group, this.#hardState),
