@@ -123,8 +123,8 @@ export const MUTANTS: readonly Mutant[] = [
     "this.view.get(key)",
   ]),
   mutant("C5", "a transaction that has written in a large range counts it in one turn", "apply/txn.ts", [
-    "      if (found !== undefined) yield;\n      // Its value",
-    "      // Its value",
+    "      if (found !== undefined) yield;\n      // Values may",
+    "      // Values may",
   ]),
   mutant("F2", "a no-op does not move the applied index", "state-machine.ts", [
     "          this.#begin(batch, entry);\n          results.push(null);",

@@ -147,7 +147,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     "W4",
     "no directory sync",
     "segment.ts",
-    ["  await patiently(() => fileSystem.syncDirectory(dir));\n  // Opened", "  // Opened"],
+    ["  await patiently(() => fileSystem.syncDirectory(dir));\n  // Reopened", "  // Reopened"],
     "a segment's name is not on disk when its first record is acknowledged",
   ),
   logMutant(
