@@ -24,35 +24,32 @@ export interface BatchTarget {
   readonly history: History;
   readonly marks: CheckpointMarks;
   readonly leaving: Set<string>;
-  /** Called with the net number of keys that were attached to a lease. */
+  /** Called with the net change in the number of keys attached to a lease. */
   readonly onLeaseKeys: (lease: number, change: number) => void;
-  /** The store's position, moved on by the batch. */
+  /** The store's position, which the batch advances. */
   readonly position: { -readonly [Field in keyof Position]: Position[Field] };
 }
 
 const NOTHING = Buffer.alloc(0);
-/**
- * An entry with more changes is not reported to the listener, which reads them from the store in short turns
- * (C5).
- */
+/** Larger entries are not reported to the listener, which must read them from the store in small steps (C5). */
 const NOTED_CHANGES_MAX = 4_096;
 
 /**
- * Entries of the log on their way into the store. Each operation takes effect in memory as it is called, so an entry
- * sees what the entries before it did, and the changes go straight into the LevelDB batch that the queue is filling.
- * There is no way back: a batch that was begun is handed over, or the store fails (F4).
+ * Applies log entries to the store. Each operation takes effect in memory immediately, so an entry sees the effects of
+ * earlier entries, and its changes go straight into the write queue's current LevelDB batch. A batch cannot be aborted:
+ * it is either handed over or the store fails (F4).
  *
- * All in one turn, but for what is written ahead: nothing may be awaited between `begin` and handing over.
+ * The caller must not await anything between beginning a batch and handing it over, except `Store.writeAhead`.
  */
 export class MutationBatch {
   readonly #target: BatchTarget;
-  /** The position that changes advance: the store's own, or a copy while they are written ahead. */
+  /** The store's position, or a private copy of it while changes are being written ahead. */
   #position: BatchTarget["position"];
-  /** The net number of keys that the changes written ahead attach to each lease. */
+  /** The net change in each lease's key count from the changes written ahead. */
   readonly #leaseKeys = new Map<number, number>();
   #sub = 0;
   #changedInEntry = false;
-  /** The revision before the batch's first one, if a listener wants its changes. */
+  /** The store's revision before this batch, or null if the changes are not to be reported. */
   #notedFrom: number | null = null;
 
   constructor(target: BatchTarget) {
@@ -61,8 +58,8 @@ export class MutationBatch {
   }
 
   /**
-   * The changes from here on belong to the next entry, and may take many turns (C5). Readers ignore revisions
-   * above the store's, so they see none of them until that entry is begun.
+   * Starts writing the next entry's changes ahead, which may take many event-loop turns (C5). Readers ignore revisions
+   * above the store's, so the changes stay invisible until `beginEntry`.
    */
   writeAhead(): void {
     this.#position = { ...this.#target.position };
@@ -70,8 +67,8 @@ export class MutationBatch {
   }
 
   /**
-   * Begins the entry `index` of the log. Its first change takes the next revision, all its changes share that; an
-   * entry without a change moves the applied index alone (F2).
+   * Begins the log entry at `index`. All of its changes share the next revision. An entry without changes advances only
+   * the applied index (F2).
    */
   beginEntry(index: number, term: number): void {
     const { position } = this.#target;
@@ -83,52 +80,52 @@ export class MutationBatch {
     else this.#showAhead();
   }
 
-  /** Begins a direct write: changes that share a revision, without an entry of the log. */
+  /** Begins a group of changes that share a revision. Direct writes call this instead of `beginEntry`. */
   beginTransaction(): void {
     this.#sub = 0;
     this.#changedInEntry = false;
   }
 
-  /** The revision of the store with everything so far in it. */
+  /** The store's revision, including the changes made by this batch so far. */
   get revision(): number {
     return this.#target.position.revision;
   }
 
-  /** A key as the batch stands now, with everything so far in it; null when it is not there. Key and value are copies: a session may keep them for long. */
+  /** Reads a key, including this batch's changes. Key and value are copies, so a session may keep them. */
   get(key: Uint8Array): KeyValue | null {
     const bytes = asBuffer(key);
     const latest = this.#target.latest.get(bytes);
     return latest === null || isDeletion(latest) ? null : valued(this.#target, latest, Buffer.from(bytes));
   }
 
-  /** As `get`, with an empty value. */
+  /** Like `get`, but returns an empty value. */
   peek(key: Uint8Array): KeyValue | null {
     const bytes = asBuffer(key);
     const latest = this.#target.latest.get(bytes);
     return latest === null || isDeletion(latest) ? null : keyValueOf(latest, bytes, NOTHING);
   }
 
-  /** Sets a key and attaches it to a lease, 0 for none. Returns the revision at which it stands. */
+  /** Sets a key and attaches it to `lease` (0 for none). Returns the revision of the put. */
   put(key: Uint8Array, value: Uint8Array, lease = 0): number {
     return this.putPlaced(placed(key, value), lease);
   }
 
-  /** As `put`, for a key and a value that lie within larger buffers. Both are copied. */
+  /** Like `put`, for a key and value that are ranges of larger buffers. Both are copied. */
   putPlaced(put: PlacedPut, lease: number): number {
     this.#target.latest.lookUpBefore(put);
     return this.#change(put, true, lease);
   }
 
   /**
-   * As `putPlaced`, without a lease, for a key that `Store.isBlank` has found blank and that nobody has written since.
-   * A stream's chunk is then looked up nowhere, and takes no room in the index.
+   * Like `putPlaced` without a lease, for a key that `Store.isBlank` found blank and that was not written since. For a
+   * numbered key, such as a stream chunk, it skips the lookup and the index.
    */
   putNew(put: PlacedPut): number {
     this.#target.latest.lookUpNew(put);
     return this.#change(put, true, 0);
   }
 
-  /** Deletes a key. False, and no revision is taken, when it is not there, or `ifLease` rejects its lease. */
+  /** Deletes a key. Returns false, without using a revision, if the key is absent or `ifLease` rejects its lease. */
   delete(key: Uint8Array, ifLease?: (lease: number) => boolean): boolean {
     const deleted = placed(key, NOTHING);
     const { latest } = this.#target;
@@ -140,8 +137,8 @@ export class MutationBatch {
   }
 
   /**
-   * Raises the compaction floor: from here on a read of a revision before `floor` fails (S8). What that makes useless is
-   * collected in the background. Takes no revision.
+   * Raises the compaction floor, so that reads below `floor` fail (S8). Older history is garbage-collected in the
+   * background. Compaction does not use a revision.
    */
   compact(floor: number): void {
     const { position } = this.#target;
@@ -149,12 +146,12 @@ export class MutationBatch {
     position.floor = floor;
   }
 
-  /** Says whether this batch's changes are to be reported to a listener. */
+  /** Sets whether `takeChanges` reports this batch's changes. */
   noteChanges(noted: boolean): void {
     this.#notedFrom = noted ? this.revision : null;
   }
 
-  /** Returns the batch's changes in order; null if they are not to be reported. */
+  /** Returns the batch's changes in order, or null if they are not to be reported. */
   takeChanges(): Change[] | null {
     const from = this.#notedFrom;
     this.#notedFrom = null;
@@ -165,7 +162,7 @@ export class MutationBatch {
     return changes;
   }
 
-  /** Takes a revision for a transaction, even if it changes no key. */
+  /** Allocates a revision for the transaction, even if it changes no key. */
   takeRevision(): void {
     if (this.#changedInEntry) return;
     this.#changedInEntry = true;
@@ -173,7 +170,7 @@ export class MutationBatch {
     this.#target.emptyRevisions.add(this.#position.revision, this.#position.revision);
   }
 
-  /** Raises the revision to `revision`, in an entry that changes no key. The revisions up to it stay empty. */
+  /** Raises the revision in an entry that changes no key. The skipped revisions are recorded as empty. */
   raiseRevision(revision: number): void {
     const { emptyRevisions, position } = this.#target;
     invariant(!this.#changedInEntry, "the revision is raised by an entry that changes no key");
@@ -182,7 +179,7 @@ export class MutationBatch {
     position.revision = revision;
   }
 
-  /** Makes the changes that were written ahead take effect, in one step. */
+  /** Atomically makes the changes that were written ahead visible. */
   #showAhead(): void {
     const { onLeaseKeys, position } = this.#target;
     position.revision = this.#position.revision;
@@ -193,7 +190,7 @@ export class MutationBatch {
     if (this.#sub > NOTED_CHANGES_MAX) this.#notedFrom = null;
   }
 
-  /** The caller has looked up the version that this change replaces. */
+  /** The caller must have loaded the version that this change replaces into `latest.before`. */
   #change(put: PlacedPut, isPut: boolean, lease: number): number {
     const { latest, memtables, queue, marks, leaving } = this.#target;
     const position = this.#position;
@@ -204,7 +201,7 @@ export class MutationBatch {
     const { lease: leaseBefore, modRevision: revisionBefore, version: versionBefore } = latest.before;
     latest.add(put, { modRevision: position.revision, sub: this.#sub, isPut, lease }, marks);
     const { last } = memtables.appended;
-    // The collection removes a replaced deletion on its own account.
+    // A replaced deletion does not count as superseded, because the collector removes deletions separately.
     const superseded = versionBefore > 0 ? revisionBefore : 0;
     queue.change(last, position.revision, this.#sub, isPut ? superseded : UNNOTED);
     this.#sub += 1;

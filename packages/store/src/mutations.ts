@@ -10,7 +10,7 @@ export type Mutation =
   | { readonly kind: "delete"; readonly key: Uint8Array }
   | { readonly kind: "setState"; readonly name: string; readonly value: Uint8Array };
 
-/** Makes the mutations of a direct write, at exactly one revision. A key has one change there, its last (S13). */
+/** Applies a direct write at exactly one revision. Only the last mutation of each key is kept (S13). */
 export function mutate(
   batch: MutationBatch,
   state: Map<string, Uint8Array>,

@@ -20,15 +20,15 @@ export interface OpenedStore {
   readonly parts: StoreParts;
   readonly checkpoint: Checkpoint | null;
   readonly generation: number;
-  /** Directories of LevelDBs whose place it has taken: to be removed, see `OldGenerations`. */
+  /** The directories of replaced generations, which `OldGenerations` removes. */
   readonly old: readonly string[];
-  /** Changes after the checkpoint that were undone. */
+  /** The number of changes that the rollback undid. */
   readonly undoneChanges: number;
 }
 
 /**
- * Opens the LevelDB that the D file names and returns it to that checkpoint (S3). Without a D file there is no
- * checkpoint that a return could lead to: whatever is there is discarded, and an empty store takes its place.
+ * Opens the generation named in the checkpoint file and rolls it back to the checkpoint (S3). If there is no checkpoint
+ * file, any existing data is discarded and an empty store is created.
  */
 export async function openAtCheckpoint(
   directory: string,
@@ -38,25 +38,25 @@ export async function openAtCheckpoint(
   const { fileSystem } = disk;
   await fileSystem.makeDirectory(directory);
   let checkpoint = await readCheckpoint(fileSystem, directory);
-  // A process that was killed behind the rename left a name that may be in memory only. Records would be written on
-  // the strength of it, and a power loss would bring the old checkpoint back under them (W11).
+  // If the previous process was killed right after renaming the checkpoint, the rename may not be durable yet. New
+  // records depend on that checkpoint, so a power loss must not bring the old one back (W11).
   await fileSystem.syncDirectory(directory);
   if (checkpoint !== null) {
     const format = await readFormat(fileSystem, directory);
     if (format < CHECKPOINT_FORMAT)
       checkpoint = await upgradeFormat({ directory, checkpoint, format, options, disk });
   }
-  // The log may ask for this snapshot to be installed; `settleSnapshot` decides that (S10).
+  // An incoming snapshot is kept. `settleSnapshot` decides from the log whether to install it (S10).
   const incoming = await readCheckpointAt(fileSystem, incomingPath(directory));
   const found = await generationsIn(directory, fileSystem);
-  // Never the number of one that is discarded: a removal that a power loss takes back must not mix with what is new.
+  // A new store never reuses a discarded number, since a power loss could bring the removed files back.
   const generation = checkpoint?.generation ?? Math.max(0, ...found) + 1;
   const old: string[] = [];
   for (const other of found) {
     if (other === generation || other === incoming?.generation) continue;
     const unused = databasePath(directory, other);
-    // What was live before may be large, and goes while this one serves: new ones get numbers above the live one's, so none comes upon it.
-    // What lies above was never finished, and its number may be given again.
+    // Older generations may be large, so they are removed in the background. Newer ones are unfinished and must be
+    // removed now, because their numbers may be reused.
     if (checkpoint !== null && other < generation) old.push(unused);
     else await fileSystem.remove(unused);
   }
@@ -65,14 +65,15 @@ export async function openAtCheckpoint(
   const location = databasePath(directory, generation);
   const database = await disk.openDatabase(location, { ...options, create: checkpoint === null });
   try {
-    // LevelDB renames and creates files as it opens, and syncs no name but those of tables (S1).
+    // LevelDB renames and creates files when it opens, but syncs its directory only for tables (S1).
     await fileSystem.syncDirectory(location);
     const parts = storeParts(database, checkpoint, options);
     const undoneChanges =
       checkpoint === null ? 0 : await returnToCheckpoint({ ...options, ...parts, checkpoint });
     if (checkpoint !== null) {
-      // The log writes the same keys again. Once a removal and a later record of one key are in different tables of a level, LevelDB may look at the removal first: both go before that.
-      // Also where nothing was undone now: the process that did so may have been killed before it came to this.
+      // Replaying the log rewrites the keys that the rollback deleted. LevelDB may find a tombstone before a newer
+      // record if they are in different tables of one level, so the tombstones are compacted away first. This is needed
+      // even if nothing was undone, because an earlier rollback may have been killed before this step.
       const { gte, lt } = changesAfter(checkpoint.revision);
       await database.mergeChanges(gte, lt);
     }

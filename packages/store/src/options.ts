@@ -9,52 +9,40 @@ import { SCAN_STEPS_PER_ENTRY } from "./tables/scan-waste.js";
 
 const MIB = 1024 * 1024;
 
-/** The knobs of a store, with the defaults filled in. docs/internals/decisions/0004-store-layout.md has the measurements behind them. */
+/** The store's options with defaults filled in. docs/internals/decisions/0004-store-layout.md explains them. */
 export interface ResolvedOptions extends DatabaseOptions {
-  /** The sync mode of writes that come out of the log. */
+  /** The sync mode for writes from the Raft log. */
   readonly mode: FsmSyncMode;
-  /** The size of the cache of latest values. The memtables come on top of it. */
+  /** The size of the cache of latest values, not including the memtables. */
   readonly cacheBytes: number;
-  /** The limit of the index of keys, which grows as keys come. */
+  /** The maximum size of the in-memory key index, which grows on demand. */
   readonly headerBytesMax: number;
-  /** The limit of changes that are in memory and in the log, but not in LevelDB yet. */
+  /** The maximum size of the changes that are in memory and in the log, but not in LevelDB yet. */
   readonly unwrittenBytesMax: number;
-  /**
-   * The memtable of latest versions is flushed at this size, overhead included. Writes wait at twice this
-   * size.
-   */
+  /** The memtable is flushed at this size, including overhead. Writes stall at twice this size. */
   readonly memtableBytesMax: number;
-  /** A larger value is stored once, with its change, and not with the latest version. */
+  /** Larger values are stored only in the change record, and not also with the latest version. */
   readonly inlineValueBytesMax: number;
-  /** A merge for scans copies values up to this size into the sorted tables. Larger ones cost more to copy than to look up. */
+  /** A merge triggered by scans inlines values up to this size. Larger values cost more to copy than to look up. */
   readonly scanValueBytesMax: number;
-  /** See `DatabaseOptions`. */
+  /** See `DatabaseOptions.scanStepsPerEntry`. */
   readonly scanStepsPerEntry: number;
-  /**
-   * The collection removes this many records in one durable batch. Its window has 256 times as many
-   * revisions.
-   */
+  /** The maximum number of records that the collector removes per batch. A window has 256 times as many revisions. */
   readonly collectedPerStep: number;
-  /** Called once when the store failed: a write may fail in the background, with nobody waiting for it (S9). */
+  /** Called once when the store fails. A background write can fail with no caller to report it to (S9). */
   readonly onFailure: (error: StoreFailedError) => void;
-  /**
-   * Called once, in place of `onFailure`, when the store finds itself damaged, whoever was reading (S14).
-   * Without it `onFailure` is called.
-   */
+  /** Called once when the store detects corruption (S14). If it is not set, `onFailure` is called instead. */
   readonly onDamage?: (error: StoreCorruptError) => void;
-  /** Called when the data of a replaced store could not be removed. The next opening tries again. */
+  /** Called when the files of a replaced store could not be removed. The next open tries again. */
   readonly onNotRemoved: (error: Error) => void;
-  /**
-   * Reports the progress of an opening, which can take long: the number of records processed since the last
-   * call.
-   */
+  /** Reports progress during a long open, with the number of records processed since the last call. */
   readonly onOpening: (records: number) => void;
 }
 
-/** These are optional, so that options that were written out for an earlier version have the type below. */
+/** These options are optional, so that complete options objects written for earlier releases still type-check. */
 type LaterOption = "memtableBytesMax" | "scanValueBytesMax" | "scanStepsPerEntry";
 
-/** The knobs as callers give them. */
+/** The options that callers pass to the store. */
 export interface StoreOptions
   extends Omit<ResolvedOptions, LaterOption>, Partial<Pick<ResolvedOptions, LaterOption>> {
   /** @deprecated Use `memtableBytesMax`, which wins if both are given. */
@@ -81,7 +69,7 @@ const DEFAULTS: ResolvedOptions = {
   onOpening: () => undefined,
 };
 
-/** How the store reaches the disk. */
+/** The store's access to the disk, which tests can replace. */
 export interface StoreDisk {
   readonly fileSystem: FileSystem;
   readonly openDatabase: OpenDatabase;
@@ -89,10 +77,7 @@ export interface StoreDisk {
 
 export const REAL_DISK: StoreDisk = { fileSystem: nodeFileSystem, openDatabase };
 
-/**
- * Fills in the defaults.
- * @throws {StoreError} INVALID_ARGUMENT: a size that is no whole number.
- */
+/** Fills in the defaults. @throws {StoreError} INVALID_ARGUMENT if a size is not a non-negative integer. */
 export function storeOptions(options: Partial<StoreOptions>): ResolvedOptions {
   const { unsettledBytesMax: alias = DEFAULTS.memtableBytesMax, ...others } = options;
   checkSize("unsettledBytesMax", alias);

@@ -30,47 +30,47 @@ import { Memtables } from "./memory/memtable.js";
 import { ValueSlabs } from "./memory/value-slabs.js";
 import { WriteQueue } from "./disk/write-queue.js";
 
-/** The last entry of the log that is in the store; 0 and 0 before the first. */
+/** The last log entry applied to the store. Both fields are 0 before the first entry. */
 export interface Applied {
   readonly index: number;
   readonly term: number;
 }
 
-/** Equal on replicas that hold the same contents at `revision`. */
+/** A hash that is equal on all replicas with the same contents at `revision`. */
 export interface ContentsHash {
   readonly revision: number;
-  /** The applied index when the hash was asked for. */
+  /** The applied index at the time of the request. */
   readonly appliedIndex: number;
   readonly hash: string;
 }
 
-/** Equal on replicas of which each is what the entries up to `appliedIndex` make of it. */
+/** Hashes that are equal on all replicas that have correctly applied the entries up to `appliedIndex`. */
 export interface StateHash {
   readonly appliedIndex: number;
   readonly revision: number;
-  /** Of the contents at `revision`. */
+  /** The hash of the contents at `revision`. */
   readonly contents: string;
-  /** Of the small state and the compaction floor at `appliedIndex`. */
+  /** The hash of the small state and the compaction floor at `appliedIndex`. */
   readonly state: string;
-  /** Of all of that. */
+  /** The hash of all other fields. */
   readonly hash: string;
 }
 
-/** One revision, held for a read of many steps. It stays readable however far the floor is raised. */
+/** A pinned revision for a multi-step read. It stays readable even if the compaction floor passes it. */
 export interface HeldRevision {
   readonly revision: number;
-  /** As `Store.get`. */
+  /** Like `Store.get`. */
   get(key: Uint8Array): KeyValue | null;
-  /** As `get`, with an empty value. */
+  /** Like `get`, but returns an empty value. */
   peek(key: Uint8Array): KeyValue | null;
-  /** As `Store.range` and `Store.rangeList`; the query's own revision does not count. */
+  /** Like `Store.range`, but ignores the query's revision. */
   range(query: RangeQuery): Promise<RangeResult>;
   rangeList(query: RangeQuery): Promise<RangeList>;
-  /** Ends the hold. Until then, history from this revision on is not collected. */
+  /** Releases the pin, which allows history from this revision on to be garbage-collected. */
   release(): void;
 }
 
-/** The parts that reading and writing share. */
+/** The components that reads and writes share. */
 export interface StoreParts {
   readonly database: Database;
   readonly queue: WriteQueue;
@@ -80,7 +80,7 @@ export interface StoreParts {
   readonly pins: RevisionPins;
   readonly emptyRevisions: EmptyRevisions;
   readonly scanValueBytesMax: number;
-  /** Moved on by each batch. */
+  /** The current position, which each batch advances. */
   readonly position: { -readonly [Field in keyof Position]: Position[Field] };
 }
 
@@ -108,7 +108,7 @@ export function storeParts(
   };
 }
 
-/** The reading half of a store. */
+/** The read methods of `Store`. */
 export abstract class ReadableStore {
   protected readonly parts: StoreParts;
   #lastHash: { readonly revision: number; readonly hash: Promise<string> } | null = null;
@@ -117,24 +117,24 @@ export abstract class ReadableStore {
     this.parts = parts;
   }
 
-  /** Throws when the store is closed or has failed. */
+  /** Throws if the store is closed or has failed. */
   protected abstract assertServing(): void;
 
-  /** Fails the store if the error of a read tells of damage (S14). Returns what the reader is to get. */
+  /** Fails the store if a read error indicates corruption (S14). Returns the error to throw to the reader. */
   protected abstract noticed(error: unknown): unknown;
 
-  /** Returns how many keys the group counts for a lease; null if it does not count them. */
+  /** Returns the group's key count for a lease, or null if the group does not track it. */
   protected abstract countedKeys(lease: number): number | null;
 
-  /** Returns the small state of this moment. It is called between two batches, and always read to the end. */
+  /** Returns the current small state. It is called between batches, and all slices are always read. */
   protected abstract sampleState(): SmallStateSlices;
 
-  /** Counts the transactions that changed a key, as in etcd; 0 in an empty store. */
+  /** The current revision. As in etcd, it counts the transactions that changed a key. It is 0 in an empty store. */
   get revision(): number {
     return this.parts.position.revision;
   }
 
-  /** Keys that are there at the latest revision. */
+  /** The number of live keys. */
   get keys(): number {
     return this.parts.position.keys;
   }
@@ -143,50 +143,50 @@ export abstract class ReadableStore {
     return { index: this.parts.position.index, term: this.parts.position.term };
   }
 
-  /** Reads of a revision before it fail, a read at it works, as in etcd; 0 before the first compaction (S8). */
+  /** The oldest readable revision, as in etcd. It is 0 before the first compaction (S8). */
   get compactionFloor(): number {
     return this.parts.position.floor;
   }
 
-  /** Bytes of changes that are in memory and in the log, but not in LevelDB yet. */
+  /** The size of the changes that are in memory and in the log, but not in LevelDB yet. */
   get unwrittenBytes(): number {
     return this.parts.queue.unwrittenBytes;
   }
 
-  /** Bytes that the latest versions take in memory. */
+  /** The memory used by the cache of latest values. */
   get cachedBytes(): number {
     return this.parts.latest.bytes;
   }
 
   /**
-   * Reads a key as it stood at `revision`, by default the current one; null when it was not there. The value is a copy.
+   * Reads a key at `revision` (default: current). Returns null if the key did not exist then. The value is a copy.
    * @throws {FutureRevisionError} `revision` is above the current one (S8).
    * @throws {CompactedError} `revision` is below the compaction floor (S8).
-   * @throws {StoreFailedError} a write failed before (S9).
+   * @throws {StoreFailedError} an earlier write failed (S9).
    */
   get(key: Uint8Array, options?: { readonly revision?: number }): KeyValue | null {
     return this.#readOne(readKey, key, this.#readable(options?.revision));
   }
 
   /**
-   * Reads a range of keys as it stood at `query.revision`, in short turns; writes may go on meanwhile.
+   * Reads a range of keys at `query.revision`. It yields to the event loop and does not block writes.
    * @throws {FutureRevisionError} the revision is above the current one (S8).
-   * @throws {CompactedError} the revision was below the compaction floor at the call (S8).
+   * @throws {CompactedError} the revision was below the compaction floor at the time of the call (S8).
    */
   async range(query: RangeQuery): Promise<RangeResult> {
     return withArray(await this.rangeList(query));
   }
 
-  /** As `range`, without an object for each entry, for callers that only encode them. */
+  /** Like `range`, but without an object per entry, for callers that only encode the result. */
   async rangeList(query: RangeQuery): Promise<RangeList> {
     const revision = this.#readable(query.revision);
     return this.#reading(revision, () => readRange(this.parts, query, revision));
   }
 
   /**
-   * Reads a range at the current revision for the next entry to be applied. The versions found, and with
-   * `needsValues` their values, stay in memory until that entry is handed over, so it need not read them
-   * again (C5). Nothing may be applied until this resolves.
+   * Reads a range at the current revision for the next log entry. The versions found (and their values, if
+   * `needsValues`) stay in memory until that entry is handed over, so that applying it does not read the disk (C5). No
+   * entry may be applied until this resolves.
    */
   async rangeForEntry(query: Omit<RangeQuery, "revision">, needsValues = false): Promise<RangeList> {
     this.assertServing();
@@ -198,16 +198,15 @@ export abstract class ReadableStore {
   }
 
   /**
-   * Tells the next entry whether the store knows of no key in a range, not even a deleted one. Replicas may
-   * differ, since they collect at their own pace.
+   * Returns true if the store has no record of any key in the range, not even a deletion. Replicas may disagree,
+   * because each garbage-collects at its own pace.
    */
   async isBlank(range: KeyRange): Promise<boolean> {
     return this.#reading(this.#readable(undefined), () => isBlank(this.parts, range));
   }
 
   /**
-   * Holds a revision. The holder can read it as long as the store is open; other readers lose it once it is
-   * compacted (S8).
+   * Pins a revision, so that the caller can read it even after it is compacted (S8).
    * @throws {FutureRevisionError} the revision is above the current one.
    * @throws {CompactedError} the revision is below the compaction floor.
    */
@@ -234,8 +233,8 @@ export abstract class ReadableStore {
   }
 
   /**
-   * Lists what was changed from `fromRevision` on, whole revisions, up to the current one at most; the caller goes on at
-   * `nextRevision`. At least one revision is listed when there is one.
+   * Lists the changes of complete revisions, starting at `fromRevision`. The list has at least one revision if any
+   * exists. The caller continues at `nextRevision`.
    * @throws {CompactedError} `fromRevision` is below the compaction floor, or at it without `limit.fromFloor`.
    */
   async changes(fromRevision: number, limit: ChangesLimit): Promise<ChangeList> {
@@ -247,16 +246,14 @@ export abstract class ReadableStore {
     return this.#reading(fromRevision - 1, () => listChanges(source, fromRevision, revision, limit));
   }
 
-  /**
-   * Loads the live keys of a range for an entry that reads it. Nothing may be applied until this resolves.
-   */
+  /** Loads the live keys of a range for the next log entry. No entry may be applied until this resolves. */
   async loadRange(range: KeyRange): Promise<LoadedRange> {
     this.assertServing();
     const { revision } = this.parts.position;
     return this.#reading(revision, () => loadRange(this.parts, range, revision));
   }
 
-  /** The keys that are attached to a lease now, in their order. Nothing may be applied until it resolves. */
+  /** Loads the keys attached to a lease, in key order. No entry may be applied until this resolves. */
   async loadLease(lease: number): Promise<LoadedRange> {
     this.assertServing();
     const counted = this.countedKeys(lease);
@@ -267,7 +264,7 @@ export abstract class ReadableStore {
     });
   }
 
-  /** The keys that are attached to a lease at the call, in their order, up to the first limit that is met. Writes may go on meanwhile. */
+  /** Lists the keys attached to a lease in key order, up to the limits. It does not block writes. */
   async keysOfLease(
     lease: number,
     limit: { readonly maxKeys: number; readonly maxBytes: number },
@@ -282,7 +279,7 @@ export abstract class ReadableStore {
     });
   }
 
-  /** Lists the keys that are attached to the leases in [from, to). Writes may go on meanwhile. */
+  /** Lists the keys attached to the leases in [from, to). It does not block writes. */
   async leaseMarks(leases: LeaseSpan, { maxKeys }: { readonly maxKeys: number }): Promise<LeaseMarks> {
     this.assertServing();
     const { revision } = this.parts.position;
@@ -290,10 +287,9 @@ export abstract class ReadableStore {
   }
 
   /**
-   * Hashes the contents at `revision`, by default the current one; see `hashContents`. Reads everything, in short turns,
-   * while writes go on; the last result is kept.
-   * @throws {FutureRevisionError} `revision` is above the current one.
-   * @throws {CompactedError} `revision` is below the compaction floor.
+   * Hashes all contents at a revision (default: current) without blocking writes. The last result is cached.
+   * @throws {FutureRevisionError} the revision is above the current one.
+   * @throws {CompactedError} the revision is below the compaction floor.
    */
   async hash(asked?: number): Promise<ContentsHash> {
     const revision = this.#readable(asked);
@@ -305,16 +301,16 @@ export abstract class ReadableStore {
   }
 
   /**
-   * Hashes a part of the contents at `revision`, at the caller's pace, and does not cache the result. It
-   * holds back the collection of all history from that revision on, so small parts are better.
-   * @throws {CompactedError} `revision` is below the compaction floor.
+   * Hashes part of the contents at a revision, at the caller's pace and without caching. The revision stays pinned
+   * until the hash is done, so small parts are better.
+   * @throws {CompactedError} the revision is below the compaction floor.
    */
   async hashSlowly(asked: number, part: KeysPart, pace: Pace): Promise<HashedPart> {
     const revision = this.#readable(asked);
     return this.#reading(revision, () => hashContents(this.parts, revision, part, pace));
   }
 
-  /** Hashes contents, small state and floor as of one moment: to compare replicas that have applied the same entries. */
+  /** Hashes the contents, small state and floor at one applied index, so that replicas can be compared. */
   async hashState(): Promise<StateHash> {
     this.assertServing();
     const position = { ...this.parts.position };
@@ -325,7 +321,7 @@ export abstract class ReadableStore {
     return { appliedIndex, revision, contents, state, hash: hashWhole(position, contents, state) };
   }
 
-  /** What the store takes in memory and on disk. */
+  /** Returns the store's memory and disk usage. */
   async sizes(): Promise<StoreSizes> {
     this.assertServing();
     return this.#reading(this.parts.position.revision, async () => ({
@@ -347,7 +343,7 @@ export abstract class ReadableStore {
     }
   }
 
-  /** The group counts the keys of each lease, so a mark that has vanished is noticed (S13). */
+  /** Detects lost lease marks by comparing their number with the group's key count (S13). */
   #expectMarks(lease: number, counted: number | null, found: number): void {
     if (counted === null || found >= counted) return;
     const expected = `the marks of ${counted} keys of lease ${lease}`;
@@ -362,12 +358,12 @@ export abstract class ReadableStore {
     }
   }
 
-  /** Runs a read of several turns, and keeps `revision` from being collected meanwhile. */
+  /** Runs an asynchronous read with `revision` pinned. */
   async #reading<Result>(revision: number, read: () => Promise<Result>): Promise<Result> {
     try {
       return await this.parts.pins.during(revision, read);
     } catch (error) {
-      // If LevelDB was closed during the read, the caller gets the reason for that instead.
+      // If the store was closed or failed during the read, that is the more useful error.
       this.assertServing();
       throw this.noticed(error);
     }

@@ -31,15 +31,15 @@ import { SnapshotReader } from "./snapshot/snapshot-reader.js";
 import { nextTurn } from "./bytes/turns.js";
 import { performance } from "./bytes/timers.js";
 
-/** What a delete of a prefix did. */
+/** The result of deleting a prefix. */
 export interface PrefixDeletion {
-  /** The revision of the delete, or the current one when nothing was there to delete. */
+  /** The revision of the delete, or the current revision if no key matched. */
   readonly revision: number;
   /** The number of keys deleted. */
   readonly deleted: number;
 }
 
-/** Writing an entry ahead may take this much of a turn of the event loop. Scans have a separate share. */
+/** The time that `writeAhead` may use per event-loop turn. Scans have a separate budget. */
 const WRITING_TURN_MS = 4;
 const ALREADY_DURABLE: WhenDurable = () => Promise.resolve();
 
@@ -51,20 +51,20 @@ export class Store extends ReadableStore {
   readonly #collector: Collector;
   readonly #oldGenerations: OldGenerations;
   readonly #batch: MutationBatch;
-  /** Set by direct writes, for the checkpoint that ends each. */
+  /** The small state set by direct writes, which the checkpoint after each write stores. */
   readonly #directState: Map<string, Uint8Array>;
   readonly #undoneChanges: number;
   /**
-   * Called with the changes of each batch, in order, once its results may be answered; reads show them
-   * earlier. A batch in which one entry changed thousands of keys is skipped: the listener sees the gap in
-   * the revisions, and reads them (C5). While this is null, no changes are gathered.
+   * Called in order with each batch's changes, once its results may be sent to clients. Reads can see the changes
+   * earlier. A batch in which one entry changed thousands of keys is skipped (C5), and the listener must notice the gap
+   * in the revisions and read them with `changes`.
    */
   onChanges: ((changes: readonly Change[]) => void) | null = null;
   #group: AttachedGroup | null = null;
   #batchOpen = false;
   #failure: StoreFailedError | StoreCorruptError | null = null;
   #closing: Promise<void> | null = null;
-  /** While a snapshot is being opened, this resolves when the next entries may follow. */
+  /** Set while a snapshot is being opened. It resolves when entries may be applied again. */
   #snapshotOpening: Promise<void> | null = null;
 
   private constructor(directory: string, opened: OpenedStore, options: ResolvedOptions, disk: StoreDisk) {
@@ -115,9 +115,9 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * Opens the store in `directory` and returns it to its last checkpoint exactly (S3); the entries of the log behind
-   * `applied` are to be applied again. Creates an empty store where there is none.
-   * @throws {StoreCorruptError} what is on disk is not what was written; names file, expected and found.
+   * Opens the store in `directory`, or creates an empty one, and rolls it back to its last checkpoint (S3). The caller
+   * must then reapply the log entries after `applied`.
+   * @throws {StoreCorruptError} the data on disk is corrupt.
    * @throws {StoreOpenError} LevelDB cannot be opened for another reason.
    */
   static async open(
@@ -129,17 +129,17 @@ export class Store extends ReadableStore {
     return new Store(directory, await openAtCheckpoint(directory, complete, disk), complete, disk);
   }
 
-  /** What the next opening returns to; null before the first checkpoint. The log is kept behind its index (S4). */
+  /** The last durable checkpoint, or null if there is none. The log entries after it must be kept (S4). */
   get checkpointed(): Checkpoint | null {
     return this.#checkpointer.recorded;
   }
 
-  /** History that the compaction floor made useless is gone up to this revision, or on its way out; it follows the floor. */
+  /** The revision up to which compacted history has been garbage-collected. It trails the compaction floor. */
   get collected(): number {
     return this.#collector.collected;
   }
 
-  /** What the store found damaged; null while it has found nothing (S14). */
+  /** The corruption that the store has detected, or null (S14). */
   get damage(): StoreCorruptError | null {
     return this.#failure instanceof StoreCorruptError ? this.#failure : null;
   }
@@ -148,24 +148,24 @@ export class Store extends ReadableStore {
     return this.#options.mode;
   }
 
-  /** Changes after the checkpoint that opening undid. */
+  /** The number of changes that were rolled back when the store was opened. */
   get undoneChanges(): number {
     return this.#undoneChanges;
   }
 
-  /** A piece of the small state as the last checkpoint has it; null when that has none. Not a copy: leave it as it is. */
+  /** Returns a piece of the last checkpoint's small state, or null. The result must not be modified. */
   state(name: string): Uint8Array | null {
     this.assertServing();
     return this.checkpointed?.state.get(name) ?? null;
   }
 
-  /** From here on every write comes out of a log; direct ones are refused (S6). The small state is the group's. */
+  /** Attaches a group, which then supplies all writes and the small state. Direct writes are rejected (S6). */
   attachGroup(group: AttachedGroup): void {
     invariant(this.#group === null, "one group is attached to a store");
     this.#group = group;
   }
 
-  /** Begins a batch of entries out of the log. It ends with `applyMutationsRaft`, in the same turn but for `writeAhead`. */
+  /** Begins a batch of log entries. End it with `applyMutationsRaft`, awaiting nothing but `writeAhead` in between. */
   beginBatch(): MutationBatch {
     this.assertServing();
     invariant(this.#group !== null, "entries come from the group that is attached");
@@ -173,9 +173,8 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * Writes the changes of the next entry over as many turns as it takes (C5). Each step of `changes` adds one
-   * to the batch. Readers see none of them before the entry is begun, and checkpoints and snapshots wait for
-   * its end (S5).
+   * Writes the next entry's changes over several event-loop turns (C5). Each step of `changes` adds one change to the
+   * batch. Readers see none of them until the entry is begun, and checkpoints and snapshots wait for it (S5).
    */
   async writeAhead(batch: MutationBatch, changes: Iterator<unknown>): Promise<void> {
     batch.writeAhead();
@@ -189,9 +188,9 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * Ends the batch that `beginBatch` began. Its entries are visible already: they are committed, the log has them. In
-   * the mode `nosync` it resolves at once, or when LevelDB has caught up so far that no more than `unwrittenBytesMax`
-   * are in memory only; in the mode `sync`, when LevelDB's write of it is synced. For the state machine alone (S6).
+   * Ends the batch from `beginBatch`. Its entries are committed in the log, so they are already visible. In `nosync`
+   * mode it resolves once LevelDB's backlog is within `unwrittenBytesMax`, and in `sync` mode once the batch is synced.
+   * Only the state machine may call it (S6).
    */
   async applyMutationsRaft(batch: MutationBatch): Promise<void> {
     invariant(
@@ -202,8 +201,8 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * An entry of the log that deletes every key which begins with `prefix`, at one revision; the same as a batch of those
-   * deletes. Nothing may be applied until it resolves. For the state machine alone (S6).
+   * Applies a log entry that deletes every key with `prefix` at one revision. No other entry may be applied until it
+   * resolves. Only the state machine may call it (S6).
    */
   async deletePrefixAtRaft(entry: Applied, prefix: Uint8Array): Promise<PrefixDeletion> {
     const loaded = await this.loadRange(prefixRange(prefix));
@@ -213,9 +212,9 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * One transaction without a log behind it: for catalog bootstrap, restore tools, migrations. Takes exactly one
-   * revision, at which the last mutation of a key counts. Always synced, whatever the mode, and in a checkpoint when the promise resolves (S6).
-   * @throws {GroupAttachedError} the store belongs to a group: only its log may write.
+   * Writes one transaction directly, without a log, for bootstrapping, restores and migrations. It uses exactly one
+   * revision, and the last mutation of a key wins. It is synced and checkpointed in either sync mode (S6).
+   * @throws {GroupAttachedError} a group is attached, so all writes must come from its log.
    */
   async applyMutations(mutations: readonly Mutation[]): Promise<{ readonly revision: number }> {
     const batch = this.#beginDirect();
@@ -231,9 +230,9 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * Deletes every key that begins with `prefix`, at one revision, without a log behind it. Always synced, whatever the
-   * mode, and in a checkpoint when the promise resolves (S6). One direct write at a time.
-   * @throws {GroupAttachedError} the store belongs to a group: only its log may write.
+   * Deletes every key with `prefix` at one revision, without a log. It is synced and checkpointed in either sync mode
+   * (S6). Direct writes must not overlap.
+   * @throws {GroupAttachedError} a group is attached, so all writes must come from its log.
    */
   async deletePrefixAt(prefix: Uint8Array): Promise<PrefixDeletion> {
     this.#assertDirect();
@@ -244,11 +243,10 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * Makes everything applied so far durable, and records it as what the next opening returns to (S2). Writes may go on
-   * meanwhile. One at a time; a call during another one comes after it.
-   * @param whenDurable must resolve only once this node's own log is durable up to the index given. When it rejects,
-   *   this checkpoint is not recorded, the one before stays, and the store goes on.
-   * @throws {StoreFailedError} a step failed: nothing is served after that (S9).
+   * Makes all applied entries durable and records a checkpoint (S2), without blocking writes. Calls are queued.
+   * @param whenDurable must resolve only when this node's log is durable up to the given index. If it rejects, the
+   * previous checkpoint remains and the store keeps running.
+   * @throws {StoreFailedError} a step failed, and the store rejects all further requests (S9).
    */
   async checkpoint(whenDurable: WhenDurable): Promise<Checkpoint> {
     this.assertServing();
@@ -262,8 +260,8 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * A stream of everything that is applied now, or a few entries later: one applied index, while writes go on (S10).
-   * Applying waits for the moment that LevelDB needs to catch up with memory. Close it: it keeps disk space.
+   * Opens a snapshot stream at the current applied index or slightly later (S10). Applying pauses briefly while LevelDB
+   * catches up with memory. The reader must be closed, because it keeps disk space from being freed.
    */
   async openSnapshot(): Promise<SnapshotReader> {
     while (this.#snapshotOpening !== null) await this.#snapshotOpening;
@@ -289,8 +287,8 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * Reads and verifies every record, as for a snapshot, while writes go on.
-   * @throws {StoreCorruptError} one is damaged or missing (S14).
+   * Reads and verifies every record without blocking writes.
+   * @throws {StoreCorruptError} a record is corrupt or missing (S14).
    */
   async verify(): Promise<void> {
     const reader = await this.openSnapshot();
@@ -301,7 +299,7 @@ export class Store extends ReadableStore {
     }
   }
 
-  /** Makes the store useless for good: reads and writes throw from here on (S9). Told once to `onFailure` or `onDamage`. */
+  /** Fails the store permanently, so that reads and writes throw (S9). Calls `onFailure` or `onDamage` once. */
   fail(cause: unknown): void {
     if (this.#failure !== null) return;
     const told = levelFailure(this.parts.database.location, cause);
@@ -314,8 +312,8 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * Closes LevelDB. With `checkpoint` it makes one first, so that the next opening has nothing to undo (S3); a store
-   * that failed is closed as it is.
+   * Closes the store. With `checkpoint`, it first writes a checkpoint so that the next open has nothing to undo (S3),
+   * unless the store has failed.
    */
   close(options: { readonly checkpoint: WhenDurable | null } = { checkpoint: null }): Promise<void> {
     this.#closing ??= this.#close(options.checkpoint);
@@ -359,7 +357,7 @@ export class Store extends ReadableStore {
     return { revision, deleted: loaded.length };
   }
 
-  /** The body of all four ways to write: hands the open batch over to LevelDB, and tells what it changed. */
+  /** Hands the open batch to the write queue and reports its changes. All write methods end here. */
   async #apply(sync: boolean): Promise<void> {
     this.#batchOpen = false;
     this.parts.latest.release();

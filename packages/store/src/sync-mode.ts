@@ -1,14 +1,14 @@
 import { InvalidFsmSyncModeError } from "./bytes/errors.js";
 
 /**
- * Whether writes that come out of the Raft log are synced one by one. Either way the log and the checkpoint carry
- * their durability; writes that have no log behind them are always synced, whatever the mode (S6).
+ * Whether each batch of Raft log entries is synced to the store. In both modes, durability comes from the log and the
+ * checkpoint. Direct writes have no log, so they are always synced (S6).
  */
 export type FsmSyncMode = "sync" | "nosync";
 
 /**
- * Reads `FSM_SYNC_MODE`. Unset or blank means `nosync`; spaces around it and case do not matter.
- * @throws {InvalidFsmSyncModeError} anything else: a node with a misspelt mode must not start with another one.
+ * Parses `FSM_SYNC_MODE`, ignoring case and surrounding spaces. Unset or blank means `nosync`.
+ * @throws {InvalidFsmSyncModeError} any other value, so that a typo does not silently select a different mode.
  */
 export function parseFsmSyncMode(text: string | undefined, setting = "FSM_SYNC_MODE"): FsmSyncMode {
   const mode = (text ?? "").trim().toLowerCase();

@@ -1,6 +1,6 @@
 import { types } from "node:util";
 
-/** Expected in operation. Callers match on `code`, never on the message. */
+/** The base class of errors that are expected in operation. Callers match on `code`, never on the message. */
 export class StoreError extends Error {
   override readonly name: string = "StoreError";
   readonly code: string;
@@ -11,14 +11,14 @@ export class StoreError extends Error {
   }
 }
 
-/** What damage has hit, as far as the store can tell. */
+/** The keys and revisions that are known to be affected by corruption. */
 export interface DamagedPlace {
   readonly keys?: readonly Uint8Array[];
-  /** Both are included. */
+  /** An inclusive range. */
   readonly revisions?: { readonly from: number; readonly to: number } | null;
 }
 
-/** What is on disk is not what this store wrote. The store serves nothing from then on (S14). */
+/** The data on disk differs from the data that was written. The store rejects all further requests (S14). */
 export class StoreCorruptError extends StoreError {
   override readonly name = "StoreCorruptError";
   readonly file: string;
@@ -37,7 +37,7 @@ export class StoreCorruptError extends StoreError {
   }
 }
 
-/** A change that another record names cannot be read. */
+/** Returns the error for a change that another record refers to but that cannot be read. */
 export function missingChange(
   location: string,
   key: Uint8Array,
@@ -49,20 +49,20 @@ export function missingChange(
   return new StoreCorruptError(location, expected, found, place);
 }
 
-/** The latest version of a key names a lease, and the index of leases lacks the key. */
+/** Returns the error for a key that has a lease but is missing from the lease index. */
 export function missingMark(location: string, key: Uint8Array, lease: number): StoreCorruptError {
   const expected = `the mark of lease ${lease} on the key ${shownKey(key)}`;
   return new StoreCorruptError(location, expected, "none", { keys: [Buffer.from(key)] });
 }
 
-/** A latest version is newer than the store: the return to the checkpoint did not find its change (S13). */
+/** Returns the error for a latest version that the rollback missed because its change record was lost (S13). */
 export function undoneVersion(location: string, key: Uint8Array, revision: number): StoreCorruptError {
   return missingChange(location, key, revision, "only a latest version of it, which was not undone");
 }
 
 const SHOWN_KEY_BYTES = 128;
 
-/** Shows the beginning of a key in a message: in quotes if it is text, else in hex. */
+/** Formats the start of a key for a message: quoted if it is text, otherwise in hex. */
 export function shownKey(key: Uint8Array): string {
   const bytes = Buffer.from(key.subarray(0, SHOWN_KEY_BYTES));
   const text = bytes.toString();
@@ -70,7 +70,7 @@ export function shownKey(key: Uint8Array): string {
   return key.length > SHOWN_KEY_BYTES ? `${shown}…` : shown;
 }
 
-/** LevelDB could not be opened for a reason that says nothing about its contents (a lock, a permission). */
+/** The store could not be opened for a reason other than corruption, such as a lock or a missing permission. */
 export class StoreOpenError extends StoreError {
   override readonly name = "StoreOpenError";
   readonly file: string;
@@ -81,7 +81,7 @@ export class StoreOpenError extends StoreError {
   }
 }
 
-/** A write or a checkpoint failed before; what is in LevelDB is unknown since, so nothing is served (S9). */
+/** An earlier write or checkpoint failed. LevelDB's contents are unknown, so all requests are rejected (S9). */
 export class StoreFailedError extends StoreError {
   override readonly name = "StoreFailedError";
 
@@ -98,7 +98,7 @@ export class StoreClosedError extends StoreError {
   }
 }
 
-/** A direct write is for a store that no group is attached to: behind the log's back it would diverge (S6). */
+/** A direct write was rejected because it would bypass the group's log and make the replicas diverge (S6). */
 export class GroupAttachedError extends StoreError {
   override readonly name = "GroupAttachedError";
 
@@ -107,7 +107,7 @@ export class GroupAttachedError extends StoreError {
   }
 }
 
-/** A read of a revision that this replica has not reached (S8). */
+/** The requested revision is newer than this replica's current revision (S8). */
 export class FutureRevisionError extends StoreError {
   override readonly name = "FutureRevisionError";
   readonly revision: number;
@@ -120,7 +120,7 @@ export class FutureRevisionError extends StoreError {
   }
 }
 
-/** A read of a revision whose history may be gone; what stands at the floor itself can be read (S8). */
+/** The requested revision is below the compaction floor. The floor itself is still readable (S8). */
 export class CompactedError extends StoreError {
   override readonly name = "CompactedError";
   readonly revision: number;
@@ -143,7 +143,7 @@ export class InvalidFsmSyncModeError extends StoreError {
   }
 }
 
-/** Our own bug. Caught only at the top of the process, which exits. */
+/** Indicates a bug in raftkv. It is caught only at the top level, where the process exits. */
 export class InvariantViolation extends Error {
   override readonly name = "InvariantViolation";
 }
@@ -152,7 +152,7 @@ export function invariant(holds: boolean, what: string): asserts holds {
   if (!holds) throw new InvariantViolation(what);
 }
 
-/** Under Jest this code runs in a context of its own, where an error of Node.js or LevelDB is no `instanceof Error`. */
+/** Also recognizes errors from Node.js and LevelDB under Jest, whose separate VM context breaks `instanceof`. */
 export function isError(error: unknown): error is Error {
   return error instanceof Error || types.isNativeError(error);
 }

@@ -1,10 +1,10 @@
-/** Keys from `start` up to but without `end`, in byte order; `end` null: up to the last key there is. */
+/** The keys in [start, end), in byte order. A null `end` means that there is no upper bound. */
 export interface KeyRange {
   readonly start: Uint8Array;
   readonly end: Uint8Array | null;
 }
 
-/** All keys that begin with `prefix`. */
+/** Returns the range of all keys that begin with `prefix`. */
 export function prefixRange(prefix: Uint8Array): KeyRange {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length -= 1;

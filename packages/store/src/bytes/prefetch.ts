@@ -1,5 +1,6 @@
 /**
- * JavaScript has no instruction to prefetch memory. But a processor goes on past a load whose result decides nothing, so a short loop
- * of such loads waits for all of them at once, and not for 100 ns each. V8 would drop the loads if their results went nowhere.
+ * A sink for the results of prefetching loads, which V8 would otherwise optimize away. JavaScript has no prefetch
+ * instruction, but the CPU overlaps independent loads, so a short loop of them pays for one cache miss (100 ns) instead
+ * of one per load.
  */
 export const PREFETCHED = new Int32Array(1);

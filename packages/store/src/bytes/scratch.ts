@@ -1,13 +1,13 @@
 const SCRATCH_BYTES = 256;
 
 /**
- * Bytes that are written over again and again, for who copies them at once, and a view of the first of them: most often it has the length that is wanted
- * already, where a new one would take longer than a copy of a key.
+ * A reusable buffer for callers that copy its contents immediately. It caches the last view, because the next length is
+ * usually the same and creating a view costs more than copying a key.
  */
 export class Scratch {
   #bytes = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
   view: Buffer = this.#bytes;
-  /** What the view is of: asking the view itself takes longer than to make another. */
+  /** The buffer behind `view`. Reading `view.buffer` would be slower than creating a new view. */
   #viewed: Buffer = this.#bytes;
 
   take(length: number): Buffer {

@@ -1,22 +1,22 @@
-/** A larger slab is rare, and is made to measure. */
+/** Larger slabs are rare, so they are allocated at their exact size and not pooled. */
 const POOLED_BYTES_MAX = 512 * 1024;
 
-/** A piece of memory that keys, headers and values lie in. */
+/** A block of memory that stores keys, headers and values. */
 export interface Slab {
   readonly bytes: Buffer;
-  /** How many count on what stands in it. */
+  /** The reference count. */
   holders: number;
-  /** Somebody else got to see a part of it, and nobody knows for how long: it is never written over. */
+  /** True if a view of the slab was given to a caller, who may keep it indefinitely. Such a slab is never reused. */
   isLent: boolean;
 }
 
 /**
- * Memory that is used again once nobody counts on it. Otherwise V8 has to find out: a slab lives for seconds, long enough to get into the old space, where 64 MiB of them bring
- * a collection of the whole heap.
+ * Recycles slabs by reference counting. Slabs live long enough to reach V8's old space, so leaving them to the garbage
+ * collector would trigger a full collection for every 64 MiB.
  */
 export class SlabPool {
   readonly #spareBytesMax: number;
-  /** Unused slabs by their size. */
+  /** Unused slabs, by size. */
   readonly #spares = new Map<number, Slab[]>();
   #spareBytes = 0;
 
@@ -24,7 +24,7 @@ export class SlabPool {
     this.#spareBytesMax = options.spareBytesMax;
   }
 
-  /** One of at least `bytes`, which the caller holds. */
+  /** Returns a slab of at least `bytes` with a reference count of 1. */
   take(bytes: number): Slab {
     const size = bytes > POOLED_BYTES_MAX ? bytes : roundedUp(bytes);
     const spare = this.#takeSpare(size);
@@ -33,12 +33,12 @@ export class SlabPool {
     return spare;
   }
 
-  /** To be called once by each who held it. */
+  /** Drops one reference to the slab. */
   release(slab: Slab): void {
     slab.holders -= 1;
     const size = slab.bytes.length;
     if (slab.holders > 0 || slab.isLent || size === 0 || size > POOLED_BYTES_MAX) return;
-    // Sizes that nobody asks for any more must not keep the room from those that are in use.
+    // Spares of sizes that are no longer requested must not crowd out the sizes in use.
     if (this.#spareBytes + size > this.#spareBytesMax) this.#dropOthers(size);
     if (this.#spareBytes + size > this.#spareBytesMax) return;
     this.#spareBytes += size;
@@ -53,7 +53,7 @@ export class SlabPool {
     return spare;
   }
 
-  /** Drops spares of other sizes until one of `size` has room. */
+  /** Drops spares of other sizes until the pool has room for a slab of `size`. */
   #dropOthers(size: number): void {
     const keptMax = this.#spareBytesMax - size;
     for (const [other, spares] of this.#spares) {
@@ -63,7 +63,7 @@ export class SlabPool {
   }
 }
 
-/** Each doubling has eight sizes, so that values of about one size share their slabs and leave at most a ninth unused. */
+/** Rounds up to one of eight size classes per power of two, which wastes at most a ninth of a slab. */
 function roundedUp(bytes: number): number {
   const step = 1 << Math.max(0, 28 - Math.clz32(bytes));
   return Math.ceil(bytes / step) * step;

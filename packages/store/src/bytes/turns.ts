@@ -2,7 +2,7 @@ import { setImmediate, setTimeout } from "./timers.js";
 
 const REST_MS = 1;
 
-/** Lets the event loop do what waits. */
+/** Yields to the event loop. */
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);
@@ -10,8 +10,8 @@ export function nextTurn(): Promise<void> {
 }
 
 /**
- * Lets the event loop do what waits, and what comes within a millisecond: for work that nobody waits for. Turns without a pause would take what
- * arrives in smaller batches, each of which costs as much as a larger one.
+ * Pauses background work briefly. Merely yielding would make the event loop handle incoming requests in smaller
+ * batches, and a small batch costs as much as a large one.
  */
 export function rested(ms: number = REST_MS): Promise<void> {
   return new Promise((resolve) => {

@@ -1,17 +1,16 @@
-/** As many as a number up to 2^53 - 1 takes. */
+/** The encoded size of the largest supported number, 2^53 - 1. */
 export const VARINT_BYTES_MAX = 8;
 const MORE = 0x80;
 const BITWISE_MAX = 0x7fff_ffff;
 
 /**
- * Reads numbers that `writeVarint` wrote, one behind the other. One object is used again and again, so that no read allocates a pair.
- * Past the end it reads zeros; `at` tells.
+ * Reads consecutive varints. The reader is reusable, so that reads do not allocate. It returns zeros past the end of
+ * the buffer, which callers detect by checking `at`.
  */
 export class VarintReader {
   bytes: Buffer = Buffer.alloc(0);
   at = 0;
 
-  /** From here on it reads `bytes`, from `at` on. */
   open(bytes: Buffer, at: number): void {
     this.bytes = bytes;
     this.at = at;
@@ -30,7 +29,6 @@ export class VarintReader {
     return value;
   }
 
-  /** Goes on behind so many numbers. */
   skip(count: number): void {
     const { bytes } = this;
     let at = this.at;
@@ -39,7 +37,7 @@ export class VarintReader {
   }
 }
 
-/** Writes a number up to 2^53 - 1 as unsigned LEB128; returns the place behind it. */
+/** Writes a number up to 2^53 - 1 as unsigned LEB128, and returns the offset after it. */
 export function writeVarint(target: Buffer, offset: number, number: number): number {
   let at = offset;
   let value = number;

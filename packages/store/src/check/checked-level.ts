@@ -13,14 +13,14 @@ import {
 import { copyBytes } from "../tables/entries.js";
 
 const CHECKSUM_BYTES = 4;
-/** A record is put together with its checksum here, unless it is larger. */
+/** The scratch buffer in which a record and its checksum are assembled. Larger records get their own buffer. */
 const SEALING = Buffer.allocUnsafeSlow(128 * 1024);
 
 /**
- * LevelDB with a CRC-32 over key and value behind each value (S11). LevelDB has checksums of its own, but its
- * binding cannot make it verify them, and its compactions give damaged bytes new ones.
+ * Wraps LevelDB and appends a CRC-32 of key and value to each value (S11). LevelDB has its own checksums, but the
+ * Node.js binding cannot enable their verification, and compaction rewrites corrupt data with valid checksums.
  *
- * A checksum says nothing about a record that is missing. Readers know what to expect, see S13.
+ * A checksum cannot reveal a missing record. Readers detect that case themselves (S13).
  */
 export class CheckedLevel implements LevelDatabase {
   readonly #level: LevelDatabase;
@@ -60,7 +60,7 @@ export class CheckedLevel implements LevelDatabase {
         for (const record of records) {
           const [key, stored] = record;
           record[1] = this.#verified(key, stored);
-          // A damaged index of a table leads to blocks that are whole, but are not the next ones.
+          // A corrupt table index can point to blocks that are intact but out of order.
           if (last !== null && key.compare(last) !== direction)
             throw damagedRecord(this.location, key, "in the order of keys", "it out of order");
           last = key;
@@ -103,7 +103,7 @@ class SealingBatch implements DatabaseBatch {
   put(key: Buffer, value: Buffer): void {
     const end = key.length + value.length;
     const bytes = end + CHECKSUM_BYTES <= SEALING.length ? SEALING : Buffer.allocUnsafe(end + CHECKSUM_BYTES);
-    // A call of `crc32` costs more than a copy of the key, so both go through one call.
+    // A call to `crc32` costs more than copying the key, so key and value are checksummed in one call.
     copyBytes(key, 0, key.length, bytes, 0);
     bytes.set(value, key.length);
     writeUint32(bytes, end, crc32(bytes.subarray(0, end)));
@@ -123,7 +123,7 @@ class SealingBatch implements DatabaseBatch {
   }
 }
 
-/** Names what the record's key stands for. The damage may lie in that key itself. */
+/** Returns an error that describes the record by its key. The key itself may be the corrupt part. */
 function damagedRecord(location: string, recordKey: Buffer, how: string, found: string): StoreCorruptError {
   const isNumbered = recordKey.length >= CHANGE_PREFIX_BYTES;
   if (!isNumbered || (recordKey[0] !== CHANGE && recordKey[0] !== ATTACHED))

@@ -6,24 +6,23 @@ import { EmptyRevisions } from "./empty-revisions.js";
 const HEADER = new RecordHeader();
 
 /**
- * Writes the changes of a snapshot or of an older format, which do not say how many a revision has, and finds
- * that out on the way (S13). They come in key order, so the one with the highest `sub` is held back until its
- * revision ends.
+ * Writes the changes of a snapshot or an older format and sets their `FOLLOWED` flags, which those sources lack (S13).
+ * Changes arrive in key order, so the change with the highest `sub` is held back until its revision is complete.
  */
 export class CopiedChanges {
   readonly #empty = new EmptyRevisions();
-  /** Revisions up to this one are known to be empty or not. */
+  /** The last revision that has been classified as empty or non-empty. */
   #reached: number;
   readonly #last: number;
   #held: { key: Buffer; record: Buffer; readonly revision: number; readonly sub: number } | null = null;
 
-  /** Takes the position of the source. What it lacks up to its floor was collected. */
+  /** Takes the source's position. Revisions missing up to `floor` were garbage-collected, not empty. */
   constructor({ floor, revision }: { readonly floor: number; readonly revision: number }) {
     this.#reached = floor;
     this.#last = revision;
   }
 
-  /** Takes the next change that is in no pack. Its bytes must stay as they are until `pause` or `end`. */
+  /** Adds the next unpacked change. Its bytes must not be modified until `pause` or `end` is called. */
   add(batch: DatabaseBatch, key: Buffer, record: Buffer): void {
     const revision = revisionOfChange(key);
     this.passed(revision);
@@ -38,27 +37,27 @@ export class CopiedChanges {
     this.#held = { key, record, revision, sub };
   }
 
-  /** Notes that a revision has a change. The caller does so for those in packs. */
+  /** Records that a revision has a change. The caller must call this for packed changes. */
   passed(revision: number): void {
     if (revision <= this.#reached || revision > this.#last) return;
     this.#empty.add(this.#reached + 1, revision - 1);
     this.#reached = revision;
   }
 
-  /** Copies the change that is held back, so that the caller may reuse its bytes. */
+  /** Copies the held-back change, so that the caller may reuse its buffer. */
   pause(): void {
     if (this.#held === null) return;
     this.#held.key = Buffer.from(this.#held.key);
     this.#held.record = Buffer.from(this.#held.record);
   }
 
-  /** Writes the change that is held back: its revision has no more. */
+  /** Writes the held-back change as the last one of its revision. */
   end(batch: DatabaseBatch): void {
     if (this.#held !== null) batch.put(this.#held.key, this.#held.record);
     this.#held = null;
   }
 
-  /** Returns the empty revisions up to `revision`, once all changes have come. A restore may have raised it. */
+  /** Returns the empty revisions after all changes were added. `revision` may have been raised by a restore. */
   emptyUpTo(revision: number): EmptyRevisions {
     this.#empty.add(this.#reached + 1, revision);
     this.#reached = revision;

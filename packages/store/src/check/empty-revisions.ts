@@ -1,19 +1,19 @@
-/** Revisions from the first to the last, both included. */
+/** An inclusive range of revisions. */
 export type RevisionSpan = readonly [first: number, last: number];
 
 /**
- * The revisions that have no change: those of a direct write that changed no key, and those that were skipped
- * when the revision was raised. Every other revision above the floor has at least one (S13).
+ * The revisions that have no change, because a direct write changed no key or the revision was raised past them. Every
+ * other revision above the compaction floor has at least one change (S13).
  */
 export class EmptyRevisions {
-  /** Ascending, and no two of them touch. */
+  /** The spans are in ascending order and are never adjacent. */
   readonly #spans: RevisionSpan[];
 
   constructor(spans: readonly RevisionSpan[] = []) {
     this.#spans = [...spans];
   }
 
-  /** Adds revisions above all that were added before; none if `last` is below `first`. */
+  /** Adds a range above all earlier ones. Does nothing if `last < first`. */
   add(first: number, last: number): void {
     if (last < first) return;
     const before = this.#spans.at(-1);
@@ -21,13 +21,13 @@ export class EmptyRevisions {
     else this.#spans.push([first, last]);
   }
 
-  /** The revision that was added last gets a change after all. */
+  /** Removes the most recently added revision, which turned out to have a change. */
   dropLast(): void {
     const [first, last] = this.#spans.pop() ?? [0, 0];
     this.add(first, last - 1);
   }
 
-  /** Returns the first revision from `revision` on that is not empty. */
+  /** Returns the first non-empty revision at or above `revision`. */
   skip(revision: number): number {
     const spans = this.#spans;
     let [low, high] = [0, spans.length];
@@ -40,7 +40,7 @@ export class EmptyRevisions {
     return span !== undefined && span[0] <= revision ? span[1] + 1 : revision;
   }
 
-  /** Returns the field of a checkpoint with this floor. Memory keeps the older spans for reads that are running. */
+  /** Returns the spans to store in a checkpoint. Spans below `floor` stay in memory for reads in progress. */
   ofCheckpoint(floor: number): { readonly emptyRevisions?: readonly RevisionSpan[] } {
     const emptyRevisions = this.#spans.filter(([, last]) => last >= floor);
     return emptyRevisions.length === 0 ? {} : { emptyRevisions };

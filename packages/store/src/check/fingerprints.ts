@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 
-/** A part grows in one turn of the event loop, so there are many (C5). */
+/** The set is partitioned so that resizing one partition blocks the event loop only briefly (C5). */
 const PARTS = 251;
 const SLOTS_AT_FIRST = 16;
 
@@ -10,8 +10,8 @@ interface Part {
 }
 
 /**
- * A set of pairs of a number and a key, in 5 to 11 bytes each. Of ten million pairs that it lacks, it takes
- * about a hundred for present when it holds ten million.
+ * An approximate set of (number, key) pairs that uses 5 to 11 bytes per pair. With ten million pairs, the false
+ * positive rate is about 1 in 100,000.
  */
 export class Fingerprints {
   readonly #parts = new Map<number, Part>();
@@ -37,12 +37,12 @@ export class Fingerprints {
   }
 }
 
-/** Never 0, which marks a free slot. */
+/** Never returns 0, which marks a free slot. */
 function fingerprint(number: number, key: Buffer): number {
   return (crc32(key) ^ Math.imul(number >>> 0, 0x9e3779b1)) >>> 0 || 1;
 }
 
-/** Returns the slot that has the fingerprint, or else the free one where it belongs. */
+/** Returns the slot that holds the fingerprint, or the free slot where it belongs. */
 function slotOf(slots: Uint32Array, print: number): number {
   const mask = slots.length - 1;
   let slot = (print ^ (print >>> 16)) & mask;

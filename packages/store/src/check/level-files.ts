@@ -9,13 +9,13 @@ import { levelChecksum, tablesOfManifest } from "./level-manifest.js";
 
 const FOOTER_BYTES = 48;
 const MAGIC = 0xdb4775248b80fb57n;
-/** Behind each block: how it is compressed (1), and the checksum of both (4). */
+/** Each block is followed by its compression type (1 byte) and a checksum of block and type (4 bytes). */
 const TRAILER_BYTES = 5;
 const UNCOMPRESSED = 0;
-/** These say that the file is gone or that the disk cannot read it. Others say nothing about its contents. */
+/** These error codes mean that a file is missing or unreadable. Other errors do not indicate corruption. */
 const LOST = new Set(["ENOENT", "EIO"]);
 
-/** A part of one of LevelDB's tables, in bytes [from, to) of the file. A block's trailer is included. */
+/** A block of a LevelDB table, at bytes [from, to) of the file, including its trailer. */
 export interface LevelBlock {
   readonly kind: "data" | "filter" | "metaindex" | "index" | "footer";
   readonly from: number;
@@ -23,10 +23,10 @@ export interface LevelBlock {
 }
 
 /**
- * Verifies LevelDB's own checksums in the store in `directory`, which must be closed. Damage can make LevelDB
- * end the process, by a failed assertion or by SIGBUS, and this finds it without LevelDB. It reads every table.
- * @param onBlocks is told how many blocks were verified since its last call.
- * @throws {StoreCorruptError} names the file and the place.
+ * Verifies LevelDB's own checksums in every table of the closed store in `directory`. It does not use LevelDB, because
+ * corruption can make LevelDB crash the process with a failed assertion or SIGBUS.
+ * @param onBlocks receives the number of blocks verified since its last call.
+ * @throws {StoreCorruptError} names the file and the offset.
  */
 export async function verifyStoreFiles(
   directory: string,
@@ -36,7 +36,7 @@ export async function verifyStoreFiles(
   if (checkpoint !== null) await verifyLevelFiles(databasePath(directory, checkpoint.generation), onBlocks);
 }
 
-/** The same for the LevelDB in `location`. Tables that its manifest does not list may be unfinished. */
+/** Verifies the LevelDB in `location`. Tables that are not in its manifest may be incomplete and are skipped. */
 export async function verifyLevelFiles(location: string, onBlocks: (blocks: number) => void): Promise<void> {
   const current = join(location, "CURRENT");
   const manifest = /^(MANIFEST-\d+)\n$/.exec((await readWhole(current)).toString("latin1"))?.[1];
@@ -48,8 +48,8 @@ export async function verifyLevelFiles(location: string, onBlocks: (blocks: numb
 }
 
 /**
- * Verifies a table of LevelDB (doc/table_format.md) and lists its parts. Blocks that a compressed index names
- * are left out; the store compresses nothing by default.
+ * Verifies a LevelDB table (doc/table_format.md) and lists its blocks. Blocks listed in a compressed index are skipped.
+ * Compression is off by default.
  * @throws {StoreCorruptError} a checksum does not match.
  */
 export function levelTableBlocks(table: Buffer, file: string): LevelBlock[] {
@@ -70,7 +70,7 @@ export function levelTableBlocks(table: Buffer, file: string): LevelBlock[] {
     const countAt = to - TRAILER_BYTES - 4;
     const entriesEnd = countAt - 4 * table.readUInt32LE(countAt);
     for (reader.open(table, from); reader.at < entriesEnd;) {
-      // An entry has three lengths, the end of its key, and the place of a block.
+      // An entry consists of three lengths, a key suffix and a block handle.
       reader.skip(1);
       const keyBytes = reader.next();
       reader.skip(1);

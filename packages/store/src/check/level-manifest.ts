@@ -9,7 +9,7 @@ const MASK_DELTA = 0xa282ead8;
 /** The tags of the fields in a record of LevelDB's manifest (db/version_edit.cc). */
 const [COMPARATOR, COMPACT_POINTER, DELETED_FILE, NEW_FILE] = [1, 5, 6, 7];
 
-/** Four tables of 256 entries, to take four bytes in one step. */
+/** Four CRC lookup tables of 256 entries each, for processing four bytes per step. */
 const TABLES = new Int32Array(1024);
 for (let byte = 0; byte < 256; byte++) {
   let crc = byte;
@@ -39,8 +39,8 @@ export function levelChecksum(bytes: Buffer): number {
 }
 
 /**
- * Returns the numbers of the tables that LevelDB's manifest lists. It stops at a record that is torn or
- * damaged: LevelDB verifies its manifest itself.
+ * Returns the table numbers listed in LevelDB's manifest. Parsing stops silently at a torn or corrupt record, because
+ * LevelDB verifies its manifest itself.
  */
 export function tablesOfManifest(manifest: Buffer): number[] {
   const tables = new Set<number>();
@@ -58,7 +58,7 @@ export function tablesOfManifest(manifest: Buffer): number[] {
       if (tag === DELETED_FILE) tables.delete(reader.next());
       if (tag !== NEW_FILE) continue;
       tables.add(reader.next());
-      // Its size, then its first and its last key.
+      // Skip the file size, the smallest key and the largest key.
       reader.skip(1);
       skipString();
       skipString();
@@ -67,7 +67,7 @@ export function tablesOfManifest(manifest: Buffer): number[] {
   return [...tables];
 }
 
-/** Joins the fragments of a file in LevelDB's log format (doc/log_format.md). */
+/** Reassembles the records of a file in LevelDB's log format (doc/log_format.md). */
 function* recordsOfLog(log: Buffer): Generator<Buffer, void, void> {
   const fragments: Buffer[] = [];
   for (let at = 0; at + HEADER_BYTES <= log.length;) {

@@ -7,9 +7,9 @@ import { Fingerprints } from "./fingerprints.js";
 import { RevisionTally } from "./revision-tally.js";
 
 /**
- * Goes over all records of a store in key order, and notices when one is missing that a read could need (S13).
- * Changes above the floor are counted. An older change and the mark of a lease are named by a record that
- * comes later: the next change of the key, or its latest version.
+ * Receives all records of a store in key order and detects missing records (S13). Changes above the compaction floor
+ * are counted. Older changes and lease marks are checked when a later record refers to them, which is either the key's
+ * next change or its latest version.
  */
 export class RecordsAudit {
   readonly #position: Position;
@@ -26,7 +26,7 @@ export class RecordsAudit {
     this.#tally = new RevisionTally(floor + 1, { database: { location }, emptyRevisions, floor });
   }
 
-  /** @throws {StoreCorruptError} a record is missing that should have come before this one. */
+  /** @throws {StoreCorruptError} a record that should precede this one is missing. */
   add(recordKey: Buffer, record: Buffer): void {
     if (recordKey[0] === ATTACHED) this.#marks.add(revisionOfChange(recordKey), keyBehindNumber(recordKey));
     else if (recordKey[0] === CHANGE) this.#change(keyBehindNumber(recordKey), record);
@@ -45,7 +45,7 @@ export class RecordsAudit {
       return;
     }
     this.#tally.add(modRevision, sub, record[0] ?? 0);
-    // Version 1 follows a deletion or nothing, and that deletion may have been collected (S4).
+    // Version 1 has no predecessor or follows a deletion, which may have been garbage-collected (S4).
     if (version !== 1) this.#expectChange(key, previous);
   }
 

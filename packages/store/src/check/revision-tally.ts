@@ -9,25 +9,24 @@ export interface TallySource {
 }
 
 /**
- * Counts the changes that a reader gets from LevelDB, and notices when one is missing (S13). The last change
- * of a revision is the one without the flag `FOLLOWED`, so its `sub` says how many there are.
+ * Counts the changes that a reader gets from LevelDB, to detect missing ones (S13). Only the last change of a revision
+ * lacks the `FOLLOWED` flag, and its `sub` gives the expected count.
  */
 export class RevisionTally {
   readonly #source: TallySource;
-  /** The revision that is being counted. */
+  /** The revision being counted. */
   #revision: number;
   #found = 0;
-  /** Null until the revision's last change has come. */
+  /** The expected count, or null until the revision's last change has been seen. */
   #expected: number | null = 0;
 
-  /** Counts from revision `from` on. */
   constructor(from: number, source: TallySource) {
     this.#revision = from - 1;
     this.#source = source;
   }
 
   /**
-   * Takes the next change in key order; `flags` is the first byte of its record.
+   * Counts the next change in key order. `flags` is the first byte of its record.
    * @throws {StoreCorruptError} an earlier revision lacks a change.
    */
   add(revision: number, sub: number, flags: number): void {
@@ -41,10 +40,7 @@ export class RevisionTally {
     if ((flags & FOLLOWED) === 0) this.#expected = sub + 1;
   }
 
-  /**
-   * Says that no more changes come up to revision `last`.
-   * @throws {StoreCorruptError} one is missing.
-   */
+  /** Checks that all revisions up to `last` are complete. @throws {StoreCorruptError} a change is missing. */
   end(last: number): void {
     const revision = this.#revision;
     if (this.#found !== this.#expected) {
@@ -59,7 +55,7 @@ export class RevisionTally {
 
   #missing(revisions: { from: number; to: number }, expected: string, found: string): Error {
     const { database, floor } = this.#source;
-    // Earlier versions collected the deletions of the floor's own revision.
+    // Earlier releases also garbage-collected the deletions at the floor revision itself.
     if (revisions.from <= floor) return new CompactedError(revisions.from, floor);
     return new StoreCorruptError(database.location, expected, found, { revisions });
   }

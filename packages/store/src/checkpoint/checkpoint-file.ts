@@ -8,30 +8,33 @@ import type { Position } from "../record/position.js";
 import { shortParts } from "./small-state.js";
 import { nextTurn } from "../bytes/turns.js";
 
-/** Of the D file, and of the records that it names: 1 had all in one LevelDB, 2 the latest versions in another, 3 each change in a record of its own, 4 no notes of packs, 5 no checksums. */
+/**
+ * The format of the checkpoint file and the records. Format 1 kept everything in one LevelDB, and format 2 kept the
+ * latest versions in a second LevelDB. Format 3 introduced sorted tables, 4 packs, 5 pack notes and 6 checksums.
+ */
 export const CHECKPOINT_FORMAT = 6;
-/** The head of a snapshot is a D file of format 1: its records are those of either. */
+/** The head of a snapshot is a checkpoint file of format 1, whatever the format of the store. */
 export const SNAPSHOT_HEAD_FORMAT = 1;
 const HEAD = /^raftkv-checkpoint (\d+) crc32=([0-9a-f]{8}) bytes=(\d+)$/;
 const HEAD_OF_ANY_LENGTH = /^raftkv-checkpoint (\d+) /;
 const NEWLINE = 0x0a;
 const HEAD_BYTES_MAX = 128;
 
-/** State that is small enough to be written whole with every checkpoint: a name, and bytes that mean nothing here. */
+/** Named, opaque pieces of state that are small enough to be written in full with every checkpoint. */
 export type SmallState = ReadonlyMap<string, Uint8Array>;
 
-/** A point that every opening returns to exactly (S3). */
+/** A durable state of the store. Every open rolls the store back to the last checkpoint (S3). */
 export interface Checkpoint extends Position {
-  /** History that the floor made useless is gone up to this revision. Of this replica alone (S4). */
+  /** The revision up to which this replica has garbage-collected compacted history (S4). */
   readonly collected: number;
-  /** The LevelDB that it belongs to: the directory `store-<generation>`. */
+  /** Identifies the LevelDB directory, `store-<generation>`. */
   readonly generation: number;
   readonly state: SmallState;
-  /** The revisions from the floor on that have no change; absent when there are none (S13). */
+  /** The revisions at or above the floor that have no change. Absent if there are none (S13). */
   readonly emptyRevisions?: readonly RevisionSpan[];
 }
 
-/** Written by a newer version of this program. */
+/** The file was written by a newer version of raftkv. */
 export class CheckpointFormatError extends StoreError {
   override readonly name = "CheckpointFormatError";
 
@@ -47,32 +50,31 @@ export function checkpointPath(directory: string): string {
   return join(directory, "checkpoint");
 }
 
-/** Where a checkpoint is written before it takes its name. One that was never finished is found here. */
+/** Returns the path at which a checkpoint is written before it is renamed into place. */
 export function temporaryPath(directory: string): string {
   return join(directory, "checkpoint.tmp");
 }
 
-/** The D file that a snapshot will have once it is installed: its data is whole, and durable beside the live store (S10). */
+/** Returns the path of the checkpoint of a received snapshot that is durable but not installed yet (S10). */
 export function incomingPath(directory: string): string {
   return join(directory, "checkpoint.incoming");
 }
 
 /**
- * Reads the D file; null when there is none.
- * @throws {StoreCorruptError} it is not what was written: its head, its length, its checksum or a field.
+ * Reads the checkpoint file. Returns null if it does not exist.
+ * @throws {StoreCorruptError} its header, length, checksum or one of its fields is invalid.
  * @throws {CheckpointFormatError} a newer version wrote it.
  */
 export function readCheckpoint(fileSystem: FileSystem, directory: string): Promise<Checkpoint | null> {
   return readCheckpointAt(fileSystem, checkpointPath(directory));
 }
 
-/** The same of a file in the D file's format under another name. */
 export async function readCheckpointAt(fileSystem: FileSystem, path: string): Promise<Checkpoint | null> {
   const bytes = await fileSystem.readFile(path);
   return bytes === null ? null : decodeCheckpoint(bytes, path);
 }
 
-/** As `readCheckpointAt`, but returns the damage. A snapshot can take the place of a store in any state (S14). */
+/** Returns a corruption error instead of throwing it, since a snapshot may replace a corrupt store (S14). */
 export async function readCheckpointOrDamage(
   fileSystem: FileSystem,
   path: string,
@@ -85,23 +87,20 @@ export async function readCheckpointOrDamage(
   }
 }
 
-/** The checkpoint of the store in `directory`, which need not be open; null if it is missing or damaged. */
+/** Reads the checkpoint of a store that need not be open. Returns null if it is missing or corrupt. */
 export async function peekCheckpoint(directory: string): Promise<Checkpoint | null> {
   const found = await readCheckpointOrDamage(nodeFileSystem, checkpointPath(directory));
   return found instanceof StoreCorruptError ? null : found;
 }
 
-/** The format of the D file, which is there and was read before. */
+/** Returns the format of the checkpoint file, which the caller must already have read successfully. */
 export async function readFormat(fileSystem: FileSystem, directory: string): Promise<number> {
   const bytes = await fileSystem.readFile(checkpointPath(directory));
   const head = HEAD_OF_ANY_LENGTH.exec(bytes?.toString("latin1", 0, HEAD_BYTES_MAX) ?? "");
   return Number(head?.[1]);
 }
 
-/**
- * Makes `checkpoint` the one that counts: after it resolves, for good; before, either the old or the new one is
- * there, whole. The caller has made what it stands for durable (S2).
- */
+/** Replaces the checkpoint file atomically and durably. The data it covers must already be durable (S2). */
 export function writeCheckpoint(
   fileSystem: FileSystem,
   directory: string,
@@ -111,7 +110,7 @@ export function writeCheckpoint(
   return replaceFile(fileSystem, { directory, path, temporary }, checkpoint);
 }
 
-/** Says beside the D file that a snapshot is whole; as `writeCheckpoint`, and both may be under way at the same time. */
+/** Durably records that a received snapshot is complete. It may run concurrently with `writeCheckpoint`. */
 export function writeIncoming(
   fileSystem: FileSystem,
   directory: string,
@@ -131,10 +130,7 @@ async function replaceFile(
   await fileSystem.syncDirectory(directory);
 }
 
-/**
- * A line that says what follows, a line of JSON, then the bytes of the small state one after the other. Large ones take several turns of the
- * event loop (C5).
- */
+/** Encodes a header line, a JSON line and the pieces of the small state, yielding to the event loop (C5). */
 export async function encodeCheckpoint(checkpoint: Checkpoint, format = CHECKPOINT_FORMAT): Promise<Buffer> {
   const names = [...checkpoint.state.keys()].sort();
   const values = names.map((name) => checkpoint.state.get(name) ?? new Uint8Array());
@@ -168,7 +164,7 @@ export async function encodeCheckpoint(checkpoint: Checkpoint, format = CHECKPOI
   return bytes;
 }
 
-/** `formatMax` is the newest format that will do. */
+/** `formatMax` is the newest format to accept. */
 export function decodeCheckpoint(bytes: Buffer, path: string, formatMax = CHECKPOINT_FORMAT): Checkpoint {
   const headEnd = bytes.subarray(0, HEAD_BYTES_MAX).indexOf(NEWLINE);
   const head = HEAD.exec(bytes.toString("latin1", 0, Math.max(headEnd, 0)));
@@ -179,7 +175,7 @@ export function decodeCheckpoint(bytes: Buffer, path: string, formatMax = CHECKP
   const format = Number(head[1]);
   if (format < 1) throw new StoreCorruptError(path, "a format from 1", `${format}`);
   const body = bytes.subarray(headEnd + 1);
-  // The checksum covers the format, and so tells a flipped bit from the next format.
+  // The checksum covers the format number, which distinguishes a flipped bit from a newer format.
   const isFlipped =
     format === (CHECKPOINT_FORMAT ^ 1) &&
     crc32(body, crcOfFormat(CHECKPOINT_FORMAT)) === parseInt(head[2] ?? "", 16);
@@ -195,8 +191,8 @@ export function decodeCheckpoint(bytes: Buffer, path: string, formatMax = CHECKP
 }
 
 /**
- * What the checksum begins with. From format 3 on it covers the format: a bit that flips there must not make an older format of it, whose
- * latest versions would be looked for elsewhere.
+ * Returns the initial CRC value. Since format 3 the checksum covers the format number, so that a flipped bit cannot
+ * make the store look like an older format that keeps its latest versions elsewhere.
  */
 function crcOfFormat(format: number): number {
   return format < 3 ? 0 : crc32(`raftkv-checkpoint ${format}`);

@@ -7,7 +7,7 @@ import type { Flusher } from "./flusher.js";
 import { collectState } from "./small-state.js";
 import type { SmallStateSlices } from "./small-state.js";
 
-/** Resolves when this node's own log is durable up to `index`; rejects when it never will be. */
+/** Resolves when this node's log is durable up to `index`. Rejects if that can no longer happen. */
 export type WhenDurable = (index: number) => Promise<void>;
 
 export interface CheckpointSource {
@@ -15,16 +15,16 @@ export interface CheckpointSource {
   readonly flusher: Flusher;
   readonly directory: string;
   readonly generation: number;
-  /** Returns the store's position. It is called between two batches. */
+  /** Returns the store's position. It is called between batches. */
   readonly sample: () => Omit<Checkpoint, "generation" | "state">;
-  /** Returns the small state. Called in the same turn as `sample`, it belongs to the same moment. */
+  /** Returns the small state. It is called in the same event-loop turn as `sample`, so the two are consistent. */
   readonly state: () => SmallStateSlices;
-  /** The revisions that a return can lead to. Every write stores its key's base for them. */
+  /** The revisions that a crash could roll back to. Each write records the revision its key had at both. */
   readonly marks: { recorded: number; pending: number | null };
   readonly onFailure: (error: Error) => void;
 }
 
-/** Makes checkpoints, one at a time, while writes go on (S2). */
+/** Writes checkpoints, one at a time, without blocking writes (S2). */
 export class Checkpointer {
   readonly #source: CheckpointSource;
   #recorded: Checkpoint | null;
@@ -35,26 +35,25 @@ export class Checkpointer {
     this.#recorded = recorded;
   }
 
-  /** The checkpoint that the next opening returns to; null before the first. */
+  /** The checkpoint that the next open would roll back to, or null if there is none yet. */
   get recorded(): Checkpoint | null {
     return this.#recorded;
   }
 
-  /** Takes the position and the small state as of the call, for a checkpoint or a snapshot. */
+  /** Captures the current position and small state, for a checkpoint or a snapshot. */
   async sample(): Promise<Checkpoint> {
     const { generation, sample, state } = this.#source;
     const position = sample();
     return { ...position, generation, state: await collectState(state()) };
   }
 
-  /** Makes a checkpoint after any earlier one. It covers at least everything applied before the call. */
+  /** Queues a checkpoint that covers at least all entries applied before the call. */
   make(whenDurable: WhenDurable): Promise<Checkpoint> {
     const made = this.#last.then(() => this.#make(whenDurable));
     this.#last = made.catch(() => undefined);
     return made;
   }
 
-  /** Resolves when no checkpoint is being made. */
   async idle(): Promise<void> {
     await this.#last;
   }
@@ -66,7 +65,7 @@ export class Checkpointer {
       const sampled = await flusher.flush(() => {
         const position = this.#source.sample();
         if (this.#recorded !== null && isSame(this.#recorded, position)) return null;
-        // From here on every write names its base at the sample too: a crash leads to one or the other (S3).
+        // A crash may now roll back to either checkpoint, so writes must record their bases for both (S3).
         marks.pending = position.revision;
         return this.#orFail(() => this.sample());
       });
@@ -75,7 +74,7 @@ export class Checkpointer {
         return this.#recorded;
       }
       sample = sampled;
-      // A checkpoint ahead of the node's own log would stand for entries that a power loss takes away (S2).
+      // The checkpoint must not get ahead of the node's log, whose unsynced entries a power loss could drop (S2).
       await whenDurable(sample.index);
       await this.#orFail(() => writeCheckpoint(fileSystem, directory, sample));
     } finally {
@@ -86,7 +85,7 @@ export class Checkpointer {
     return sample;
   }
 
-  /** A failed step leaves it unknown which checkpoint counts, so it fails the store (S9). */
+  /** Fails the store if `step` fails, because it is then unknown which checkpoint is on disk (S9). */
   async #orFail<Result>(step: () => Promise<Result>): Promise<Result> {
     try {
       return await step();
@@ -99,8 +98,8 @@ export class Checkpointer {
 }
 
 /**
- * Whether nothing was applied or collected in between. An entry without a change moves only the index, and a
- * direct write only the revision.
+ * Returns true if nothing was applied or garbage-collected since `recorded`. An entry without changes advances only the
+ * index, and a direct write advances only the revision.
  */
 function isSame(recorded: Checkpoint, sample: Position & { readonly collected: number }): boolean {
   return (

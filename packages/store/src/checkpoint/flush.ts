@@ -9,14 +9,13 @@ export interface FlushSource extends DurabilityTarget {
 }
 
 /**
- * Writes the immutable memtable as a table of `L` records, and makes everything durable that was handed over
- * before the call (S2).
+ * Writes the immutable memtable as a table of `L` records, and makes all writes queued before the call durable (S2).
  *
- * LevelDB's changes are made durable first. A return to the checkpoint finds the `L` records to restore
- * through their changes, so a power loss must never leave a record without its change (S1).
+ * The change records are made durable first. Rollback uses them to find the `L` records to restore, so a power loss
+ * must never leave an `L` record without its change record (S1).
  *
- * The collection may remove `L` records meanwhile, but none of these keys: it stops at the checkpoint, and
- * they were changed after it.
+ * The collector may remove `L` records concurrently. It cannot touch this memtable's keys, because they changed after
+ * the checkpoint and the collector stops at the checkpoint.
  */
 export async function flushMemtable(source: FlushSource): Promise<void> {
   const { memtables, database, inlineValueBytesMax } = source;

@@ -10,14 +10,11 @@ export interface FlusherSource extends FlushSource {
   readonly onFailure: (error: Error) => void;
 }
 
-/**
- * Flushes the memtable for each checkpoint, and in between when it is full. One flush runs at a time, while
- * writes go on.
- */
+/** Flushes the memtable at each checkpoint and when it is full. Flushes run one at a time, alongside writes. */
 export class Flusher {
   readonly #source: FlusherSource;
   #last: Promise<unknown> = Promise.resolve();
-  /** The flush that `relieve` began, until it ends. */
+  /** The flush in progress that `relieve` started, if any. */
   #relief: Promise<void> | null = null;
 
   constructor(source: FlusherSource) {
@@ -25,9 +22,9 @@ export class Flusher {
   }
 
   /**
-   * Flushes the active memtable, after any earlier flush. `begin` is called in the turn in which that
-   * memtable becomes immutable, and its result is handed on; if it returns null, nothing is flushed. When a
-   * step fails, the state of the disk is unknown, so this rejects and the store fails (S9).
+   * Queues a flush of the active memtable and returns the result of `begin`. `begin` is called in the event-loop turn
+   * in which the memtable becomes immutable, and may return null to skip the flush. Any error fails the store, because
+   * the state of the disk is then unknown (S9).
    */
   flush<Result>(begin: () => Promise<Result> | null): Promise<Result | null> {
     const flushed = this.#last.then(() => this.#flush(begin));
@@ -36,9 +33,8 @@ export class Flusher {
   }
 
   /**
-   * Begins a flush if the active memtable is full; the store calls this after every batch. Returns null if
-   * the caller may go on at once. Otherwise the promise resolves when memory has room, and rejects when the
-   * store fails.
+   * Starts a flush if the active memtable is full. The store calls this after every batch. Returns null if the caller
+   * may continue, or a promise that resolves when memory is available and rejects if the store fails.
    */
   relieve(): Promise<void> | null {
     const { memtables, memtableBytesMax } = this.#source;
@@ -51,28 +47,26 @@ export class Flusher {
           throw error;
         },
       );
-      // `onFailure` has reported the error, and there may be no caller that waits.
+      // `onFailure` has already reported the error, and the caller may not await this promise.
       this.#relief.catch(() => undefined);
     }
     return memtables.bytes > 2 * memtableBytesMax ? this.#relief : null;
   }
 
-  /** Resolves when no flush is running. */
   async idle(): Promise<void> {
     await this.#last;
   }
 
   async #flush<Result>(begin: () => Promise<Result> | null): Promise<Result | null> {
     const { queue } = this.#source;
-    // An entry may be written over several turns, and neither a flush nor a checkpoint may see half of it
-    // (S5).
+    // Writing an entry may take several event-loop turns. A flush or checkpoint must not see half of it (S5).
     while (queue.isOpen) await queue.handedOver();
     const begun = begin();
     if (begun === null) return null;
     this.#source.memtables.rotate();
     queue.cut();
     try {
-      // Both must have ended before this returns, even if one of them fails.
+      // Both operations must settle before this method returns, even if one of them fails.
       const [sampled, flushed] = await Promise.allSettled([begun, flushMemtable(this.#source)]);
       if (flushed.status === "rejected") throw flushed.reason;
       if (sampled.status === "rejected") throw sampled.reason;

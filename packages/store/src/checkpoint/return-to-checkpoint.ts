@@ -17,12 +17,12 @@ import { nextTurn } from "../bytes/turns.js";
 import { baseAt, isDeletion } from "../record/version.js";
 import type { Version } from "../record/version.js";
 
-/** Changes that are undone at once, or a few more. The more there are, the more of their keys lie in one block of a table. */
+/** The approximate number of changes undone per batch. In larger batches, more keys share a table block. */
 const CHANGES_PER_BATCH = 16_384;
-/** And of so many bytes of keys, of which there are some copies meanwhile. */
+/** Limits a batch's memory use, since each key is copied several times. */
 const KEY_BYTES_PER_BATCH = 8 * 1024 * 1024;
 const RECORDS_PER_READ = 1_000;
-/** Keys that are looked up at once: ten milliseconds (C5). */
+/** This many lookups block the event loop for about 10 ms (C5). */
 const LOOK_UPS_PER_TURN = 1_000;
 const READ_AHEAD_BYTES = 1024 * 1024;
 
@@ -32,25 +32,25 @@ export interface ReturnSource {
   readonly inlineValueBytesMax: number;
   /** See `StoreOptions`. */
   readonly onOpening: (records: number) => void;
-  /** Gets to know the keys that were changed: the log, which is applied next, changes them again. */
+  /** The cache to warm with the restored keys, since replaying the log will change them again. */
   readonly latest: LatestVersions;
 }
 
 /**
- * Brings LevelDB and the tables back to a checkpoint: what was written after it is undone (S3).
- * Returns how many changes were.
+ * Rolls LevelDB and the sorted tables back to a checkpoint (S3). Returns the number of changes undone.
  *
- * LevelDB may hold any subset of the batches after the checkpoint (S1). Each batch has, for every key it changes, the
- * change record and what it changes in the index of leases; and each change names the key's base at the checkpoint. A
- * record of the latest version is written when its change is durable (see `flushMemtable`). So where the latest version of a key is not the one
- * of the checkpoint, the change that made it is there, and tells which one was. Where the index has a key under a lease that
- * it did not have at the checkpoint, a change to that lease is there; where it lacks one, a change away from it is.
+ * After a crash, LevelDB may hold any subset of the batches written since the checkpoint (S1). Each batch contains
+ * change records together with their updates to the lease index, and each change records its key's base, which is the
+ * revision the key had at the checkpoint. A latest version is written only after its change is durable (see
+ * `flushMemtable`). Two invariants follow:
+ *   1. If a key's latest version differs from the checkpoint, a surviving change identifies the version to restore.
+ *   2. If the lease index differs from the checkpoint for a key, the change that caused the difference survives.
  *
- * Most often no record of a latest version was written since the checkpoint, and the tables say so: then they are as they were.
+ * Usually the tables' manifest shows that they are no newer than the checkpoint, and they are left untouched.
  *
- * Every batch below removes changes and, in the same batch, restores the place of each of their keys in the index; before it is
- * written the latest versions of the keys are restored, durably. So those sentences hold after it as well, whichever of these batches, and of those
- * that the log writes anew behind them, are lost in turn: nothing needs to be flushed in between, and a return that was broken off is simply begun again.
+ * Each rollback batch deletes changes and restores the lease index for their keys, after the keys' latest versions were
+ * durably restored. The invariants therefore hold even if any of these batches, or of those written by the log replay,
+ * are lost. No flush is needed between batches, and an interrupted rollback simply starts again.
  */
 export async function returnToCheckpoint(source: ReturnSource): Promise<number> {
   const { database, checkpoint, latest } = source;
@@ -83,15 +83,15 @@ export async function returnToCheckpoint(source: ReturnSource): Promise<number> 
 
 interface UndoneChanges {
   readonly count: number;
-  /** Of each key the revision that it had at the checkpoint; 0 for none. */
+  /** Maps each key to its revision at the checkpoint, or to 0 if it had none. */
   readonly bases: ReadonlyMap<string, number>;
-  /** The keys of which a change says that they were there at the checkpoint. */
+  /** The keys that, according to one of their changes, existed at the checkpoint. */
   readonly alive: ReadonlySet<string>;
 }
 
 /**
- * Adds to `batch` what removes the next changes, and what they attached to leases; null when there are none. Checkpoints do not lead into a pack, so that
- * it goes as a whole.
+ * Adds deletions of the next changes and their lease marks to `batch`. Returns null if no changes are left. A pack
+ * never spans a checkpoint, so it is deleted as a whole.
  */
 async function undoChanges(
   iterator: DatabaseIterator,
@@ -123,13 +123,13 @@ async function undoChanges(
 
 type OnBase = (base: Version, key: Buffer) => void;
 
-/** Hands over the versions that keys had at the checkpoint, which the tables have. */
+/** Calls `onBase` with each key's version at the checkpoint. The tables must be no newer than the checkpoint. */
 async function findBases(
   { bases, alive }: UndoneChanges,
   { database, checkpoint, onOpening }: ReturnSource,
   onBase: OnBase,
 ): Promise<void> {
-  // In the order of keys, as the tables are.
+  // Sorted keys make the table reads sequential.
   const names = [...bases.keys()].filter((name) => bases.get(name) !== 0).sort();
   for (let from = 0; from < names.length; from += LOOK_UPS_PER_TURN) {
     const keys = names.slice(from, from + LOOK_UPS_PER_TURN).map((name) => Buffer.from(name, "latin1"));
@@ -140,7 +140,7 @@ async function findBases(
       const revision = bases.get(name) ?? 0;
       const base = record === undefined ? null : decodeRecord(name, record, database.location);
       if (base?.modRevision === revision) onBase(base, key);
-      // Where there is none it was a deletion, and was collected since.
+      // A missing record is valid only if it was a deletion that has since been garbage-collected.
       else if (base !== null || revision > checkpoint.floor || alive.has(name))
         throw new StoreCorruptError(
           database.location,
@@ -152,7 +152,7 @@ async function findBases(
   }
 }
 
-/** The same where the tables may have later ones: these take their place. */
+/** Like `findBases`, for tables that may hold newer versions. It overwrites those with the checkpoint's versions. */
 async function restoreBases(
   { bases, alive }: UndoneChanges,
   { database, checkpoint, inlineValueBytesMax, onOpening }: ReturnSource,
@@ -178,7 +178,7 @@ async function restoreBases(
   await latest.write({ sync: true });
 }
 
-/** Whether the tables have a put of that revision. Its change must be there then, below the floor too (S13). */
+/** Returns true if the key's latest version is a put at `revision`, whose change record must then exist (S13). */
 function isLatestAlive(database: Database, key: Buffer, revision: number): boolean {
   const record = database.getSync(latestKey(key));
   if (record === undefined) return false;
@@ -187,8 +187,8 @@ function isLatestAlive(database: Database, key: Buffer, revision: number): boole
 }
 
 /**
- * The version of a key that was made at `revision`; null when it had none. A deletion at or below the floor is as good as nothing, and may
- * have been collected; nothing else that a return needs ever is (S4).
+ * Returns the key's version at `revision`, or null if it had none. A deletion at or below the floor counts as no
+ * version and may have been garbage-collected. The collector keeps everything else that a rollback needs (S4).
  */
 function baseOf(
   database: Database,

@@ -2,15 +2,15 @@ import type { SmallState } from "./checkpoint-file.js";
 import { nextTurn } from "../bytes/turns.js";
 
 /**
- * The small state as of the moment in which it was asked for, slice by slice: the name of a piece and the next bytes of it, all of a piece
- * one after the other. Each slice takes a short time to make (C5).
+ * A point-in-time copy of the small state, produced in slices that are each quick to make (C5). A slice holds the name
+ * of a piece and its next bytes. The slices of one piece are consecutive.
  */
 export type SmallStateSlices = Iterable<readonly [name: string, bytes: Uint8Array]>;
 
-/** So many bytes are copied, or hashed, in one turn of the event loop: a few milliseconds at most (C5). */
+/** Copying or hashing this many bytes blocks the event loop for a few milliseconds at most (C5). */
 const BYTES_PER_TURN = 1024 * 1024;
 
-/** Takes the slices to the end, one in a turn of the event loop, and the first at once. */
+/** Reads all slices, one per event-loop turn. The first slice is read synchronously. */
 export async function collectState(slices: SmallStateSlices): Promise<SmallState> {
   const pieces = new Map<string, Uint8Array[]>();
   for (const [name, bytes] of slices) {
@@ -24,7 +24,7 @@ export async function collectState(slices: SmallStateSlices): Promise<SmallState
   return state;
 }
 
-/** Bytes in parts that are short enough for one turn each; the turns are to be taken in between. */
+/** Splits `bytes` into parts that fit one event-loop turn each. The caller should yield between parts. */
 export function* shortParts(bytes: Uint8Array): Generator<Uint8Array, void, void> {
   for (let at = 0; at < bytes.length; at += BYTES_PER_TURN) yield bytes.subarray(at, at + BYTES_PER_TURN);
 }

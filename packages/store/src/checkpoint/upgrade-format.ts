@@ -33,24 +33,23 @@ interface Upgrade {
   readonly disk: StoreDisk;
 }
 
-/** The records of an older format. */
 interface OldRecords {
   readonly changes: Records;
   readonly latest: Records;
 }
 
 /**
- * Copies a store of an older format into a new generation, in which every record has its checksum (S11), and
- * returns its checkpoint. Only the rename of that checkpoint counts. Until then the old generation is as it
- * was, the earlier version can come back, and the next opening begins anew.
- * @throws {StoreCorruptError} the old store is damaged.
+ * Copies a store of an older format into a new generation with record checksums (S11), and returns the new checkpoint.
+ * Renaming that checkpoint commits the upgrade. Before the rename, the old generation is unchanged, the previous
+ * release can still open it, and an interrupted upgrade starts again.
+ * @throws {StoreCorruptError} the old store is corrupt.
  * @throws {StoreOpenError} the disk has no room for the copy.
  */
 export async function upgradeFormat(upgrade: Upgrade): Promise<Checkpoint> {
   const { directory, checkpoint, format, options, disk } = upgrade;
   const location = databasePath(directory, checkpoint.generation);
   const existing = { ...options, create: false };
-  // The new checksums would vouch for whatever is read now.
+  // Verify first, or corrupt data would be copied with valid new checksums.
   await verifyLevelFiles(location, options.onOpening);
   const changes = await openLevel(location, existing);
   let latest: Records = changes;
@@ -108,7 +107,7 @@ async function expectRoom(
   );
 }
 
-/** Copies the changes behind the checkpoint as well: the return needs them to restore the latest versions (S3). */
+/** Also copies the changes after the checkpoint, which the rollback needs to restore the latest versions (S3). */
 async function copyRecords(
   old: OldRecords,
   database: Database,

@@ -3,26 +3,29 @@ import type { Position } from "../record/position.js";
 import { changesIn } from "../record/record-keys.js";
 import { clearTimeout, performance, setTimeout, type Timer } from "../bytes/timers.js";
 
-/** So much written between two checkpoints says that the store is busy. */
+/** The store counts as busy if at least this much was written between the last two checkpoints. */
 const BUSY_BYTES = 8 * 1024 * 1024;
-/** So long behind a checkpoint it is not busy any more. */
+/** The store counts as idle after this long without a checkpoint. */
 const QUIET_MS = 60_000;
 
 export interface CollectionDueOptions {
   readonly database: Database;
   readonly position: Position;
-  /** Told when nothing was written for long. */
+  /** Called when the store becomes idle. */
   readonly onQuiet: () => void;
   readonly quietMs?: number;
 }
 
 /**
- * Says when history is to be collected, and how much is written meanwhile. A change that outlives what is collected with it costs ten times as much as one that does not: of 100,000 keys that are put 15,000 times a
- * second each minute leaves 100,000 behind, and five minutes leave no more. So a busy store waits until what there is to be gone through takes as much room as all other history.
+ * Decides when to garbage-collect history, and tracks the write rate.
+ *
+ * A change that survives a collection costs ten times as much as one that is removed with its neighbours. Each run
+ * leaves up to one survivor per key, however much history it covers, so fewer and larger runs are cheaper. A busy store
+ * therefore waits until the collectable history is as large as all other history.
  */
 export class CollectionDue {
   readonly #options: CollectionDueOptions;
-  /** Revisions of the last two checkpoints. */
+  /** The revisions of the last two checkpoints. */
   #before: number;
   #last: number;
   #beforeMs = 0;
@@ -50,13 +53,13 @@ export class CollectionDue {
     }, quietMs).unref();
   }
 
-  /** How many revisions were written in a millisecond between the last two checkpoints; 0: none lately. */
+  /** Revisions written per millisecond between the last two checkpoints, or 0 if the store is idle. */
   get writtenPerMs(): number {
     if (this.#isQuiet) return 0;
     return (this.#last - this.#before) / Math.max(1, this.#lastMs - this.#beforeMs);
   }
 
-  /** Whether history behind the revision `collected` is to be collected up to `to` now. */
+  /** Returns true if the revisions in (collected, to] should be collected now. */
   async isDue(collected: number, to: number): Promise<boolean> {
     if (this.#isQuiet || (await this.#bytes(this.#before, this.#last)) < BUSY_BYTES) return true;
     const others = (await this.#bytes(0, collected)) + (await this.#bytes(to, this.#last));
@@ -68,7 +71,7 @@ export class CollectionDue {
     this.#timer = null;
   }
 
-  /** Of the changes above the revision `from`, up to `to`, on the disk. */
+  /** Returns the disk size of the changes in the revisions (from, to]. */
   #bytes(from: number, to: number): Promise<number> {
     const { gte, lt } = changesIn(from + 1, Math.max(from, to) + 1);
     return this.#options.database.approximateSize(gte, lt);

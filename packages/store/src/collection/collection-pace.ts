@@ -2,47 +2,48 @@ import type { Position } from "../record/position.js";
 import { rested } from "../bytes/turns.js";
 import { performance } from "../bytes/timers.js";
 
-/** Behind so many changes, half a millisecond (C5), it rests. */
+/** The collector pauses after this many changes, which is about half a millisecond of work (C5). */
 const CHANGES_PER_TURN = 512;
 const REST_MS = 4;
-/** Behind a merge it rests for twice as long as that took, or for this where it is less. */
+/** After a merge, the minimum pause is twice the merge's duration, capped at this value. */
 const MERGE_REST_MS = 1_000;
 /**
- * While as much is written as there is to collect, so many times that much can be gone through, or merged. Changes are gone through twice, to see what each makes useless and to remove
- * it, and merged once: all of it takes five sixths of that time.
+ * The target speeds of scanning and merging, as multiples of the write rate. Each change is scanned twice (to find
+ * garbage and to remove it) and merged once, which adds up to 2/5 + 1/2.3, or about 5/6 of the time allowed.
  */
 const GONE_THROUGH = 5;
 const MERGED = 2.3;
 const SHARE_OF_TIME = 5 / 6;
-/** What piled up while nothing could be collected is given no more time than this. */
+/** The maximum time allowed for a backlog that built up while collection was blocked. */
 const TIME_MS_MAX = 10 * 60_000;
-/** It rests no longer than so many times what the work took, so that a store that writes little is done soon. */
+/** A pause is at most this multiple of the preceding work, so that a store with few writes finishes soon. */
 const TIMES_AS_LONG_MAX = 10;
-/** A store that closes waits no longer for it. */
+/** Pauses are split into steps of this length, so that closing the store is not delayed. */
 const REST_PIECE_MS = 50;
 
 export interface PaceOptions {
   readonly position: Pick<Position, "revision">;
-  /** How many revisions were written in a millisecond lately. */
+  /** Returns the recent write rate in revisions per millisecond. */
   readonly writtenPerMs: () => number;
-  /** As far as history has been gone through. */
+  /** Returns the average over the history scanned so far. */
   readonly changesPerRevision: () => number;
   readonly isStopped: () => boolean;
   readonly sleep?: (ms: number) => Promise<void>;
 }
 
 /**
- * How fast history is collected: no faster than it has to be, to be done when as much has been written again. As fast as can be a collection ran for half of the time and took a node
- * a fifth more CPU while it did, and the puts' p99 was twice as high. Whatever is late is made good: it rests only as long as it is ahead of its time.
+ * Throttles garbage collection so that it finishes by the time the same amount of history has been written again.
+ * Unthrottled collection uses a fifth more CPU while it runs and doubles the p99 latency of puts. A collector that is
+ * behind schedule takes only the minimum pauses.
  */
 export class CollectionPace {
   readonly #options: PaceOptions;
   #done = 0;
-  /** Until the store has come to this revision there is time for what was done. */
+  /** The collector is ahead of schedule until the store reaches this revision. */
   #dueRevision = 0;
-  /** All is to be done by then. */
+  /** The store revision by which the whole collection should be finished. */
   #lastRevision = 0;
-  /** Revisions that may be written for each that is to be collected. */
+  /** The number of revisions that may be written per revision collected. */
   #allowed = 0;
   #sinceMs = 0;
 
@@ -50,10 +51,10 @@ export class CollectionPace {
     this.#options = options;
   }
 
-  /** So many revisions are to be collected. */
+  /** Starts the schedule for collecting `revisions` revisions. */
   begin(revisions: number): void {
     const { position, writtenPerMs } = this.#options;
-    // Nothing was written lately, and much may be in a moment.
+    // A write rate of 0 sets no time limit, because heavy writes may start at any moment.
     const allowed = Math.min(revisions, TIME_MS_MAX * (writtenPerMs() || Infinity));
     this.#dueRevision = position.revision;
     this.#lastRevision = position.revision + allowed * SHARE_OF_TIME;
@@ -69,7 +70,7 @@ export class CollectionPace {
     return this.#done >= CHANGES_PER_TURN;
   }
 
-  /** If it is due. */
+  /** Pauses if enough work was done since the last pause. */
   async rest(): Promise<void> {
     if (!this.isDue) return;
     const done = this.#done;
@@ -77,12 +78,11 @@ export class CollectionPace {
     await this.#rest(done / GONE_THROUGH, performance.now() - this.#sinceMs, REST_MS);
   }
 
-  /** Behind a merge of so many changes. */
   async restBehindMerge(changes: number, tookMs: number): Promise<void> {
     await this.#rest(changes / MERGED, tookMs, Math.min(2 * tookMs, MERGE_REST_MS));
   }
 
-  /** What was done has as much time as it takes to write so many changes: for `leastMs` at least. */
+  /** Advances the schedule by `changes` writes, and sleeps while ahead of it, but for at least `leastMs`. */
   async #rest(changes: number, tookMs: number, leastMs: number): Promise<void> {
     const { changesPerRevision, isStopped, position, sleep = rested, writtenPerMs } = this.#options;
     const revisions = (changes * this.#allowed) / Math.max(1, changesPerRevision());

@@ -8,43 +8,43 @@ import { NotedPacks, isNote } from "../disk/pack-notes.js";
 import { RecordHeader, damaged } from "../record/record.js";
 import { changesIn, isMark, keyBehindNumber, revisionOfChange } from "../record/record-keys.js";
 
-/** A window has so many revisions for each removal that a batch may have: the more, the more packs go as a whole. */
+/** A window spans this many revisions per removal allowed in a batch. Larger windows delete more packs whole. */
 const REVISIONS_PER_REMOVAL = 256;
-/** Records that are read at once: packs, or single changes. */
+/** Each record is a pack or a single change. */
 const RECORDS_PER_READ = 64;
 const READ_AHEAD_BYTES = 256 * 1024;
-/** Packs of which notes speak are looked at together, so many at most. */
 const NOTED_PACKS_PER_READ = 64;
-/** Changes that were in no pack since their batch began or ended with them, the next pack, and its notes. */
+/** Two notes are typically separated by the unpacked changes at a batch boundary, one pack and the next note. */
 const RECORDS_BETWEEN_NOTES = 2 * PACK_REVISIONS;
-/** Notes of fewer packs behind one another are not used where batches have so many removals as they do by default. */
+/** With the default batch size, notes that cover fewer consecutive packs than this are ignored. */
 const NOTED_PACKS_MIN = 16;
 const REMOVALS_PER_NOTED_PACK = 2_048;
 
-/** Its key is not needed. */
+/** Stands in for a packed change, whose key is not needed to remove it. */
 const PACKED_CHANGE = { key: Buffer.alloc(0) };
 
 export interface WindowOptions {
-  /** It begins with the deletions of this revision, or with the record `next`, where the window before ended early. */
+  /** The window starts with the deletions at this revision, or at the key `next` if the last window stopped early. */
   readonly collected: number;
   readonly next: Buffer | null;
-  /** The last revision that may be looked at. */
+  /** The last revision that may be scanned. */
   readonly to: number;
-  /** The deletions of this revision stay, so that a watch can begin there. The window that goes beyond it removes them. */
+  /** Deletions at this revision are kept so that a watch can start there. They are removed once the floor rises. */
   readonly floor: number;
-  /** Of a batch. */
+  /** The maximum number of removals per batch. */
   readonly removalsMax: number;
   readonly pace: CollectionPace;
-  /** It is to end at once, and what it has not handed out by then is not to be removed. */
+  /** Returns true if the window must stop now and drop the removals it has not yielded yet. */
   readonly isStopped: () => boolean;
 }
 
 /**
- * Changes behind one another, and what they make useless: each the version of its key before it, and a deletion itself as well.
+ * Finds the garbage in a range of consecutive revisions. Each change makes the previous version of its key obsolete,
+ * and a deletion also makes itself obsolete.
  *
- * All of them are gone over first, most by their notes alone, see `PackNotes`, and of a change that lies in one of the window's packs a bit says that it goes. Then a pack of which nothing is left goes
- * as one record, unseen, and one of which half is left is written anew. Where keys are put again and again that is nearly all of them. To remove each change by a record of its own took
- * 20 µs of CPU on each node, as much as the put had taken there, or more.
+ * The window first scans all changes, mostly by reading only their `PackNotes`, and marks obsolete packed changes in a
+ * bitmap. `DeadChanges` then deletes or rewrites whole packs. When keys are overwritten repeatedly, this covers nearly
+ * all garbage. Removing each change individually would cost 20 µs of CPU, at least as much as the put itself.
  */
 export class CollectionWindow {
   readonly #database: Database;
@@ -53,25 +53,25 @@ export class CollectionWindow {
   readonly #floor: number;
   readonly #first: number;
   readonly #last: number;
-  /** The last revision of all that is to be looked at. */
+  /** The last revision of the whole collection run, which may be beyond this window. */
   readonly #to: number;
   readonly #dead: DeadChanges;
   readonly #pace: CollectionPace;
-  /** The last pack has changes behind `last`: the next window looks into it again. */
+  /** True if the last pack extends beyond `#last`, in which case the next window reads it again. */
   #isAtEnd = false;
-  /** Of records as LevelDB has them; null while notes are used. */
+  /** The iterator over raw LevelDB records, or null while notes are being used. */
   #stored: DatabaseIterator | null = null;
   #recordsPerRead = RECORDS_PER_READ;
-  /** What is used of the notes at hand: packs from `notedAt` to before `notedEnd`. */
+  /** The current notes. The packs in [#notedAt, #notedEnd) remain to be processed. */
   #noted: NotedPacks | null = null;
   #notedAt = 0;
   #notedEnd = 0;
   readonly #notedMin: number;
-  /** The keys of all notes. */
+  /** The keys of all notes seen in this window. */
   readonly #notes: Buffer[] = [];
   readonly #place = new ChangePlace();
   readonly #header = new RecordHeader();
-  /** Where the next window begins when this one ends here; null: behind `last`. */
+  /** The key at which the next window starts if this one stops now. Null means after `#last`. */
   next: Buffer | null = null;
 
   constructor(
@@ -101,19 +101,19 @@ export class CollectionWindow {
     this.#notedMin = Math.min(NOTED_PACKS_MIN, Math.ceil(removalsMax / REMOVALS_PER_NOTED_PACK));
   }
 
-  /** Everything up to this revision is done with when all of `removals` is. */
+  /** The revision up to which collection is complete once all `removals` are written. */
   get collected(): number {
     return this.next === null ? this.#last : Math.max(this.#collected, revisionOfChange(this.next) - 1);
   }
 
-  /** It had better end here. */
   get isFull(): boolean {
     return this.#dead.isFull;
   }
 
   /**
-   * Looks at the changes that come next, in `count` records at most. Returns the newest deletion of each key among them; null at the end.
-   * @throws {StoreCorruptError} there is something else.
+   * Scans up to `count` more records. Returns the revision of each key's newest deletion among them, or null at the end
+   * of the window.
+   * @throws {StoreCorruptError} a record is malformed.
    */
   async look(count: number): Promise<Map<string, number> | null> {
     const deletions = new Map<string, number>();
@@ -123,12 +123,10 @@ export class CollectionWindow {
     return deletions;
   }
 
-  /** What is to be removed already, see `DeadChanges`. */
   removalsBefore(): Iterable<DatabaseBatch> {
     return this.#dead.removalsBefore();
   }
 
-  /** What is to be removed in the end. */
   removals(): AsyncGenerator<DatabaseBatch, void, void> {
     return this.#dead.removals(this.#notes);
   }
@@ -138,7 +136,7 @@ export class CollectionWindow {
     await this.#dead.close();
   }
 
-  /** False at the end. */
+  /** Returns false at the end of the window. */
   async #lookAtStored(count: number, deletions: Map<string, number>): Promise<boolean> {
     this.#stored ??= this.#database.storedChanges({
       gte: this.next ?? packKey(this.#first),
@@ -165,8 +163,8 @@ export class CollectionWindow {
   }
 
   /**
-   * Where the next change lies that may be looked at, or behind the last of them. A restored store begins as many revisions further on as it was told to, and a window for each few million
-   * of them would take seconds, or years.
+   * Returns the key of the next change after this window, or the end key of the run. A restore can raise the revision
+   * by any amount, and stepping through that gap window by window could take years.
    */
   async #nextBehind(): Promise<Buffer | null> {
     if (this.#isAtEnd || this.#last === this.#to) return null;
@@ -180,7 +178,7 @@ export class CollectionWindow {
     }
   }
 
-  /** Goes on by notes, if there are enough of them. The first pack stands before them, and was looked at. */
+  /** Switches to notes if they cover enough packs. The first pack sorts before its note and was already scanned. */
   async #beginNoted(key: Buffer, note: Buffer): Promise<boolean> {
     this.#notes.push(key);
     const noted = new NotedPacks(key, note, this.#database.location);
@@ -195,7 +193,7 @@ export class CollectionWindow {
     return true;
   }
 
-  /** Looks at noted packs, and into those that make anything else useless than changes in packs of the window: its key is there. */
+  /** Processes noted packs. A pack is read only if its keys are needed, see `#isWithin`. */
   async #lookAtNoted(noted: NotedPacks, deletions: Map<string, number>): Promise<void> {
     const from = this.#notedAt;
     const to = Math.min(this.#notedEnd, from + NOTED_PACKS_PER_READ);
@@ -214,7 +212,7 @@ export class CollectionWindow {
         continue;
       }
       const pack = packs[looked++];
-      // A window that was broken off removed it, and what it made useless before that.
+      // A missing pack was removed by an interrupted window, which had already removed the versions it superseded.
       if (pack !== undefined) this.#lookInto(pack, deletions);
     }
     this.#notedAt = to;
@@ -225,8 +223,8 @@ export class CollectionWindow {
   }
 
   /**
-   * Whether all that the noted pack makes useless lies in packs of this window, so that no key is needed. Of any other revision nobody knows how many changes it had, and the note says which one is meant no
-   * more closely than that.
+   * Returns true if every version that the pack supersedes is in a pack of this window, so that its revision identifies
+   * it. Any other revision may have several changes, and notes do not record keys.
    */
   #isWithin(noted: NotedPacks, index: number): boolean {
     if (noted.packBytes(index) === 0) return false;
@@ -259,7 +257,7 @@ export class CollectionWindow {
     }
   }
 
-  /** Notes what a change makes useless. Its record lies in [headerFrom, to), and its key is made only where it is needed. */
+  /** Records the versions that a change makes obsolete. `change.key` allocates, so it is read only when needed. */
   #pass(
     bytes: Buffer,
     change: Pick<ChangePlace, "headerFrom" | "to" | "key">,
@@ -275,7 +273,7 @@ export class CollectionWindow {
       return;
     }
     this.#garbage.passed(modRevision, change.to - change.headerFrom);
-    // Before a key's first put stands its deletion, which went by itself: another removal of it would stay for good.
+    // Version 1 follows a deletion, which removes itself. A second removal mark for it would never be cleaned up.
     if (previous !== 0 && version !== 1) this.#dead.add(previous, change);
     if (version > 0) return;
     if (modRevision < this.#floor) this.#dead.add(modRevision, change);

@@ -17,55 +17,53 @@ import type { RevisionPins } from "../read/revision-pins.js";
 import { asError } from "../bytes/errors.js";
 import { performance } from "../bytes/timers.js";
 
-/** The latest versions of so many are removed in one turn, when the batch is handed over. */
+/** Limits the tombstones per window, because their latest versions are removed in one event-loop turn. */
 const TOMBSTONES_PER_STEP = 4_096;
-/** Of history at which nobody looked. */
+/** The sample reported for history that was skipped because the collector stopped. */
 const UNSEEN: HistoryLook = { changes: 0, bytes: 0, diskBytes: 0 };
 
 export interface CollectorSource extends DurabilityTarget {
   readonly latest: LatestVersions;
   readonly position: Position;
   readonly pins: RevisionPins;
-  /** Keys whose deletion is about to be collected. A change of the key takes it out. */
+  /** The keys whose tombstones are about to be collected. Writing a key removes it from this set. */
   readonly leaving: Set<string>;
   readonly collectedPerStep: number;
   readonly tableBytes: number;
-  /** The checkpoint in the D file. */
+  /** Returns the last durable checkpoint. */
   readonly recorded: () => Checkpoint | null;
   readonly onFailure: (error: Error) => void;
 }
 
 /**
- * Removes, in the background, the history that the compaction floor made useless (S8): of each key what is older than its
- * newest version at or below the floor, and that one too when it is a deletion below the floor.
+ * Garbage-collects compacted history in the background (S8). For each key it removes all versions older than the newest
+ * version at or below the compaction floor, and also that version if it is a deletion below the floor.
  *
- * It goes by the floor in the D file (S4): a return leads there at worst, and what it needs (of each key the newest version at
- * or below D) is newer than everything that goes, or a deletion, which is as good as nothing. And it goes no further
- * than the lowest revision that is being read.
+ * It uses the floor of the last durable checkpoint (S4), so it never removes a put that a rollback needs. It also stops
+ * at the lowest revision that a read has pinned.
  *
- * It walks through the changes up to the floor, oldest first, a window at a time, see `CollectionWindow`: in batches, each of which is durable before the next one is handed
- * over. A deletion goes in the batch of the version before it, or later (S4). A window that is done again removes nothing that is there.
- *
- * When it has come to the end, the tables of what it removed are merged, see Garbage.
+ * Changes are processed oldest first, one `CollectionWindow` at a time, and each batch is durable before the next is
+ * written. A deletion is never removed before the version it hides (S4). Repeating a window is harmless. Afterwards the
+ * collector has LevelDB compact the affected tables, see `Garbage`.
  */
 export class Collector {
   readonly #source: CollectorSource;
   readonly #garbage: Garbage;
-  /** What is to be merged next, and waits for room or for a snapshot to be closed. */
+  /** The next range to merge. It may be waiting for disk space or for a snapshot to close. */
   #due: Revisions | null = null;
   #surveyed = false;
   #collected: number;
-  /** The record that the next window begins with, where one ended early. */
+  /** The key at which the next window starts, if the last window stopped early. */
   #next: Buffer | null = null;
   #running: Promise<void> | null = null;
   #stopped = false;
   readonly #when: CollectionDue;
   readonly #pace: CollectionPace;
-  /** It is to collect up to this revision. */
+  /** The revision up to which the current run collects. */
   #goal = 0;
-  /** Beyond that there is too little for now. Reads that end by the thousand do not ask again: the next checkpoint does, or a quiet minute. */
+  /** True if the garbage beyond `#goal` is not worth collecting yet. Only a checkpoint or idleness resets it. */
   #isPutOff = false;
-  /** There was no room to merge what is due. Reads do not ask again here either. */
+  /** True if the pending merge lacked disk space. Only a checkpoint or idleness resets it. */
   #lacksRoom = false;
   #isWoken = false;
 
@@ -83,20 +81,16 @@ export class Collector {
     });
   }
 
-  /**
-   * Windows up to this revision are done: a checkpoint that is sampled now makes them durable, and may
-   * record it (S4).
-   */
+  /** The revision up to which collection is complete. A checkpoint sampled now may record it (S4). */
   get collected(): number {
     return this.#collected;
   }
 
-  /** A checkpoint was recorded. */
   checkpointed(): void {
     if (this.#stopped) return;
     this.#when.checkpointed();
     this.#lookAgain();
-    // What was removed before the opening may still take its room. It can wait until the start is over.
+    // Records removed before the store was opened may still use disk space. The survey waits until startup is over.
     if (!this.#surveyed) this.#running ??= this.#run();
   }
 
@@ -106,21 +100,21 @@ export class Collector {
     this.wake();
   }
 
-  /** Goes on if there is something to collect. Called when a read ended as well. */
+  /** Starts the collector if it has work to do. It is also called whenever a read releases its pin. */
   wake(): void {
     this.#isWoken = true;
     if (this.#stopped || this.#running !== null) return;
     if (this.#limit() > this.#collected || this.#nextMerge() !== null) this.#running = this.#run();
   }
 
-  /** Resolves when it has stopped, which may be in the middle of a window. */
+  /** Resolves when the collector has stopped, possibly in the middle of a window. */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#when.stop();
     await this.#running;
   }
 
-  /** Up to which revision it may collect now. */
+  /** Returns the highest revision that may be collected now. */
   #limit(): number {
     const { pins, recorded } = this.#source;
     return Math.min(recorded()?.floor ?? 0, pins.lowest, this.#isPutOff ? this.#goal : Infinity);
@@ -130,7 +124,7 @@ export class Collector {
     try {
       if (!this.#surveyed) await this.#survey();
       while (!this.#stopped) {
-        // Whatever wakes it from here on brings another look.
+        // A call to `wake` after this point causes another iteration.
         this.#isWoken = false;
         const limit = this.#limit();
         if (this.#collected >= this.#goal && limit > this.#collected)
@@ -150,7 +144,7 @@ export class Collector {
     }
   }
 
-  /** Once, behind the first checkpoint, or before that when there is something to do. */
+  /** Estimates the garbage left from before the store was opened. It runs once, at the start of the first run. */
   async #survey(): Promise<void> {
     this.#surveyed = true;
     const { database } = this.#source;
@@ -169,7 +163,7 @@ export class Collector {
     });
   }
 
-  /** False when nothing is to be merged, or there is no room to. */
+  /** Returns false if there is nothing to merge or not enough disk space. */
   async #mergeNext(): Promise<boolean> {
     const due = this.#nextMerge();
     if (due === null) return false;
@@ -181,7 +175,9 @@ export class Collector {
     return true;
   }
 
-  /** While a snapshot is open LevelDB drops nothing that the snapshot sees: a merge would write all of it once more. */
+  /**
+   * Returns null while a snapshot is open, because LevelDB would rewrite the removed records instead of dropping them.
+   */
   #nextMerge(): Revisions | null {
     if (this.#source.pins.hasSnapshot) return null;
     if (this.#lacksRoom) return null;
@@ -189,19 +185,19 @@ export class Collector {
     return this.#due;
   }
 
-  /** A merge takes its room twice until it is over (W12). If there is too little it waits, and is looked at again with the next checkpoint. */
+  /** A merge temporarily needs twice the size of its range (W12). */
   async #hasRoomFor({ bytes }: Revisions): Promise<boolean> {
     const { database, fileSystem } = this.#source;
     return 2 * bytes <= (await fileSystem.freeBytes(database.location));
   }
 
-  /** Gives back the room of what was removed, a piece of it. */
+  /** Reclaims the disk space of the removed records in one range. */
   async #merge({ from, to }: Revisions): Promise<void> {
     const { database, pins } = this.#source;
     const { gte, lt } = changesIn(from, to);
     for await (const batch of database.repackedChanges(gte, lt, () => database.batch())) {
       await this.#remove(batch);
-      // It stays due.
+      // `#due` stays set, so the merge is retried later.
       if (this.#stopped || pins.hasSnapshot) return;
     }
     this.#due = null;
@@ -232,7 +228,7 @@ export class Collector {
         await this.#remove(batch);
         if (this.#stopped) return;
       }
-      // It may have ended early for that.
+      // `removals` may have returned early because of the stop, so the window must not count as complete.
       if (this.#stopped) return;
       this.#next = window.collected < to ? window.next : null;
       this.#collected = window.collected;
@@ -242,8 +238,9 @@ export class Collector {
   }
 
   /**
-   * Removes the latest versions of the keys that are leaving, durably: the way to each is its deletion's change, which goes next. A key is changed
-   * before the turn of the call, and is not leaving any more, or it is changed behind this.
+   * Durably removes the latest versions of the keys in `leaving`. This must precede the removal of their deletion
+   * changes, which are the only way to find them. A concurrent write is safe: an earlier one has taken its key out of
+   * `leaving`, and a later one is queued after this batch.
    */
   async #removeLeaving(): Promise<void> {
     const { database, queue, leaving } = this.#source;
@@ -253,12 +250,12 @@ export class Collector {
     await queue.writeAside(batch, true);
   }
 
-  /** Durable when it resolves: the next batch must not be there without this one, see `DeadChanges`. */
+  /** Writes the batch durably, because a later batch must not survive a crash without it. See `DeadChanges`. */
   async #remove(batch: DatabaseBatch): Promise<void> {
     await writeApart(this.#source, batch);
   }
 
-  /** Those of which the deletion is still the latest version; a later put or delete stands in its place otherwise. */
+  /** Adds to `leaving` the keys whose tombstone is still their latest version. */
   async #keepLeaving(tombstones: ReadonlyMap<string, number>): Promise<void> {
     const { database, latest, leaving } = this.#source;
     const unknown: string[] = [];
@@ -269,7 +266,7 @@ export class Collector {
       else leaving.delete(name);
     }
     if (unknown.length === 0) return;
-    // What memory does not have, the disk has as it is; a change meanwhile takes the key out.
+    // The disk is up to date for keys that are not in memory. A concurrent write takes its key out of `leaving`.
     const records = await database.getMany(unknown.map((name) => latestKey(Buffer.from(name, "latin1"))));
     for (const [i, name] of unknown.entries()) {
       const record = records[i];

@@ -7,35 +7,35 @@ import { MARK, changeKey, revisionOfChange } from "../record/record-keys.js";
 import { Removals } from "./removals.js";
 import { RevisionBits } from "./revision-bits.js";
 
-/** Of the keys of single changes that are to be removed (C7). */
+/** Limits the memory used by the keys of unpacked changes that await removal (C7). */
 const SINGLE_BYTES_MAX = 16 * 1024 * 1024;
-/** Packs that are read at once, to be written anew. */
 const PACKS_PER_READ = 64;
 
 export interface DeadChangesOptions {
   readonly database: Database;
   readonly garbage: Garbage;
   readonly pace: CollectionPace;
-  /** Of the window, both within it. */
+  /** The window's revisions, inclusive. */
   readonly first: number;
   readonly last: number;
-  /** Of a batch. */
+  /** The maximum number of removals per batch. */
   readonly removalsMax: number;
-  /** It is to end at once, and what it has not handed out by then is not to be removed. */
+  /** Returns true if the window must stop now and drop the removals it has not yielded yet. */
   readonly isStopped: () => boolean;
 }
 
 /**
- * What the changes of a window make useless, and how it goes. Of a change that lies in one of the window's packs a bit says so, and a pack of which nothing is left goes
- * as one record, unseen; one of which half is left is written anew. Any other change is removed by an empty record.
+ * Tracks the obsolete changes that a window finds, and produces the batches that remove them. A pack with no live
+ * changes is deleted without being read, and a pack that is at most half live is rewritten. Every other obsolete change
+ * is overwritten with a removal mark.
  */
 export class DeadChanges {
   readonly #options: DeadChangesOptions;
   readonly #packed: RevisionBits;
   readonly #dead: RevisionBits;
-  /** Of changes before the window. */
+  /** The removals of changes that precede the window. */
   readonly #before: Removals;
-  /** Of changes in the window that are in no pack: the keys of their records, by revision. */
+  /** The record keys of the window's obsolete unpacked changes, by revision. */
   readonly #single = new Map<number, Buffer[]>();
   #singles = 0;
   #singleBytes = 0;
@@ -48,17 +48,17 @@ export class DeadChanges {
     this.#before = new Removals(database, removalsMax);
   }
 
-  /** So many have come together that the window had better end here. */
+  /** True if enough removals have accumulated that the window should end. */
   get isFull(): boolean {
     return this.#singles >= this.#options.removalsMax || this.#singleBytes >= SINGLE_BYTES_MAX;
   }
 
-  /** The change of that revision lies in a pack. */
+  /** Records that the change at `revision` is stored in a pack. */
   addPacked(revision: number): void {
     this.#packed.add(revision);
   }
 
-  /** So do all from that revision on that share one with it. */
+  /** Records that all revisions of the pack starting at `first` are packed. */
   addPack(first: number): void {
     this.#packed.addPack(first);
   }
@@ -67,7 +67,7 @@ export class DeadChanges {
     return this.#packed.has(revision);
   }
 
-  /** The change of a key at that revision goes. The key is asked for only where it is needed. */
+  /** Marks a change as obsolete. `change.key` is read only if the change is not in one of the window's packs. */
   add(revision: number, change: Pick<ChangePlace, "key">): void {
     this.#options.garbage.removed(revision);
     const { first } = this.#options;
@@ -87,14 +87,15 @@ export class DeadChanges {
     this.#singleBytes += key.length;
   }
 
-  /** What can go already, in full batches: changes before the window, to which nothing leads that is removed later. */
+  /** Yields the full batches of changes that precede the window. They are safe to write before the scan ends. */
   removalsBefore(): Iterable<DatabaseBatch> {
     return this.#before.takeFull();
   }
 
   /**
-   * All others, in the order of revisions, and `notes` in the end: without them what goes is not found again. Each batch must be durable before the next one is handed over. The way to a version is
-   * the change that came after it, so that one must not go first.
+   * Yields the remaining batches in revision order. Each batch must be durable before the next is written: an obsolete
+   * version can only be found through its successor, so the successor must not be removed first. The notes are deleted
+   * last for the same reason.
    */
   async *removals(notes: readonly Buffer[]): AsyncGenerator<DatabaseBatch, void, void> {
     yield* this.#before.takeAll();
@@ -111,7 +112,7 @@ export class DeadChanges {
         const partly = packs.filter((first) => !this.#isAllDead(first)).map(packKey);
         const found = partly.length === 0 ? [] : await database.getMany(partly);
         let read = 0;
-        // Behind the last pack comes what is left of the others.
+        // The sentinel `Infinity` flushes the unpacked changes that follow the last pack.
         for (const first of hasMore ? packs : [...packs, Infinity]) {
           for (; at < single.length && revisionOfChange(single[at] as Buffer) < first; at += 1) {
             removals.put(single[at] as Buffer, MARK);
@@ -141,19 +142,19 @@ export class DeadChanges {
   }
 
   #singlesInOrder(): Buffer[] {
-    // As numbers: to compare so many keys would take a tenth of a second at once.
+    // Sorting the keys instead of the revisions would block the event loop for about 100 ms.
     const revisions = Float64Array.from(this.#single.keys()).sort();
     return Array.from(revisions, (revision) => this.#single.get(revision) ?? []).flat();
   }
 
-  /** Hands out what is full, and rests if it is due. True when the window is to end. */
+  /** Yields the full batches and pauses if necessary. Returns true if the window must stop. */
   async *#pause(removals: Removals): AsyncGenerator<DatabaseBatch, boolean, void> {
     yield* removals.takeFull();
     await this.#options.pace.rest();
     return this.#options.isStopped();
   }
 
-  /** The first revisions of packs from which something is to be removed, ascending from `from` on, `count` of them or all that there are. */
+  /** Returns the first revisions of up to `count` packs with obsolete changes, starting at `from`. */
   #packsWithDead(from: number, count: number): number[] {
     const { last } = this.#options;
     const packs: number[] = [];
@@ -162,7 +163,7 @@ export class DeadChanges {
     return packs;
   }
 
-  /** Nothing else is in the pack, and all of it was looked at. */
+  /** Returns true if the pack is entirely inside the window and all of its changes are obsolete. */
   #isAllDead(first: number): boolean {
     const { first: begin, last } = this.#options;
     const isWithin = first >= begin && first + PACK_REVISIONS - 1 <= last;

@@ -1,58 +1,55 @@
 import type { HistoryLook } from "./history-look.js";
 
-/** Changes that are counted together fill so many tables. */
+/** The size of a `Block`, in LevelDB tables. */
 const TABLES_PER_BLOCK = 4;
-/** What one call merges, at most: a checkpoint and a store that closes wait for it. */
+/** Limits the size of one merge, because checkpoints and `close` have to wait for it. */
 const BLOCKS_PER_MERGE = 2;
-/** Of a change, where all are removed and nobody can tell how large they were. */
+/** The assumed size of a change when a sample finds no live changes to measure. */
 const CHANGE_BYTES = 256;
 
-/** Changes behind one another, from a revision up to where the next block begins. */
+/** Statistics for the changes from revision `from` up to the start of the next block. */
 interface Block {
   readonly from: number;
-  /** Removed or not. */
+  /** The number of records, including dead ones. */
   records: number;
   bytes: number;
-  /** How many of the records are removed, and still in a table. */
+  /** The number of records that were removed but still occupy space in a table. */
   dead: number;
 }
 
-/** Every revision in [from, to), and what its changes take on the disk. */
+/** The revisions in [from, to), with the disk size of their changes. */
 export interface Revisions {
   readonly from: number;
   readonly to: number;
   readonly bytes: number;
-  /** Removed or not. */
+  /** The number of records, including dead ones. */
   readonly records: number;
 }
 
-/** How the history is looked at that was there at the opening. */
+/** Functions that inspect the history that already existed when the store was opened. */
 export interface HistoryLooks {
-  /** What the changes of revisions in [from, to) take on the disk, removed or not. */
+  /** Returns the disk size of the changes in the revisions [from, to), including dead ones. */
   readonly sizeOf: (from: number, to: number) => Promise<number>;
   readonly look: (from: number, to: number) => Promise<HistoryLook>;
 }
 
 /**
- * Which part of the history is mostly removed, and takes its room all the same.
+ * Tracks which ranges of history are mostly removed but still occupy disk space.
  *
- * To remove a record LevelDB writes another one, and both go when a compaction brings them together. Changes ascend, so nothing
- * makes LevelDB merge the tables of old ones: with 8,000 puts a second over 100,000 keys, and what is older than five minutes collected every minute,
- * 13 minutes of history out of 13 were still on the disk. So the collector has them merged itself, where at least half is
- * of no use: so a merge writes about as much as it frees at most.
- *
- * What was there at the opening is found by its size, and how much of that is removed by a look at it, see `survey`.
+ * LevelDB frees a deleted record only when a compaction merges it with its tombstone. Change keys only ascend, so
+ * LevelDB never compacts old tables on its own and the space would never be freed. The collector therefore requests a
+ * merge (a manual compaction) of ranges that are at least half dead, which writes no more than it frees.
  */
 export class Garbage {
   readonly #blockBytes: number;
-  /** Ascending. The last one is not full. */
+  /** The blocks in revision order. The last block is still being filled. */
   readonly #blocks: Block[] = [];
-  /** All that came by. */
+  /** The total number of changes passed to `passed`. */
   #records = 0;
-  /** Of how many revisions, and the last one. */
+  /** The number of distinct revisions among those changes. */
   #revisions = 0;
   #last = 0;
-  /** Nothing is due, and nothing came by or went since that was found. */
+  /** True if `takeDue` found nothing and no block has changed since. */
   #isLookedThrough = false;
 
   constructor({ tableBytes }: { readonly tableBytes: number }) {
@@ -60,8 +57,8 @@ export class Garbage {
   }
 
   /**
-   * What earlier lives collected, revisions from 1 to before `to`. They may have ended before all that they removed was merged, and nobody
-   * else would give back its room. To be called once, before anything else.
+   * Builds blocks for the revisions [1, to), which were collected before the store was opened. The previous process may
+   * have exited before it merged them. This must be called once, before any other method.
    */
   async survey(to: number, { look, sizeOf }: HistoryLooks): Promise<void> {
     if (to <= 1) return;
@@ -79,7 +76,7 @@ export class Garbage {
     this.#isLookedThrough = false;
   }
 
-  /** The collector has come to a change. In the order of revisions. */
+  /** Counts a change that the collector scanned. Calls must be in revision order. */
   passed(revision: number, bytes: number): void {
     this.#isLookedThrough = false;
     let block = this.#blocks.at(-1);
@@ -95,19 +92,19 @@ export class Garbage {
     this.#revisions += 1;
   }
 
-  /** Of what came by, 1 when there was nothing. */
+  /** The average over the scanned changes, or 1 if there were none. */
   get recordsPerRevision(): number {
     return this.#revisions === 0 ? 1 : this.#records / this.#revisions;
   }
 
-  /** A change of that revision goes. */
+  /** Counts one change at `revision` as dead. */
   removed(revision: number): void {
     this.#isLookedThrough = false;
     const block = this.#blocks[this.#blockOf(revision)];
     if (block !== undefined && block.dead < block.records) block.dead += 1;
   }
 
-  /** What is to be merged next, and counts as merged from here on; null: nothing is worth it. Asked for at the end of each read, however large the history is. */
+  /** Returns the next range worth merging and counts it as merged, or returns null. It runs after every read. */
   takeDue(): Revisions | null {
     if (this.#isLookedThrough) return null;
     const blocks = this.#blocks;
@@ -139,12 +136,12 @@ export class Garbage {
       rest.bytes += block.bytes - deadBytes(block);
     }
     this.#blocks.splice(begin, end - begin);
-    // Little is left of most: together they are a block again.
+    // Merged blocks are usually small, so they are combined into one.
     this.#put(begin, rest);
     return { from, to, bytes, records };
   }
 
-  /** Puts a block behind those before `at`: it goes into the last of them where there is room. */
+  /** Inserts a block at index `at`, or adds it to the preceding block if it fits there. */
   #put(at: number, block: Block): void {
     const before = this.#blocks[at - 1];
     if (before === undefined || before.bytes + block.bytes > this.#blockBytes) {
@@ -156,7 +153,7 @@ export class Garbage {
     before.dead += block.dead;
   }
 
-  /** The place of the last block that begins at the revision or before; -1: it is older than all of them. */
+  /** Returns the index of the block that contains `revision`, or -1 if the revision precedes all blocks. */
   #blockOf(revision: number): number {
     let low = 0;
     let high = this.#blocks.length;
@@ -169,12 +166,12 @@ export class Garbage {
   }
 }
 
-/** Taken for as large as the others of the block. */
+/** Estimates the dead bytes from the block's average record size. */
 function deadBytes({ bytes, dead, records }: Block): number {
   return records === 0 ? 0 : (bytes * dead) / records;
 }
 
-/** What takes so many bytes on the disk, as far as a look at it tells. */
+/** Extrapolates the statistics of a block of `bytes` from a sample. */
 function surveyed(from: number, bytes: number, { bytes: found, changes, diskBytes }: HistoryLook): Block {
   const records = Math.ceil(changes === 0 ? bytes / CHANGE_BYTES : (bytes * changes) / found);
   const part = found >= diskBytes ? 1 : found / diskBytes;

@@ -1,22 +1,21 @@
 import type { Database } from "../disk/database.js";
 import { changesIn } from "../record/record-keys.js";
 
-/** Changes that are read at once. */
 const CHANGES_PER_READ = 256;
 const READ_AHEAD_BYTES = 64 * 1024;
-/** So much of a piece tells how much of all of it is there: a thirtieth of one as large as they are by default. */
+/** The sample size, which is about a thirtieth of a block of the default size. */
 const LOOK_BYTES = 256 * 1024;
 
-/** What was found in a piece of history, or at its beginning. */
+/** A sample taken from the start of a range of history. */
 export interface HistoryLook {
-  /** Changes that are there, and their bytes. */
+  /** The number of live changes in the sample. `bytes` is their size. */
   readonly changes: number;
   readonly bytes: number;
-  /** What takes room on the disk there, removed or not. */
+  /** The disk size of the sampled range, including removed changes. */
   readonly diskBytes: number;
 }
 
-/** Reads the changes of revisions in [from, to) until there are enough to tell by. */
+/** Samples the changes at the start of the revisions [from, to). */
 export async function lookAtHistory(database: Database, from: number, to: number): Promise<HistoryLook> {
   const { gte, lt } = changesIn(from, to);
   const range = { gte, lt, reverse: false, highWaterMarkBytes: READ_AHEAD_BYTES };
@@ -26,7 +25,7 @@ export async function lookAtHistory(database: Database, from: number, to: number
     while (bytes < LOOK_BYTES) {
       const found = await iterator.nextv(CHANGES_PER_READ);
       const last = found.at(-1)?.[0];
-      // Nothing more: what takes room up to the end of the piece, and was not found, is removed.
+      // If the iterator is exhausted, the sample covers the whole range, including any removed changes at its end.
       end = last === undefined ? lt : Buffer.concat([last, Buffer.alloc(1)]);
       if (last === undefined) break;
       changes += found.length;

@@ -1,18 +1,18 @@
 import type { Database, DatabaseBatch } from "../disk/database.js";
 
-/** LevelDB takes a batch in one go, and puts wait behind it; and `ReusedBatches` keeps none of 4 MiB, which it was before. */
+/** Batches are kept small because puts wait while LevelDB writes one, and `ReusedBatches` discards large ones. */
 const BATCH_BYTES_MAX = 512 * 1024;
 
-/** Removals on their way to LevelDB, in their order, as batches of bounded size. */
+/** Collects removals, in order, into LevelDB batches of bounded size. */
 export class Removals {
   readonly #database: Database;
   readonly #removalsMax: number;
-  /** The last one is being filled. */
+  /** The last batch is still being filled. */
   readonly #batches: DatabaseBatch[] = [];
   #removals = 0;
   #bytes = 0;
 
-  /** `removalsMax`: of a batch. */
+  /** `removalsMax` is the limit per batch. */
   constructor(database: Database, removalsMax: number) {
     this.#database = database;
     this.#removalsMax = removalsMax;
@@ -26,17 +26,15 @@ export class Removals {
     this.#batch(key.length).del(key);
   }
 
-  /** Hands out the batches that are full, one by one. */
   *takeFull(): Generator<DatabaseBatch, void, void> {
     while (this.#batches.length > 1) yield this.#batches.shift() as DatabaseBatch;
   }
 
-  /** Hands out all. */
   *takeAll(): Generator<DatabaseBatch, void, void> {
     while (this.#batches.length > 0) yield this.#batches.shift() as DatabaseBatch;
   }
 
-  /** Gives up what was not handed out. */
+  /** Discards the batches that were not taken. */
   async close(): Promise<void> {
     for (const batch of this.takeAll()) await batch.close();
   }

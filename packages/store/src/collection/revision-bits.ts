@@ -1,6 +1,6 @@
 import { PACK_REVISIONS } from "../record/change-place.js";
 
-/** A bit for each of the revisions from one on, where a pack begins: a byte for each pack. */
+/** A bitmap of the revisions in [from, to). `from` must be the start of a pack, so that each pack is one byte. */
 export class RevisionBits {
   readonly #from: number;
   readonly #bytes: Uint8Array;
@@ -15,7 +15,7 @@ export class RevisionBits {
     this.#bytes[at >>> 3] = (this.#bytes[at >>> 3] ?? 0) | (1 << (at & 7));
   }
 
-  /** All of the pack that begins with the revision. */
+  /** Sets the bits of the whole pack that starts at revision `first`. */
   addPack(first: number): void {
     this.#bytes[(first - this.#from) >>> 3] = 0xff;
   }
@@ -25,7 +25,7 @@ export class RevisionBits {
     return at >= 0 && ((this.#bytes[at >>> 3] ?? 0) & (1 << (at & 7))) !== 0;
   }
 
-  /** Those of the pack that begins with the revision. */
+  /** Returns the bits of the pack that starts at revision `first`. */
   ofPack(first: number): number {
     return this.#bytes[(first - this.#from) >>> 3] ?? 0;
   }

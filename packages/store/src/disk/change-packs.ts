@@ -12,30 +12,32 @@ import {
 } from "../record/record-keys.js";
 import { compareKeys } from "../tables/key-order.js";
 
-/** Packs that one turn of the event loop writes anew: about half a millisecond (C5). */
+/** Rewriting this many packs blocks the event loop for about half a millisecond (C5). */
 const PACKS_PER_TURN = 64;
 const READ_AHEAD_BYTES = 1024 * 1024;
-/** Of what is written anew at once, and a little more. */
+/** A batch of rewritten packs ends once it reaches this size. */
 const BATCH_BYTES = 512 * 1024;
 
 const NO_KEY = Buffer.alloc(0);
 
 type Entry = [key: Buffer, record: Buffer];
 
-/** The key of the pack that the change of a revision would be in. */
+/** Returns the key of the pack that would contain `revision`. */
 export function packKey(revision: number): Buffer {
   return changeKey(firstOfPack(revision), NO_KEY);
 }
 
-/** The first revision of that pack. */
 export function firstOfPack(revision: number): number {
   return revision - (revision % PACK_REVISIONS);
 }
 
 /**
- * Of a record that is not there. Its removal is written with `sync: true` behind a flush while entries come, so that an error which the flush swallowed is reported (S2). It lies between the changes up to
- * `revision` and those that come: from any other place a table would reach to the newest changes, and LevelDB would merge it with all that lie between. No pack and no notes will have that key: where one
- * has a removal and a later record, LevelDB may find the removal first once they are in different tables of a level.
+ * Returns the key of a nonexistent record. A synced delete of this key after a flush makes LevelDB report any error
+ * from that flush (S2).
+ *
+ * The key sorts just after `revision`. Anywhere else it would widen the newest table's key range and make LevelDB
+ * compact all tables in between. It is never the key of a future pack or note, because LevelDB may find a tombstone
+ * before a newer record if the two are in different tables of one level.
  */
 export function barrierKey(revision: number): Buffer {
   const next = revision + 1;
@@ -43,8 +45,8 @@ export function barrierKey(revision: number): Buffer {
 }
 
 /**
- * The record of a change, by the key that it has or would have outside of a pack; undefined when it is not there. One that was removed may still be
- * found. In a pack first: most are.
+ * Looks up a change by its unpacked key, trying its pack first because most changes are packed. Returns undefined if it
+ * is not found. A change that was garbage-collected may still be returned.
  */
 export function getChange(records: Records, key: Buffer): Buffer | undefined {
   const inPack = packKey(revisionOfChange(key));
@@ -56,7 +58,7 @@ export function getChange(records: Records, key: Buffer): Buffer | undefined {
   return own === undefined || isMark(own) || isPack(key, own) || isNote(key, own) ? undefined : own;
 }
 
-/** The record of the change with that key: the only one of its revision. */
+/** Finds the change with `key` in a pack, which has at most one change per revision. */
 function findPacked(pack: Buffer, key: Buffer, location: string): Buffer | undefined {
   const revision = revisionOfChange(key);
   const place = new ChangePlace();
@@ -70,7 +72,7 @@ function findPacked(pack: Buffer, key: Buffer, location: string): Buffer | undef
   return undefined;
 }
 
-/** @throws {StoreCorruptError} no change lies at `at`. */
+/** @throws {StoreCorruptError} no valid change starts at offset `at`. */
 export function readPacked(pack: Buffer, at: number, place: ChangePlace, location: string): void {
   if (pack[at] === PACKED && at + LENGTHS_BYTES + CHANGE_PREFIX_BYTES < pack.length) {
     place.read(pack, at);
@@ -80,8 +82,8 @@ export function readPacked(pack: Buffer, at: number, place: ChangePlace, locatio
 }
 
 /**
- * The records of LevelDB in a range, in ascending order, packed changes as if each had its own, and without those that were removed. A call
- * of `nextv` may give a few more than were asked for: a pack is never torn apart.
+ * Iterates over a range of LevelDB in ascending order, expanding packs and skipping removed changes. `nextv` never
+ * splits a pack, so it may return a few more records than requested.
  */
 export function unpacked(level: LevelDatabase, options: IteratorOptions): DatabaseIterator {
   const { gte, lt } = options;
@@ -93,7 +95,7 @@ export function unpacked(level: LevelDatabase, options: IteratorOptions): Databa
   return {
     nextv: async (count) => {
       const found: Entry[] = [];
-      // What LevelDB gave at once is bounded in bytes, however many are asked for.
+      // Each call loads from LevelDB only until it has a result, which bounds its size whatever `count` is.
       while (
         found.length < count &&
         (blocks.isLoaded || (found.length === 0 && (await blocks.load(count))))
@@ -109,7 +111,7 @@ export function unpacked(level: LevelDatabase, options: IteratorOptions): Databa
   };
 }
 
-/** Hands over the changes that a record of LevelDB holds: its own, those of a pack, or none where it says that one was removed. */
+/** Calls `act` for each change in a raw LevelDB record. Removal marks and notes contain no changes. */
 export function eachChange(
   key: Buffer,
   record: Buffer,
@@ -172,12 +174,11 @@ export async function* repacked(
   }
 }
 
-/** Whether a record of LevelDB, with that key, is one. */
 export function isPack(key: Buffer, record: Buffer): boolean {
   return key.length === CHANGE_PREFIX_BYTES && key[0] === CHANGE && record[0] === PACKED;
 }
 
-/** The changes of a pack, each with its bytes in it, but for those that were removed. */
+/** Returns the changes of a pack, except those in `removals`. `whole` is the change in its packed form. */
 function unpack(
   pack: Buffer,
   location: string,
@@ -199,7 +200,10 @@ function isThere([key, record]: Entry): boolean {
   return key[0] !== CHANGE || !isMark(record);
 }
 
-/** Goes over records: each that is in no pack's revisions alone, and a pack with those in its revisions, which remove changes of it. */
+/**
+ * Iterates over LevelDB in blocks. A block is one unpacked record, or a pack together with the other records in its
+ * revisions, which are usually removal marks.
+ */
 class Blocks {
   readonly #iterator: DatabaseIterator;
   readonly #location: string;
@@ -213,12 +217,12 @@ class Blocks {
     this.#location = level.location;
   }
 
-  /** The block that comes next is in memory as a whole. */
+  /** True if the next block is completely in memory. */
   get isLoaded(): boolean {
     return this.#end > this.#at;
   }
 
-  /** Reads on until it is; false at the end. */
+  /** Reads until the next block is in memory. Returns false at the end of the range. */
   async load(count: number): Promise<boolean> {
     while (!this.isLoaded && !this.#hasEnded) {
       const more = await this.#iterator.nextv(count);
@@ -231,13 +235,13 @@ class Blocks {
     return this.isLoaded;
   }
 
-  /** Null where the next record is in none. */
+  /** The pack of the current block, or null if the block is a single record. */
   get pack(): Entry | null {
     const first = this.#read[this.#at];
     return first !== undefined && isPack(...first) ? first : null;
   }
 
-  /** The others of the block. */
+  /** The records of the current block other than its pack. */
   get records(): readonly Entry[] {
     return this.#read.slice(this.pack === null ? this.#at : this.#at + 1, this.#end);
   }
@@ -247,18 +251,18 @@ class Blocks {
     this.#findEnd();
   }
 
-  /** What can be read of the block, in order; goes on to the next one. */
+  /** Returns the live records of the current block in key order, and advances to the next block. */
   take(): Entry[] {
     const { pack, records } = this;
     this.pass();
     const there = records.filter(isThere);
     if (pack === null) return there;
     const changes = unpack(pack[1], this.#location, records).map(([key, record]): Entry => [key, record]);
-    // Records that a power loss brought back beside the pack, or left beside it (S1).
+    // After a power loss, live unpacked records can exist in a pack's revisions (S1).
     return there.length === 0 ? changes : [...changes, ...there].sort(([a], [b]) => a.compare(b));
   }
 
-  /** Finds where the block at `#at` ends; there, when that is not in memory yet. */
+  /** Sets `#end` to the end of the current block, or to `#at` if the block is not fully loaded yet. */
   #findEnd(): void {
     const { pack } = this;
     let end = this.#at;

@@ -6,36 +6,37 @@ import { CHANGE_PREFIX_BYTES } from "../record/record-keys.js";
 import { Scratch } from "../bytes/scratch.js";
 import { copyBytes } from "../tables/entries.js";
 
-/** A larger pack would make a look-up of one change read half a block of a table and more. */
+/** A larger pack would make the lookup of a single change read more than half a table block. */
 const PACK_BYTES_MAX = 8 * 1024;
 
 /**
- * Changes on their way into one batch of LevelDB. To hand over a record, and to keep it in order, costs LevelDB and Node.js more than to copy its bytes: so the
- * changes of PACK_REVISIONS revisions go as one record, a pack, when they all come into the batch, each revision has one change, and they are small. They lie
- * end to end in memory as they are to lie in the pack. All others are records of their own.
+ * Adds changes to a LevelDB batch, combining them into packs where possible, because the overhead per record is higher
+ * than the cost of copying its bytes. PACK_REVISIONS consecutive revisions form a pack if they are in the same batch
+ * and each has exactly one small change. Changes already have their packed layout in memory.
  */
 export class ChangeRun {
   readonly #notes = new PackNotes();
   readonly #key = new Scratch();
   readonly #place = new ChangePlace();
-  /** What is held back lies in [from, to): a pack in the making, or one change that the next may follow (S13). */
+  /** The held-back bytes are [#from, #to): an incomplete pack, or a change that may still need `FOLLOWED` (S13). */
   #bytes: Buffer = Buffer.alloc(0);
   #from = 0;
   #to = 0;
   #revisions = 0;
   #last = 0;
   #mayBePack = false;
-  /** Of a pack whose changes lie in two places. */
+  /** The buffer for a pack whose changes are not contiguous in memory. */
   readonly #joined = Buffer.allocUnsafeSlow(PACK_BYTES_MAX);
   readonly #superseded = new Float64Array(PACK_REVISIONS);
 
   /**
-   * Takes the change that comes next in `batch`, which is the same until `end`. `sub` is its place among those of its revision. The bytes stay as they are. `superseded` is the revision that it makes
-   * useless, 0 for none, or UNNOTED.
+   * Adds the next change. `batch` must be the same until `end` is called, and the change's bytes must not be modified.
+   * `sub` is its index within its revision. `superseded` is the revision of the version it replaces, 0 for none, or
+   * UNNOTED.
    */
   add(batch: DatabaseBatch, place: ChangePlace, revision: number, sub: number, superseded: number): void {
     const { bytes, from, to } = place;
-    // The pack's own key is that of a change of the empty key.
+    // A change of the empty key cannot be packed, because its record key could collide with the pack's key.
     const canBePacked = sub === 0 && place.keyFrom < place.headerFrom;
     if (canBePacked && this.#goesOnWith(revision, to - from)) {
       if (bytes === this.#bytes && from === this.#to) this.#to = to;
@@ -45,7 +46,7 @@ export class ChangeRun {
       this.#last = revision;
       return;
     }
-    // A revision with more than one change is in no pack: it may have a hundred thousand of them, and a pack is read with all that is in its revisions.
+    // A revision with several changes is never packed. It may have 100,000, and reading a pack loads all its revisions.
     if (sub > 0) this.#putEach(batch, true);
     else this.#endPack(batch);
     this.#mayBePack = canBePacked && revision % PACK_REVISIONS === 0;
@@ -57,7 +58,7 @@ export class ChangeRun {
     this.#superseded[0] = superseded;
   }
 
-  /** Puts everything that was taken into the batch. What comes later shares no record with it. */
+  /** Writes all held-back changes to the batch. Later changes never share a record with them. */
   end(batch: DatabaseBatch): void {
     this.#endPack(batch);
     this.#notes.putInto(batch);
@@ -77,7 +78,7 @@ export class ChangeRun {
     this.#notes.add(batch, first, this.#to - this.#from, this.#superseded);
   }
 
-  /** Copies what there is of the pack, and the change behind it: the memory that it lies in was full. */
+  /** Copies the incomplete pack and the next change into one buffer, because the change is in a different slab. */
   #join({ bytes, from, to }: ChangePlace): void {
     const joined = this.#joined;
     const length = this.#to - this.#from;
@@ -98,7 +99,7 @@ export class ChangeRun {
     );
   }
 
-  /** `isFollowed` says that the revision of the last change has another one. */
+  /** Writes the held-back changes unpacked. `isFollowed` means that the last one's revision has more changes. */
   #putEach(batch: DatabaseBatch, isFollowed: boolean): void {
     if (this.#revisions === 0) return;
     this.#revisions = 0;

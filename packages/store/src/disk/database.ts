@@ -13,66 +13,61 @@ import { SplitDatabase } from "./split-database.js";
 import type { EntryPlace, EntrySource } from "../tables/entries.js";
 import { SortedTables } from "../tables/sorted-tables.js";
 
-/** Tables that LevelDB keeps open. */
 const OPEN_FILES_MAX = 1_000;
 
-/** Records by their keys: LevelDB's, or those of `SortedTables`. */
+/** An ordered key-value store, implemented by LevelDB and by `SortedTables`. */
 export interface Records {
   readonly location: string;
   batch(): DatabaseBatch;
   getSync(key: Buffer): Buffer | undefined;
-  /** As of the call; LevelDB looks on another thread, `SortedTables` in short turns. */
+  /** Reads the keys as of the call. LevelDB uses a worker thread, and `SortedTables` yields to the event loop. */
   getMany(keys: Buffer[]): Promise<(Buffer | undefined)[]>;
-  /** Shows what is there when it is created, whatever is written later. */
+  /** Iterates over a snapshot taken at the time of the call. */
   iterator(options: IteratorOptions): DatabaseIterator;
-  /** Bytes of tables that hold the keys in [start, end), roughly; what is not in a table yet does not count. */
+  /** Estimates the disk size of the keys in [start, end). Records that are not in a table yet are not counted. */
   approximateSize(start: Buffer, end: Buffer): Promise<number>;
   close(): Promise<void>;
 }
 
-/** The part of LevelDB that the store stands on. */
+/** The subset of LevelDB's API that the store uses. */
 export interface LevelDatabase extends Records {
   compactRange(start: Buffer, end: Buffer): Promise<void>;
 }
 
-/** What the store stands on; the tests put a recording one in its place. See SplitDatabase. A batch is of latest versions or of others, and not of both. */
+/** The store's storage layer, see `SplitDatabase`. A batch must not mix `L` records with other records. */
 export interface Database extends Records {
-  /** The records of latest versions where they lie: for those who read many. As `iterator`, of one moment. */
+  /** Scans a snapshot of the latest versions without copying the records. */
   latest(options: LatestOptions): LatestRecords;
-  /** The records of changes as LevelDB has them, for `eachChange`; ascending. */
+  /** Iterates over the raw change records in ascending order, without expanding packs. See `eachChange`. */
   storedChanges(options: IteratorOptions): DatabaseIterator;
-  /** No durable `L` record is newer than this revision; null when that is not known. */
+  /** An upper bound on the revisions of the durable `L` records, or null if it is unknown. */
   readonly latestRevision: number | null;
   /**
-   * Flushes LevelDB's write buffer. Every earlier record but the `L` records is then durable, once the
-   * directory is synced (S2). Writes may go on meanwhile. LevelDB reports an error only with the next write,
-   * so a write must follow.
+   * Flushes LevelDB's write buffer without blocking writes. All earlier records except `L` records are durable once the
+   * directory is synced (S2). A write must follow, because LevelDB reports a flush error only on the next write.
    */
   flushChanges(): Promise<void>;
-  /**
-   * Flushes the write buffer of the sorted tables, which holds the `L` records that came in batches. They are
-   * durable, with their files' names, when this resolves.
-   */
+  /** Makes the `L` records that were written in batches durable, including the directory entries of their tables. */
   flushLatest(): Promise<void>;
   /**
-   * Writes a memtable's `L` records as one durable table. `revision` is the newest among them. No record of
-   * these keys may be written meanwhile.
+   * Writes a memtable's `L` records as one durable table. `revision` is the newest revision among them. The same keys
+   * must not be written concurrently.
    */
   addLatest(entries: EntrySource, revision: number): Promise<void>;
   /**
-   * Rewrites the packs in [start, end) without their removed changes. The batches must be written in order,
-   * and change nothing that can be read. A pack is always in one batch with the records that belong to it.
+   * Yields batches that rewrite the packs in [start, end) without their removed changes. The batches must be written in
+   * order and do not affect reads. A pack and its removal marks are always in the same batch.
    */
   repackedChanges(start: Buffer, end: Buffer, newBatch: () => DatabaseBatch): AsyncIterable<DatabaseBatch>;
   /**
-   * Has LevelDB compact [start, end), so that removed changes give back their room. Writes may go on
-   * meanwhile. LevelDB reports an error only with the next write.
+   * Compacts [start, end) in LevelDB to free the space of removed changes, without blocking writes. LevelDB reports an
+   * error only on the next write.
    */
   mergeChanges(start: Buffer, end: Buffer): Promise<void>;
 }
 
 export interface DatabaseBatch {
-  /** Copies both. */
+  /** Copies the key and the value. */
   put(key: Buffer, value: Buffer): unknown;
   del(key: Buffer): unknown;
   write(options: { sync: boolean }): Promise<void>;
@@ -83,48 +78,48 @@ export interface IteratorOptions {
   readonly gte: Buffer;
   readonly lt: Buffer;
   readonly reverse: boolean;
-  /** A single call reads no more than this, but at least one entry. */
+  /** The size limit for one `nextv` call, which still returns at least one entry. */
   readonly highWaterMarkBytes: number;
 }
 
 export interface LatestOptions extends Omit<IteratorOptions, "highWaterMarkBytes"> {
-  /** Most of the range will be read, so much of it is read at once from the beginning. */
+  /** True if most of the range will be read, so the scan should use large reads from the start. */
   readonly isLong: boolean;
 }
 
-/** Goes over records one by one. */
+/** A cursor over `L` records. */
 export interface LatestRecords {
-  /** `current` is the next one, or null at the end; otherwise `load` is to be awaited. */
+  /** True if `current` is valid. Otherwise the caller must await `load` first. */
   readonly isLoaded: boolean;
-  /** Its place is good until `advance`, and its bytes never change. One that is removed comes as well. */
+  /** The current record (removals included), or null at the end. `advance` overwrites `place`, but not `bytes`. */
   readonly current: { readonly bytes: Buffer; readonly place: Readonly<EntryPlace> } | null;
   load(): Promise<void>;
   advance(): void;
-  /** Tells that so many records lacked a value that `filler` could put into them. To be called before `close`. */
+  /** Reports how many values the scan had to look up, which `filler` could inline. Call it before `close`. */
   lookedUp?(values: number, filler: EntryFiller): void;
   close(): Promise<void>;
 }
 
 export interface DatabaseIterator {
-  /** Up to `count` entries, none at the end. */
+  /** Returns up to `count` entries, or an empty array at the end. */
   nextv(count: number): Promise<[Buffer, Buffer][]>;
   close(): Promise<void>;
 }
 
-/** LevelDB's own knobs; the tables of the latest versions go by the first one as well. The defaults are measured: docs/internals/decisions/0004-store-layout.md. */
+/** LevelDB's tuning options. docs/internals/decisions/0004-store-layout.md explains the defaults. */
 export interface DatabaseOptions {
   /**
-   * The size of LevelDB's write buffer (its own memtable), and of that of the sorted tables. Each holds up to
-   * two. The store's memtable has `memtableBytesMax`.
+   * The size of LevelDB's write buffer, and also of the sorted tables' write buffer. Each may hold two buffers. The
+   * store's own memtable is limited by `memtableBytesMax`.
    */
   readonly writeBufferBytes: number;
-  /** Cache of uncompressed blocks of tables. */
+  /** The size of LevelDB's cache of uncompressed blocks. */
   readonly blockCacheBytes: number;
-  /** A table is written, read and cached in blocks of about this size. */
+  /** The approximate size of a block, the unit in which tables are written, read and cached. */
   readonly blockBytes: number;
-  /** A table that comes out of a compaction has at most about this size. */
+  /** The approximate maximum size of a table produced by a compaction. */
   readonly tableBytes: number;
-  /** Compress tables with Snappy. */
+  /** Whether to compress tables with Snappy. */
   readonly compression: boolean;
   /** The sorted tables are merged into one once scans have wasted this many steps for each of their entries. */
   readonly scanStepsPerEntry?: number;
@@ -136,9 +131,9 @@ export type OpenDatabase = (
 ) => Promise<Database>;
 
 /**
- * Opens LevelDB, which first recovers what its logs hold, and the tables of latest versions within its directory.
- * @throws {StoreCorruptError} one must exist and does not, or LevelDB finds its files damaged.
- * @throws {StoreOpenError} any other reason, a lock held by another process among them.
+ * Opens LevelDB, which recovers its logs, and the sorted tables inside its directory.
+ * @throws {StoreCorruptError} the database is missing or corrupt.
+ * @throws {StoreOpenError} any other failure, such as a lock held by another process.
  */
 export const openDatabase: OpenDatabase = async (location, options) => {
   const changes = new CheckedLevel(await openLevel(location, options));
@@ -150,17 +145,17 @@ export const openDatabase: OpenDatabase = async (location, options) => {
   }
 };
 
-/** Where the tables of the latest versions lie. */
+/** Returns the directory of the sorted tables, which hold the latest versions. */
 export function latestPath(location: string): string {
   return join(location, "tables");
 }
 
-/** Where format 2 had a LevelDB of the latest versions. */
+/** Returns the directory of the second LevelDB in which format 2 kept the latest versions. */
 export function levelOfLatestPath(location: string): string {
   return join(location, "latest");
 }
 
-/** Opens LevelDB alone, without checksums. Fails as `openDatabase` does. */
+/** Opens only LevelDB, without record checksums. It throws the same errors as `openDatabase`. */
 export async function openLevel(
   location: string,
   options: DatabaseOptions & { readonly create: boolean },
@@ -185,7 +180,7 @@ export async function openLevel(
     const failure = levelFailure(location, cause);
     throw failure instanceof StoreCorruptError ? failure : new StoreOpenError(location, cause);
   }
-  // `level` is typed for browsers too, where some of this is missing. On Node.js it is classic-level, which has it.
+  // The types of `level` also cover browsers and omit some methods. On Node.js it is classic-level, which has them.
   const database = level as unknown as LevelDatabase;
   const chained = database.batch.bind(database);
   const first = chained();
@@ -198,12 +193,12 @@ export async function openLevel(
   return Object.assign(database, { batch: () => batches.take() });
 }
 
-/** The write that must follow `flushChanges`. */
+/** Adds the dummy write that must follow `flushChanges`. */
 export function putBarrier(batch: DatabaseBatch): void {
   batch.put(BARRIER_KEY, MARK);
 }
 
-/** LevelDB would say "invalid argument" where its directory is gone. */
+/** Reports a missing directory clearly. LevelDB would only say "invalid argument". */
 async function expectDatabase(location: string): Promise<void> {
   try {
     await access(join(location, "CURRENT"));

@@ -5,39 +5,37 @@ import { dirname } from "node:path";
 import { fileSystemSpace } from "./file-system-space.js";
 import { isError } from "../bytes/errors.js";
 
-/** What the checkpoint asks of the disk; the tests break it off at every step. */
+/** The file operations that the store uses. Tests substitute an implementation that injects failures. */
 export interface FileSystem {
-  /** Null when there is none. */
+  /** Returns null if the file does not exist. */
   readFile(path: string): Promise<Buffer | null>;
-  /** Creates or replaces the file and syncs its bytes; its name is durable only after `syncDirectory`. */
+  /** Creates or replaces the file and syncs it. Its directory entry is durable only after `syncDirectory`. */
   writeFile(path: string, bytes: Buffer): Promise<void>;
   rename(from: string, to: string): Promise<void>;
-  /** Makes the names in a directory durable. */
   syncDirectory(path: string): Promise<void>;
   list(path: string): Promise<string[]>;
-  /** Removes a file or a directory with all that is in it, if it is there. */
+  /** Removes a file or directory recursively. Does nothing if it does not exist. */
   remove(path: string): Promise<void>;
-  /** Creates a directory and those above it, durably. */
+  /** Durably creates a directory and any missing parents. */
   makeDirectory(path: string): Promise<void>;
-  /** Creates a file, or empties the one that is there, to be written from its beginning on. */
+  /** Creates or truncates a file for sequential writing. */
   createFile(path: string): Promise<WritableFile>;
-  /** Opens a file that nobody writes any more. */
+  /** Opens an immutable file for reading. */
   openFile(path: string): Promise<ReadableFile>;
-  /** Bytes that are free where the path is. */
   freeBytes(path: string): Promise<number>;
 }
 
 export interface WritableFile {
-  /** Writes behind what was written before. One at a time; `bytes` are not to be changed until it resolves. */
+  /** Appends to the file. Calls must not overlap, and `bytes` must not change until the promise resolves. */
   write(bytes: Buffer): Promise<void>;
   sync(): Promise<void>;
   close(): Promise<void>;
 }
 
 export interface ReadableFile {
-  /** Its length. */
+  /** The file size. */
   readonly bytes: number;
-  /** Fills `target` with what stands at `position`. @throws when the file ends before that. */
+  /** Fills `target` with the bytes at `position`. @throws if the file is too short. */
   readSync(target: Buffer, position: number): void;
   read(target: Buffer, position: number): Promise<void>;
   close(): Promise<void>;
@@ -104,7 +102,7 @@ export const nodeFileSystem: FileSystem = {
   async makeDirectory(path) {
     const first = await mkdir(path, { recursive: true });
     if (first === undefined) return;
-    // A new directory's name is in the one above it: every one that got a new name is synced.
+    // Sync the parent of every directory that was created, because the parent holds its directory entry.
     let parent = dirname(path);
     await nodeFileSystem.syncDirectory(parent);
     while (parent !== dirname(first)) {
@@ -122,7 +120,7 @@ class NodeWritableFile implements WritableFile {
   }
 
   async write(bytes: Buffer): Promise<void> {
-    // A write may be short.
+    // A single write may be partial.
     for (let written = 0; written < bytes.length;)
       written += (await this.#file.write(bytes, written, bytes.length - written)).bytesWritten;
   }

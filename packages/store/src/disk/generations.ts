@@ -11,7 +11,7 @@ export function databasePath(directory: string, generation: number): string {
   return join(directory, `store-${generation}`);
 }
 
-/** The numbers of the LevelDBs in a group's directory. */
+/** Lists the generation numbers of the `store-<generation>` directories. */
 export async function generationsIn(directory: string, fileSystem: FileSystem): Promise<number[]> {
   const generations: number[] = [];
   for (const name of await fileSystem.list(directory)) {
@@ -22,8 +22,8 @@ export async function generationsIn(directory: string, fileSystem: FileSystem): 
 }
 
 /**
- * Creates an empty LevelDB beside the one that is live, and removes what earlier tries left; older ones than that are for `OldGenerations`.
- * Its number is above all in the directory: a removal that a power loss takes back must not mix with what is new.
+ * Creates an empty database next to the live one, and removes the leftovers of earlier attempts. The new generation
+ * number is above all existing ones, so that files whose removal a power loss undoes cannot mix with the new files.
  */
 export async function createNextGeneration(
   directory: string,
@@ -35,7 +35,7 @@ export async function createNextGeneration(
   const found = await generationsIn(directory, fileSystem);
   const namedBy = async (path: string): Promise<number> => {
     const checkpoint = await readCheckpointOrDamage(fileSystem, path);
-    // A damaged file may name any of them. They go once the snapshot has taken their place.
+    // A corrupt checkpoint could refer to any generation, so all are kept until a snapshot replaces them.
     return checkpoint instanceof StoreCorruptError ? Math.max(0, ...found) : (checkpoint?.generation ?? 0);
   };
   const live = await namedBy(checkpointPath(directory));

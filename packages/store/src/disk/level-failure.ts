@@ -1,17 +1,17 @@
 import { StoreCorruptError, StoreFailedError, isError } from "../bytes/errors.js";
 
 const OF_THE_SYSTEM = /^IO error: /;
-/** How LevelDB tells of a file of its own that is too short, or gone. */
+/** Matches the I/O errors that LevelDB reports for a truncated or missing file. */
 const MISSING_BYTES = /: (Invalid argument|No such file or directory)$/;
 
 /**
- * LevelDB meets most damage only when it reads a table, and names neither the place nor, without a code, what kind of failure it is.
- * Returns any other error as it is.
+ * Classifies a LevelDB error as corruption or as an I/O failure, and returns other errors unchanged. LevelDB finds most
+ * corruption only while reading a table, and does not always give such errors a code.
  */
 export function levelFailure(location: string, error: unknown): unknown {
   const told = error instanceof StoreFailedError ? error.cause : error;
   if (!isError(told)) return error;
-  // Damage that the store found itself, whatever it was about to do with it: that is no disk which fails, and to start again is of no use.
+  // Corruption that the store detected itself is unwrapped, because unlike an I/O failure it survives a restart.
   if (told instanceof StoreCorruptError) return told;
   const isOfTheSystem = OF_THE_SYSTEM.test(told.message);
   const isDamage =

@@ -3,17 +3,13 @@ import type { Database, DatabaseBatch } from "./database.js";
 import type { FileSystem } from "./file-system.js";
 import type { WriteQueue } from "./write-queue.js";
 
-/** The parts of the store that make LevelDB's writes durable. */
 export interface DurabilityTarget {
   readonly queue: WriteQueue;
   readonly database: Database;
   readonly fileSystem: FileSystem;
 }
 
-/**
- * Makes every entry durable that was handed over before the call, by a flush of LevelDB's write buffer (S2).
- * Writes may go on meanwhile.
- */
+/** Makes all entries queued before the call durable by flushing LevelDB's write buffer (S2). Writes may continue. */
 export async function makeDurable(target: DurabilityTarget): Promise<void> {
   const { database, queue } = target;
   await queue.drained();
@@ -21,7 +17,7 @@ export async function makeDurable(target: DurabilityTarget): Promise<void> {
   await confirmLevelFlush(target);
 }
 
-/** Writes a batch of records that lie among old ones; durable when it resolves. */
+/** Durably writes a batch whose keys fall among old records. See `WriteQueue.writeApart`. */
 export async function writeApart(target: DurabilityTarget, batch: DatabaseBatch): Promise<void> {
   await target.queue.writeApart(batch);
   await confirmLevelFlush(target);
@@ -33,7 +29,7 @@ async function confirmLevelFlush({ database, fileSystem, queue }: DurabilityTarg
   await fileSystem.syncDirectory(database.location);
 }
 
-/** Makes both LevelDB and the sorted tables durable. Nothing else may write meanwhile. */
+/** Makes both LevelDB and the sorted tables durable. There must be no concurrent writes. */
 export async function makeAllDurable(database: Database, fileSystem: FileSystem): Promise<void> {
   await database.flushChanges();
   const barrier = database.batch();

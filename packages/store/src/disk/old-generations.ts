@@ -4,17 +4,17 @@ import type { FileSystem } from "./file-system.js";
 import { rested } from "../bytes/turns.js";
 
 export interface OldGenerationsOptions {
-  /** Directories of LevelDBs whose place another one has taken. */
+  /** The directories of the generations that were replaced. */
   readonly locations: readonly string[];
   readonly fileSystem: FileSystem;
-  /** One could not be removed. */
+  /** Called when a directory could not be removed. */
   readonly onNotRemoved: (error: Error) => void;
 }
 
 /**
- * Removes LevelDBs whose place another one has taken while that one is in use: many gibibytes take their time. They go file after
- * file with a rest behind each, since thousands at once would keep the log's syncs waiting for the disk and for libuv's threads.
- * What a close or a crash leaves of them goes behind the next opening. Until then it counts for nobody: the D file names the other one (S3, S10).
+ * Removes replaced generations in the background. It pauses after each file, because deleting thousands at once would
+ * make the log's syncs wait for the disk and for libuv's threads. Files left by a close or a crash are harmless, since
+ * the checkpoint names the new generation, and are removed after the next open (S3, S10).
  */
 export class OldGenerations {
   readonly #options: OldGenerationsOptions;
@@ -26,7 +26,7 @@ export class OldGenerations {
     this.#removal = this.#removeAll();
   }
 
-  /** Waits for the file that is being removed, and leaves the others. */
+  /** Waits for the current file to be removed, and leaves the rest. */
   async stop(): Promise<void> {
     this.#stopped = true;
     await this.#removal;

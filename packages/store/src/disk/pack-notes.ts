@@ -4,22 +4,29 @@ import type { DatabaseBatch } from "./database.js";
 import { StoreCorruptError } from "../bytes/errors.js";
 import { readUint32, writeUint32 } from "../bytes/uint32.js";
 
-/** No record of a version begins with it, see record.ts. Three more bytes make the notes behind it lie as numbers do. */
+/**
+ * The first byte of a notes record. No version record starts with it (see record.ts). Three bytes of padding follow.
+ */
 const NOTED = 0x81;
 const HEAD_BYTES = 4;
 const NUMBER_BYTES = 4;
 const TWO_POW_32 = 2 ** 32;
-/** Of a pack: how many bytes it has, 0 where it must be looked into; and how far before each of its changes the version lies that the change makes useless, 0: there is none. */
+/**
+ * A note holds the pack's size (0 means that the pack must be read), then for each change the distance in revisions to
+ * the version it replaces (0 means none).
+ */
 const NOTE_BYTES = NUMBER_BYTES * (1 + PACK_REVISIONS);
 const NO_KEY = Buffer.alloc(0);
 
-/** Of a change that a note cannot speak for: what it makes useless is found out by who looks at it. */
+/** Marks a change that a note cannot describe, so that the collector has to read its pack. */
 export const UNNOTED = -1;
 
 /**
- * Writes down what packs behind one another make useless, as one record among them. The collection would otherwise read all of history back, which cost each
- * node half as much CPU as the puts had cost there. It is that of the empty key in the second revision of the first pack, where no change can be: with a prefix of their own such records would
- * make LevelDB merge tables that lie behind one another.
+ * Summarizes which versions a run of consecutive packs replaces. Without these notes the collector would have to read
+ * all history back, at half the CPU cost of the original puts.
+ *
+ * The notes are stored under the empty key at the first pack's second revision, which no change can use. A separate key
+ * prefix would make LevelDB's tables overlap and cause compactions.
  */
 export class PackNotes {
   #bytes = Buffer.allocUnsafeSlow(HEAD_BYTES + 64 * NOTE_BYTES);
@@ -31,7 +38,7 @@ export class PackNotes {
     this.#bytes[0] = NOTED;
   }
 
-  /** The next pack of `batch`. `superseded` has for each of its changes the revision that it makes useless, 0 for none, or UNNOTED. */
+  /** Adds the batch's next pack. `superseded` holds the revision that each change replaces, 0 for none, or UNNOTED. */
   add(batch: DatabaseBatch, first: number, packBytes: number, superseded: Float64Array): void {
     if (first !== this.#first + this.#packs * PACK_REVISIONS) this.putInto(batch);
     if (this.#packs === 0) this.#first = first;
@@ -47,35 +54,34 @@ export class PackNotes {
       const revision = superseded[i] ?? UNNOTED;
       const distance = revision === 0 ? 0 : first + i - revision;
       if (revision === UNNOTED || distance >= TWO_POW_32) isNoted = false;
-      // What comes out of a `Float64Array` is a floating-point number to V8.
+      // V8 treats values from a `Float64Array` as doubles, so `>>> 0` converts back to an integer.
       writeUint32(this.#bytes, at + NUMBER_BYTES * (1 + i), distance >>> 0);
     }
     writeUint32(this.#bytes, at, isNoted ? packBytes : 0);
   }
 
-  /** Ends the record: what comes later is not in it. */
+  /** Writes the accumulated notes to the batch and starts a new record. */
   putInto(batch: DatabaseBatch): void {
     const packs = this.#packs;
     this.#packs = 0;
-    // Of one pack it would save nothing.
+    // A note for a single pack would not save any reads.
     if (packs > 1)
       batch.put(changeKey(this.#first + 1, NO_KEY), this.#bytes.subarray(0, HEAD_BYTES + packs * NOTE_BYTES));
   }
 }
 
-/** Whether a record of LevelDB, with that key, has notes. */
 export function isNote(key: Buffer, record: Buffer): boolean {
   return key.length === CHANGE_PREFIX_BYTES && key[0] === CHANGE && record[0] === NOTED;
 }
 
-/** The packs that a record with notes speaks of, behind one another. */
+/** Decodes a notes record, which describes consecutive packs. */
 export class NotedPacks {
   readonly #note: Buffer;
-  /** Of the first pack. */
+  /** The first revision of the first pack. */
   readonly first: number;
   readonly length: number;
 
-  /** @throws {StoreCorruptError} the record has another length than such ones have; names the directory. */
+  /** @throws {StoreCorruptError} the record has an invalid length. */
   constructor(key: Buffer, note: Buffer, location: string) {
     this.#note = note;
     this.first = revisionOfChange(key) - 1;
@@ -85,12 +91,12 @@ export class NotedPacks {
     throw new StoreCorruptError(location, expected, `${note.length - HEAD_BYTES} bytes`);
   }
 
-  /** Bytes of a pack; 0 when it must be looked into. */
+  /** Returns the size of a pack, or 0 if the pack must be read. */
   packBytes(index: number): number {
     return readUint32(this.#note, HEAD_BYTES + index * NOTE_BYTES);
   }
 
-  /** The revision that a change of a pack makes useless; 0 for none. */
+  /** Returns the revision that a change in a pack replaces, or 0 for none. */
   superseded(index: number, place: number): number {
     const at = HEAD_BYTES + index * NOTE_BYTES + NUMBER_BYTES * (1 + place);
     const distance = readUint32(this.#note, at);

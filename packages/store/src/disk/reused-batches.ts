@@ -1,17 +1,17 @@
 import type { DatabaseBatch } from "./database.js";
 import { invariant } from "../bytes/errors.js";
 
-/** Batches that wait to be filled again. One is being filled and one written; the collector has a few more. */
+/** The pool size. Normally one batch is being filled and one written, and the collector uses a few more. */
 const SPARES_MAX = 4;
-/** A larger one is not kept: it never gives back what it has grown to. */
+/** Larger batches are not pooled, because a batch never shrinks its memory. */
 const SPARE_BYTES_MAX = 1024 * 1024;
 
 /**
- * The part of a chained batch of classic-level that outlives a write: what abstract-level documents as its private API. The public one ends with the
- * write, and leaves the batch's memory outside of V8 until V8 collects the batch, which it does not hurry to do for so small an object.
+ * The private API of a classic-level chained batch, as documented by abstract-level. The public API allows only one
+ * write per batch, and the native memory is then held until V8 gets around to collecting the small wrapper object.
  */
 export interface NativeBatch {
-  /** It has been attached to the database since it was made, which holds on to it until this. */
+  /** Detaches the batch from the database, which otherwise keeps a reference to it. */
   close(): Promise<void>;
   _put(key: Buffer, value: Buffer): void;
   _del(key: Buffer): void;
@@ -19,23 +19,22 @@ export interface NativeBatch {
   _write(options: { sync: boolean }): Promise<void>;
 }
 
-/** What makes them. */
 export interface NativeBatchSource {
-  /** Batches may be written: LevelDB's own close waits for those that are under way. */
+  /** Returns true while batches may be written. Closing LevelDB waits for the writes in progress. */
   isOpen(): boolean;
   batch(): NativeBatch;
 }
 
 /**
- * Whether a batch of LevelDB can be used like that. abstract-level lets an implementation take what is put in another way, and `_put` does nothing then: a later
- * classic-level may.
+ * Returns true if the batch implements the private API itself. A future classic-level might not, and the inherited
+ * `_put` would then silently do nothing.
  */
 export function isReusable(batch: object): batch is NativeBatch {
   const own: object = Object.getPrototypeOf(batch);
   return ["_put", "_del", "_clear", "_write"].every((name) => Object.hasOwn(own, name));
 }
 
-/** Batches that are filled again once they are written. That saves a store under 15,000 puts/s about 200 MiB, and a twelfth of its CPU time. */
+/** A pool of LevelDB batches. At 15,000 puts/s it saves about 200 MiB and a twelfth of the store's CPU time. */
 export class ReusedBatches {
   readonly #source: NativeBatchSource;
   readonly #spares: NativeBatch[] = [];
@@ -62,7 +61,7 @@ export class ReusedBatches {
 class ReusedBatch implements DatabaseBatch {
   readonly #source: NativeBatchSource;
   readonly #giveBack: (native: NativeBatch, bytes: number) => Promise<void>;
-  /** Null from `write` or `close` on: it may be another's then. */
+  /** Null after `write` or `close`, when the native batch may already have a new owner. */
   #native: NativeBatch | null;
   #bytes = 0;
 
@@ -86,7 +85,7 @@ class ReusedBatch implements DatabaseBatch {
     this.#open()._del(key);
   }
 
-  /** One whose write failed is not used again. */
+  /** A batch whose write fails is not returned to the pool. */
   async write(options: { sync: boolean }): Promise<void> {
     const native = this.#open();
     this.#native = null;

@@ -2,21 +2,20 @@ import type { Database } from "./database.js";
 import { ALL_CHANGES, ALL_LATEST } from "../record/record-keys.js";
 
 export interface StoreSizes {
-  /** Keys that are there. */
+  /** The number of live keys. */
   readonly keys: number;
-  /** The sorted tables of the latest versions, roughly. What is not in a table yet does not count. */
+  /** The approximate disk size of the sorted tables, which hold the latest versions. */
   readonly latestBytes: number;
-  /** LevelDB's tables of the changes, with the values that are too large for the latest versions, roughly. */
+  /** The approximate disk size of the history in LevelDB, including values too large for the sorted tables. */
   readonly historyBytes: number;
-  /** Changes that are in memory and in the log, but not in LevelDB yet. */
+  /** The size of the changes that are in memory and in the log, but not in LevelDB yet. */
   readonly unwrittenBytes: number;
-  /** What the latest versions take in memory. */
+  /** The memory used by latest versions and their values. */
   readonly cachedBytes: number;
-  /** What the latest versions without their values take in memory beside that. */
+  /** The memory used by the header cache, which holds latest versions without their values. */
   readonly headerBytes: number;
 }
 
-/** What LevelDB's tables take. */
 export async function sizesOf(database: Database): Promise<Pick<StoreSizes, "latestBytes" | "historyBytes">> {
   const [latestBytes, historyBytes] = await Promise.all([
     database.approximateSize(ALL_LATEST.gte, ALL_LATEST.lt),

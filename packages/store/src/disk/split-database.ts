@@ -15,12 +15,12 @@ import type { EntrySource } from "../tables/entries.js";
 import type { SortedTables } from "../tables/sorted-tables.js";
 
 /**
- * LevelDB and the tables of the latest versions, used as one.
+ * Combines LevelDB, which holds the changes, with the `SortedTables`, which hold the latest versions.
  *
- * Changes ascend: LevelDB moves their tables down and never merges them, as cheaply as can be. Latest versions come in the order of
- * their keys over all there are, each time anew, which is the most that a LevelDB can be asked for; see SortedTables.
+ * Change keys only ascend, so LevelDB moves their tables down its levels without rewriting them. Each flush of latest
+ * versions spans the whole key space, which would be LevelDB's worst case.
  *
- * A batch is of one of both: nothing is written to both at once, and a power loss can take from each what it leaves of the other (S1).
+ * A batch writes to only one of the two, and a power loss affects each independently (S1).
  */
 export class SplitDatabase implements Database {
   readonly #changes: LevelDatabase;
@@ -143,7 +143,7 @@ class SplitBatch implements DatabaseBatch {
   }
 }
 
-/** The records of the one, then those of the other, which come later in the order of keys. Both are of the same moment. */
+/** Iterates over the changes and then the latest versions, which sort after them. Both show the same moment. */
 class SplitIterator implements DatabaseIterator {
   readonly #changes: DatabaseIterator;
   readonly #latest: DatabaseIterator;
@@ -159,7 +159,7 @@ class SplitIterator implements DatabaseIterator {
       const entries = await this.#changes.nextv(count);
       if (entries.length > 0) return entries;
       this.#changesEnded = true;
-      // LevelDB keeps everything that is removed meanwhile, until then.
+      // Close early, because LevelDB cannot drop removed records while an iterator is open.
       await this.#changes.close();
     }
     return this.#latest.nextv(count);

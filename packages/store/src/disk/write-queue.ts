@@ -7,24 +7,24 @@ import { MARK } from "../record/record-keys.js";
 import { clearTimeout, setTimeout, type Timer } from "../bytes/timers.js";
 
 /**
- * A batch that need not be synced starts once it holds this much, or after this long. Handing a write to another thread
- * costs the event loop 30 to 60 µs, as much as a dozen puts; nobody waits for it, since memory has the changes.
+ * An unsynced batch is written once it reaches this size or this delay. Starting a write costs the event loop 30 to 60
+ * µs, as much as a dozen puts. The delay does not affect readers, because the changes are in memory.
  */
 const WRITE_BYTES_MIN = 256 * 1024;
 const WRITE_DELAY_MS = 40;
 
-/** Whole entries that go to LevelDB as one batch (S5). */
+/** Complete entries that are written to LevelDB as one batch (S5). */
 class Group {
   readonly batch: DatabaseBatch;
-  /** By the lease, the keys of the records in its index of leases. */
+  /** The lease index keys added by this batch, by lease. */
   readonly attached = new Map<number, Buffer[]>();
   bytes = 0;
-  /** Of the last change in it; null: there is none. */
+  /** The revision of the batch's last change, or null if it has none. */
   lastRevision: number | null = null;
   sync = false;
-  /** It gets a table of its own. */
+  /** True if the batch must end up in its own LevelDB table. */
   isApart = false;
-  /** Settled when LevelDB has the batch; made when somebody waits. */
+  /** Settles when the batch is written. It is created on demand. */
   done: Promise<void> | null = null;
   settle: ((error: Error | null) => void) | null = null;
 
@@ -41,27 +41,26 @@ class Group {
 }
 
 /**
- * The only way into LevelDB: one batch at a time, in order (S5). Changes that are handed over during a write,
- * or shortly after one, go into the next batch. Readers need not wait for it, since the memtables have every
- * change that LevelDB lacks.
+ * Serializes all writes to LevelDB, one batch at a time (S5). Changes that arrive during or shortly after a write go
+ * into the next batch. Readers need not wait, because the memtables hold every change that LevelDB lacks.
  */
 export class WriteQueue {
   readonly #database: Database;
   readonly #unwrittenBytesMax: number;
-  /** Told when a write failed; set by the store before it writes anything. */
+  /** Called when a write fails. The store sets it before the first write. */
   onFailure: (error: Error) => void = () => undefined;
-  /** Of the group that is being filled. */
+  /** Packs the changes of `#filling`. */
   readonly #changes = new ChangeRun();
   #filling: Group | null = null;
   #writing: Group | null = null;
-  /** No entry's; go before what is being filled, in their order. */
+  /** Batches that belong to no log entry. They are written in order, before `#filling`. */
   readonly #aside: Group[] = [];
-  /** Between `open` and `handOver` the filling group may end in half an entry. */
+  /** True between `open` and `handOver`, when `#filling` may end with an incomplete entry. */
   #entryOpen = false;
-  /** Those who wait for the end of that. */
+  /** The callers of `handedOver` that are waiting for the open entry. */
   #waiting: (() => void)[] = [];
   #writtenRevision: number;
-  /** Of the last change that it took. */
+  /** The revision of the last change added to the queue. */
   #takenRevision: number;
   #failure: Error | null = null;
   #timer: Timer | null = null;
@@ -82,7 +81,7 @@ export class WriteQueue {
     return (this.#filling?.bytes ?? 0) + (this.#writing?.bytes ?? 0);
   }
 
-  /** Nothing is written to LevelDB until `handOver`, so that it never gets a part of an entry. */
+  /** Begins an entry. The current batch is held until `handOver`, so that LevelDB never gets part of an entry. */
   open(): void {
     invariant(!this.#entryOpen, "entries are handed over before others are begun (S5)");
     this.#entryOpen = true;
@@ -92,12 +91,12 @@ export class WriteQueue {
     return this.#entryOpen;
   }
 
-  /** Resolves when what is open is handed over, or the store has failed: what stands between entries waits for it (S5). */
+  /** Resolves when the open entry is handed over or the store fails (S5). */
   handedOver(): Promise<void> {
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
-  /** Takes the key of a record that says what is attached to the lease. It stays as it is. */
+  /** Adds a record to the lease index. The queue keeps `key`, so the caller must not modify it. */
   attach(lease: number, key: Buffer): void {
     invariant(this.#entryOpen, "a record belongs to an entry that was begun (S5)");
     const { attached, batch } = this.#group();
@@ -107,7 +106,7 @@ export class WriteQueue {
     else others.push(key);
   }
 
-  /** Such keys that LevelDB has not got yet. What they name may have been taken off since. */
+  /** Returns the lease's index keys that are not in LevelDB yet. Some may have been detached again since. */
   attachedTo(lease: number): Buffer[] {
     return [this.#writing, this.#filling].flatMap((group) => group?.attached.get(lease) ?? []);
   }
@@ -117,7 +116,7 @@ export class WriteQueue {
     this.#group().batch.del(key);
   }
 
-  /** Takes the change that comes next, see `ChangeRun`. */
+  /** Adds the next change. See `ChangeRun.add`. */
   change(place: ChangePlace, revision: number, sub: number, superseded: number): void {
     invariant(this.#entryOpen, "a change belongs to an entry that was begun (S5)");
     const group = this.#group();
@@ -127,14 +126,15 @@ export class WriteQueue {
     group.bytes += place.to - place.from;
   }
 
-  /** A return may lead to where the changes are now: none of them shares a record with one that comes later (S3). */
+  /** Ends the current pack, because a checkpoint may be taken here and a pack must not span a checkpoint (S3). */
   cut(): void {
     if (this.#filling !== null) this.#changes.end(this.#filling.batch);
   }
 
   /**
-   * Ends what `open` began; it is written soon, or at once when `sync`. Returns null when the caller may go on at once, else a promise: of
-   * the synced write when `sync`, of room when more than `unwrittenBytesMax` would be in memory only.
+   * Ends the open entry and schedules its write, immediately if `sync` is set. Returns null if the caller may continue.
+   * Otherwise returns a promise that resolves after the synced write or, without `sync`, once the backlog is within
+   * `unwrittenBytesMax`.
    */
   handOver(sync: boolean): Promise<void> | null {
     this.#endEntry();
@@ -156,10 +156,7 @@ export class WriteQueue {
     await last;
   }
 
-  /**
-   * Hands over a batch that is no entry's and holds no change: it comes before every entry that is handed over later.
-   * Resolves when LevelDB has it.
-   */
+  /** Writes a batch without change records, ahead of all entries that are handed over later. */
   writeAside(batch: DatabaseBatch, sync: boolean): Promise<void> {
     const group = new Group(batch);
     group.sync = sync;
@@ -167,8 +164,9 @@ export class WriteQueue {
   }
 
   /**
-   * The same of records that lie among old ones: they are in a table of their own when it resolves, unless LevelDB has an error that it keeps to itself (S2). In a table with the newest
-   * changes they would make LevelDB merge all tables that lie between, which are most of its data.
+   * Like `writeAside`, but flushes before and after, so that the batch gets its own table. If keys among old records
+   * shared a table with the newest changes, LevelDB would compact all tables in between, which is most of its data.
+   * LevelDB reports a flush error only on the next write (S2).
    */
   writeApart(batch: DatabaseBatch): Promise<void> {
     const group = new Group(batch);
@@ -177,8 +175,8 @@ export class WriteQueue {
   }
 
   /**
-   * Writes something with `sync: true` behind everything that was handed over, so that LevelDB's errors come out: the
-   * entries that wait to be written, else the removal of a record that is not there.
+   * Performs a synced write after all queued entries, so that LevelDB reports any pending error. If no changes are
+   * waiting, it deletes a nonexistent record.
    */
   async barrier(): Promise<void> {
     while (this.#entryOpen) await this.handedOver();
@@ -187,7 +185,7 @@ export class WriteQueue {
     await this.handOver(true);
   }
 
-  /** Everybody who waits now or later gets `error`. */
+  /** Rejects all current and future waiters with `error`. */
   fail(error: Error): void {
     this.#failure ??= error;
     this.#stopTimer();
@@ -195,7 +193,7 @@ export class WriteQueue {
     for (const group of [this.#writing, ...this.#aside, this.#filling]) group?.settle?.(error);
   }
 
-  /** Gives up what was not handed over. Call it when `drained` has resolved or the store has failed. */
+  /** Discards unwritten batches. Call it after `drained` has resolved or the store has failed. */
   async close(): Promise<void> {
     this.#stopTimer();
     await this.#filling?.batch.close();
@@ -221,7 +219,7 @@ export class WriteQueue {
     return this.#filling;
   }
 
-  /** Starts the next batch if somebody waits for it or it is large enough, else sees to it that it starts soon. */
+  /** Starts the next batch if it is awaited or large enough. Otherwise sets a timer for it. */
   #schedule(): void {
     if (this.#writing !== null) return;
     if (this.#aside.length > 0) {

@@ -9,15 +9,15 @@ import { compareKeys } from "../tables/key-order.js";
 import type { ValueSlabs } from "./value-slabs.js";
 import type { CheckpointMarks, Version } from "../record/version.js";
 
-/** No change begins further behind in its slab: a large one has a slab of its own. */
+/** A change's offset in its slab is always below this value, because a large change gets its own slab. */
 const ADDRESSES_PER_SLAB = 2 ** 16;
 const ADDRESSES_MIN = 1_024;
-/** Two mebibytes of addresses. */
+/** An address array with more entries than this (2 MiB) is not reused. */
 const REUSED_CHANGES_MAX = 2 ** 18;
-/** What a change takes beside its record and the record's key. */
+/** The memory that a change uses in addition to its record and record key. */
 export const CHANGE_OVERHEAD_BYTES = LENGTHS_BYTES + Float64Array.BYTES_PER_ELEMENT;
 
-/** A key, and the value that a put gives it, where they lie: views of them would be most of what a put leaves to the garbage collector. */
+/** The key and value of a put, as byte ranges. Buffer views would be most of the garbage that a put creates. */
 export interface PlacedPut {
   readonly keySource: Uint8Array;
   readonly keyFrom: number;
@@ -28,28 +28,29 @@ export interface PlacedPut {
 }
 
 /**
- * Changes in their order, as bytes. LevelDB gets its records from here, and readers find here what it has not got yet. As objects they would live just long
- * enough for the garbage collector to copy each of them twice.
+ * Stores a memtable's changes in order, as encoded bytes. LevelDB's records are written from here, and readers find
+ * here the changes that LevelDB does not have yet. Objects would live just long enough for V8's garbage collector to
+ * copy each of them twice.
  */
 export class ChangeMemory {
   readonly #values: ValueSlabs;
   readonly #location: string;
   readonly #slabs: Slab[] = [];
   #isLent = false;
-  /** Of all changes, in their order. */
+  /** The addresses of all changes, in order. */
   #addresses = new Float64Array(ADDRESSES_MIN);
   #count = 0;
-  /** What was appended last, and the number of the slab that it lies in. */
+  /** The location of the last appended change, and the number of its slab. */
   readonly last = new ChangePlace();
   lastSlab = 0;
 
-  /** The changes lie in the slabs of `values`, where their values are found by other readers. `location` is named when a record is damaged. */
+  /** Changes are stored in the slabs of `values`, which double as the value cache. `location` is used in errors. */
   constructor(values: ValueSlabs, location: string) {
     this.#values = values;
     this.#location = location;
   }
 
-  /** Writes the change that comes next; returns its address. `put` has no value where a key is deleted. */
+  /** Appends a change and returns its address. For a deletion, the value in `put` is empty. */
   append(put: PlacedPut, before: Predecessor, next: NextVersion, marks: CheckpointMarks): number {
     const { keySource, keyFrom, keyTo, valueSource, valueFrom, valueTo } = put;
     const valueBytes = valueTo - valueFrom;
@@ -70,14 +71,14 @@ export class ChangeMemory {
     return this.#note(slab, at);
   }
 
-  /** Says where the change with that address lies, until `drop`: whoever needs it for longer calls `lend` before. */
+  /** Points `place` at the change with this address. The bytes are valid until `drop`, unless `lend` was called. */
   locate(address: number, place: ChangePlace): void {
     const slab = Math.floor(address / ADDRESSES_PER_SLAB);
-    // An address is a floating-point number to V8, and so would be every place that comes of it, from then on and for all changes: to compare bytes takes up to twice as long then.
+    // `| 0` keeps V8 from representing all derived offsets as doubles, which would halve the speed of key comparisons.
     place.read((this.#slabs[slab] as Slab).bytes, (address - slab * ADDRESSES_PER_SLAB) | 0);
   }
 
-  /** Has the processor fetch the beginning of the change with that address, which in most cases includes key and header. */
+  /** Prefetches the start of a change, which usually includes its key and header, into the CPU cache. */
   prefetch(address: number): void {
     const slab = Math.floor(address / ADDRESSES_PER_SLAB);
     const { bytes } = this.#slabs[slab] as Slab;
@@ -85,12 +86,12 @@ export class ChangeMemory {
     PREFETCHED[0] = (bytes[at] as number) | (bytes[Math.min(at + 60, bytes.length - 1)] as number);
   }
 
-  /** Somebody goes through it in their own time: what is in here, and what comes, stays for as long as they hold on to it. */
+  /** Prevents the reuse of this memory, so that a reader may keep using it after `drop`. */
   lend(): void {
     this.#isLent = true;
   }
 
-  /** Nobody reads in here any more, but for those it was lent to. */
+  /** Releases the slabs. Only readers that called `lend` may still use them. */
   drop(): void {
     for (const slab of this.#slabs) {
       if (this.#isLent) slab.isLent = true;
@@ -98,7 +99,7 @@ export class ChangeMemory {
     }
   }
 
-  /** Makes it empty, behind `drop`, and keeps what it took for addresses. False when it was lent, or had more changes than are kept room for. */
+  /** Empties the object after `drop`, keeping its address array. Returns false if it was lent or is too large. */
   reuse(): boolean {
     if (this.#isLent || this.#count > REUSED_CHANGES_MAX) return false;
     this.#slabs.length = 0;
@@ -106,12 +107,11 @@ export class ChangeMemory {
     return true;
   }
 
-  /** The version that the change with that address made. */
   version(address: number): Version {
     return this.#versionAt(address, PLACE);
   }
 
-  /** The versions that the changes from `revision` on made, in their order. Nothing may be appended meanwhile. */
+  /** Yields the versions from `revision` on, in order. Nothing may be appended during the iteration. */
   *since(revision: number): Generator<Version, void, void> {
     const place = new ChangePlace();
     for (let i = this.#firstFrom(revision, place); i < this.#count; i++) {
@@ -119,7 +119,7 @@ export class ChangeMemory {
     }
   }
 
-  /** The version of a key that was made at `revision`; null when it is not here. */
+  /** Returns the version of `key` written at `revision`, or null if it is not stored here. */
   find(key: Buffer, revision: number): Version | null {
     const place = new ChangePlace();
     for (let i = this.#firstFrom(revision, place); i < this.#count; i++) {
@@ -133,7 +133,7 @@ export class ChangeMemory {
     return null;
   }
 
-  /** Its value is a part of the slab, which is lent with it. */
+  /** The returned version refers to the slab, so the slab is marked as lent. */
   #versionAt(address: number, place: ChangePlace): Version {
     this.locate(address, place);
     (this.#slabs[Math.floor(address / ADDRESSES_PER_SLAB)] as Slab).isLent = true;
@@ -141,7 +141,7 @@ export class ChangeMemory {
     return decodeRecord(bytes.toString("latin1", keyFrom, headerFrom), bytes, this.#location, headerFrom, to);
   }
 
-  /** Gives the change that begins there its address. */
+  /** Registers the change at offset `at` of the slab, and returns its address. */
   #note(slab: Slab, at: number): number {
     if (this.#slabs.at(-1) !== slab) {
       this.#slabs.push(slab);
@@ -158,7 +158,7 @@ export class ChangeMemory {
     return address;
   }
 
-  /** Where the changes of `revision` or a later one begin, by halving. */
+  /** Returns the index of the first change at or above `revision`. */
   #firstFrom(revision: number, place: ChangePlace): number {
     let low = 0;
     let high = this.#count;

@@ -5,22 +5,21 @@ import type { ValueSlabs } from "./value-slabs.js";
 import type { Version } from "../record/version.js";
 
 /**
- * A bucket of the hash table has this many places, which fill two lines of the processor's cache. With a
- * third of all places taken, fewer than one key in 10,000 finds its bucket full; with 8 places it would be
- * one in 200. A full bucket evicts an entry, and until that version is flushed, every miss in this cache must
- * also search the memtables.
+ * The number of cells in a bucket of the hash table, which fill two CPU cache lines. At a load factor of one third,
+ * fewer than 1 in 10,000 keys find their bucket full (1 in 200 with 8 cells). A full bucket evicts an entry, and until
+ * that version is flushed, every miss in this cache must also search the memtables.
  */
 const WAYS = 16;
-/** A place is two words: the key's hash, and the position of its entry (see `#places`). */
+/** A cell has two words: the key's hash and the position of its entry (see `#cells`). */
 const PLACE_WORDS = 2;
 const BUCKET_WORDS = WAYS * PLACE_WORDS;
 /** Longer keys are not cached: they are rare, and each would evict many others. */
 export const KEY_BYTES_MAX = 1_024;
-/** The table has one place for this many bytes of the cache. With keys of 16 bytes, a third are taken. */
+/** The table has one cell per this many bytes of cache. With 16-byte keys, a third of the cells are in use. */
 const BYTES_PER_PLACE = 32;
 /** Positions have 32 bits. A ring of this size wraps at least twice before a position does. */
 export const CACHE_BYTES_MAX = 2 ** 30;
-/** `HeaderIndex` uses the lower bits of a hash to choose the cache, so the bucket comes from the others. */
+/** `HeaderIndex` uses the low bits of a hash to choose the cache, so the bucket is chosen by the higher bits. */
 const BUCKET_BITS_FROM = 9;
 const WORD_BYTES = Uint32Array.BYTES_PER_ELEMENT;
 const WORD_SHIFT = 2;
@@ -42,7 +41,7 @@ const ROOM_AT = 1;
 const VALUE_BYTES_AT = 2;
 const SLOT_AT = 3;
 const SLAB_AT = 4;
-/** Entries are aligned to words, so the lowest bit of a position is free to mark its place as taken. */
+/** Entries are word-aligned, so the lowest bit of a position can mark its cell as occupied. */
 const TAKEN = 1;
 const HALF = 16;
 const LOWER = 0xffff;
@@ -60,7 +59,7 @@ export class Entry {
   headerFrom = 0;
   headerTo = 0;
   modRevision = 0;
-  /** The number of the slab that has the value; 0 for none. */
+  /** The number of the slab that holds the value, or 0 for none. */
   slab = 0;
   valueStart = 0;
   valueBytes = 0;
@@ -73,11 +72,11 @@ export class Entry {
 const VALUE: OwnPlace = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0, isHeld: true };
 
 /**
- * Caches the header of the latest version for a share of the keys. `HeaderIndex` hashes the keys and spreads
- * them over many such caches.
+ * Caches the header of the latest version for one partition of the keys. `HeaderIndex` hashes the keys and spreads them
+ * over many such caches.
  *
- * Entries are appended to a ring of bytes, which overwrites the oldest, and are found through a hash table. A
- * look-up examines one bucket only, so colliding keys cannot make it slow. Both are typed arrays, which the
+ * Entries are appended to a ring buffer, overwriting the oldest entries, and are found through a hash table. A lookup
+ * examines only one bucket, so colliding keys cannot make it slow. The ring and the table are typed arrays, which the
  * garbage collector does not traverse.
  */
 export class HeaderCache {
@@ -87,9 +86,9 @@ export class HeaderCache {
   /** The ring, viewed as words. */
   readonly #words: Uint32Array;
   /**
-   * The hash table. Each place holds an unsigned hash and a position with the bit `TAKEN` set, or 0 if it is
-   * free. A position counts bytes as if the ring never wrapped. Only 32 bits of it are kept, so places of
-   * overwritten entries are freed each time the ring wraps, before they could look valid again.
+   * The hash table. Each cell holds an unsigned hash and a position with the `TAKEN` bit set, or 0 if it is free. A
+   * position counts bytes as if the ring never wrapped. Only its low 32 bits are stored, so the cells of overwritten
+   * entries are freed each time the ring wraps, before they could look valid again.
    */
   readonly #places: Uint32Array;
   readonly #buckets: number;
@@ -98,14 +97,14 @@ export class HeaderCache {
   #head: number;
   /** The position at which the ring last wrapped. */
   #lapStart: number;
-  /** The bytes of entries that no place points to. The count matters only until the ring first wraps. */
+  /** The size of the entries that no cell points to. It is used only until the ring first wraps. */
   #deadBytes = 0;
   #lostRevision = 0;
-  /** The result of the last `find`: its index in `#places` (-1 for a miss), and its offset in the ring. */
+  /** The result of the last `find`: its index in `#cells` (-1 for a miss) and its offset in the ring. */
   #place = -1;
   #at = 0;
 
-  /** `directory` is named when an entry is damaged. `bytes` is at most CACHE_BYTES_MAX. */
+  /** `bytes` is at most CACHE_BYTES_MAX. `directory` is used in error messages. */
   constructor(bytes: number, directory: string) {
     this.bytes = bytes;
     this.#buckets = Math.ceil(this.bytes / (WAYS * BYTES_PER_PLACE));
@@ -118,7 +117,6 @@ export class HeaderCache {
     this.#lapStart = this.#ring.length;
   }
 
-  /** Forgets everything. */
   clear(): void {
     this.#places.fill(0);
     this.#head = this.#ring.length;
@@ -128,26 +126,23 @@ export class HeaderCache {
     this.#place = -1;
   }
 
-  /** No version above this revision was evicted or refused, so a miss proves that none was set. */
+  /** No version above this revision was evicted or rejected, so a key that misses has no version above it. */
   get lostRevision(): number {
     return this.#lostRevision;
   }
 
-  /** Whether setting this entry would wrap the ring for the first time. `copyTo` must come before that. */
+  /** Returns true if storing the entry would wrap the ring for the first time. `copyTo` must be called before that. */
   isAboutToTurn({ keyFrom, headerFrom, headerTo }: Entry): boolean {
     if (headerFrom - keyFrom > KEY_BYTES_MAX) return false;
     const ringBytes = this.#ring.length;
     return this.#head < 2 * ringBytes && this.#head + bytesFor(headerTo - keyFrom) >= 2 * ringBytes;
   }
 
-  /** Whether dead entries take at least half of the ring. */
   get isHalfDead(): boolean {
     return 2 * this.#deadBytes >= this.#ring.length;
   }
 
-  /**
-   * Copies the live entries into an empty cache, to grow or to drop dead entries. `newest` is as in `set`.
-   */
+  /** Copies the live entries into an empty cache, to grow or to drop dead entries. See `set` for `newest`. */
   copyTo(other: HeaderCache, newest: number): void {
     other.#lostRevision = this.#lostRevision;
     const ring = this.#ring;
@@ -163,14 +158,14 @@ export class HeaderCache {
     }
   }
 
-  /** Has the processor fetch the bucket of a hash. */
+  /** Prefetches the bucket for a hash into the CPU cache. */
   prefetchBucket(hash: number): void {
     if (this.#buckets === 0) return;
     const first = this.#firstPlace(hash);
     PREFETCHED[0] = (this.#places[first] as number) | (this.#places[first + BUCKET_WORDS / 2] as number);
   }
 
-  /** Has the processor fetch the entry that a key with this hash probably has. */
+  /** Prefetches the first entry with this hash into the CPU cache. */
   prefetchEntry(hash: number): void {
     const first = this.#firstPlace(hash);
     const places = this.#places;
@@ -200,7 +195,7 @@ export class HeaderCache {
     return false;
   }
 
-  /** The header of the found entry lies in these bytes at `headerFrom`, until the next `set`. */
+  /** The buffer that holds the found entry's header at `headerFrom`. It is valid until the next `set`. */
   get ring(): Buffer {
     return this.#ring;
   }
@@ -223,7 +218,7 @@ export class HeaderCache {
     return high === 0 ? low : high * TWO_POW_32 + low;
   }
 
-  /** Decodes the found entry. The version has its value only if that is still in memory. */
+  /** Decodes the found entry. The result includes the value only if the value is still in memory. */
   version(name: string, slabs: ValueSlabs): Version {
     const from = this.headerFrom;
     const to = from + (this.#word(this.#at, 0) >>> HALF);
@@ -236,7 +231,7 @@ export class HeaderCache {
     return version;
   }
 
-  /** Locates the found entry's value; null if that is not in memory. The next call overwrites the result. */
+  /** Returns the found entry's value, or null if it is not in memory. The next call overwrites the result. */
   value(slabs: ValueSlabs): ValuePlace | null {
     const source = slabs.get(this.slab);
     if (source === undefined) return null;
@@ -270,7 +265,7 @@ export class HeaderCache {
     this.#fill(at, entry, keyFrom);
   }
 
-  /** Writes the entry at `at`. `from` is where its key begins, or its header if the key is there already. */
+  /** Writes the entry at `at`, copying from `from`, which skips the key if the key is already in place. */
   #fill(at: number, entry: Entry, from: number): void {
     const { source, keyFrom, headerFrom, headerTo, slab, valueStart, valueBytes, slot } = entry;
     const ring = this.#ring;
@@ -301,7 +296,7 @@ export class HeaderCache {
     return this.#words[(at >>> WORD_SHIFT) + number] ?? 0;
   }
 
-  /** Points a place of the hash's bucket to `start`. A full bucket evicts its oldest entry. */
+  /** Points a cell of the hash's bucket to `start`. A full bucket evicts its oldest entry. */
   #claim(hash: number, start: number): void {
     const first = this.#firstPlace(hash);
     const places = this.#places;
@@ -345,7 +340,7 @@ export class HeaderCache {
     return PREFIX_BYTES + (this.#word(at, ROOM_AT) & LOWER);
   }
 
-  /** Allocates contiguous room in the ring, and returns its position. */
+  /** Allocates contiguous space in the ring, and returns its position. */
   #take(bytes: number, newest: number): number {
     const ringBytes = this.#ring.length;
     const left = this.#lapStart + ringBytes - this.#head;
@@ -356,8 +351,7 @@ export class HeaderCache {
     }
     const start = this.#head;
     this.#head = start + bytes;
-    // Once the head has reached the first entry, any entry may be lost. It is cheaper to assume the newest
-    // than to look.
+    // Once the ring has wrapped, any entry may be overwritten. Assuming the newest is cheaper than checking.
     if (this.#head >= 2 * ringBytes) this.#lost(newest);
     return start;
   }

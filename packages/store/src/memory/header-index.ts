@@ -6,36 +6,35 @@ import type { Predecessor } from "../record/predecessor.js";
 import type { ValueSlabs } from "./value-slabs.js";
 import type { Version } from "../record/version.js";
 
-/** A part is rebuilt in one turn when it grows: with 10,000,000 keys 20,000 entries, two milliseconds (C5). */
+/** A growing partition is rebuilt in one event-loop turn. With 10 million keys, that takes about 2 ms (C5). */
 const PARTS_MAX = 512;
 const PART_BYTES_MIN = 16 * 1024;
-/** A full part grows by this factor. */
+/** A full partition grows by this factor. */
 const GROWTH = 1.5;
-/** Most parts have one of two sizes at any time. */
+/** A few spares are enough, because most partitions have one of two sizes at any time. */
 const SPARES_MAX = 3;
 
 /**
- * The index of latest versions in memory. For each key it has the header, which is all that a put needs of
- * the version before it, the location of the value, and the key's slot in a memtable. It takes 70 to 120
- * bytes for a key of 16 bytes. A look-up takes at most 1 µs, against 3 to 10 µs in LevelDB.
+ * The in-memory index of latest versions. For each key it stores the record header (all that a put needs to know about
+ * the previous version), the location of the value and the key's memtable slot. A 16-byte key uses 70 to 120 bytes. A
+ * lookup takes at most 1 µs, compared with 3 to 10 µs in LevelDB.
  *
- * It grows as keys come, up to a limit. From there on new keys evict the oldest, and overwriting a key does
- * not make it newer. The keys are divided over parts by their hash, and each part grows by itself, so that no
- * turn of the event loop copies everything.
+ * The index grows up to a limit, after which new keys evict the oldest ones. Overwriting a key does not refresh its
+ * age. Keys are partitioned by hash and each partition grows separately, so that growing never blocks for long.
  */
 export class HeaderIndex {
   readonly #parts: HeaderCache[];
   readonly #partBytesMax: number;
   readonly #seed = randomBytes(4).readUInt32LE(0);
   #bytes: number;
-  /** These belong to the key of the last `find`. */
+  /** The hash and the partition of the key of the last `find`. */
   #hash = 0;
   #part: HeaderCache;
-  /** The last replaced part of each size is kept, so that the next part of that size can reuse its memory. */
+  /** Replaced partitions, by size. They are kept so that their memory can be reused. */
   readonly #spares = new Map<number, HeaderCache>();
   readonly #directory: string;
 
-  /** `directory` is named when an entry is damaged. */
+  /** `directory` is used in error messages. */
   constructor(bytesMax: number, directory: string) {
     this.#directory = directory;
     let parts = 1;
@@ -58,13 +57,13 @@ export class HeaderIndex {
     return this.findHashed(source, from, to, this.hashOf(source, from, to));
   }
 
-  /** Has the processor fetch what `findHashed` will need for the first `count` hashes. */
+  /** Prefetches the memory that `findHashed` will read for the first `count` hashes. */
   prefetch(hashes: Int32Array, count: number): void {
     for (let i = 0; i < count; i++) this.#partOf(hashes[i] as number).prefetchBucket(hashes[i] as number);
     for (let i = 0; i < count; i++) this.#partOf(hashes[i] as number).prefetchEntry(hashes[i] as number);
   }
 
-  /** As `find`, with the key's `hashOf`. */
+  /** Like `find`, with a hash precomputed by `hashOf`. */
   findHashed(source: Uint8Array, from: number, to: number, hash: number): boolean {
     const part = this.#partOf(hash);
     this.#hash = hash;
@@ -72,7 +71,7 @@ export class HeaderIndex {
     return part.find(source, from, to, hash);
   }
 
-  /** After a miss: the key has no version above this revision, or the index would have found it. */
+  /** After a miss, the key is known to have no version above this revision. */
   get lostRevision(): number {
     return this.#part.lostRevision;
   }
@@ -89,33 +88,28 @@ export class HeaderIndex {
     return this.#part.slab;
   }
 
-  /** Reads the header of the found key. This must come before the next `set`. */
+  /** Reads the header of the found key. It must be called before the next `set`. */
   readInto(predecessor: Predecessor): void {
     predecessor.read(this.#part.ring, this.#part.headerFrom);
   }
 
-  /** Decodes the version of the found key `name`. It has its value only if `slabs` still holds that. */
+  /** Decodes the found key's version. The result includes the value only if `slabs` still holds it. */
   version(name: string, slabs: ValueSlabs): Version {
     return this.#part.version(name, slabs);
   }
 
-  /** Locates the found key's value, until the next `find`; null if `slabs` no longer holds it. */
+  /** Returns the found key's value, or null if it was evicted. The result is valid until the next `find`. */
   value(slabs: ValueSlabs): ValuePlace | null {
     return this.#part.value(slabs);
   }
 
-  /**
-   * Stores the latest version of the key of the last `find`. `newest` is the newest revision set for any key,
-   * this one included.
-   */
+  /** Stores the latest version for the key of the last `find`. `newest` is the newest revision of any key. */
   set(entry: Entry, newest: number): void {
     if (this.#part.isAboutToTurn(entry)) this.#renew(entry, newest);
     this.#part.set(entry, this.#hash, newest);
   }
 
-  /**
-   * Rebuilds the current part without its dead entries, or larger. It stays as it is if neither is possible.
-   */
+  /** Rebuilds the current partition if it can drop many dead entries or is still allowed to grow. */
   #renew({ source, keyFrom, headerFrom }: Entry, newest: number): void {
     const part = this.#part;
     const bytes = part.isHalfDead ? part.bytes : Math.min(Math.ceil(GROWTH * part.bytes), this.#partBytesMax);
@@ -141,7 +135,7 @@ export class HeaderIndex {
     const spares = this.#spares;
     spares.delete(part.bytes);
     spares.set(part.bytes, part);
-    // Spares of older sizes are dropped, since the parts have outgrown them.
+    // Spares of older sizes are dropped, since the partitions have outgrown them.
     for (const bytes of spares.keys()) if (spares.size > SPARES_MAX) spares.delete(bytes);
   }
 
@@ -154,7 +148,7 @@ export class HeaderIndex {
     for (let i = from; i < to; i++) hash = Math.imul(hash ^ (source[i] ?? 0), 0x01000193);
     hash = Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d);
     hash = Math.imul(hash ^ (hash >>> 12), 0x297a2d39);
-    // The hash is signed, since V8 would hold half of all unsigned ones as floating-point numbers.
+    // The hash is signed, because V8 would store half of all unsigned 32-bit values as doubles.
     return hash ^ (hash >>> 15);
   }
 }

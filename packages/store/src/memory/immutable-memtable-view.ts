@@ -6,10 +6,7 @@ import type { Version } from "../record/version.js";
 
 const FIRST_KEY = Buffer.alloc(0);
 
-/**
- * An immutable view of a memtable, for a snapshot. It lists the latest versions as of its creation in key
- * order, whatever is put or flushed afterwards.
- */
+/** A point-in-time view of a memtable's latest versions in key order. Later puts and flushes do not affect it. */
 export class ImmutableMemtableView {
   readonly #changes: ChangeMemory;
   readonly #addresses: Iterator<number, void, void>;
@@ -43,7 +40,7 @@ export class ImmutableMemtableView {
   }
 }
 
-/** Merges two views in key order. If both have a key, the version in `newer` counts. */
+/** Merges two views in key order. If both have a key, the version in `newer` wins. */
 export function* merged(
   newer: ImmutableMemtableView,
   older: ImmutableMemtableView,

@@ -4,10 +4,10 @@ import { copyBytes } from "../tables/entries.js";
 
 const SLAB_BYTES = 64 * 1024;
 const KEYS_MIN = 1_024;
-/** Four mebibytes: the keys of 250,000 changes with 16 bytes each. */
+/** `clear` keeps up to 4 MiB, which is enough for 250,000 keys of 16 bytes. */
 const SLABS_KEPT_MAX = 64;
 
-/** Where a key lies. One object is filled again and again. */
+/** The location of a key. Instances are reused to avoid allocations. */
 export class KeySpot implements KeyPlace {
   bytes: Buffer = Buffer.alloc(0);
   keyFrom = 0;
@@ -15,16 +15,16 @@ export class KeySpot implements KeyPlace {
 }
 
 /**
- * Holds copies of keys end to end, numbered from 0 in the order of their arrival, so that they can be sorted quickly.
- * A million keys take 16 MiB, a twentieth of their changes, so a sort waits for memory only a tenth as long.
+ * Stores copies of keys contiguously, numbered from 0 in insertion order, so that they can be sorted quickly. Keys are
+ * about a twentieth of the size of their changes, so sorting the copies causes far fewer cache misses.
  */
 export class KeyList {
   readonly #slabs: Buffer[] = [];
-  /** The one that is being filled, and how much of it is; there is none yet. */
+  /** The index of the slab being filled. Initially there is none, and `#used` forces an allocation. */
   #slab = -1;
   #used = SLAB_BYTES + 1;
   #count = 0;
-  /** Of each key: its slab, where it begins there, and where it ends. */
+  /** Three numbers per key: its slab, its start offset and its end offset. */
   #places = new Uint32Array(3 * KEYS_MIN);
 
   add(source: Buffer, from: number, to: number): void {
@@ -32,7 +32,7 @@ export class KeyList {
     if (this.#used + length > SLAB_BYTES) {
       this.#slab += 1;
       this.#used = 0;
-      // One from before may be there, see `clear`.
+      // `clear` may have left a slab to reuse.
       const spare = this.#slabs[this.#slab];
       if (spare === undefined || spare.length < length)
         this.#slabs[this.#slab] = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, length));
@@ -54,7 +54,7 @@ export class KeyList {
     this.#count += 1;
   }
 
-  /** Makes it empty, and keeps most of its memory. */
+  /** Removes all keys, but keeps most of the memory. */
   clear(): void {
     const large = this.#slabs.findIndex((slab) => slab.length > SLAB_BYTES);
     this.#slabs.length = Math.min(large < 0 ? this.#slabs.length : large, SLABS_KEPT_MAX);
@@ -63,14 +63,13 @@ export class KeyList {
     this.#count = 0;
   }
 
-  /** Has the processor fetch the key with that number. */
+  /** Prefetches a key into the CPU cache. */
   prefetch(number: number): void {
     const places = this.#places;
     const bytes = this.#slabs[places[3 * number] as number] as Buffer;
     PREFETCHED[0] = bytes[places[3 * number + 1] as number] ?? 0;
   }
 
-  /** Says where the key with that number lies. */
   locate(number: number, spot: KeySpot): void {
     const place = 3 * number;
     spot.bytes = this.#slabs[this.#places[place] ?? 0] as Buffer;

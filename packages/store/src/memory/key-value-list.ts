@@ -2,22 +2,22 @@ import type { KeyValue } from "../record/key-value.js";
 import type { ScannedKey } from "./latest-scan.js";
 import { copyBytes } from "../tables/entries.js";
 
-/** Of an entry: where its key and its value begin and end, then the four numbers of `EntryFacts`. */
+/** The numbers stored per entry. See `KeyValueList.numbers`. */
 const NUMBERS = 8;
 const LEASE_AT = 7;
-/** In the place of a value's beginning. */
+/** The value offset of an entry that has no value yet. */
 const NO_VALUE = -1;
 const ENTRIES_MIN = 1;
-/** Up to the usual size of a page the list grows in large steps, since each allocation costs as much as ten entries. */
+/** Up to the usual page size, the list grows in large steps, because an allocation costs as much as ten entries. */
 const PAGE_ENTRIES = 1_024;
 const GROWTH_IN_PAGE = 32;
-/** Reads of so many bytes are kept however little of them is used. */
+/** Read buffers up to this total size may be retained, however little of them the list uses. */
 const READ_BYTES_FREE = 512 * 1024;
 const COPIES_BYTES = 16 * 1024;
-/** A larger value is at least an eighth of what was read with it. */
+/** Larger values are not copied, because they make up at least an eighth of the buffer they were read in. */
 const COPIED_BYTES_MAX = 1_024;
 
-/** What is known of a key beside its value, see KeyValue. */
+/** The metadata of a key. See `KeyValue`. */
 export interface EntryFacts {
   readonly createRevision: number;
   readonly modRevision: number;
@@ -25,43 +25,43 @@ export interface EntryFacts {
   readonly lease: number;
 }
 
-/** A value where it lies. */
+/** A value, as a byte range of `source`. */
 export interface ValuePlace {
-  /** Memory holds the source in any case, and does not change it: whoever refers to it keeps nothing else alive. */
+  /** True if `source` is immutable and stays in memory anyway, so that a reference to it costs nothing. */
   readonly isHeld?: boolean;
   readonly source: Buffer;
   readonly valueStart: number;
   readonly valueEnd: number;
 }
 
-/** One that is filled again and again. */
+/** A mutable `ValuePlace`, for reuse. */
 export type OwnPlace = { -readonly [Field in keyof ValuePlace]: ValuePlace[Field] };
 
 /**
- * Keys with their values where they lie: a range of 1,000 keys would be 4,000 objects for the garbage collector otherwise. Whoever encodes them reads
- * `sources` and `numbers`; whoever wants objects, or keeps them, gets copies from `toArray`.
+ * A list of keys and values, stored as byte ranges so that a range of 1,000 keys does not allocate 4,000 objects.
+ * Encoders read `sources` and `numbers` directly. Callers that need objects, or keep the data, use `toArray`.
  */
 export class KeyValueList {
   length = 0;
-  /** Of each entry what has its key, and what has its value. These bytes never change. */
+  /** Two immutable buffers per entry, which hold its key and its value. */
   readonly sources: Buffer[] = [];
-  /** Of each entry where its key begins and ends, where its value does, createRevision, modRevision, version, lease. */
+  /** Per entry: key start, key end, value start, value end, createRevision, modRevision, version and lease. */
   numbers = new Float64Array(ENTRIES_MIN * NUMBERS);
-  /** Small parts of what was read, which is many times as large as they are (C7). */
+  /** Small keys and values are copied here, so that they do not keep large read buffers alive (C7). */
   #copies = Buffer.alloc(0);
   #copied = 0;
-  /** The read of a table that entries refer to at present, what all such reads take, and what the entries in them take. */
+  /** The current table read buffer, the total size of all retained read buffers, and the part that entries use. */
   #read: Buffer | null = null;
   #readBytes = 0;
   #usedBytes = 0;
   readonly #takesAll: boolean;
 
-  /** `takesAll`: every key that is there will be added, with its value, so what was read need not be copied. */
+  /** `takesAll` means that every scanned key is added with its value, so read buffers are worth retaining. */
   constructor(takesAll: boolean) {
     this.#takesAll = takesAll;
   }
 
-  /** Adds an entry without a value, which `setValue` gives it. */
+  /** Adds an entry without its value. Call `setValue` to complete it. */
   add(scanned: ScannedKey, facts: EntryFacts): void {
     let { bytes, keyFrom, keyTo } = scanned;
     if (!scanned.isHeld && !this.#holds(scanned)) {
@@ -113,7 +113,7 @@ export class KeyValueList {
     return (this.numbers[entry * NUMBERS + 1] as number) | 0;
   }
 
-  /** Returns a view. */
+  /** Returns a view of the key, not a copy. */
   key(entry: number): Buffer {
     return this.keySource(entry).subarray(this.keyFrom(entry), this.keyTo(entry));
   }
@@ -122,7 +122,7 @@ export class KeyValueList {
     return this.numbers[entry * NUMBERS + 5] as number;
   }
 
-  /** What an entry's key and value take together. */
+  /** Returns the combined size of an entry's key and value. */
   bytesOf(entry: number): number {
     const { numbers } = this;
     const at = entry * NUMBERS;
@@ -131,13 +131,12 @@ export class KeyValueList {
     );
   }
 
-  /** Drops the entries from `length` on. */
   truncate(length: number): void {
     this.length = length;
     this.sources.length = 2 * length;
   }
 
-  /** Whether an entry may stay where it was read. It may as long as half of what that keeps in memory is entries of this list (C7). */
+  /** Returns true if the entry may refer to its read buffer. The list must use half of the buffers it retains (C7). */
   #holds({ bytes, header, keyFrom, to }: ScannedKey): boolean {
     if (!this.#takesAll || header.valueFrom < 0) return false;
     if (bytes !== this.#read) {
@@ -155,7 +154,7 @@ export class KeyValueList {
     this.numbers = larger;
   }
 
-  /** Returns where in `#copies` they are. */
+  /** Copies the bytes into `#copies` and returns their offset. */
   #copy(source: Buffer, from: number, to: number): number {
     const at = this.#copied;
     if (at + to - from > this.#copies.length) {
@@ -168,12 +167,12 @@ export class KeyValueList {
     return at;
   }
 
-  /** The keys alone, as views of what holds them. */
+  /** Yields views of the keys, not copies. */
   *keys(): Generator<Uint8Array, void, void> {
     for (let i = 0; i < this.length; i++) yield this.key(i);
   }
 
-  /** How many of the keys are attached to a lease. */
+  /** Counts the keys that are attached to `lease`. */
   countOf(lease: number): number {
     let count = 0;
     for (let i = 0; i < this.length; i++) if (this.numbers[i * NUMBERS + LEASE_AT] === lease) count += 1;

@@ -9,10 +9,10 @@ import type { EntrySource } from "../tables/entries.js";
 import type { Memtable } from "./memtable.js";
 
 const FIRST_KEY = Buffer.alloc(0);
-/** Changes lie in the order of time, not of their keys. So many are prefetched together. */
+/** Changes are stored in write order, not key order, so they are prefetched in groups of this size. */
 const AHEAD = 32;
 
-/** Makes the `L` records of an immutable memtable in key order, each from the bytes of its change. */
+/** Produces the `L` records of an immutable memtable in key order, directly from the bytes of its changes. */
 export class LatestEntries implements EntrySource {
   readonly countMax: number;
   readonly place = new EntryPlace();
@@ -44,7 +44,7 @@ export class LatestEntries implements EntrySource {
     return true;
   }
 
-  /** Each step has a short loop of its own, so that the processor waits for all its loads at once. */
+  /** Each step is a separate short loop, so that the CPU can overlap its cache misses. */
   #readAhead(): boolean {
     const ahead = this.#ahead;
     let count = 0;
@@ -72,7 +72,7 @@ export class LatestEntries implements EntrySource {
     place.to = place.keyTo + end - headerFrom;
     place.isRemoval = false;
     bytes[place.keyFrom] = LATEST;
-    // The header and the value follow the key in both.
+    // A change and a table entry have the same layout: key, header, value.
     copyBytes(source, keyFrom, end, bytes, place.keyFrom + 1);
     if (!isInline) markValueElsewhere(bytes, place.keyTo);
   }

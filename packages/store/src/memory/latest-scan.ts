@@ -12,17 +12,15 @@ import type { Version } from "../record/version.js";
 import type { WriteQueue } from "../disk/write-queue.js";
 import { performance } from "../bytes/timers.js";
 
-/** One step of a scan passes at most this many keys. */
+/** The maximum number of keys that a scan visits in one step. */
 const KEYS_PER_STEP = 256;
 /**
- * A scan looks at the clock after this many keys, since a key whose value must be read from LevelDB takes as
- * long as fifty others (C5).
+ * A scan checks the clock after this many keys, since reading a value from LevelDB makes a key 50 times slower (C5).
  */
 const KEYS_PER_LOOK = 16;
 
 export type Order = "ascending" | "descending";
 
-/** The parts of the store that a scan reads. */
 export interface ScanSource {
   readonly database: Database;
   readonly queue: WriteQueue;
@@ -32,36 +30,32 @@ export interface ScanSource {
 
 export interface ScanOptions {
   readonly order?: Order | undefined;
-  /** The caller expects to take about this many keys. A small number makes the first read small. */
+  /** The expected number of keys. A small number makes the first read small. */
   readonly keysWanted?: number | undefined;
-  /** The scan serves an entry that is about to be applied, so it waits for no other scan. */
+  /** True if applying a log entry depends on this scan, which then has priority over other scans. */
   readonly isForEntry?: boolean;
 }
 
-/**
- * A key and the record of its latest version, as adjacent ranges of bytes. One object is reused, so that a
- * scan makes no garbage.
- */
+/** A key and its latest version's record, as adjacent byte ranges. A scan reuses one instance. */
 export class ScannedKey {
   bytes: Buffer = Buffer.alloc(0);
   keyFrom = 0;
   keyTo = 0;
   to = 0;
   /**
-   * The bytes belong to a memtable. Otherwise they are part of a large read, and a caller must copy what it
-   * keeps, or all of that read stays in memory (C7).
+   * True if the bytes belong to a memtable. Otherwise they are part of a large read buffer, and the caller must copy
+   * any bytes that it keeps, so that the buffer can be freed (C7).
    */
   isHeld = false;
-  /** A deletion has a header too. */
   readonly header = new RecordHeader();
   readonly #directory: string;
 
-  /** `directory` is named when a record is damaged. */
+  /** `directory` is used in error messages. */
   constructor(directory: string) {
     this.#directory = directory;
   }
 
-  /** @throws {StoreCorruptError} the bytes in [keyTo, to) are no record. */
+  /** @throws {StoreCorruptError} the bytes in [keyTo, to) are not a valid record. */
   read(bytes: Buffer, keyFrom: number, keyTo: number, to: number): void {
     this.bytes = bytes;
     this.keyFrom = keyFrom;
@@ -71,7 +65,7 @@ export class ScannedKey {
     if (fault !== null) throw damaged(this.#directory, bytes.toString("latin1", keyFrom, keyTo), fault);
   }
 
-  /** Returns a copy. */
+  /** A copy of the key. */
   get key(): Buffer {
     return Buffer.from(this.bytes.subarray(this.keyFrom, this.keyTo));
   }
@@ -85,25 +79,25 @@ export class ScannedKey {
 }
 
 /**
- * Scans the keys in a range by merging the memtables over the tables, so nothing has to be flushed first.
- * Each key comes with the version that was its latest when the scan began, or with a later one. A caller that
- * wants one moment goes back to its revision (see `History`), and skips keys that are newer.
+ * Scans the keys in a range by merging the memtables with the tables, so that no flush is needed. Each key comes with
+ * the version that was its latest when the scan began, or with a newer one. For a consistent result, the caller uses
+ * `History` to step back from newer versions to its read revision.
  *
  *     while (await scan.goOn()) for (; scan.isAtKey; scan.advance()) …
  */
 export class LatestScan {
   readonly at: ScannedKey;
-  /** Whether `at` holds the next key. If not, the caller awaits `goOn`. */
+  /** True if `at` holds the next key. Otherwise the caller must await `goOn`. */
   isAtKey = false;
   readonly #records: LatestRecords;
   readonly #sign: 1 | -1;
   readonly #memtables: MemtableScan;
   readonly #isForEntry: boolean;
-  /** The number of keys that this step may still pass, removed ones included. */
+  /** The number of keys that this step may still visit, including removed ones. */
   #left = 0;
-  /** The scan looks at the clock when `#left` has fallen to this. */
+  /** The scan checks the clock when `#left` falls to this value. */
   #lookAt = 0;
-  /** How long it waited for its turn, in ms. */
+  /** The total time that the scan spent waiting in `scanTurn`. */
   waitedMs = 0;
   #hasEnded = false;
 
@@ -119,14 +113,13 @@ export class LatestScan {
   }
 
   /**
-   * Moves to the next key; false at the end. `advance` then passes up to `keysMax` keys in all, while this
-   * turn has time left.
+   * Starts a step at the next key, or returns false at the end of the range. `advance` then visits up to `keysMax`
+   * keys, or fewer if the time slice runs out.
    */
   async goOn(keysMax = KEYS_PER_STEP): Promise<boolean> {
     while (!this.#hasEnded) {
       if (!this.#records.isLoaded) await this.#records.load();
-      // Without this, a loop over small ranges that are all in memory would never yield to the event loop
-      // (C5).
+      // Without this check, a loop over small in-memory ranges would never yield to the event loop (C5).
       if (!isTimeLeft()) await this.#wait();
       this.#left = keysMax;
       this.#lookAt = keysMax - KEYS_PER_LOOK;
@@ -162,9 +155,7 @@ export class LatestScan {
     await this.#records.close();
   }
 
-  /**
-   * Moves to the next key of the tables or the memtables. If both have it, the memtables' version is newer.
-   */
+  /** Moves to the next key in the tables or the memtables. If both have the key, the memtable's version wins. */
   #step(): void {
     const records = this.#records;
     this.isAtKey = false;
@@ -196,7 +187,7 @@ export class LatestScan {
     }
   }
 
-  /** The result is negative if the record comes first. */
+  /** Returns a negative number if the table record comes first in scan order. */
   #orderOf(record: LatestRecords["current"], inMemory: ReturnType<MemtableScan["head"]>): number {
     if (record === null) return 1;
     if (inMemory === null) return -1;

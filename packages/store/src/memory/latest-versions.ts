@@ -18,31 +18,30 @@ import type { CheckpointMarks, Version } from "../record/version.js";
 
 /** A key and its header are assembled here for the index. */
 const SCRATCH = Buffer.alloc(KEY_BYTES_MAX + headerBytesMax(ROOT_NUMBERS_MAX));
-/** A key that the index lacks is assembled here for the memtables, and the key of its record for the tables. */
+/** Scratch buffers for looking up a key in the memtables and in the tables after an index miss. */
 const KEY = new Scratch();
 const RECORD_KEY = new Scratch();
-/** A numbered key, as that of a stream's chunk, ends with a zero byte and 16 digits. */
+/** A numbered key, such as the key of a stream chunk, ends with a zero byte and 16 digits. */
 const NUMBER_BYTES = 17;
 const NO_SLOT = 0;
 const NO_PLACE = { slab: 0, start: 0 };
 
 /**
- * Finds the latest version of each key: in memory, or else in the tables.
+ * Finds the latest version of each key, in memory if possible and otherwise in the tables.
  *
- * The index has the headers of as many keys as fit, and the slabs have the values that were written or read
- * last. An entry of the index is always its key's latest version. If the index has lost a version that is not
- * flushed yet, every miss searches the memtables before the tables. So an older version is never taken for
- * the latest.
+ * The index caches the headers of as many keys as fit, and the slabs cache recently written or read values. An index
+ * entry is always its key's latest version. If the index has evicted an unflushed version, every miss searches the
+ * memtables before the tables, so an older version is never mistaken for the latest.
  *
- * The exception is a numbered key that is put as a new one: the index is not even asked. Such keys come by the
- * million and are seldom looked up, and an entry would cost each as much as the rest of its put. While one of
- * them is not flushed, a miss of a numbered key searches the memtables too. The index may still have a
- * collected deletion of such a key, so a flushed deletion of a numbered key counts as a miss.
+ * Numbered keys written with `putNew` bypass the index. There are millions of them, they are rarely looked up, and
+ * indexing would double the cost of their puts. While such a key is unflushed, a miss on any numbered key also searches
+ * the memtables. The index may still hold a garbage-collected deletion of such a key, so a flushed deletion of a
+ * numbered key is treated as a miss.
  */
 export class LatestVersions {
   readonly #database: Database;
   readonly #memtables: Memtables;
-  /** Versions that were loaded for the next entry of the log. They are not evicted until `release`. */
+  /** Versions that were preloaded for the next log entry. They are kept until `release`. */
   readonly #held = new Map<string, Version>();
   readonly #index: HeaderIndex;
   readonly #slabs: ValueSlabs;
@@ -51,9 +50,9 @@ export class LatestVersions {
   readonly before = new Predecessor();
   readonly #header = new Predecessor();
   #slotBefore: number | null = null;
-  /** Whether the index is to leave out the version that `add` gets next. */
+  /** True if the next version passed to `add` must bypass the index. */
   #leavesOut = false;
-  /** The revision of the last version that was left out. */
+  /** The revision of the last version that bypassed the index. */
   #leftOutRevision = 0;
 
   constructor(
@@ -67,17 +66,16 @@ export class LatestVersions {
     this.#memtables = memtables;
   }
 
-  /** The size of the slabs of values, dead space included. */
+  /** The size of the value slabs, including dead space. */
   get bytes(): number {
     return this.#slabs.bytes;
   }
 
-  /** The size of the index. */
   get headerBytes(): number {
     return this.#index.bytes;
   }
 
-  /** The latest version of a key, a deletion included; null when it never had one. */
+  /** Returns the key's latest version, which may be a deletion, or null if it has none. */
   get(key: Buffer): Version | null {
     const found = this.peek(key);
     if (found !== null && found.valueStart >= 0) {
@@ -92,7 +90,7 @@ export class LatestVersions {
     return read;
   }
 
-  /** Reads the version that a change replaces into `before`. If the change is made, `add` must come next. */
+  /** Loads the version that a change would replace into `before`. To make the change, call `add` next. */
   lookUpBefore(put: PlacedPut): void {
     const { keySource, keyFrom, keyTo } = put;
     const index = this.#index;
@@ -115,7 +113,7 @@ export class LatestVersions {
     if (memtables.keepsSlot(found.modRevision)) this.#slotBefore = memtables.slotOf(keyOf(put));
   }
 
-  /** As `lookUpBefore`, for a key that no memtable or table has. */
+  /** Like `lookUpBefore`, for a key that is known to be in no memtable or table. */
   lookUpNew(put: PlacedPut): void {
     if (!isNumbered(put.keySource, put.keyFrom, put.keyTo)) {
       this.lookUpBefore(put);
@@ -126,12 +124,12 @@ export class LatestVersions {
     this.#leavesOut = true;
   }
 
-  /** Of a deletion that the index has just found: whether it may have been collected, and its key put as a new one since. */
+  /** Returns true if the deletion just found in the index may have been collected and its key rewritten by `putNew`. */
   #mayBeOutdated(source: Uint8Array, from: number, to: number): boolean {
     return isNumbered(source, from, to) && this.#index.modRevision <= this.#memtables.flushedRevision;
   }
 
-  /** The latest version of the key for which the index has just given nothing. */
+  /** Finds the latest version of a key that has just missed the index. */
   #findUnindexed(put: PlacedPut): Version | null {
     const { keySource, keyFrom, keyTo } = put;
     const index = this.#index;
@@ -139,7 +137,7 @@ export class LatestVersions {
     const isLost = index.lostRevision > memtables.flushedRevision;
     return (
       (isLost ? memtables.find(keyOf(put)) : null) ??
-      // A key that is held has a version, so it cannot have been put as a new one since.
+      // A held key already has a version, so `putNew` cannot have written it since.
       (this.#held.size === 0 ? null : this.#heldOf(keyOf(put))) ??
       (this.#mayBeLeftOut(keySource, keyFrom, keyTo) ? memtables.find(keyOf(put)) : null) ??
       this.#lookUp(keySource, keyFrom, keyTo)
@@ -150,10 +148,7 @@ export class LatestVersions {
     return this.#leftOutRevision > this.#memtables.flushedRevision && isNumbered(source, from, to);
   }
 
-  /**
-   * Adds `next` as the latest version of the key of the last `lookUpBefore`. `Memtables.appended` locates its
-   * bytes.
-   */
+  /** Adds `next` as the latest version for the key of the last `lookUpBefore`. */
   add(put: PlacedPut, next: NextVersion, marks: CheckpointMarks): void {
     const memtables = this.#memtables;
     const slot = memtables.add(put, this.before, next, marks, this.#slotBefore);
@@ -177,18 +172,15 @@ export class LatestVersions {
   }
 
   /**
-   * Keeps a key's latest version until `release`, so that applying a loaded entry reads no disk. It cannot go
-   * stale: nothing else is applied in between, and the entry's own changes are found first, in the memtable.
+   * Keeps a key's latest version in memory until `release`, so that applying the next entry does not read the disk. The
+   * version cannot go stale, because no other entry is applied in between and the entry's own changes are found first.
    */
   hold(version: Version): void {
     this.#expectUpTo(version, this.#memtables.newest);
     this.#held.set(version.key, version);
   }
 
-  /**
-   * Holds the version of a scanned key, unless memory has what the entry needs: the header, and with
-   * `withValue` the value.
-   */
+  /** Holds a scanned key's version, unless its header (and its value, if `withValue`) is in memory already. */
   holdFound(found: ScannedKey, withValue: boolean): void {
     if (found.isHeld) return;
     if (withValue || !this.#index.find(found.bytes, found.keyFrom, found.keyTo)) this.hold(found.latest);
@@ -198,10 +190,7 @@ export class LatestVersions {
     if (this.#held.size > 0) this.#held.clear();
   }
 
-  /**
-   * Looks in memory only. It finds every version that is not flushed, and others if they are cached, perhaps
-   * without the value.
-   */
+  /** Searches memory only. It finds all unflushed versions and any cached ones, possibly without their values. */
   peek(key: Buffer): Version | null {
     const index = this.#index;
     const memtables = this.#memtables;
@@ -214,37 +203,31 @@ export class LatestVersions {
     return index.lostRevision > memtables.flushedRevision ? memtables.find(key) : null;
   }
 
-  /** The header of a key's latest version, if the index has it. It allocates nothing: the result is valid until the next call. */
+  /** Returns the key's latest header if it is in the index. The next call overwrites the result. */
   indexedHeader(key: Buffer): Pick<Predecessor, "lease" | "modRevision"> | null {
     if (!this.#index.find(key, 0, key.length)) return null;
     this.#index.readInto(this.#header);
     return this.#header;
   }
 
-  /** The hash of the key in source[from, to), for `prefetch` and `findValue`. */
+  /** Hashes the key in source[from, to) for `prefetch` and `findValue`. */
   hashOf(source: Buffer, from: number, to: number): number {
     return this.#index.hashOf(source, from, to);
   }
 
-  /** Makes `findValue` fast for the keys of the first `count` hashes. */
+  /** Prefetches the index entries that `findValue` will read for the first `count` hashes. */
   prefetch(hashes: Int32Array, count: number): void {
     this.#index.prefetch(hashes, count);
   }
 
-  /**
-   * Locates the value that the key in source[from, to) got at `modRevision`, if it is cached. The result is
-   * valid until the next look-up.
-   */
+  /** Returns the key's value at `modRevision` if it is cached. The result is valid until the next lookup. */
   findValue(source: Buffer, from: number, to: number, modRevision: number, hash: number): ValuePlace | null {
     const index = this.#index;
     if (!index.findHashed(source, from, to, hash) || index.modRevision !== modRevision) return null;
     return index.value(this.#slabs);
   }
 
-  /**
-   * Caches a flushed version that a range read, if it is still the latest. The range is ten times as fast the
-   * next time.
-   */
+  /** Caches a flushed version if it is still the latest. A range read is ten times faster with cached values. */
   keepValue(version: Version): void {
     if (version.key.length > KEY_BYTES_MAX) return;
     SCRATCH.write(version.key, 0, "latin1");
@@ -252,16 +235,16 @@ export class LatestVersions {
     if (isKnown && this.#index.modRevision === version.modRevision) this.keep(version);
   }
 
-  /** As `keep`, but not for a numbered key: whoever reads a long stream would fill the index with chunks that are read once. */
+  /** Like `keep`, but skips numbered keys, so that reading a long stream does not flood the index. */
   keepScanned(version: Version): void {
     const { key } = version;
     if (key.length <= NUMBER_BYTES || key.charCodeAt(key.length - NUMBER_BYTES) !== 0) this.keep(version);
   }
 
-  /** Caches a version, with its value if it has that. It must be flushed, and be the latest of its key. */
+  /** Caches a version, and its value if present. The version must be flushed and must be the key's latest. */
   keep(version: Version): void {
     const { key, modRevision, source, valueStart: from, valueEnd } = version;
-    // The index takes no key of this length, so readers find it in the tables.
+    // The index does not accept longer keys, so readers look them up in the tables.
     if (key.length > KEY_BYTES_MAX) return;
     const entry = this.#entry;
     SCRATCH.write(key, 0, "latin1");
@@ -280,7 +263,7 @@ export class LatestVersions {
     this.#index.set(entry, this.#memtables.newest);
   }
 
-  /** Whether the value that `peek` found last will soon be evicted. */
+  /** Returns true if the value last found by `peek` will be evicted soon. */
   #isOld(): boolean {
     const { slab } = this.#index;
     return slab !== 0 && this.#slabs.isOld(slab);
@@ -302,21 +285,21 @@ export class LatestVersions {
     return version;
   }
 
-  /** A newer version is one that the return to the checkpoint missed. Nothing may be built on it (S13). */
+  /** Throws if the version is newer than `revision`, which means that the rollback missed it (S13). */
   #expectUpTo({ key, modRevision }: Version, revision: number): void {
     if (modRevision > revision)
       throw undoneVersion(this.#database.location, Buffer.from(key, "latin1"), modRevision);
   }
 }
 
-/** The result is valid until the next call. */
+/** Copies the key into a scratch buffer, which the next call overwrites. */
 function keyOf({ keySource, keyFrom, keyTo }: PlacedPut): Buffer {
   const key = KEY.take(keyTo - keyFrom);
   copyBytes(keySource, keyFrom, keyTo, key, 0);
   return key;
 }
 
-/** It looks at one byte only. A key that passes by chance costs a search, and gets the right answer. */
+/** Checks only one byte. A false positive costs an extra search but does not change any result. */
 function isNumbered(source: Uint8Array, from: number, to: number): boolean {
   return to - from > NUMBER_BYTES && source[to - NUMBER_BYTES] === 0;
 }

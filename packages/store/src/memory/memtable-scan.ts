@@ -6,22 +6,22 @@ import type { Memtable } from "./memtable.js";
 import type { SlotCursor } from "./slot-cursor.js";
 import type { SortedSlots } from "./sorted-slots.js";
 
-/** A scan fetches so many versions at a time. Their bytes lie far apart, and the processor waits for all of them at once. */
+/** Versions are scattered in memory, so a scan prefetches this many at a time to overlap the cache misses. */
 const CHUNK = 16;
 
-/** The keys in [start, end); a null `end` is open. */
+/** The keys in [start, end). A null `end` means that there is no upper bound. */
 export interface Keys {
   readonly start: Buffer;
   readonly end: Buffer | null;
 }
 
 /**
- * Scans memtables in key order. If several have a key, the one listed first counts. Versions are looked up as
- * the scan reaches them, so a short scan is cheap, and a key can come with a version that was put meanwhile.
- * Keys that are added meanwhile do not show.
+ * Scans memtables in key order. If several have a key, the first one in the list wins. Versions are looked up lazily,
+ * so a short scan is cheap, and a key may come with a version written after the scan began. Keys that are added after
+ * the scan began are not returned.
  */
 export class MemtableScan {
-  /** Those that have not ended. */
+  /** The scans that are not exhausted yet. */
   readonly #scans: SingleScan[];
   readonly #sign: 1 | -1;
   #first: SingleScan | null = null;
@@ -35,7 +35,7 @@ export class MemtableScan {
     this.#choose();
   }
 
-  /** Locates the next version, until `pass`; null at the end. */
+  /** Returns the location of the current version, or null at the end. The result is valid until `pass`. */
   head(): ChangePlace | null {
     return this.#first === null ? null : this.#first.place;
   }
@@ -47,7 +47,7 @@ export class MemtableScan {
     const scans = this.#scans;
     for (let i = scans.length - 1; i >= 0; i--) {
       const scan = scans[i] as SingleScan;
-      // Only those behind the first can have its key, so that one moves last.
+      // Only scans listed after `first` can be at the same key. They are compared with it, so it advances last.
       if (scan !== first && compare(scan.place, first.place) !== 0) continue;
       if (!scan.next()) scans.splice(i, 1);
       if (scan === first) break;
@@ -71,12 +71,12 @@ function compare(a: ChangePlace, b: ChangePlace): number {
 }
 
 class SingleScan {
-  /** The version that `next` came to. */
+  /** The location of the current version. */
   readonly place = new ChangePlace();
   readonly #changes: ChangeMemory;
   readonly #slots: SortedSlots;
   readonly #cursor: SlotCursor;
-  /** Slots, and then the addresses of their changes. Changes never move, so these stay valid. */
+  /** Holds slot numbers, which `#fetch` replaces with change addresses. Changes never move, so these stay valid. */
   readonly #chunk: number[] = [];
   #length = 0;
   #at = 0;
@@ -87,7 +87,7 @@ class SingleScan {
     this.#cursor = order === "ascending" ? slots.ascending(start, end) : slots.descending(start, end);
   }
 
-  /** Goes to the next version; false at the end. */
+  /** Advances to the next version. Returns false at the end. */
   next(): boolean {
     if (this.#at === this.#length) this.#fetch();
     if (this.#length === 0) return false;
@@ -96,7 +96,7 @@ class SingleScan {
     return true;
   }
 
-  /** In each of these loops no turn needs what the one before it loads. */
+  /** The iterations of each loop are independent, so the CPU can overlap their cache misses. */
   #fetch(): void {
     const chunk = this.#chunk;
     let length = 0;

@@ -35,12 +35,12 @@ export class Memtable {
 }
 
 /**
- * The store's memtables hold the latest versions whose `L` records are not in the tables yet. Their changes
- * are in LevelDB or on their way there, so nothing depends on this memory after a crash (S3). LevelDB's own
- * memtable is called its write buffer in this package.
+ * The memtables hold the latest versions whose `L` records are not in the tables yet. Their changes are in LevelDB or
+ * queued for it, so recovery does not depend on this memory (S3). In this package, LevelDB's own memtable is called its
+ * write buffer.
  *
- * Changes go into the active memtable. A flush makes that one immutable, writes it as a table, and drops it.
- * So a key that is put many times gets one record, and records are written in key order.
+ * Changes go into the active memtable. A flush makes it immutable, writes it as a table in key order, and drops it. A
+ * key that is overwritten many times between flushes therefore gets only one record.
  */
 export class Memtables {
   readonly #values: ValueSlabs;
@@ -51,10 +51,7 @@ export class Memtables {
   /** The active memtable holds the revisions above this one. */
   #activeFrom: number;
   #immutable: Memtable | null = null;
-  /**
-   * A flushed memtable is kept for reuse. Its arrays live long enough to reach V8's old generation, where
-   * they would stay until a full collection.
-   */
+  /** A flushed memtable is kept for reuse. Otherwise its arrays would pile up in V8's old space until a full GC. */
   #spare: Memtable | null = null;
 
   /** `revision` is the newest revision that the tables cover. */
@@ -67,7 +64,7 @@ export class Memtables {
     this.#newest = revision;
   }
 
-  /** The tables have the record of each key whose latest version is of this revision or an older one. */
+  /** Every latest version at or below this revision is in the tables. */
   get flushedRevision(): number {
     return this.#flushedRevision;
   }
@@ -82,12 +79,11 @@ export class Memtables {
     return this.#active.bytes + (this.#immutable?.bytes ?? 0);
   }
 
-  /** The size of the active memtable. */
   get activeBytes(): number {
     return this.#active.bytes;
   }
 
-  /** Returns a key's latest version by its revision and slot; null if it was flushed. */
+  /** Returns a key's latest version, given its revision and slot. Returns null if it was flushed. */
   at(modRevision: number, slot: number): Version | null {
     if (modRevision <= this.#flushedRevision) return null;
     const memtable = modRevision > this.#activeFrom ? this.#active : this.#immutable;
@@ -96,7 +92,7 @@ export class Memtables {
     return version;
   }
 
-  /** Searches the memtables for a key's latest version; null if they have none. */
+  /** Searches the memtables for a key's latest version. */
   find(key: Buffer): Version | null {
     for (const memtable of [this.#active, this.#immutable]) {
       const slot = memtable?.slots.find(key) ?? null;
@@ -105,23 +101,17 @@ export class Memtables {
     return null;
   }
 
-  /**
-   * Whether a latest version of this revision is in the active memtable, so that the next one takes over its
-   * slot.
-   */
+  /** Returns true if a latest version with this revision is in the active memtable, so its slot can be reused. */
   keepsSlot(modRevision: number): boolean {
     return modRevision > this.#activeFrom;
   }
 
-  /** Searches the active memtable for a key's slot; null if it has none. */
+  /** Searches the active memtable for a key's slot. */
   slotOf(key: Buffer): number | null {
     return this.#active.slots.find(key);
   }
 
-  /**
-   * Adds `next` as its key's latest version, in `slot` or, if that is null, in a new one. Returns the slot;
-   * `appended` has the location of the bytes.
-   */
+  /** Adds `next` as its key's latest version, in `slot` or in a new slot if that is null. Returns the slot. */
   add(
     put: PlacedPut,
     before: Predecessor,
@@ -188,14 +178,14 @@ export class Memtables {
     return memtable?.changes.find(key, revision) ?? null;
   }
 
-  /** Begins a scan of the present memtables. It goes on reading them after their flush. */
+  /** Starts a scan of the current memtables. The scan remains valid after they are flushed. */
   scan(range: KeyRange, order: Order): MemtableScan {
     const memtables = this.#immutable === null ? [this.#active] : [this.#active, this.#immutable];
     const end = range.end === null ? null : asBuffer(range.end);
     return new MemtableScan(memtables, { start: asBuffer(range.start), end }, order);
   }
 
-  /** Lists the latest versions as of now in key order. Later changes do not show. */
+  /** Iterates over a point-in-time view of the latest versions in key order. */
   immutableView(): Iterator<Version, void, void> {
     const active = new ImmutableMemtableView(this.#active);
     return this.#immutable === null

@@ -2,24 +2,24 @@ import { KeySpot } from "./key-list.js";
 import type { KeyList } from "./key-list.js";
 import { compareKeys } from "../tables/key-order.js";
 
-/** The keys of so many slots of a run are fetched at a time. */
+/** The number of keys that are prefetched at a time. */
 const AHEAD = 16;
 
-/** The slots in [from, to) of a run, which lists slots in the order of their keys. */
+/** The part [from, to) of a run. A run is an array of slots sorted by key. */
 export interface RunPart {
   readonly run: Uint32Array;
   readonly from: number;
   readonly to: number;
 }
 
-/** Merges several runs into one sequence of slots, in the order of their keys or against it. No key is in two of them. */
+/** Merges sorted runs into one ascending or descending sequence of slots. No key may be in two runs. */
 export class SlotCursor {
   readonly #sign: 1 | -1;
   readonly #sharedBytes: number;
-  /** Those that have not ended, in the order of their next keys. */
+  /** The cursors that are not exhausted, sorted by their current keys. */
   readonly #heads: RunCursor[];
 
-  /** All keys begin with the same `sharedBytes`, which are not compared. */
+  /** All keys must share their first `sharedBytes` bytes, which comparisons skip. */
   constructor(keys: KeyList, parts: readonly RunPart[], sign: 1 | -1, sharedBytes: number) {
     this.#sign = sign;
     this.#sharedBytes = sharedBytes;
@@ -64,7 +64,7 @@ export class SlotCursor {
 }
 
 class RunCursor {
-  /** The slot that `next` came to, and the location of its key. */
+  /** The current slot and the location of its key. */
   slot = -1;
   readonly spot = new KeySpot();
   readonly #keys: KeyList;
@@ -81,7 +81,7 @@ class RunCursor {
     this.#left = to - from;
   }
 
-  /** Goes to the next slot; false at the end. */
+  /** Advances to the next slot. Returns false at the end. */
   next(): boolean {
     if (this.#left === 0) return false;
     const run = this.#run;

@@ -1,32 +1,31 @@
 import { endianness } from "node:os";
 import { compareKeys } from "../tables/key-order.js";
 
-/** Where a key lies. One object is filled again and again. */
+/** The location of a key, which is bytes[keyFrom, headerFrom). */
 export interface KeyPlace {
   readonly bytes: Buffer;
   readonly keyFrom: number;
-  /** Where the key ends. */
   readonly headerFrom: number;
 }
 
-/** Fills `place` with where the key of something lies. */
+/** Stores the location of the key with this id in `place`. */
 export type Locate<Place extends KeyPlace> = (id: number, place: Place) => void;
 
 /**
- * What is sorted at once as numbers of 64 bits: five bytes of the key, how many bytes it has from there on, up to six (the key that ends goes first), and the place among
- * those that are sorted.
+ * Keys are sorted as 64-bit integers. Each integer holds five bytes of the key, the key's remaining length capped at
+ * six (so that a prefix sorts first), and the key's index in the part being sorted.
  */
 const WINDOW_BYTES = 5;
 const MORE = WINDOW_BYTES + 1;
 const PLACE_BITS = 21;
 const LENGTH_BITS = 3;
 const PLACE_MASK = 2 ** PLACE_BITS - 1;
-/** Below it numbers are not worth their making. */
+/** Parts with fewer keys than this use insertion sort. */
 const FEW = 24;
 const LOWER = endianness() === "LE" ? 0 : 1;
 const UPPER = 1 - LOWER;
 
-/** Those in [from, to) begin with the same `shared` bytes. */
+/** The ids in [from, to), whose keys share their first `shared` bytes. */
 interface Part {
   readonly from: number;
   readonly to: number;
@@ -34,8 +33,9 @@ interface Part {
 }
 
 /**
- * Puts up to 2^21 ids in the byte order of their keys, which all differ. Comparing keys wherever they lie in memory takes a dozen look-ups for each; here a key is looked at once for
- * every five bytes that others share with it, most often once in all, and the numbers that are made of it are sorted by V8 without a call for each pair.
+ * Sorts up to 2^21 ids by their keys, which must be distinct. A comparison sort would access each key about a dozen
+ * times. This sort reads a key once per five bytes that it shares with others, usually just once, and lets V8 sort the
+ * resulting integers natively, without a comparison callback.
  */
 export function sortByKey<Place extends KeyPlace>(
   ids: Uint32Array,
@@ -86,7 +86,7 @@ function sortPart<Place extends KeyPlace>(
   }
 }
 
-/** How many bytes all keys begin with; at least `known`. */
+/** Returns the length of the keys' common prefix, which is at least `known`. */
 function sharedBytes<Place extends KeyPlace>(
   ids: Uint32Array,
   known: number,
@@ -124,7 +124,6 @@ function insertEach<Place extends KeyPlace>(
   }
 }
 
-/** Below 0, 0 or above, as the keys' bytes are. */
 export function compareKeyPlaces(a: KeyPlace, b: KeyPlace): number {
   return compareKeys(a.bytes, a.keyFrom, a.headerFrom, b.bytes, b.keyFrom, b.headerFrom);
 }

@@ -5,16 +5,13 @@ import { compareKeys, sharedBytes } from "../tables/key-order.js";
 
 const SLOTS_MIN = 1_024;
 /**
- * New keys are sorted once they reach this count or this size, which takes a millisecond or two (C5). The
- * size counts because long common prefixes make comparisons slow. Sorting often also keeps the code compiled:
- * 100,000 keys every ten seconds take 30 to 170 ms.
+ * New keys are sorted once they reach this count or size, which takes 1 to 2 ms (C5). Size matters because long common
+ * prefixes make comparisons slow. Sorting often also keeps the code JIT-compiled, whereas sorting 100,000 keys once
+ * every ten seconds takes 30 to 170 ms.
  */
 const RUN_SLOTS_MAX = 8 * 1024;
 const RUN_KEY_BYTES_MAX = 1024 * 1024;
-/**
- * Larger runs are not merged: a merge of 64 Ki slots blocks for 15 to 30 ms, and three runs are scanned as
- * fast as two.
- */
+/** Larger runs are not merged. Merging 64 Ki slots blocks for 15 to 30 ms, and three runs scan as fast as two. */
 const MERGED_SLOTS_MAX = 32 * 1024;
 
 /**
@@ -25,10 +22,10 @@ const MERGED_SLOTS_MAX = 32 * 1024;
  */
 export class SortedSlots {
   readonly #keys: KeyList;
-  /** The index is the slot's number. */
+  /** The address of each key's latest change, indexed by slot. */
   #addresses = new Float64Array(SLOTS_MIN);
   #size = 0;
-  /** Slots from this number on are not sorted yet. The bytes of their keys are counted too. */
+  /** The first slot that is not sorted yet, and the total key size of the unsorted slots. */
   #openFrom = 0;
   #openKeyBytes = 0;
   /** Each run lists slots in the order of their keys. Larger runs come first. */
@@ -62,12 +59,11 @@ export class SortedSlots {
     return this.#size;
   }
 
-  /** Returns the address of the key's latest change. */
   address(slot: number): number {
     return this.#addresses[slot] ?? 0;
   }
 
-  /** Gives the key in source[from, to), which has none, a slot; returns its number. */
+  /** Adds a slot for the key in source[from, to), which must not have one yet. Returns the slot. */
   add(address: number, source: Buffer, from: number, to: number): number {
     if (this.#size === this.#addresses.length) {
       const larger = new Float64Array(2 * this.#size);
@@ -89,7 +85,6 @@ export class SortedSlots {
     this.#addresses[slot] = address;
   }
 
-  /** The slot of a key; null when it has none. */
   find(key: Buffer): number | null {
     this.#close();
     for (const run of this.#runs) {
@@ -101,16 +96,13 @@ export class SortedSlots {
     return null;
   }
 
-  /**
-   * Yields the addresses of the keys in [start, end), ascending, without those added meanwhile. A null `end`
-   * is open.
-   */
+  /** Yields the addresses of the keys in [start, end) in order. Keys added during the iteration are skipped. */
   *in(start: Buffer, end: Buffer | null): Generator<number, void, void> {
     const slots = this.ascending(start, end);
     for (let slot = slots.next(); slot >= 0; slot = slots.next()) yield this.address(slot);
   }
 
-  /** Returns a cursor over the same keys' slots. A flush would spend a fifth of its time on the generator. */
+  /** Like `in`, but returns a cursor over slots. A flush would spend a fifth of its time in the generator. */
   ascending(start: Buffer, end: Buffer | null): SlotCursor {
     return this.#cursor(start, end, 1);
   }

@@ -18,7 +18,7 @@ class Filling {
   }
 }
 
-/** Where a value was put. */
+/** The location of a value in the slabs. */
 export interface Place {
   /** The slab's number, 1 or more. */
   readonly slab: number;
@@ -26,13 +26,13 @@ export interface Place {
 }
 
 /**
- * Holds values in slabs of bytes, each written once from the front. When there are too many, the oldest slab
- * is evicted whole. So eviction costs nothing, and the limit counts dead space too. A value that is still
- * being read is copied forward in time (see `isOld`).
+ * Caches values in append-only slabs. When the cache is full, the oldest slab is evicted as a whole, so eviction is
+ * cheap and the limit includes dead space. Values that are still being read are copied to a newer slab before they are
+ * evicted (see `isOld`).
  *
- * Written values and read values fill separate slabs. A memtable keeps its slabs alive after their eviction,
- * and this way it holds no more than was written since the last checkpoint, however much is read. A slab is
- * reused once it has no holder, unless a part of it was handed out.
+ * Written values and read values fill separate slabs. A memtable keeps its slabs alive after eviction, and the
+ * separation stops it from also retaining values that were only read. A slab is reused once it has no references,
+ * unless a view of it was given to a caller.
  */
 export class ValueSlabs {
   readonly #bytesMax: number;
@@ -61,14 +61,14 @@ export class ValueSlabs {
     return this.#withRoom(this.#written, bytes);
   }
 
-  /** Takes what was reserved last, up to `end`. Returns the slab's number, 1 or more. */
+  /** Commits the last reservation up to offset `end`. Returns the slab's number, which is at least 1. */
   take(slab: Slab, end: number): number {
     if (slab !== this.#written.slab) return this.#addOwn(slab);
     this.#written.used = end;
     return this.#written.number;
   }
 
-  /** Copies a value that was read, so that it does not hold on to memory of its own. */
+  /** Copies a value that was read from disk into the cache, so that its read buffer can be freed. */
   copy(source: Buffer, start: number, end: number): Place {
     const bytes = end - start;
     if (bytes > SHARED_BYTES_MAX) {
@@ -100,10 +100,7 @@ export class ValueSlabs {
     this.#pool.release(slab);
   }
 
-  /**
-   * Whether the slab is in the older half, where values in use should be copied forward. A single slab is not
-   * old.
-   */
+  /** Returns true if the slab is in the older half of the cache. The only slab of a cache is not old. */
   isOld(number: number): boolean {
     return 2 * number < this.#first + this.#next - 1;
   }
@@ -121,7 +118,7 @@ export class ValueSlabs {
     return filling;
   }
 
-  /** Adds a slab that is complete. */
+  /** Adds a dedicated slab that holds one large value. */
   #addOwn(slab: Slab): number {
     const number = this.#add(slab);
     this.release(slab);

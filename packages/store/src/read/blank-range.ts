@@ -4,11 +4,11 @@ import { latestIn } from "../record/record-keys.js";
 import { isTimeLeft, scanTurn } from "./scan-turns.js";
 
 /**
- * Whether the memtables and the tables have nothing in a range, not even a deletion. A record that was removed and not merged away
- * yet counts too, so the first one decides, and the look costs one block of each table.
+ * Returns true if the memtables and tables have no record in the range, not even a deletion. A removal that has not
+ * been merged away also counts as a record, so the check reads at most one block per table.
  */
 export async function isBlank({ database, memtables }: ScanSource, range: KeyRange): Promise<boolean> {
-  // One entry may ask a thousand times, and an answer out of memory does not end the turn (C5).
+  // One entry may call this a thousand times, and in-memory results would never yield to the event loop (C5).
   if (!isTimeLeft()) await scanTurn(true);
   if (memtables.scan(range, "ascending").head() !== null) return false;
   const records = database.latest({ ...latestIn(range), reverse: false, isLong: false });

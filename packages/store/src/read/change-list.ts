@@ -8,7 +8,7 @@ import { changesIn, keyBehindNumber } from "../record/record-keys.js";
 
 const CHANGES_PER_TURN = 256;
 const READ_AHEAD_BYTES = 256 * 1024;
-/** A revision with more changes is not read from memory, since that happens in one turn (C5). */
+/** Reading from memory does not yield, so a revision with more changes than this is read from LevelDB (C5). */
 const UNWRITTEN_CHANGES_MAX = 4_096;
 
 type ChangesSource = ScanSource & { readonly emptyRevisions: EmptyRevisions; readonly floor: number };
@@ -16,22 +16,22 @@ type ChangesSource = ScanSource & { readonly emptyRevisions: EmptyRevisions; rea
 /** A list ends after the first revision that reaches one of these limits. */
 export interface ChangesLimit {
   readonly maxChanges: number;
-  /** This counts keys and values. */
+  /** The limit on the total size of keys and values. */
   readonly maxBytes: number;
-  /** Lets the list begin with the revision of the floor itself, as etcd's watches may. */
+  /** Allows the list to start at the compaction floor itself, as etcd's watches do. */
   readonly fromFloor?: boolean;
 }
 
 export interface ChangeList {
-  /** In the order of revision and sub, whole revisions only. */
+  /** The changes of complete revisions, ordered by revision and `sub`. */
   readonly changes: readonly Change[];
-  /** Where to go on; one above the current revision when there is nothing more yet. */
+  /** The revision at which to continue. It is the current revision plus 1 if there are no more changes yet. */
   readonly nextRevision: number;
 }
 
 /**
- * The changes from a revision on, up to `revision`, the current one. Those that LevelDB has not got come from memory,
- * by a call of their own, unless they are too many.
+ * Lists the changes from `fromRevision` up to the current `revision`. One call reads either LevelDB or, for changes
+ * that are not written yet, memory.
  */
 export async function listChanges(
   source: ChangesSource,
@@ -98,12 +98,12 @@ async function writtenChanges(
   }
 }
 
-/** Changes that come in the order of revisions; within one LevelDB has them in the order of keys. */
+/** Collects changes and sorts each revision by `sub`, since LevelDB returns a revision's changes in key order. */
 class WholeRevisions {
   readonly changes: Change[] = [];
   readonly #limit: ChangesLimit;
   #bytes = 0;
-  /** Where the changes of the last revision begin. */
+  /** The index of the last revision's first change. */
   #begin = 0;
 
   constructor(limit: ChangesLimit) {
@@ -124,7 +124,7 @@ class WholeRevisions {
     return true;
   }
 
-  /** Called after the last change of a revision. */
+  /** Must be called after the last change of a revision. */
   end(): void {
     const { changes } = this;
     if (changes.length - this.#begin > 1) {

@@ -13,17 +13,17 @@ import type { Version } from "../record/version.js";
 import { performance } from "../bytes/timers.js";
 
 const FACTS_BYTES = 40;
-/** These numbers of leases stand for a key's own due time. Clients see no lease there, and neither does the hash. */
+/** Lease ids in this range encode a key's own expiry time. Like clients, the hash sees them as "no lease". */
 const DUE_TIMES = { from: 2 ** 51, to: 2 ** 52 } as const;
-/** Keys of one step of a reading that is to go unnoticed: their values may have to come from the disk one by one. */
+/** The keys per step of a background hash. Steps are small because each value may need a disk read. */
 const PACED_KEYS = 32;
 
-/** Is told how many ms a step took, and resolves when the next one may begin. */
+/** Receives the duration of a step, and resolves when the next step may begin. */
 export type Pace = (tookMs: number) => Promise<void>;
 
 const TWO_POW_32 = 2 ** 32;
 
-/** Keys that are hashed together: from `start` on, until they are `keysMax`, or take `bytesMax` with their values. At least one, if there is one. */
+/** The keys from `start` up to a count of `keysMax` or a size of `bytesMax` (values included), but at least one. */
 export interface KeysPart {
   readonly start: Uint8Array;
   readonly keysMax: number;
@@ -34,17 +34,17 @@ export const EVERY_KEY: KeysPart = { start: new Uint8Array(0), keysMax: Infinity
 
 export interface HashedPart {
   readonly hash: string;
-  /** The first key behind the part; null: there is none. */
+  /** The first key after the part, or null if there is none. */
   readonly next: Uint8Array | null;
 }
 
 /**
- * SHA-256, as hex digits, over every key of a part that is alive at `revision`, in byte order: the lengths of key and value (4
- * bytes each), create revision, modify revision, version and lease (8 bytes each), all little-endian, then key and
- * value; and in the end over the first key behind the part, if there is one. Neither that nor where the part ends depends on
- * LevelDB's layout, on checkpoints, on what was collected or on how entries were batched, so replicas can compare.
+ * Returns the hex SHA-256 of the part's live keys at `revision`, in byte order. For each key it hashes the key and
+ * value lengths (4 bytes each), the create revision, modify revision, version and lease (8 bytes each, all
+ * little-endian), the key and the value. Last comes the first key after the part, if any.
  *
- * Writes may go on: it is of the moment of the call, and a newer version is followed back to the revision asked.
+ * The result does not depend on the disk layout, checkpoints, garbage collection or batching, so replicas can compare
+ * it. Concurrent writes do not affect it.
  */
 export async function hashContents(
   source: MarkSource,
@@ -57,7 +57,7 @@ export async function hashContents(
   const unmarked: Version[] = [];
   const scan = new LatestScan(source, { start, end: null });
   try {
-    // What others took before its turn came is not its work.
+    // Time spent waiting for other scans does not count as part of the step.
     let startMs = performance.now() - scan.waitedMs;
     while (await scan.goOn(pace === null ? undefined : PACED_KEYS)) {
       for (; scan.isAtKey; scan.advance()) {
@@ -65,14 +65,14 @@ export async function hashContents(
         if (version === null) continue;
         const { key } = scan.at;
         if (keys >= keysMax || bytes >= bytesMax) {
-          // Who lacks this key, or all from here on, would go on elsewhere, or nowhere, and have it compared with nobody.
+          // Hash the next key too. A replica that lacks it would start the next part elsewhere and go undetected.
           hash.update(key);
           for (const earlier of unmarked) await expectMark(source, earlier);
           return { hash: hash.digest("hex"), next: key };
         }
         const valued = source.history.withValue(version, key);
         addKey(hash, key, valued);
-        // Nobody counts the marks of due times, and a key without one would never expire (S13).
+        // Expiry marks have no count to check against, and a key that lost its mark would never expire (S13).
         if (
           isDueTime(version.lease) &&
           source.database.getSync(attachedKey(version.lease, key)) === undefined
@@ -92,8 +92,8 @@ export async function hashContents(
 }
 
 /**
- * SHA-256, as hex digits, over the small state and the compaction floor: the floor (8 bytes, little-endian), then for
- * each name, ascending, the lengths of name and bytes (4 bytes each), name and bytes.
+ * Returns the hex SHA-256 of the compaction floor (8 bytes, little-endian) and the small state. For each piece in name
+ * order, it hashes the name and data lengths (4 bytes each), the name and the data.
  */
 export async function hashSmallState(state: SmallState, floor: number): Promise<string> {
   const hash = createHash("sha256");
@@ -115,7 +115,7 @@ export async function hashSmallState(state: SmallState, floor: number): Promise<
   return hash.digest("hex");
 }
 
-/** SHA-256, as hex digits, over applied index and revision (8 bytes each, little-endian) and both hashes as they are printed. */
+/** Returns the hex SHA-256 of the applied index and revision (8 bytes each, little-endian) and both hex hashes. */
 export function hashWhole(
   position: Pick<Position, "index" | "revision">,
   contents: string,
@@ -127,7 +127,7 @@ export function hashWhole(
   return createHash("sha256").update(numbers).update(contents).update(state).digest("hex");
 }
 
-/** Adds one key that is alive; `version` has its value. */
+/** Adds a live key to the hash. `version` must include its value. */
 export function addKey(hash: Hash, key: Buffer, version: Version): void {
   const { valueStart, valueEnd } = version;
   const facts = Buffer.allocUnsafe(FACTS_BYTES + key.length);

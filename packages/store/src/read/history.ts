@@ -9,7 +9,7 @@ import type { Memtables } from "../memory/memtable.js";
 import type { Version } from "../record/version.js";
 import type { WriteQueue } from "../disk/write-queue.js";
 
-/** Reads versions that are not the latest any more, from LevelDB or, when it has not got them yet, from memory. */
+/** Reads past versions from LevelDB, or from memory if they have not been written yet. */
 export class History {
   readonly #database: Database;
   readonly #memtables: Memtables;
@@ -23,30 +23,25 @@ export class History {
     this.#latest = latest;
   }
 
-  /**
-   * Returns the newest version of `latest`'s key at or below `revision`; null if the key had none by then.
-   */
+  /** Returns the key's newest version at or below `revision`, starting from `latest`, or null if there is none. */
   at(latest: Version, key: Buffer, revision: number): Version | null {
     let version = latest;
     while (version.modRevision > revision) {
       const older = stepBack(version, revision);
-      // Version 1 follows a deletion or nothing, and that deletion may have been collected (S4).
+      // Version 1 has no predecessor or follows a deletion, which may have been garbage-collected (S4).
       if (older === 0 || (older <= revision && version.version === 1)) return null;
       version = this.change(version.key, key, older);
     }
     return version;
   }
 
-  /** @throws {StoreCorruptError} there is no such change, or another one in its place. */
+  /** Returns the key's change at `revision`. @throws {StoreCorruptError} it is missing. */
   change(name: string, key: Buffer, revision: number): Version {
     const unwritten = revision > this.#queue.writtenRevision ? this.#memtables.change(key, revision) : null;
     return unwritten ?? readChange(this.#database, name, key, revision);
   }
 
-  /**
-   * Returns the version with its value. A value that is too large for the `L` record may still be cached,
-   * which costs a tenth of reading its change.
-   */
+  /** Returns the version with its value. It tries the cache first, which is ten times faster than LevelDB. */
   withValue(version: Version, key: Buffer): Version {
     if (version.valueStart >= 0) return version;
     const known = this.#latest.peek(key);
@@ -54,7 +49,7 @@ export class History {
     return this.change(version.key, key, version.modRevision);
   }
 
-  /** A copy of the value. */
+  /** Returns a copy of the value. */
   valueOf(version: Version, key: Buffer): Buffer {
     const { source, valueStart, valueEnd } = this.withValue(version, key);
     const value = Buffer.allocUnsafe(valueEnd - valueStart);
@@ -63,10 +58,7 @@ export class History {
   }
 }
 
-/**
- * The change of a key at a revision, from LevelDB.
- * @throws {StoreCorruptError} there is none, or the record is of another revision.
- */
+/** Reads a change from LevelDB. @throws {StoreCorruptError} it is missing or has the wrong revision. */
 export function readChange(database: Database, name: string, key: Buffer, revision: number): Version {
   const version = findChange(database, name, key, revision);
   if (version?.modRevision === revision) return version;
@@ -74,13 +66,13 @@ export function readChange(database: Database, name: string, key: Buffer, revisi
   throw missingChange(database.location, key, revision, found);
 }
 
-/** As above, but returns null when there is no such change. */
+/** Like `readChange`, but returns null if the change is missing. */
 export function findChange(database: Database, name: string, key: Buffer, revision: number): Version | null {
   try {
     const bytes = database.getSync(changeKey(revision, key));
     return bytes === undefined ? null : decodeRecord(name, bytes, database.location);
   } catch (error) {
-    // Neither a damaged pack nor LevelDB can name the key that was asked for.
+    // Errors from a corrupt pack or from LevelDB do not name the requested key, so it is added here.
     const failure = levelFailure(database.location, error);
     if (!(failure instanceof StoreCorruptError) || failure.keys.length > 0) throw error;
     throw missingChange(database.location, key, revision, `${failure.found} in place of ${failure.expected}`);

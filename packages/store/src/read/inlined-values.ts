@@ -6,7 +6,7 @@ import { LATEST_PREFIX_BYTES } from "../record/record-keys.js";
 import { EntryPlace, LENGTHS_BYTES_MAX, copyBytes, withRoom, writeVarint } from "../tables/entries.js";
 import type { EntryFiller } from "../tables/merge-tables.js";
 
-/** Puts values into the records of latest versions that lack them, for a merge of tables that ranges read often. */
+/** Adds missing values to `L` records while tables are merged, which speeds up ranges that are read often. */
 export class InlinedValues implements EntryFiller {
   bytes: Buffer = Buffer.alloc(0);
   readonly place = new EntryPlace();
@@ -36,7 +36,7 @@ export class InlinedValues implements EntryFiller {
     return true;
   }
 
-  /** Null when the change is gone, as it may be once a newer table has the key. Whoever needs the value notices if that is damage. */
+  /** Returns null if the change is gone, which is normal for a superseded record. Readers detect a real loss. */
   #valueOf(source: Buffer, from: number, to: number, revision: number): ValuePlace | null {
     const { database, latest } = this.#source;
     const cached = latest.findValue(source, from, to, revision, latest.hashOf(source, from, to));

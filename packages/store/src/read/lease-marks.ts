@@ -15,7 +15,7 @@ export type MarkSource = ScanSource & { readonly latest: LatestVersions };
 /** The leases in [from, to). */
 export interface LeaseSpan {
   readonly from: number;
-  /** The keys of the lease `from` begin with this one. */
+  /** The first key to list for the lease `from`. */
   readonly fromKey?: Uint8Array;
   readonly to: number;
 }
@@ -28,15 +28,15 @@ export interface LeaseMark {
 }
 
 export interface LeaseMarks {
-  /** By ascending lease, then in the order of the keys. */
+  /** The marks, ordered by lease and then by key. */
   readonly marks: readonly LeaseMark[];
-  /** The limit cut off others. */
+  /** True if the list was truncated by the limit. */
   readonly more: boolean;
 }
 
 /**
- * Lists the keys that are attached to the leases in [from, to) at `revision`, which is the current one at the
- * call. A key that leaves its lease meanwhile may be left out.
+ * Lists the keys attached to the leases in [from, to) at `revision`, which must be the current revision. A key that is
+ * detached during the call may be omitted.
  */
 export async function listLeaseMarks(
   source: MarkSource,
@@ -72,9 +72,9 @@ export async function listLeaseMarks(
 }
 
 /**
- * Looks once more for a mark that a look-up did not find. It may have been on its way to LevelDB, or the key
- * may have changed, and a look-up in LevelDB 1.20 can meet an older removal first.
- * @throws {StoreCorruptError} `version` is still the latest, and has no mark (S13).
+ * Rechecks a lease mark that a point lookup did not find. The miss may be harmless: the mark may have been queued, the
+ * key may have changed, or LevelDB 1.20 may have found an older tombstone first.
+ * @throws {StoreCorruptError} `version` is still the latest and has no mark (S13).
  */
 export async function expectMark({ database, latest, queue }: MarkSource, version: Version): Promise<void> {
   await queue.drained();

@@ -13,27 +13,27 @@ import type { Version } from "../record/version.js";
 const KEYS_PER_TURN = 256;
 const READ_AHEAD_BYTES = 64 * 1024;
 
-/** A key that was there when the range was loaded. */
+/** A key that existed when the range was loaded. */
 export interface LoadedKey {
   readonly key: Uint8Array;
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
   readonly lease: number;
-  /** A copy of the value; read from LevelDB unless it is small or recent. */
+  /** Returns a copy of the value, reading LevelDB unless the value is small or cached. */
   readonly value: () => Uint8Array;
 }
 
-/** What was alive in a range, in the order of the keys: for an entry that reads more than single keys. */
+/** The live keys of a range in key order, preloaded for a log entry that reads the range. */
 export type LoadedRange = readonly LoadedKey[];
 
-/** The keys of a lease, as far as a limit allows. */
+/** The keys of a lease. `more` is true if the list was truncated. */
 export interface LeaseKeys {
   readonly keys: readonly Uint8Array[];
   readonly more: boolean;
 }
 
-/** Everything that is alive in a range at `revision`, which is the current one at the call. */
+/** Loads all live keys of a range at `revision`, which must be the current revision. */
 export async function loadRange(source: ScanSource, range: KeyRange, revision: number): Promise<LoadedRange> {
   const loaded: LoadedKey[] = [];
   const scan = new LatestScan(source, range, { isForEntry: true });
@@ -50,9 +50,7 @@ export async function loadRange(source: ScanSource, range: KeyRange, revision: n
   }
 }
 
-/**
- * The keys that are attached to a lease when it is called. Nothing may be applied until it resolves, and their versions are held then.
- */
+/** Loads the keys attached to a lease and holds their versions. No entry may be applied until it resolves. */
 export async function loadLease(
   source: ScanSource & { readonly latest: LatestVersions },
   lease: number,
@@ -66,7 +64,7 @@ export async function loadLease(
   const attached = new Map<string, Version>();
   const add = (key: Buffer): void => {
     const version = latest.get(key);
-    // It was taken off since, or LevelDB has brought back a record that was removed: it can when it merges the removal alone.
+    // The key was detached since, or a LevelDB compaction dropped the mark's tombstone and revived the mark.
     if (version?.lease !== lease) return;
     latest.hold(version);
     attached.set(version.key, version);
@@ -91,9 +89,7 @@ export async function loadLease(
   return loaded;
 }
 
-/**
- * Keys that are attached to a lease, in their order, while entries may be applied: each was attached when it was looked at.
- */
+/** Lists the keys attached to a lease at `source.position`, in key order. Entries may be applied concurrently. */
 export async function keysOfLease(
   source: ScanSource & { readonly latest: LatestVersions; readonly position: Position },
   lease: number,

@@ -3,30 +3,25 @@ import type { KeyValueList, ValuePlace } from "../memory/key-value-list.js";
 import type { LatestScan, ScanSource } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
 
-/** The values of so many keys are looked up together, so that the processor waits for their memory only once. */
+/** Values are looked up in groups of this size, so that the CPU can overlap their cache misses. */
 export const VALUES_AT_ONCE = 32;
 
-/** The parts of the store that a range reads. */
 export interface RangeSource extends ScanSource {
   readonly latest: LatestVersions;
-  /** See `StoreOptions`. */
   readonly scanValueBytesMax: number;
 }
 
 /** The hashes of the keys whose values are being looked up. */
 const HASHES = new Int32Array(VALUES_AT_ONCE);
 
-/**
- * Finds the values that a range's entries lack, since the tables have only the small ones. Most are in the cache of latest values,
- * and the others are read from LevelDB.
- */
+/** Fetches the values that are too large to be stored in the tables, from the value cache or from LevelDB. */
 export class RangeValues {
   readonly #source: RangeSource;
   readonly #entries: KeyValueList;
-  /** What the tables covered when the scan began. */
+  /** The memtables' flushed revision when the scan began. */
   readonly #flushedRevision: number;
   #from = 0;
-  /** How many of the values were small enough to stand in the tables. */
+  /** The number of fetched values that are small enough for a merge to inline. */
   #small = 0;
 
   constructor(source: RangeSource, entries: KeyValueList) {
@@ -35,7 +30,7 @@ export class RangeValues {
     this.#flushedRevision = source.memtables.flushedRevision;
   }
 
-  /** Announces `fill` for the entries from `from` on, which are at most VALUES_AT_ONCE. The calls must come in this turn. */
+  /** Prefetches at most VALUES_AT_ONCE entries starting at `from`. Call `fill` for them before any await. */
   prepare(from: number): void {
     const entries = this.#entries;
     const { latest } = this.#source;
@@ -48,7 +43,6 @@ export class RangeValues {
     this.#from = from;
   }
 
-  /** Gives an entry its value. */
   fill(at: number): void {
     const entries = this.#entries;
     const { latest } = this.#source;
@@ -66,7 +60,7 @@ export class RangeValues {
     entries.setValue(at, value);
   }
 
-  /** Tells the tables what was looked up. If that goes on, they take the values in. */
+  /** Reports the lookups to the tables, which inline the values once there have been enough lookups. */
   report(scan: LatestScan): void {
     if (this.#small > 0) scan.lookedUp(this.#small, new InlinedValues(this.#source));
   }
@@ -74,7 +68,7 @@ export class RangeValues {
   #read(key: Buffer, revision: number): ValuePlace {
     const { history, latest, memtables } = this.#source;
     const read = history.change(key.toString("latin1"), key, revision);
-    // The index begins empty at each start. A version from the tables is still the latest if memory has none and nothing was flushed since.
+    // The index starts empty. A scanned version is still the latest if none is in memory and no flush has happened.
     if (memtables.flushedRevision === this.#flushedRevision && latest.peek(key) === null)
       latest.keepScanned(read);
     else latest.keepValue(read);

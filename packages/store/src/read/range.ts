@@ -9,40 +9,39 @@ import type { RangeSource } from "./range-values.js";
 import { isDeletion } from "../record/version.js";
 import type { Version } from "../record/version.js";
 
-/** Which keys to read, and what of them. What is absent does not restrict. */
+/** Describes a range read. Omitted fields do not restrict the result. */
 export interface RangeQuery {
   readonly range: KeyRange;
-  /** By default the current one. */
+  /** The revision to read. The default is the current revision. */
   readonly revision?: number;
-  /** At most so many entries; 0 as absent: all. */
+  /** The maximum number of entries. 0 means no limit. */
   readonly limit?: number;
-  /** Of keys, by default ascending. */
+  /** The key order. The default is ascending. */
   readonly order?: Order;
-  /** Leaves the values out. */
+  /** Omits the values. */
   readonly keysOnly?: boolean;
-  /** Counts all that match, whatever the limits, and gives no entry. */
+  /** Counts all matching keys, ignoring `limit` and `maxBytes`, and returns no entries. */
   readonly countOnly?: boolean;
   readonly minModRevision?: number;
   readonly maxModRevision?: number;
   readonly minCreateRevision?: number;
   readonly maxCreateRevision?: number;
-  /** What is to be applied waits for it: it waits for no reader. */
+  /** True if applying a log entry depends on this read, which then has priority over other reads. */
   readonly isForEntry?: boolean;
-  /** How many keys may be looked at and not given, with what else shares it. Where it falls below 0 the reading ends. */
+  /** A shareable budget of keys that may be scanned but not returned. The read stops when it drops below 0. */
   readonly skips?: { left: number };
-  /** Stops before keys and values take more than this, but gives at least one entry. */
+  /** The maximum total size of keys and values. At least one entry is returned regardless. */
   readonly maxBytes?: number;
-  /** Asked before each step; false: nobody waits for it any more, and the reading ends there. */
+  /** Called before each step. Returning false cancels the read. */
   readonly isWanted?: () => boolean;
 }
 
-/** What a range holds, but for its entries. */
 interface RangeFacts {
   /** The revision that was read. */
   readonly revision: number;
-  /** There are more that match: `limit` or `maxBytes` cut them off. */
+  /** True if the result was truncated, for example by `limit` or `maxBytes`. */
   readonly more: boolean;
-  /** How many match; null when that is not known since they were cut off. */
+  /** The number of matching keys, or null if the result was truncated. */
   readonly count: number | null;
 }
 
@@ -50,12 +49,12 @@ export interface RangeResult extends RangeFacts {
   readonly entries: readonly KeyValue[];
 }
 
-/** The same without an object for each entry. */
+/** Like `RangeResult`, but without an object per entry. */
 export interface RangeList extends RangeFacts {
   readonly entries: KeyValueList;
 }
 
-/** Reads a range as it stood at `revision`, in short turns, while writes go on. `onFound`, of an entry that is to be applied, is told of each key, at its latest version. */
+/** Reads a range at `revision` without blocking writes. `onFound` receives the latest version of each key. */
 export async function readRange(
   source: RangeSource,
   query: RangeQuery,
@@ -81,25 +80,25 @@ export async function readRange(
   }
 }
 
-/** Collects the entries of a range from its scan. It takes several keys first, and then looks up their values together. */
+/** Collects the entries of a scan. It takes several keys first, and then looks up their values together. */
 class RangeReader {
   readonly entries: KeyValueList;
   readonly values: RangeValues;
   readonly limit: number;
-  /** Keys that matched so far. */
+  /** The number of keys that have matched so far. */
   count = 0;
   readonly #source: RangeSource;
   readonly #revision: number;
   readonly #onFound: ((found: ScannedKey) => void) | null;
-  /** Null: every key matches. */
+  /** The revision filter, or null if every key matches. */
   readonly #matches: ((facts: EntryFacts) => boolean) | null;
   readonly #countOnly: boolean;
   readonly #keysOnly: boolean;
   readonly #maxBytes: number;
   readonly #skips: { left: number } | null;
-  /** How many keys are taken before their values. Only one where looking past the last entry would have an effect (F1). */
+  /** The number of keys to take before fetching values. It is 1 if reading ahead would have side effects (F1). */
   readonly #aheadMax: number;
-  /** The entries before this one have their values, and take so many bytes. */
+  /** The number of entries that have their values. `#bytes` is their total size. */
   #complete = 0;
   #bytes = 0;
   #lacksValues = false;
@@ -124,7 +123,7 @@ class RangeReader {
     this.#aheadMax = onFound === null && query.skips === undefined ? VALUES_AT_ONCE : 1;
   }
 
-  /** Takes the keys of one step of the scan. False: a limit ends the range here. */
+  /** Takes the keys of one scan step. Returns false if a limit was reached. */
   step(scan: LatestScan): boolean {
     while (scan.isAtKey && this.#take(scan.at)) scan.advance();
     return this.#completeEntries() && !scan.isAtKey;
@@ -144,7 +143,7 @@ class RangeReader {
     const value = this.#keysOnly ? NO_VALUE : valueAtHand(this.#source, at, older);
     if (value === null) this.#lacksValues = true;
     else entries.setValue(entries.length - 1, value);
-    // An older value is read at once and may be large, so it is counted before the next is read.
+    // An older version's value is read immediately and may be large, so its size is checked before continuing.
     if (older === null && entries.length - this.#complete < this.#aheadMax) return true;
     if (!this.#completeEntries()) return false;
     this.#onFound?.(at);
@@ -158,7 +157,7 @@ class RangeReader {
     return skips.left >= 0;
   }
 
-  /** Gives the entries their values. False: they took too many bytes, and the last ones were dropped. */
+  /** Fetches the missing values. Returns false if entries were dropped to stay within `maxBytes`. */
   #completeEntries(): boolean {
     const { entries } = this;
     if (this.#lacksValues) this.values.prepare(this.#complete);
@@ -177,17 +176,17 @@ class RangeReader {
   }
 }
 
-/** The version of the key that a scan is at, as of `revision`; null when it was not there then. */
+/** Returns the scanned key's version at `revision`, or null if the key did not exist then. */
 export function aliveAt(source: ScanSource, scanned: ScannedKey, revision: number): Version | null {
   const version = source.history.at(scanned.latest, scanned.key, revision);
   return version === null || isDeletion(version) ? null : version;
 }
 
 const NO_VALUE: ValuePlace = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0, isHeld: true };
-/** Locates a value within its record. One object is reused. */
+/** The reused result for a value that is stored inside its record. */
 const INLINE: OwnPlace = { ...NO_VALUE };
 
-/** The value of the latest version, or of an older one. Null: it is not in the scanned record, and is looked up later. */
+/** Returns the value of `older` if given, otherwise the scanned record's value, or null if that needs a lookup. */
 function valueAtHand({ history }: ScanSource, scanned: ScannedKey, older: Version | null): ValuePlace | null {
   if (older !== null) return history.withValue(older, scanned.key);
   if (scanned.header.valueFrom < 0) return null;
@@ -198,7 +197,7 @@ function valueAtHand({ history }: ScanSource, scanned: ScannedKey, older: Versio
   return INLINE;
 }
 
-/** With the value, a copy. */
+/** Builds a `KeyValue` with a copy of the value. */
 export function valued(source: Pick<ScanSource, "history">, found: Version, key: Buffer): KeyValue {
   return keyValueOf(found, key, source.history.valueOf(found, key));
 }
@@ -208,7 +207,7 @@ export function keyValueOf(found: EntryFacts, key: Uint8Array, value: Uint8Array
   return { key, value, createRevision, modRevision, version, lease };
 }
 
-/** Null when the query has no bounds. */
+/** Returns the query's revision filter, or null if it has none. */
 function matcherOf(query: RangeQuery): ((facts: EntryFacts) => boolean) | null {
   const { minModRevision = 0, minCreateRevision = 0 } = query;
   const { maxModRevision = Number.MAX_SAFE_INTEGER, maxCreateRevision = Number.MAX_SAFE_INTEGER } = query;

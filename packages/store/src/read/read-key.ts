@@ -6,7 +6,6 @@ import { keyValueOf, valued } from "./range.js";
 import { isDeletion } from "../record/version.js";
 import type { Version } from "../record/version.js";
 
-/** Where single keys are read. */
 interface KeySource {
   readonly latest: LatestVersions;
   readonly history: History;
@@ -14,7 +13,7 @@ interface KeySource {
 
 const NO_VALUE = Buffer.alloc(0);
 
-/** A key as it stood at a revision that can be read; null when it was not there. The value is a copy. */
+/** Reads a key at `revision`, or returns null if it did not exist then. The value is a copy. */
 export function readKey(source: KeySource, key: Uint8Array, revision: number): KeyValue | null {
   const bytes = asBuffer(key);
   const { latest, history } = source;
@@ -22,12 +21,12 @@ export function readKey(source: KeySource, key: Uint8Array, revision: number): K
   const found = aliveBy(history, newest, bytes, revision);
   if (found === null) return null;
   const version = history.withValue(found, bytes);
-  // Read once more, it is in memory with its value.
+  // Cache the value for the next read.
   if (version !== found && found === newest) latest.keep(version);
   return valued(source, version, bytes);
 }
 
-/** The same with an empty value. */
+/** Like `readKey`, but returns an empty value. */
 export function peekKey({ latest, history }: KeySource, key: Uint8Array, revision: number): KeyValue | null {
   const bytes = asBuffer(key);
   const found = aliveBy(history, latest.get(bytes), bytes, revision);

@@ -1,12 +1,12 @@
-/** Revisions that are being read over several turns: what they need is not collected meanwhile. And whether a snapshot of all is open. */
+/** Tracks the revisions pinned by reads, which the collector must preserve, and the number of open snapshots. */
 export class RevisionPins {
   readonly #pins = new Set<{ readonly revision: number }>();
   #lowest = Number.POSITIVE_INFINITY;
   #snapshots = 0;
-  /** Told when a pin or a snapshot goes. */
+  /** Called when a pin is released or a snapshot is closed. */
   onRelease: () => void = () => undefined;
 
-  /** The lowest revision that is being read; infinite when none is. */
+  /** The lowest pinned revision, or Infinity if there is none. */
   get lowest(): number {
     return this.#lowest;
   }
@@ -15,7 +15,7 @@ export class RevisionPins {
     return this.#snapshots > 0;
   }
 
-  /** Returns what is to be called once, when it is closed. */
+  /** Registers an open snapshot. Call the returned function exactly once, when the snapshot is closed. */
   snapshotOpened(): () => void {
     this.#snapshots += 1;
     return () => {
@@ -24,20 +24,20 @@ export class RevisionPins {
     };
   }
 
-  /** Holds on to what stands at `revision` until what it returns is called. */
+  /** Pins `revision` until the returned function is called. */
   hold(revision: number): () => void {
     const pin = { revision };
     this.#pins.add(pin);
     this.#lowest = Math.min(this.#lowest, revision);
     return () => {
       if (!this.#pins.delete(pin)) return;
-      // Asked for at the end of each read, of which there are thousands while clients hold as many revisions.
+      // The minimum is cached because the collector asks for it after every read, and there may be thousands of pins.
       if (revision === this.#lowest) this.#lowest = this.#findLowest();
       this.onRelease();
     };
   }
 
-  /** Holds on to what stands at `revision` while `read` runs. */
+  /** Pins `revision` while `read` runs. */
   async during<Result>(revision: number, read: () => Promise<Result>): Promise<Result> {
     const release = this.hold(revision);
     try {

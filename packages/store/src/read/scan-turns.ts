@@ -1,15 +1,15 @@
 import { nextTick, performance, queueMicrotask, setImmediate } from "../bytes/timers.js";
 
-/** What all scans together take of one turn of the event loop, but for the last step: a heartbeat that comes meanwhile waits as long (C5). */
+/** The time that all scans together may use per event-loop turn. It bounds how long they delay a heartbeat (C5). */
 const TURN_MS = 2;
 
-/** When the first scan of this turn went on; null: none did. */
+/** The time at which scanning began in this event-loop turn, or null if it has not begun. */
 let beganMs: number | null = null;
-/** Scans that go on when it is their turn, in that order. */
+/** The queue of scans that are waiting to run. */
 const waiting: (() => void)[] = [];
 let isServing = false;
 
-/** Whether a scan may go on in this turn. Eight that did a millisecond each, without knowing of each other, would make it a long one. */
+/** Returns true if scans may continue in this event-loop turn. All scans share one time budget. */
 export function isTimeLeft(): boolean {
   if (beganMs === null) {
     begin();
@@ -19,8 +19,8 @@ export function isTimeLeft(): boolean {
 }
 
 /**
- * Resolves in a later turn, when there is time in it. One step may be done then without asking. Who `isFirst` waits for no other: everything
- * that is written waits for an entry that reads a range, and must not do so for readers as well.
+ * Resolves in a later event-loop turn, when the caller may run one step. `isFirst` jumps the queue. It is for scans
+ * that a log entry needs, because all writes wait behind that entry.
  */
 export function scanTurn(isFirst: boolean): Promise<void> {
   return new Promise((resolve) => {
@@ -45,7 +45,7 @@ function serve(): void {
   wakeNext();
 }
 
-/** One after the other, as long as there is time: what a scan does when it is woken it does in microtasks, and ticks come behind those. */
+/** Wakes scans one at a time while time is left. A scan runs in microtasks, so `nextTick` fires after its step. */
 function wakeNext(): void {
   const first = waiting.shift();
   if (first === undefined) {

@@ -1,8 +1,8 @@
 import type { Version } from "./version.js";
 
 /**
- * The next step from a version that is newer than `revision` to the key's newest at or below it: the oldest root
- * that is still newer, else the version before. 0 when the key had no version by then. O(log n) steps, see `Predecessor`.
+ * Returns the next revision to visit on the way from `from` back to `revision`. That is the oldest root above
+ * `revision`, or otherwise the previous version (0 if there is none). The walk takes O(log n) steps, see `Predecessor`.
  */
 export function stepBack(from: Version, revision: number): number {
   const { roots } = from;

@@ -1,21 +1,24 @@
 import { CHANGE_PREFIX_BYTES, revisionOfChange } from "./record-keys.js";
 import { readUint32, writeUint32 } from "../bytes/uint32.js";
 
-/** The changes of so many revisions, the first of which is a multiple of it, can be one record. Twice as many save a put nothing that can be measured, and a cold version comes with all of them. */
+/**
+ * The number of revisions in a pack, which starts at a multiple of this number. Larger packs do not make puts
+ * measurably faster, and reading one uncached version reads its whole pack.
+ */
 export const PACK_REVISIONS = 8;
 
 /**
- * Before each change, 4 bytes each: how many its header takes, 256 times that with the mark of a packed change in the lowest byte; how many its user key takes; how many
- * the whole takes with this.
+ * Each change is preceded by three uint32s: the header length times 256 plus PACKED, the user key length, and the total
+ * length including these 12 bytes.
  */
 export const LENGTHS_BYTES = 12;
 const KEY_BYTES_AT = 4;
 const WHOLE_AT = 8;
-/** No record of a version begins with it, see record.ts. */
+/** The first byte of a pack. No version record starts with it (see record.ts). */
 export const PACKED = 0x80;
 const HEADER_SHIFT = 8;
 
-/** Where the parts of a change lie: its lengths, the key of its record in LevelDB, which ends with the user's key, and its record. One object is filled again and again. */
+/** The offsets of a change's parts: lengths, record key (ending in the user key), header and value. It is reusable. */
 export class ChangePlace {
   bytes: Buffer = Buffer.alloc(0);
   from = 0;
@@ -25,7 +28,7 @@ export class ChangePlace {
   valueFrom = 0;
   to = 0;
 
-  /** The change that begins at `at`. */
+  /** Reads the offsets of the change that starts at `at`. */
   read(bytes: Buffer, at: number): void {
     this.bytes = bytes;
     this.from = at;
@@ -36,7 +39,7 @@ export class ChangePlace {
     this.to = at + readUint32(bytes, at + WHOLE_AT);
   }
 
-  /** Begins the change whose parts were written behind `at`. */
+  /** Writes the lengths at `at`, after the caller has written the other parts and set their offsets. */
   writeLengths(bytes: Buffer, at: number): void {
     this.bytes = bytes;
     this.from = at;
@@ -45,7 +48,7 @@ export class ChangePlace {
     writeUint32(bytes, at + WHOLE_AT, this.to - at);
   }
 
-  /** The user's, as a view. */
+  /** A view of the user key. */
   get key(): Buffer {
     return this.bytes.subarray(this.keyFrom, this.headerFrom);
   }

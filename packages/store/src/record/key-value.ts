@@ -3,38 +3,41 @@ import type { Version } from "./version.js";
 export interface KeyValue {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** The revision that created the key: of the first put since it was last deleted. */
+  /** The revision of the first put since the key was last deleted. */
   readonly createRevision: number;
   /** The revision of the last put. */
   readonly modRevision: number;
-  /** Counts the puts since the key was created, from 1. */
+  /** The number of puts since the key was created, starting at 1. */
   readonly version: number;
   /** The lease that the key is attached to, 0 for none. */
   readonly lease: number;
 }
 
-/** What a put or a delete did: an element of the list of changes, as a watch sees it. */
+/** A put or a delete, as a watch sees it. */
 export interface Change {
   readonly revision: number;
-  /** Its place among the changes of its revision, from 0. */
+  /** The index of the change within its revision, starting at 0. */
   readonly sub: number;
   readonly kind: "put" | "delete";
   readonly key: Uint8Array;
-  /** Empty for a delete. It may be a view of a larger buffer: leave it as it is, and copy it to keep it for long. */
+  /**
+   * The value, which is empty for a delete. It may be a view of a larger buffer: do not modify it, and copy it to keep
+   * it.
+   */
   readonly value: Uint8Array;
-  /** 0 for a delete, as are `version` and `lease`. */
+  /** This field, `version` and `lease` are 0 for a delete. */
   readonly createRevision: number;
   readonly version: number;
   readonly lease: number;
-  /** Where the version before it stands; 0 when the key was not there. */
+  /** The revision of the key's previous version, or 0 if the key did not exist. */
   readonly previousRevision: number;
 }
 
-/** The change that made `version`, which has its value in memory. */
+/** Converts a version, whose value must be in memory, to a `Change`. */
 export function changeOf(version: Version, key: Uint8Array): Change {
   const { modRevision, sub, createRevision, lease, source, valueStart, valueEnd } = version;
-  // A deletion stands before the first put of a key that was there once; when it was collected, nothing does. So the
-  // version's number decides, which is the same on every replica.
+  // `previous` may refer to a deletion on one replica and be 0 on another that has garbage-collected it. The version
+  // number is the same on all replicas.
   const existed = version.version !== 1;
   return {
     revision: modRevision,

@@ -1,15 +1,12 @@
-/**
- * How far a store is: what every entry moves on and every checkpoint holds. The same on replicas that have applied
- * the same entries.
- */
+/** The progress of a store, which entries advance and checkpoints record. It is the same on all replicas. */
 export interface Position {
-  /** The last entry of the log that is in it; 0 before the first. */
+  /** The index of the last applied log entry, or 0. */
   readonly index: number;
   readonly term: number;
   readonly revision: number;
-  /** The compaction floor: what stood at it can be read, what stood before cannot (S8). 0 before the first compaction. */
+  /** The compaction floor, which is the oldest readable revision (S8). It is 0 before the first compaction. */
   readonly floor: number;
-  /** Keys that are there. */
+  /** The number of live keys. */
   readonly keys: number;
 }
 

@@ -3,31 +3,30 @@ import { BASES_SHIFT, DELETED, FIXED_BYTES, LEASED, basesIn } from "./record.js"
 import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "../bytes/varint.js";
 import type { CheckpointMarks } from "./version.js";
 
-/** Numbers of a successor's header that do not come out of its predecessor's roots. */
+/** The maximum number of varints in a header, not counting the roots copied from its predecessor. */
 const NUMBERS_MAX = 12;
 const READER = new VarintReader();
 
-/** What a change makes of a key. */
+/** The new version that a change creates. */
 export interface NextVersion {
   readonly modRevision: number;
   readonly sub: number;
-  /** False: it deletes the key. */
+  /** False for a deletion. */
   readonly isPut: boolean;
   readonly lease: number;
 }
 
 /**
- * What a key's next version must know of the one before, read from that one's header where it lies, and the next one's header out of it. One object is
- * filled again and again: a put makes no object of the version before, nor of its own.
+ * Decodes the header of a key's current version and encodes the header of its next version. One instance is reused, so
+ * that a put does not allocate.
  *
- * The versions of a key are the nodes of complete binary trees in a list, as in Myers' "An applicative random-access
- * stack" (1983): a tree of rank r has 2^(r+1) - 1 nodes, its root is its newest, and the list is sorted, newest tree
- * first. Where the two newest trees have one rank, the next version becomes the root over both; otherwise it is a
- * tree of its own. Each version stores the list as it was when the version was written: its own rank, then the
- * roots of the older trees. A key's first version has none, and so has its third. `stepBack` goes along them.
+ * A key's versions form a list of complete binary trees, newest tree first, as in Myers, "An applicative random-access
+ * stack" (1983). A tree of rank r has 2^(r+1) - 1 versions, and the newest is its root. If the two newest trees have
+ * equal rank, the next version becomes the root over both. Otherwise it starts a new tree. Each version stores its own
+ * rank and the roots of the older trees, which `stepBack` uses as shortcuts.
  */
 export class Predecessor {
-  /** 0: the key never had a version. */
+  /** 0 if the key has no version. */
   modRevision = 0;
   createRevision = 0;
   /** 0 for a deletion. */
@@ -37,15 +36,15 @@ export class Predecessor {
   #rank = 0;
   #roots = 0;
   #firstRootRank = 0;
-  /** Where the roots stand: all of them, and those behind the first. */
+  /** The encoded roots are #bytes[#rootsFrom, #rootsTo). The second root starts at `#otherRootsFrom`. */
   #bytes: Buffer = Buffer.alloc(0);
   #rootsFrom = 0;
   #otherRootsFrom = 0;
   #rootsTo = 0;
-  /** Pairs (checkpoint's revision, base); -1 for none. */
+  /** Up to two pairs of (checkpoint revision, base). Unused pairs are -1. */
   readonly #bases = [-1, -1, -1, -1];
 
-  /** There is none. */
+  /** Resets the object to describe a key that has no version. */
   clear(): void {
     this.modRevision = 0;
     this.createRevision = 0;
@@ -56,7 +55,7 @@ export class Predecessor {
     this.#rootsTo = 0;
   }
 
-  /** The version whose header, written here, begins at `from`. */
+  /** Decodes the header at offset `from`, without validating it. */
   read(bytes: Buffer, from: number): void {
     const flags = bytes[from] ?? 0;
     READER.open(bytes, from + 1);
@@ -83,12 +82,12 @@ export class Predecessor {
     for (let i = 0; i < this.#bases.length; i++) this.#bases[i] = i < 2 * bases ? READER.next() : -1;
   }
 
-  /** The most bytes that the header of the next version takes. */
+  /** The maximum size of the next version's header. */
   get nextBytesMax(): number {
     return FIXED_BYTES + NUMBERS_MAX * VARINT_BYTES_MAX + this.#rootsTo - this.#rootsFrom;
   }
 
-  /** Writes everything before the value of the next version at `offset`; returns the offset behind it. */
+  /** Writes the next version's header at `offset`, and returns the offset after it. */
   writeNext(target: Buffer, offset: number, next: NextVersion, marks: CheckpointMarks): number {
     const { modRevision, sub, isPut, lease } = next;
     const bases = this.#basesFor(marks);
@@ -105,7 +104,7 @@ export class Predecessor {
     return at;
   }
 
-  /** Its rank, and the roots of the older trees. */
+  /** Writes the next version's rank and the roots of the older trees. */
   #writeAncestry(target: Buffer, offset: number): number {
     let at = offset + 2;
     let from = this.#rootsFrom;
@@ -130,11 +129,9 @@ export class Predecessor {
   }
 
   /**
-   * How many pairs the next version must carry, so that it alone says what its key was at each checkpoint that a return can
-   * lead to: LevelDB may come back without any of the versions in between (S1).
-   *
-   * The pair of a checkpoint is (its revision, the key's newest revision at or below that, 0 when it had none). A pair
-   * whose base is simply the version before is not stored.
+   * Returns the number of bases that the next version must store. A base is the key's newest revision at or below a
+   * checkpoint, or 0. Each version must identify its bases on its own, because a crash may lose any of the versions in
+   * between (S1). A base that equals `previous` is not stored.
    */
   #basesFor({ recorded, pending }: CheckpointMarks): number {
     if (this.modRevision <= recorded) return 0;
@@ -146,7 +143,7 @@ export class Predecessor {
     return writeVarint(target, at, this.#baseAt(checkpointRevision));
   }
 
-  /** As `baseAt` in version.ts. */
+  /** The equivalent of `baseAt` in version.ts. */
   #baseAt(checkpointRevision: number): number {
     if (this.#previous <= checkpointRevision) return this.#previous;
     const bases = this.#bases;

@@ -1,9 +1,8 @@
 import type { KeyRange } from "../bytes/key-range.js";
 
 /**
- * The keys of LevelDB and of the sorted tables. Every user key stands last and raw, behind a prefix of fixed length: so no two keys of one
- * prefix can be confused, none is cut short by another, and the order on disk is the byte order of the user's
- * keys (S7). docs/internals/storage-format.md has the table.
+ * The key layout of LevelDB and the sorted tables (see docs/internals/storage-format.md). The user key always comes
+ * last, unescaped, after a fixed-length prefix. Keys are therefore unambiguous and sort in user key order (S7).
  */
 export const ATTACHED = 0x41; // A
 const BARRIER = 0x42; // B
@@ -12,13 +11,11 @@ export const LATEST = 0x4c; // L
 
 const TWO_POW_32 = 2 ** 32;
 const NUMBERED_PREFIX_BYTES = 9;
-/** Before the user key in the key of a change. */
 export const CHANGE_PREFIX_BYTES = NUMBERED_PREFIX_BYTES;
 
-/** Before the user key in the key of a latest version. */
 export const LATEST_PREFIX_BYTES = 1;
 
-/** Records in a half-open range, as LevelDB's iterators take it. */
+/** A half-open key range, in the form that LevelDB's iterators accept. */
 export interface RecordRange {
   readonly gte: Buffer;
   readonly lt: Buffer;
@@ -26,31 +23,25 @@ export interface RecordRange {
 
 const MARKED = 0x82;
 /**
- * The record where the key says all. It is not empty, though earlier versions wrote it so: classic-level 3.0 never frees what it takes for an empty value, 32 bytes each time.
+ * The value of a record whose key holds all the information. It is not empty, because classic-level 3.0 leaks 32 bytes
+ * for each empty value. Earlier releases did write empty marks.
  */
 export const MARK = Buffer.from([MARKED]);
 
-/** Whether the change with this record was removed. No record of a version begins with that byte, see record.ts. */
+/** Returns true if a change record is a removal mark. No version record starts with MARKED (see record.ts). */
 export function isMark(record: Buffer): boolean {
   return record.length === 0 || record[0] === MARKED;
 }
 
-/**
- * This key is written with `sync: true` after a flush of LevelDB, to bring out its errors (S2). It is used
- * only while nothing else writes.
- */
+/** Written with `sync` after a flush, to make LevelDB report errors (S2). It is used only without other writers. */
 export const BARRIER_KEY = Buffer.from([BARRIER]);
 
-/**
- * This range lies behind every key, so compacting it flushes LevelDB's write buffer and touches no table
- * (S2).
- */
+/** This range sorts after every key, so compacting it only flushes LevelDB's write buffer (S2). */
 export const EMPTY_RANGE = { start: Buffer.from([0xff, 0x00]), end: Buffer.from([0xff, 0x01]) } as const;
 
-/** Where the keys of the latest versions begin, which come behind all others. */
+/** The start of the `L` keys, which sort after all other keys. */
 export const LATEST_BEGIN = Buffer.from([LATEST]);
 
-/** Of a latest version. */
 export function isOfLatest(key: Buffer): boolean {
   return key[0] === LATEST;
 }
@@ -63,7 +54,7 @@ export const ALL_ATTACHED: RecordRange = { gte: Buffer.from([ATTACHED]), lt: Buf
 export const ALL_LATEST: RecordRange = { gte: Buffer.from([LATEST]), lt: Buffer.from([LATEST + 1]) };
 export const ALL_CHANGES: RecordRange = { gte: Buffer.from([CHANGE]), lt: Buffer.from([CHANGE + 1]) };
 
-/** The latest versions of the keys in a range, in byte order. */
+/** Returns the range of `L` records for a range of user keys. */
 export function latestIn(range: KeyRange): RecordRange {
   const { start, end } = range;
   return { gte: latestKey(start), lt: end === null ? Buffer.from([LATEST + 1]) : latestKey(end) };
@@ -80,45 +71,45 @@ export function changeKey(revision: number, key: Buffer): Buffer {
   return numberedKey(CHANGE, revision, key);
 }
 
-/** Says that the key is attached to the lease: an index of the latest versions by their lease. */
+/** Returns the lease index key that marks `key` as attached to `lease`. */
 export function attachedKey(lease: number, key: Buffer): Buffer {
   return numberedKey(ATTACHED, lease, key);
 }
 
-/** Every change of a revision in [from, to), oldest first. */
+/** Returns the range of the changes in the revisions [from, to). */
 export function changesIn(from: number, to: number): RecordRange {
   return { gte: numberedKey(CHANGE, from, NO_KEY), lt: numberedKey(CHANGE, to, NO_KEY) };
 }
 
-/** Every change of a revision above `revision`, oldest first. */
+/** Returns the range of the changes above `revision`. */
 export function changesAfter(revision: number): RecordRange {
   return { gte: numberedKey(CHANGE, revision + 1, NO_KEY), lt: Buffer.from([CHANGE + 1]) };
 }
 
-/** What is attached to a lease, in byte order of the keys. */
+/** Returns the range of a lease's index keys. */
 export function attachedTo(lease: number): RecordRange {
   return { gte: numberedKey(ATTACHED, lease, NO_KEY), lt: numberedKey(ATTACHED, lease + 1, NO_KEY) };
 }
 
-/** The user key of a record of the latest version, as a view. */
+/** Returns a view of the user key in an `L` key. */
 export function keyOfLatest(record: Buffer): Buffer {
   return record.subarray(LATEST_PREFIX_BYTES);
 }
 
-/** The user key of a change record or of one that says what is attached, as a view. */
+/** Returns a view of the user key in a change key or a lease index key. */
 export function keyBehindNumber(record: Buffer): Buffer {
   return record.subarray(NUMBERED_PREFIX_BYTES);
 }
 
-/** The revision of a change, of its record's key, which begins at `at`. */
+/** Reads the revision from the change key that starts at offset `at`. */
 export function revisionOfChange(record: Buffer, at = 0): number {
   const high = record.readUInt32BE(at + 1);
   const low = record.readUInt32BE(at + 5);
-  // Times anything so large, 0 too is a floating-point number to V8, and so is all that is reckoned with it.
+  // Skipping the multiplication keeps the result, and everything computed from it, a small integer in V8.
   return high === 0 ? low : high * TWO_POW_32 + low;
 }
 
-/** Begins the key of a change at `at`; returns where the user key belongs. */
+/** Writes the prefix of a change key at `at`, and returns the offset for the user key. */
 export function writeChangePrefix(target: Buffer, at: number, revision: number): number {
   return writePrefix(target, at, CHANGE, revision);
 }
@@ -138,7 +129,7 @@ function writePrefix(target: Buffer, at: number, kind: number, number: number): 
   return at + NUMBERED_PREFIX_BYTES;
 }
 
-/** Big-endian, 4 bytes: of a larger number the lowest. By hand: `Buffer`'s own function takes several times as long, and each put writes two. */
+/** Writes the low 32 bits, big-endian. Every put calls this twice, and `writeUInt32BE` is several times slower. */
 function writeHalf(target: Buffer, at: number, half: number): void {
   target[at] = half >>> 24;
   target[at + 1] = half >>> 16;

@@ -4,8 +4,8 @@ import { NONE } from "./version.js";
 import type { Version } from "./version.js";
 
 /**
- * The bytes of a version, the same in the record of the latest version (L) and in the change record (H); only a
- * value above `inlineValueBytesMax` is left out of L. docs/internals/storage-format.md shows them byte by byte.
+ * The encoding of a version (see docs/internals/storage-format.md). A latest version (`L`) and a change (`H`) use the
+ * same bytes, except that `L` omits values larger than `inlineValueBytesMax`.
  */
 export const DELETED = 0x01;
 const VALUE_ELSEWHERE = 0x02;
@@ -17,23 +17,22 @@ export const LEASED = 0x10;
 export const FOLLOWED = 0x20;
 const KNOWN_FLAGS = DELETED | VALUE_ELSEWHERE | (BASES_MASK << BASES_SHIFT) | LEASED | FOLLOWED;
 
-/** Bytes of a header that are no numbers of varying length. */
+/** The header bytes that are not varints: the flags, the rank and the root count. */
 export const FIXED_BYTES = 3;
-/** Numbers of roots that a header can hold. */
+/** A header holds at most 255 roots of two numbers each. */
 export const ROOT_NUMBERS_MAX = 2 * 255;
 const READER = new VarintReader();
 
-/** The most bytes that the part before the value can take. */
 export function headerBytesMax(rootNumbers: number): number {
   return FIXED_BYTES + (6 + rootNumbers + 2 * BASES_MAX) * VARINT_BYTES_MAX;
 }
 
-/** Of a header's first byte: how many pairs of checkpoint and base it ends with. */
+/** Returns the number of (checkpoint revision, base) pairs in a header with these flags. */
 export function basesIn(flags: number): number {
   return (flags >> BASES_SHIFT) & BASES_MASK;
 }
 
-/** Writes everything before the value at `offset`; returns the offset behind it. */
+/** Writes a version's header at `offset`, and returns the offset after it. */
 export function encodeHeader(
   version: Pick<
     Version,
@@ -60,12 +59,12 @@ export function encodeHeader(
   return at;
 }
 
-/** Says of a header that its value does not stand behind it. */
+/** Sets the header flag which says that the value is not stored in this record. */
 export function markValueElsewhere(target: Buffer, offset: number): void {
   target[offset] = (target[offset] ?? 0) | VALUE_ELSEWHERE;
 }
 
-/** Puts a change with the flag `FOLLOWED`. The batch copies it, and `record` is left as it was. */
+/** Adds a change to the batch with the `FOLLOWED` flag set. The batch copies it, and `record` is then restored. */
 export function putFollowed(
   batch: { put(key: Buffer, value: Buffer): unknown },
   key: Buffer,
@@ -77,12 +76,11 @@ export function putFollowed(
   record[0] = flags;
 }
 
-/** Says of a header that its value stands behind it. */
 export function markValueInline(target: Buffer, offset: number): void {
   target[offset] = (target[offset] ?? 0) & ~VALUE_ELSEWHERE;
 }
 
-/** The record of the latest version (L). The version has its value in memory; a larger one than that is left out. */
+/** Encodes an `L` record from a version whose value is in memory. A value above the limit is omitted. */
 export function encodeLatest(version: Version, inlineValueBytesMax: number): Buffer {
   const { source, valueStart, valueEnd } = version;
   const isInline = valueEnd - valueStart <= inlineValueBytesMax;
@@ -94,16 +92,16 @@ export function encodeLatest(version: Version, inlineValueBytesMax: number): Buf
   return record.subarray(0, headerEnd + valueBytes);
 }
 
-/** Of a header that was encoded here. */
+/** Reads the modify revision from the header at offset `from`, without validating it. */
 export function modRevisionOf(bytes: Buffer, from: number): number {
   READER.open(bytes, from + 1);
   return READER.next();
 }
 
-/** A version that nobody else has seen yet. */
+/** A newly decoded version, which its creator may still modify. */
 export type OwnVersion = { -readonly [Field in keyof Version]: Version[Field] };
 
-/** What a record says before its value, and where that begins. One object is filled again and again. */
+/** A decoded record header. Instances are reused to avoid allocations. */
 export class RecordHeader {
   modRevision = 0;
   sub = 0;
@@ -113,14 +111,14 @@ export class RecordHeader {
   lease = 0;
   previous = 0;
   rank = 0;
-  /** Where the numbers of roots and bases begin, and how many there are of each. */
+  /** The offset of the roots, and the number of varints in the roots and in the bases that follow them. */
   rootsFrom = 0;
   rootNumbers = 0;
   baseNumbers = 0;
-  /** -1: the value stands in the change alone. */
+  /** The offset of the value, or -1 if the value is stored only in the change record. */
   valueFrom = 0;
 
-  /** Reads the record in [from, to). Returns what is wrong with it, or null. */
+  /** Decodes the record in [from, to). Returns a description of the problem if it is malformed, otherwise null. */
   read(bytes: Buffer, from: number, to: number): string | null {
     const flags = bytes[from];
     const baseCount = basesIn(flags ?? 0);
@@ -150,10 +148,7 @@ export class RecordHeader {
 
 const HEADER = new RecordHeader();
 
-/**
- * Reads the record in [from, to); the value stays a range of `bytes`.
- * @throws {StoreCorruptError} the bytes are no record of this format; names the LevelDB directory.
- */
+/** Decodes the record in [from, to) without copying its value. @throws {StoreCorruptError} it is malformed. */
 export function decodeRecord(
   key: string,
   bytes: Buffer,
@@ -185,7 +180,7 @@ export function decodeRecord(
   };
 }
 
-/** `key` is latin1. */
+/** Returns the error for a malformed record. `key` is latin1-encoded. */
 export function damaged(directory: string, key: string, found: string): StoreCorruptError {
   const bytes = Buffer.from(key, "latin1");
   return new StoreCorruptError(directory, `a record of the key ${shownKey(bytes)}`, found, { keys: [bytes] });

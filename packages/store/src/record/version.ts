@@ -1,29 +1,27 @@
 import { InvariantViolation } from "../bytes/errors.js";
 
 /**
- * One version of a key: what a put or a delete left behind. A replicated part that is the same on every replica,
- * and `bases`, which serve this replica's own return to a checkpoint.
- *
- * The value is a range of `source`, so that a version in memory costs no buffer of its own.
+ * One version of a key, created by a put or a delete. `bases` is local to this replica, which needs it to roll back to
+ * a checkpoint. The value is a range of `source`, so that a version does not need its own buffer.
  */
 export interface Version {
-  /** The key's bytes, one character each (latin1): what maps in memory are keyed by. */
+  /** The key's bytes as a latin1 string, so that it can be used as a `Map` key. */
   readonly key: string;
   readonly modRevision: number;
-  /** Its place among the changes of its revision, from 0. */
+  /** The index of the change within its revision, starting at 0. */
   readonly sub: number;
   /** 0 for a deletion. */
   readonly createRevision: number;
-  /** Counts the puts since the key was created, from 1; 0 for a deletion. */
+  /** The number of puts since the key was created, starting at 1. It is 0 for a deletion. */
   readonly version: number;
-  /** The lease that the key is attached to; 0 for none, and for a deletion. */
+  /** The lease that the key is attached to. It is 0 for no lease and for a deletion. */
   readonly lease: number;
-  /** The revision of the version of this key before this one, a deletion included; 0 when there is none. */
+  /** The revision of the key's previous version, which may be a deletion, or 0 if there is none. */
   readonly previous: number;
   readonly rank: number;
-  /** Shortcuts to older versions, see ancestry.ts: pairs (rank, revision), newest first. */
+  /** Shortcuts to older versions, as (rank, revision) pairs, newest first. See `Predecessor`. */
   readonly roots: readonly number[];
-  /** Where a return to a checkpoint leads, see `Predecessor`: pairs (checkpoint's revision, base). */
+  /** The key's revisions at recent checkpoints, as (checkpoint revision, base) pairs. See `Predecessor`. */
   readonly bases: readonly number[];
   readonly source: Buffer;
   /** -1 when the value is only in the change record. */
@@ -31,14 +29,14 @@ export interface Version {
   readonly valueEnd: number;
 }
 
-/** No roots, no bases: shared, so that the common version allocates neither. */
+/** A shared empty list of roots or bases, which saves two allocations for most versions. */
 export const NONE: readonly number[] = Object.freeze([]);
 
-/** The checkpoints that a return can lead to: the recorded one, and one that is being made (S2). */
+/** The checkpoints that a crash could roll back to (S2). */
 export interface CheckpointMarks {
-  /** The revision of the checkpoint in the D file. */
+  /** The revision of the last durable checkpoint. */
   readonly recorded: number;
-  /** The revision of one that was sampled but is not in the D file yet. */
+  /** The revision of a checkpoint that was sampled but is not durable yet, if any. */
   readonly pending: number | null;
 }
 
@@ -46,7 +44,7 @@ export function isDeletion(version: Version): boolean {
   return version.version === 0;
 }
 
-/** The newest revision of this version's key at or below a checkpoint's, where the version itself is above it. */
+/** Returns the revision that the key had at a checkpoint, or 0. `version` must be newer than the checkpoint. */
 export function baseAt(version: Version, checkpointRevision: number): number {
   if (version.previous <= checkpointRevision) return version.previous;
   for (let i = 0; i < version.bases.length; i += 2) {

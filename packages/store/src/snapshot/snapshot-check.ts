@@ -7,45 +7,45 @@ import type { ChunkKind } from "./snapshot-chunk.js";
 import { decodeEnd } from "./snapshot-reader.js";
 import { travels } from "./snapshot-records.js";
 
-/** Judges the chunks of one snapshot as they come, wherever from: that each is whole, in its place, and none is missing (S10). */
+/** Verifies that the chunks of a snapshot are intact, in order and complete (S10). */
 export class SnapshotCheck {
   readonly #hash = createHash("sha256");
   #next = 0;
   #records = 0;
   #lastKey: Buffer | null = null;
-  /** The pieces of the head that came so far; empty once it is whole. */
+  /** The pieces of the head received so far. It is emptied once the head is decoded. */
   #pieces: Buffer[] = [];
   #head: Checkpoint | null = null;
   #digest: Buffer | null = null;
 
-  /** The number of the chunk that is wanted next: where a stream that was cut goes on. */
+  /** The number of the next expected chunk, at which an interrupted transfer resumes. */
   get next(): number {
     return this.#next;
   }
 
-  /** Records that came so far. */
+  /** The number of records received so far. */
   get records(): number {
     return this.#records;
   }
 
-  /** What the snapshot is of; null until the head is whole. Its generation means nothing. */
+  /** The snapshot's checkpoint, or null until the head is complete. Its `generation` is meaningless. */
   get head(): Checkpoint | null {
     return this.#head;
   }
 
-  /** The last chunk came, and everything before it. */
+  /** True once all chunks have been received. */
   get complete(): boolean {
     return this.#digest !== null;
   }
 
-  /** SHA-256 of all chunks but the last one; null until that came. */
+  /** The SHA-256 of all chunks before the end chunk, or null until the snapshot is complete. */
   get digest(): Buffer | null {
     return this.#digest;
   }
 
   /**
-   * Takes the chunk with the number `next`, and calls `take` with each of its records, as views of it.
-   * @throws {SnapshotDamagedError} it is not that chunk, whole: nothing may come behind it.
+   * Verifies the next chunk and calls `take` with views of each of its records.
+   * @throws {SnapshotDamagedError} the chunk is corrupt or out of order. No more chunks may be added.
    */
   add(bytes: Buffer, take: (key: Buffer, value: Buffer) => void): ChunkKind {
     const { kind, number, body } = decodeChunk(bytes);
@@ -79,7 +79,7 @@ export class SnapshotCheck {
       this.#records += 1;
       take(key, value);
     });
-    // A copy, so that the chunk that it lies in can go.
+    // Copy the key, so that it does not keep the chunk in memory.
     if (this.#lastKey !== null) this.#lastKey = Buffer.from(this.#lastKey);
   }
 

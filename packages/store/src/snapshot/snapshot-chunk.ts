@@ -2,11 +2,11 @@ import { crc32 } from "node:zlib";
 import { StoreError } from "../bytes/errors.js";
 
 /**
- * A piece of a snapshot stream, which is the same over the wire and in a file. All numbers little-endian:
+ * The header of a snapshot chunk, which is the same on the wire and in a file. All numbers are little-endian:
  *
  *     offset  size  field
  *          0     4  magic, "RKVS"
- *          4     4  CRC-32 of everything behind it in the chunk
+ *          4     4  CRC-32 of the rest of the chunk
  *          8     4  length of the chunk in bytes, header included
  *         12     1  format, 1
  *         13     1  kind: 1 head, 2 records, 3 end
@@ -14,11 +14,11 @@ import { StoreError } from "../bytes/errors.js";
  *         16     4  number of the chunk in the stream, from 0
  *         20     …  body
  *
- * docs/internals/storage-format.md says what the bodies hold.
+ * docs/internals/storage-format.md describes the bodies.
  */
 export const CHUNK_HEADER_BYTES = 20;
 export const SNAPSHOT_FORMAT = 1;
-/** Records are gathered up to about this much: a millisecond or two of work at either end (C5). */
+/** A chunk of this size takes 1 to 2 ms to produce or consume (C5). */
 export const CHUNK_BYTES_TARGET = 128 * 1024;
 
 const MAGIC = 0x53564b52;
@@ -31,11 +31,11 @@ export type ChunkKind = (typeof KINDS)[number];
 export interface Chunk {
   readonly kind: ChunkKind;
   readonly number: number;
-  /** A view of the bytes that were decoded. */
+  /** A view of the decoded buffer, not a copy. */
   readonly body: Buffer;
 }
 
-/** What arrived is not what was sent, or not in its place: the whole snapshot is thrown away (S10). */
+/** A chunk is corrupt, missing or out of order. The whole snapshot is discarded (S10). */
 export class SnapshotDamagedError extends StoreError {
   override readonly name = "SnapshotDamagedError";
   readonly expected: string;
@@ -48,7 +48,7 @@ export class SnapshotDamagedError extends StoreError {
   }
 }
 
-/** Written by a newer version of this program. */
+/** The snapshot was written by a newer version of raftkv. */
 export class SnapshotFormatError extends StoreError {
   override readonly name = "SnapshotFormatError";
 
@@ -66,7 +66,7 @@ export function encodeChunk(kind: ChunkKind, number: number, body: Buffer): Buff
   return seal(kind, number, chunk);
 }
 
-/** A chunk of records: of each, the lengths of key and value (4 bytes each), the key, the value. */
+/** Encodes a chunk of records. Each record is the key and value lengths (4 bytes each), the key and the value. */
 export function encodeRecords(number: number, records: readonly (readonly [Buffer, Buffer])[]): Buffer {
   let bytes = CHUNK_HEADER_BYTES;
   for (const [key, value] of records) bytes += RECORD_HEADER_BYTES + key.length + value.length;
@@ -83,8 +83,8 @@ export function encodeRecords(number: number, records: readonly (readonly [Buffe
 }
 
 /**
- * @throws {SnapshotDamagedError} the bytes are not one whole chunk.
- * @throws {SnapshotFormatError} a newer version wrote it.
+ * @throws {SnapshotDamagedError} the bytes are not exactly one intact chunk.
+ * @throws {SnapshotFormatError} a newer version wrote the chunk.
  */
 export function decodeChunk(bytes: Buffer): Chunk {
   if (bytes.length < CHUNK_HEADER_BYTES || bytes.readUInt32LE(0) !== MAGIC) {
@@ -106,7 +106,7 @@ export function decodeChunk(bytes: Buffer): Chunk {
   return { kind, number: bytes.readUInt32LE(16), body: bytes.subarray(CHUNK_HEADER_BYTES) };
 }
 
-/** How long the chunk is that begins with these bytes, at least a header; null when none does. */
+/** Returns the chunk length from a chunk header, or null if the magic number is wrong. */
 export function chunkBytes(header: Buffer): number | null {
   return header.readUInt32LE(0) === MAGIC ? header.readUInt32LE(8) : null;
 }
@@ -115,10 +115,7 @@ function hex(crc: number): string {
   return `0x${crc.toString(16).padStart(8, "0")}`;
 }
 
-/**
- * Calls `take` with each record of a chunk's body, as views of it.
- * @throws {SnapshotDamagedError} the lengths do not fit the body.
- */
+/** Calls `take` with views of each record in a chunk body. @throws {SnapshotDamagedError} a length is invalid. */
 export function eachRecord(body: Buffer, take: (key: Buffer, value: Buffer) => void): void {
   let at = 0;
   while (at < body.length) {

@@ -12,33 +12,33 @@ import {
 } from "./snapshot-chunk.js";
 import type { ChunkKind } from "./snapshot-chunk.js";
 
-/** Of the file around the stream; the chunks in it have a format of their own. */
+/** The format of the file wrapper. The chunks inside have their own format number. */
 export const SNAPSHOT_FILE_FORMAT = 1;
 
 const HEAD = /^raftkv-snapshot crc32=([0-9a-f]{8}) bytes=(\d{1,6})$/;
 const HEAD_BYTES_MAX = 64;
 const NEWLINE = 0x0a;
-/** The largest key and the largest value that a node can be told to take, and what they can share a chunk with. */
+/** The largest configurable key (16 MiB) and value (256 MiB), plus 1 MiB for other records in the same chunk. */
 const CHUNK_BYTES_MAX = (16 + 256 + 1) * 1024 * 1024;
 
-/** Where a saved snapshot comes from. What it is of stands in the stream. */
+/** Describes where and when a snapshot file was saved. */
 export interface SnapshotAbout {
   readonly clusterId: string;
-  /** The member that it was saved from. */
+  /** The member that the snapshot was saved from. */
   readonly node: string;
-  /** Of the program that wrote it. */
+  /** The raftkv version that wrote the snapshot. */
   readonly version: string;
-  /** By that node's wall clock, ISO 8601: for people alone. */
+  /** That node's wall-clock time in ISO 8601 format. It is informational only. */
   readonly savedAt: string;
 }
 
-/** A saved snapshot is not what was saved. */
+/** A snapshot file is corrupt or truncated. */
 export class SnapshotFileError extends StoreError {
   override readonly name = "SnapshotFileError";
   readonly file: string;
-  /** Where in the file the piece begins that is damaged. */
+  /** The file offset at which the corrupt part begins. */
   readonly offset: number;
-  /** The chunk that is damaged or missing; null for what stands before the first. */
+  /** The number of the corrupt or missing chunk, or null if the error does not concern a chunk. */
   readonly chunk: number | null;
   readonly expected: string;
   readonly found: string;
@@ -57,7 +57,7 @@ export class SnapshotFileError extends StoreError {
   }
 }
 
-/** What stands before the chunks: a line that says what follows, and a line of JSON. */
+/** Encodes the file header: a line with a checksum and length, followed by a line of JSON. */
 export function encodeAbout({ clusterId, node, version, savedAt }: SnapshotAbout): Buffer {
   const body = Buffer.from(
     `${JSON.stringify({ format: SNAPSHOT_FILE_FORMAT, clusterId, node, version, savedAt })}\n`,
@@ -66,22 +66,21 @@ export function encodeAbout({ clusterId, node, version, savedAt }: SnapshotAbout
   return Buffer.concat([Buffer.from(`raftkv-snapshot crc32=${crc} bytes=${body.length}\n`), body]);
 }
 
-/** A chunk in its file. */
+/** A chunk and its offset in the file. */
 export interface PlacedChunk {
   readonly kind: ChunkKind;
   readonly bytes: Buffer;
-  /** Of its first byte, in the file. */
   readonly offset: number;
 }
 
 export interface SnapshotFileListener {
-  /** A chunk that was found sound, behind its records. */
+  /** Called for each valid chunk, after `record` was called for its records. */
   readonly chunk?: (chunk: PlacedChunk) => void;
-  /** `offset` is that of the record in the file. */
+  /** Called for each record, with its offset in the file. */
   readonly record?: (key: Buffer, value: Buffer, offset: number) => void;
 }
 
-/** Takes a saved snapshot apart, in pieces of any size, and judges every byte of it. */
+/** Parses and verifies a snapshot file, which may be supplied in pieces of any size. */
 export class SnapshotFileParser {
   readonly #file: string;
   readonly #listener: SnapshotFileListener;
@@ -89,25 +88,25 @@ export class SnapshotFileParser {
   readonly #trailer = new EtcdTrailer();
   #hasTrailer = false;
   #about: SnapshotAbout | null = null;
-  /** Length of the JSON line and its checksum, once the line before it was read. */
+  /** The length and checksum of the JSON line, once the first line has been parsed. */
   #announced: { readonly bytes: number; readonly crc: string } | null = null;
   #offset = 0;
   #pieces: Buffer[] = [];
   #pieceBytes = 0;
   #wanted = 1;
 
-  /** @param file how errors name it. */
+  /** `file` is used in error messages. */
   constructor(file: string, listener: SnapshotFileListener = {}) {
     this.#file = file;
     this.#listener = listener;
   }
 
-  /** Null until it came. */
+  /** The file header, or null until it has been parsed. */
   get about(): SnapshotAbout | null {
     return this.#about;
   }
 
-  /** Null until it came whole. */
+  /** The snapshot's checkpoint, or null until it has been parsed. */
   get head(): Checkpoint | null {
     return this.#check.head;
   }
@@ -116,7 +115,7 @@ export class SnapshotFileParser {
     return this.#check.records;
   }
 
-  /** Chunks that were found sound. */
+  /** The number of chunks verified so far. */
   get chunks(): number {
     return this.#check.next;
   }
@@ -125,7 +124,7 @@ export class SnapshotFileParser {
     return this.#check.digest;
   }
 
-  /** @throws {SnapshotFileError} says where. @throws {SnapshotFormatError} a newer version wrote it. */
+  /** @throws {SnapshotFileError} the file is corrupt. @throws {SnapshotFormatError} a newer version wrote it. */
   push(piece: Buffer): void {
     this.#pieces.push(piece);
     this.#pieceBytes += piece.length;
@@ -143,7 +142,7 @@ export class SnapshotFileParser {
     this.#pieceBytes = bytes.length;
   }
 
-  /** Nothing comes any more. @throws {SnapshotFileError} it was not all. */
+  /** Signals the end of the file. @throws {SnapshotFileError} the file is incomplete. */
   end(): void {
     if (this.#check.complete && this.#pieceBytes === 0) return;
     if (this.#check.complete) throw this.#damaged("the end of the file", "bytes behind the last chunk");
@@ -153,7 +152,7 @@ export class SnapshotFileParser {
     );
   }
 
-  /** Bytes of what was whole; 0: more are needed, `#wanted` in all. */
+  /** Parses the next part and returns its size. Returns 0 if it needs more input, which is `#wanted` bytes in total. */
   #take(bytes: Buffer): number {
     if (this.#announced === null) return this.#announcement(bytes);
     if (this.#about === null) return this.#aboutLine(bytes, this.#announced);
@@ -217,7 +216,7 @@ export class SnapshotFileParser {
   #judge(bytes: Buffer): void {
     const { chunk, record } = this.#listener;
     const offset = this.#offset;
-    // Where the records' keys begin: each has its two lengths before it.
+    // The file offset of the next record.
     let at = offset + CHUNK_HEADER_BYTES;
     try {
       const kind = this.#check.add(bytes, (key, value) => {

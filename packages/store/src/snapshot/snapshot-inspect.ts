@@ -10,7 +10,7 @@ import type { SnapshotAbout } from "./snapshot-file.js";
 import { isDeletion } from "../record/version.js";
 import type { Version } from "../record/version.js";
 
-/** What a saved snapshot holds, every byte of it verified. */
+/** A summary of a fully verified snapshot file. */
 export interface SnapshotInspection extends SnapshotAbout {
   readonly format: number;
   readonly bytes: number;
@@ -18,33 +18,33 @@ export interface SnapshotInspection extends SnapshotAbout {
   readonly index: number;
   readonly term: number;
   readonly revision: number;
-  /** The compaction floor: older revisions cannot be read. */
+  /** The compaction floor, which is the oldest readable revision. */
   readonly floor: number;
-  /** Keys that are there at `revision`. */
+  /** The number of live keys at `revision`. */
   readonly keys: number;
-  /** What keys and values take of them. */
+  /** The total size of the live keys and their values. */
   readonly keyValueBytes: number;
-  /** Versions, of the past too. */
+  /** The number of versions, including past ones. */
   readonly changes: number;
-  /** Keys that are attached to a lease. */
+  /** The number of keys attached to a lease. */
   readonly attached: number;
-  /** Bytes of each piece of the small state. */
+  /** The size of each piece of the small state. */
   readonly state: Readonly<Record<string, number>>;
-  /** Of the contents at `revision`: what a node says of that revision. */
+  /** The hash of the contents, as a node would report it for `revision`. */
   readonly hash: string;
-  /** Of contents and small state: what a node says of that applied index. */
+  /** The hash of the contents and the small state, as a node would report it for `index`. */
   readonly stateHash: string;
-  /** SHA-256 of the stream: two saved snapshots with the same one hold the same. */
+  /** The SHA-256 of the chunks. Two snapshots with the same digest hold the same data. */
   readonly digest: string;
 }
 
 const READ_BYTES = 1024 * 1024;
-/** A record that is looked up is read in one go when it takes no more. */
+/** The size of the first read when a record is looked up. Larger records need a second read. */
 const LOOKUP_BYTES = 1024;
 
 /**
- * Reads a saved snapshot from its first byte to its last.
- * @throws {SnapshotFileError} where it is damaged. @throws {SnapshotFormatError} a newer version wrote it.
+ * Reads and verifies a whole snapshot file.
+ * @throws {SnapshotFileError} the file is corrupt. @throws {SnapshotFormatError} a newer version wrote it.
  */
 export async function inspectSnapshot(
   path: string,
@@ -103,7 +103,7 @@ async function summary(
   };
 }
 
-/** Hashes what is there at the snapshot's revision, as `hashContents` does in a store: the latest versions, in order. */
+/** Counts and hashes a snapshot's live keys, with the same result as `hashContents` on a store. */
 class Contents {
   readonly #path: string;
   readonly #file: number;
@@ -123,7 +123,7 @@ class Contents {
     return this.#hash.digest("hex");
   }
 
-  /** All changes come before the latest versions, which may leave their values to them. */
+  /** Changes precede the latest versions, so their offsets are known when a latest version omits its value. */
   add(record: Buffer, value: Buffer, offset: number): void {
     if (record[0] === ATTACHED) {
       this.attached += 1;
@@ -147,7 +147,7 @@ class Contents {
 
   #change(name: string, key: Buffer, latest: Version, offset: number): Version {
     const { modRevision } = latest;
-    // The changes of a revision are in the order of their keys: a transaction can have many.
+    // A revision may have many changes. They are sorted by key, which allows a binary search.
     let [low, high] = this.#offsets.of(modRevision);
     while (low < high) {
       const middle = (low + high) >>> 1;
@@ -186,7 +186,7 @@ class Contents {
   }
 }
 
-/** Where the changes of a revision stand in the file: 16 bytes for each change. They come in ascending order. */
+/** Maps revisions to the file offsets of their changes, at 16 bytes per change. Revisions are added in order. */
 class ChangeOffsets {
   #revisions = new Float64Array(1024);
   #offsets = new Float64Array(1024);
@@ -206,7 +206,7 @@ class ChangeOffsets {
     return this.#offsets[place] ?? 0;
   }
 
-  /** The places of those of a revision, half-open. */
+  /** Returns the half-open range of indexes of a revision's changes. */
   of(revision: number): readonly [number, number] {
     return [this.#firstFrom(revision), this.#firstFrom(revision + 1)];
   }

@@ -4,15 +4,15 @@ import { databasePath } from "../disk/generations.js";
 import { REAL_DISK } from "../options.js";
 import type { StoreDisk } from "../options.js";
 
-/** What the group's log begins behind, as the disk has it. */
+/** The durable base of the group's log, which is the entry just before its first one. */
 export interface LogBegin {
   readonly index: number;
   readonly term: number;
 }
 
 /**
- * Makes the snapshot that `SnapshotWriter.finish` left beside the store the one that counts, in one step: a rename (S10).
- * The log's base is durable at its index, and the store that was live is closed.
+ * Atomically installs the snapshot left by `SnapshotWriter.finish`, by renaming its checkpoint (S10). The log's base
+ * must already be durable at the snapshot's index, and the live store must be closed.
  */
 export async function installSnapshot(directory: string, disk: StoreDisk = REAL_DISK): Promise<void> {
   const { fileSystem } = disk;
@@ -20,25 +20,27 @@ export async function installSnapshot(directory: string, disk: StoreDisk = REAL_
   await fileSystem.syncDirectory(directory);
 }
 
-/** Takes back what `SnapshotWriter.finish` left: the log went on without it. */
+/** Removes a snapshot that `SnapshotWriter.finish` completed but that will not be installed. */
 export async function discardSnapshot(directory: string, disk: StoreDisk = REAL_DISK): Promise<void> {
   const { fileSystem } = disk;
   const incoming = await readCheckpointOrDamage(fileSystem, incomingPath(directory));
   if (incoming === null) return;
   await fileSystem.remove(incomingPath(directory));
-  // Durable before the data goes: a name that came back would speak of a LevelDB that is not there.
+  // Sync before removing the data, or a power loss could restore a checkpoint whose database is gone.
   await fileSystem.syncDirectory(directory);
-  // The next opening removes a generation that nothing names.
+  // The generation is unknown here. The next open removes it, because no checkpoint refers to it.
   if (incoming instanceof StoreCorruptError) return;
   await fileSystem.remove(databasePath(directory, incoming.generation));
 }
 
 /**
- * Ends what a crash left of an installation; to be called before the store is opened. The log is asked, since the intent
- * is there first (S10): ordinary compaction never takes its base past D (S4), so a base beyond D is that of a snapshot that was
- * being installed, and the installation is completed. Otherwise the log never heard of it, and it is discarded.
- * Returns whether a snapshot was installed.
- * @throws {StoreCorruptError} the checkpoint that the log needs is damaged or missing. Without one the store would be discarded as it is opened.
+ * Completes or discards a snapshot installation that a crash interrupted, and returns true if it installed one. Call it
+ * before opening the store.
+ *
+ * The log records the intent to install (S10). Log compaction never moves the log's base past the checkpoint (S4), so a
+ * base beyond the checkpoint means that an installation had begun. Otherwise the snapshot is discarded.
+ * @throws {StoreCorruptError} the checkpoint that the log needs is corrupt or missing. Opening a store without a
+ * checkpoint would discard its data.
  */
 export async function settleSnapshot(
   directory: string,

@@ -11,27 +11,22 @@ const RECORDS_PER_CHUNK_MAX = 4_096;
 
 export interface SnapshotReaderOptions {
   readonly source: SnapshotSource;
-  /**
-   * The receiver resumes the collection from `collected`. Removing records a second time would leave marks
-   * that take room for good.
-   */
+  /** The receiver resumes garbage collection at `collected`. Removing records twice would leave permanent marks. */
   readonly position: Position & { readonly collected: number };
-  /** The small state of this moment. */
+  /** The small state at `position`. */
   readonly state: Promise<SmallState>;
   readonly onClosed: () => void;
-  /** Is told why a chunk could not be made, and returns what to throw. */
+  /** Called when a chunk cannot be produced. Returns the error to throw. */
   readonly onError: (error: unknown) => unknown;
 }
 
 /**
- * The stream of a snapshot: the store as it stood at one applied index, while writes go on (S10). An open
- * reader keeps LevelDB's files and the memtables of that moment alive, so close it.
+ * Streams a snapshot of the store at one applied index, without blocking writes (S10). It must be closed, because it
+ * keeps LevelDB's files and the memtables alive.
  *
- * Chunks are made in order, once. One that was handed out is kept until `release`, so that a receiver whose
- * connection was cut can go on where it was.
+ * Each chunk is produced once, in order, and kept until `release`, so that an interrupted transfer can resume.
  */
 export class SnapshotReader {
-  /** What the stream is of. */
   readonly position: Position;
   readonly #source: SnapshotRecords;
   readonly #onClosed: () => void;
@@ -39,7 +34,7 @@ export class SnapshotReader {
   readonly #hash = createHash("sha256");
   readonly #kept = new Map<number, Buffer>();
   readonly #headMade: Promise<void>;
-  /** What is left of the head to be sent. */
+  /** The part of the head that has not been sent yet. */
   #head: Buffer = Buffer.alloc(0);
   #made = 0;
   #released = 0;
@@ -49,24 +44,24 @@ export class SnapshotReader {
   #closed = false;
   #failure: Error | null = null;
 
-  /** LevelDB has every change up to the position, and nothing behind it, at the moment of the call. */
+  /** At the time of the call, LevelDB must hold exactly the changes up to `position`. */
   constructor({ onClosed, onError, position, source, state }: SnapshotReaderOptions) {
     this.position = position;
     this.#onClosed = onClosed;
     this.#onError = onError;
     this.#source = new SnapshotRecords(source, CHUNK_BYTES_TARGET);
     this.#headMade = state
-      // The generation is of this replica alone.
+      // The generation is local to this replica, so it is not sent.
       .then((pieces) => encodeCheckpoint({ ...position, state: pieces, generation: 0 }, SNAPSHOT_HEAD_FORMAT))
       .then((head) => void (this.#head = head));
-    // The caller that asks for a chunk gets the error.
+    // The error is reported by `chunk`.
     this.#headMade.catch(() => undefined);
   }
 
   /**
-   * The chunk with this number; null behind the last one.
-   * @throws {StoreCorruptError} a record is damaged or missing (S14).
-   * @throws errors of LevelDB, also when the store was closed meanwhile.
+   * Returns the chunk with this number, or null after the last chunk.
+   * @throws {StoreCorruptError} a record is corrupt or missing (S14).
+   * @throws LevelDB's errors, including when the store has been closed.
    */
   chunk(number: number): Promise<Buffer | null> {
     const got = this.#last
@@ -80,7 +75,7 @@ export class SnapshotReader {
     return got;
   }
 
-  /** Chunks below `number` will not be asked for again. */
+  /** Frees the chunks below `number`, which must not be requested again. */
   release(number: number): void {
     for (; this.#released < Math.min(number, this.#made); this.#released += 1) {
       this.#kept.delete(this.#released);
@@ -101,7 +96,7 @@ export class SnapshotReader {
 
   async #chunk(number: number): Promise<Buffer | null> {
     invariant(number >= this.#released, "a chunk that was released is not asked for again");
-    // What was read before the error is lost: a stream that went on would lack it, and be called whole.
+    // Records read before the error are lost. Continuing would produce an incomplete snapshot that looks valid.
     if (this.#failure !== null) throw this.#failure;
     while (number >= this.#made && !this.#ended && !this.#closed) {
       const chunk = await this.#make();
@@ -137,7 +132,7 @@ export class SnapshotReader {
 
 const END_BYTES = 8 + 32;
 
-/** How many records there were (8 bytes), and SHA-256 of all chunks before. */
+/** Encodes the end chunk's body: the record count (8 bytes) and the SHA-256 of all earlier chunks. */
 function encodeEnd(records: number, digest: Buffer): Buffer {
   const body = Buffer.allocUnsafe(END_BYTES);
   body.writeBigUInt64LE(BigInt(records), 0);

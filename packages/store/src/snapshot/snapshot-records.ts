@@ -7,10 +7,10 @@ import { ATTACHED, CHANGE, LATEST, latestKey } from "../record/record-keys.js";
 import type { Memtables } from "../memory/memtable.js";
 import type { Version } from "../record/version.js";
 
-/** What a snapshot carries: all kinds of records but the barrier, which says nothing (see record-keys.ts). */
+/** The kinds of records in a snapshot, which are all kinds except the barrier (see record-keys.ts). */
 const KINDS: readonly number[] = [ATTACHED, CHANGE, LATEST];
 
-/** This range covers all kinds of records. The barrier lies within it, and is skipped. */
+/** This range covers all kinds of records. It includes the barrier, which is filtered out. */
 const RECORD_RANGE = {
   gte: Buffer.from([Math.min(...KINDS)]),
   lt: Buffer.from([Math.max(...KINDS) + 1]),
@@ -31,8 +31,8 @@ export interface SnapshotSource {
 }
 
 /**
- * Lists all records as of its creation, in key order. The `L` records come last; those that are not flushed
- * yet are made from the memtables. The list does not end if one is missing, so no hole travels (S13).
+ * Lists a point-in-time view of all records in key order. The `L` records come last, and unflushed ones are built from
+ * the memtables. A missing record causes an error, so that the loss cannot spread to other replicas (S13).
  */
 export class SnapshotRecords {
   readonly #iterator: DatabaseIterator;
@@ -45,7 +45,7 @@ export class SnapshotRecords {
   #readAt = 0;
   #readEnded = false;
 
-  /** A single call of `next` gives about `bytesMax`, or one larger record. */
+  /** One call to `next` returns about `bytesMax` bytes, or a single larger record. */
   constructor(source: SnapshotSource, bytesMax: number) {
     const { database, memtables, inlineValueBytesMax } = source;
     this.#audit = new RecordsAudit({ ...source.position }, source.emptyRevisions, database.location);
@@ -56,7 +56,7 @@ export class SnapshotRecords {
     this.#inlineValueBytesMax = inlineValueBytesMax;
   }
 
-  /** The next records, at most `max`; none at the end. */
+  /** Returns up to `max` records, or an empty array at the end. */
   async next(max: number): Promise<SnapshotRecord[]> {
     const records: SnapshotRecord[] = [];
     for (let bytes = 0; records.length < max && bytes < this.#bytesMax;) {
@@ -73,7 +73,7 @@ export class SnapshotRecords {
       }
       const [key, record] = next;
       this.#audit.add(key, record);
-      // Snapshots have format 1, which earlier versions read, and it lacks this flag.
+      // Snapshots use format 1 so that earlier releases can read them, and that format has no such flag.
       if (key[0] === CHANGE) record[0] = (record[0] ?? 0) & ~FOLLOWED;
       records.push(next);
       bytes += key.length + record.length;
@@ -85,10 +85,7 @@ export class SnapshotRecords {
     await this.#iterator.close();
   }
 
-  /**
-   * Takes the next record of the database or the memtables. If both have the key, the memtables' version is
-   * newer.
-   */
+  /** Returns the next record from the database or the memtables. If both have the key, the memtables win. */
   #next(): SnapshotRecord | null {
     const record = this.#read[this.#readAt];
     const inMemory = this.#nextInMemory;

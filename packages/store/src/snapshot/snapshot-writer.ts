@@ -11,8 +11,8 @@ import { isChange, isOfLatest } from "../record/record-keys.js";
 import { SnapshotCheck } from "./snapshot-check.js";
 
 /**
- * Begins to take in a snapshot beside the store in `directory`, which may be open and goes on as it is (S10).
- * @throws {StoreOpenError} LevelDB cannot be created; and errors of the file system.
+ * Starts receiving a snapshot next to the store in `directory`, which may stay open and in use (S10).
+ * @throws {StoreOpenError} LevelDB cannot be created. File system errors are passed through.
  */
 export async function receiveSnapshot(
   directory: string,
@@ -31,8 +31,8 @@ interface Target {
 }
 
 /**
- * Takes in the chunks of one snapshot, into a LevelDB of its own: one call at a time. Nothing of it counts before
- * `finish`; and after that only once the log names it, see `settleSnapshot`.
+ * Writes the chunks of one snapshot into a new generation. Calls must not overlap. The snapshot takes effect only after
+ * `finish`, and only once the log records it (see `settleSnapshot`).
  */
 export class SnapshotWriter {
   readonly #target: Target;
@@ -44,24 +44,24 @@ export class SnapshotWriter {
     this.#target = target;
   }
 
-  /** The number of the chunk that is wanted next: where a stream that was cut goes on. */
+  /** The number of the next expected chunk, at which an interrupted transfer resumes. */
   get next(): number {
     return this.#check.next;
   }
 
-  /** The last chunk was taken in. */
+  /** True once the last chunk has been added. */
   get complete(): boolean {
     return this.#check.complete;
   }
 
   /**
-   * Takes in the chunk with the number `next`.
-   * @throws {SnapshotDamagedError} it is not that chunk, whole: `abort`, and begin anew.
+   * Adds the chunk numbered `next`.
+   * @throws {SnapshotDamagedError} the chunk is corrupt or out of order. Call `abort` and start again.
    */
   async add(bytes: Buffer): Promise<void> {
     invariant(!this.complete && !this.#closed, "chunks are added until the last one came");
     const { database } = this.#target;
-    /** Those of latest versions, and the others. */
+    /** A batch cannot mix `L` records (key true) with other records (key false). */
     const batches = new Map<boolean, DatabaseBatch>();
     const batchOf = (isLatest: boolean): DatabaseBatch => {
       const batch = batches.get(isLatest) ?? database.batch();
@@ -83,9 +83,8 @@ export class SnapshotWriter {
   }
 
   /**
-   * Makes everything that was taken in durable, and says beside the D file that it is whole. Closes LevelDB.
-   * Returns what the store will be at once the snapshot is installed.
-   * @param change what is to be another than where the snapshot comes from.
+   * Makes the snapshot durable, closes its database and writes `checkpoint.incoming`. Returns that checkpoint.
+   * @param change adjusts the snapshot's checkpoint, for example to raise the revision in a restore.
    */
   async finish(change: (head: Checkpoint) => Checkpoint = (same) => same): Promise<Checkpoint> {
     const { database, directory, disk, generation } = this.#target;
@@ -99,7 +98,7 @@ export class SnapshotWriter {
     return head;
   }
 
-  /** Throws away what was taken in. */
+  /** Discards the received data. */
   async abort(): Promise<void> {
     const { directory, disk, generation } = this.#target;
     await this.#close();

@@ -1,20 +1,20 @@
 import { inTurns } from "./in-turns.js";
 
-/** Of each key; with them, one key in 60 that is not there is said to be. */
+/** This gives a false positive rate of about 1 in 60. */
 const BITS_PER_KEY = 10;
-/** All bits of a key lie in one line of the processor's cache, so that a look-up waits for memory once. */
+/** All bits of a key are in one CPU cache line, so that a lookup causes only one cache miss. */
 const LINE_BYTES = 64;
 const LINE_BITS = 8 * LINE_BYTES;
 const LINE_WORDS = LINE_BYTES / Int32Array.BYTES_PER_ELEMENT;
-/** Words that one turn of the event loop folds: half a millisecond (C5). */
+/** Folding this many words blocks the event loop for about half a millisecond (C5). */
 const WORDS_PER_TURN = 256 * 1024;
-/** Bits of a hash that say which bit of a line. */
+/** The number of hash bits needed to select one bit of a line. */
 const PLACE_BITS = 9;
 const PLACE_MASK = LINE_BITS - 1;
 
 /**
- * Tells that a key is not in a table, without reading it (Bloom, "Space/time trade-offs in hash coding with allowable errors",
- * 1970; in blocks: Putze, Sanders, Singler, "Cache-, hash- and space-efficient Bloom filters", 2007). The number of lines is a power of two.
+ * A blocked Bloom filter, which lets a lookup skip tables that do not have the key. The number of lines is a power of
+ * two. See Putze, Sanders and Singler, "Cache-, hash- and space-efficient Bloom filters" (2007).
  */
 export class BloomFilter {
   readonly bytes: Buffer;
@@ -25,7 +25,7 @@ export class BloomFilter {
     this.#lineMask = bytes.length / LINE_BYTES - 1;
   }
 
-  /** Empty, for at most so many keys. */
+  /** Creates an empty filter for up to `keysMax` keys. */
   static for(keysMax: number): BloomFilter {
     return new BloomFilter(Buffer.alloc(linesFor(keysMax) * LINE_BYTES));
   }
@@ -35,7 +35,7 @@ export class BloomFilter {
     return Number.isInteger(lines) && lines > 0 && Number.isInteger(Math.log2(lines));
   }
 
-  /** The same keys in no more room than `keys` of them need. This one is of no use any more. */
+  /** Returns the filter shrunk to the size that `keys` keys need. This instance must not be used afterwards. */
   async folded(keys: number): Promise<BloomFilter> {
     const { buffer, byteOffset, length } = this.bytes;
     const words = new Int32Array(buffer, byteOffset, length / Int32Array.BYTES_PER_ELEMENT);
@@ -56,7 +56,7 @@ export class BloomFilter {
     this.#setThree(line, secondBits(hash));
   }
 
-  /** False: no key with this hash was added. */
+  /** Returns false if no key with this hash was added. */
   mayHave(hash: number): boolean {
     const line = (hash & this.#lineMask) * LINE_BYTES;
     return this.#hasThree(line, firstBits(hash)) && this.#hasThree(line, secondBits(hash));

@@ -3,12 +3,14 @@ import type { EntryView } from "./entries.js";
 import { CRC_BYTES, checkBlock, readStarts } from "./table-format.js";
 import type { Table } from "./table.js";
 
-/** Of a table, at once. */
+/** The usual maximum size of one read from a table. */
 const READ_BYTES_MAX = 64 * 1024;
-/** A long scan reads all that it needs of a table at once if that is no more: each way to another thread costs as much as 200 entries. */
+/**
+ * A long scan reads a range up to this size in one call, because each asynchronous read costs as much as 200 entries.
+ */
 const WHOLE_BYTES_MAX = 512 * 1024;
 
-/** Keys in [from, to), in one order or the other. */
+/** The keys in [from, to), in ascending or descending order. */
 export interface Span {
   readonly from: Buffer;
   readonly to: Buffer;
@@ -16,8 +18,8 @@ export interface Span {
 }
 
 /**
- * Goes over entries. While `isAtEntry`, `bytes`, `from` and `place` tell where the entry is; otherwise it is at its end, or
- * `load` is to be awaited.
+ * A cursor over entries. While `isAtEntry` is true, `bytes`, `from` and `place` locate the current entry. Otherwise the
+ * cursor has ended or the caller must await `load`.
  */
 export abstract class EntryCursor {
   bytes: Buffer = Buffer.alloc(0);
@@ -25,7 +27,7 @@ export abstract class EntryCursor {
   readonly place = new EntryPlace();
   isAtEntry = false;
   hasEnded = false;
-  /** Entries of a smaller rank are newer. */
+  /** Cursors with a lower rank have newer entries. */
   readonly rank: number;
   #starts: readonly number[] = [];
   #at = 0;
@@ -36,7 +38,7 @@ export abstract class EntryCursor {
     this.rank = rank;
   }
 
-  /** Goes to the next entry if it was loaded already. */
+  /** Moves to the next entry if it is already loaded. */
   advance(): void {
     this.#left -= 1;
     this.isAtEntry = this.#left > 0;
@@ -45,10 +47,10 @@ export abstract class EntryCursor {
     this.#read();
   }
 
-  /** Goes to the next entry, if there is one. */
+  /** Loads the next entry, or sets `hasEnded`. */
   abstract load(): Promise<void>;
 
-  /** What comes next: the entries of a view that lie in [first, end), all of them in memory. */
+  /** Makes the entries [first, end) of a view the next ones to visit. */
   protected take({ bytes, starts }: EntryView, first: number, end: number, reverse: boolean): void {
     this.bytes = bytes;
     this.#starts = starts;
@@ -65,7 +67,6 @@ export abstract class EntryCursor {
   }
 }
 
-/** Over entries in memory. */
 export class MemoryCursor extends EntryCursor {
   readonly #view: EntryView;
   readonly #span: Span;
@@ -88,11 +89,13 @@ export class MemoryCursor extends EntryCursor {
   }
 }
 
-/** Over a table. It reads one block at first, for those who want no more, then more each time; for a long scan much from the beginning. */
+/**
+ * A cursor over a table. A short scan starts by reading one block, and its reads then grow. A long scan starts large.
+ */
 export class TableCursor extends EntryCursor {
   readonly #table: Table;
   readonly #span: Span;
-  /** What was not read yet: blocks [from, to). */
+  /** The blocks in [#blockFrom, #blockTo) have not been read yet. */
   #blockFrom: number;
   #blockTo: number;
   #readBytes: number;
@@ -123,7 +126,7 @@ export class TableCursor extends EntryCursor {
     const starts: number[] = [];
     const start = table.blockStart(first);
     for (let block = first; block < end; block++) {
-      // Places in a file are floating-point numbers to V8, and so would be every place in memory that comes of them: see `ChangeMemory.locate`.
+      // File offsets are doubles in V8. `| 0` keeps the buffer offsets integers (see `ChangeMemory.locate`).
       const at = (table.blockStart(block) - start) | 0;
       const blockEnd = (table.blockStart(block + 1) - start) | 0;
       checkBlock(bytes.subarray(at, blockEnd), start + at, table.path);
@@ -134,7 +137,7 @@ export class TableCursor extends EntryCursor {
     this.take(view, firstEntry, Math.max(firstEntry, lowerBound(view, to)), reverse);
   }
 
-  /** The blocks that are to be read next, [first, end). */
+  /** Returns the next blocks to read, as [first, end). */
   #next(): readonly [number, number] {
     const table = this.#table;
     const bytesMax = this.#readBytes;

@@ -1,28 +1,28 @@
 import { compareKeys } from "./key-order.js";
 
 /**
- * An entry, in memory as on the disk:
+ * An entry has the same layout in memory and on disk:
  *
  *     varint  length of the key
- *     varint  length of the value, plus 1; 0 when the key is removed
+ *     varint  length of the value plus 1, or 0 for a removal
  *     key, value
  */
 const VARINT_BYTES_MAX = 5;
 export const LENGTHS_BYTES_MAX = 2 * VARINT_BYTES_MAX;
 const INITIAL_BYTES = 4_096;
-/** Up to here a loop is faster than a call, which makes a view of the bytes first. */
+/** Up to this length a loop is faster than `Buffer.copy`, which creates a view first. */
 const SHORT_BYTES = 48;
-/** `Buffer` is a getter of the global object, which V8 calls each time. */
+/** Cached because the global `Buffer` is a getter, which V8 would call on every use. */
 const { copy } = Buffer.prototype;
 
-/** Where the parts of an entry stand in its bytes. One object is filled again and again. */
+/** The offsets of an entry's parts. Instances are reused to avoid allocations. */
 export class EntryPlace {
   keyFrom = 0;
   keyTo = 0;
   to = 0;
   isRemoval = false;
 
-  /** Reads the lengths of the entry that begins at `from`. False when they lead beyond `end`: it is no entry. */
+  /** Decodes the lengths of the entry at `from`. Returns false if the entry would extend beyond `end`. */
   read(bytes: Buffer, from: number, end: number): boolean {
     let at = from;
     let length = bytes[at++] ?? 0;
@@ -43,10 +43,10 @@ export class EntryPlace {
   }
 }
 
-/** Behind what `readRest` read last: a field of the module, so that no read allocates a pair. */
+/** The offset after the varint that `readRest` last read. Returning it with the value would allocate a pair. */
 let restEnd = 0;
 
-/** The rest of an unsigned LEB128 whose first byte was `first`. Too long a one gives a length beyond every file. */
+/** Reads the rest of a varint that began with the byte `first`. An overlong varint gives an impossibly large value. */
 function readRest(bytes: Buffer, from: number, first: number): number {
   let value = first & 0x7f;
   let scale = 128;
@@ -64,7 +64,7 @@ function readRest(bytes: Buffer, from: number, first: number): number {
   return Number.MAX_SAFE_INTEGER;
 }
 
-/** Writes a number as unsigned LEB128 at `at`; returns the place behind it. */
+/** Writes a number as unsigned LEB128 at `at`, and returns the offset after it. */
 export function writeVarint(target: Buffer, at: number, number: number): number {
   let rest = number;
   let to = at;
@@ -76,16 +76,16 @@ export function writeVarint(target: Buffer, at: number, number: number): number 
   return to;
 }
 
-/** Copies source[from, to) to `at` in another buffer. */
+/** Copies source[from, to) to offset `at` of a different buffer. */
 export function copyBytes(source: Uint8Array, from: number, to: number, target: Buffer, at: number): void {
-  // It takes any bytes, and less time than to make a view of them.
+  // `copy` works on any Uint8Array, and is faster than creating a view for `set`.
   if (to - from > SHORT_BYTES) {
     copy.call(source, target, at, from, to);
     return;
   }
   let i = from;
   let next = at;
-  // V8 looks at both buffers anew for each byte, and in each turn of the loop at whether to go on: four at a time take a third less.
+  // Unrolling this loop saves a third of its time, because V8 rechecks both buffers in each iteration.
   for (; i + 4 <= to; i += 4, next += 4) {
     target[next] = source[i] ?? 0;
     target[next + 1] = source[i + 1] ?? 0;
@@ -95,7 +95,7 @@ export function copyBytes(source: Uint8Array, from: number, to: number, target: 
   for (; i < to; i++, next++) target[next] = source[i] ?? 0;
 }
 
-/** `bytes`, or a larger buffer with the first `used` of them, so that there is room for `more`. */
+/** Returns `bytes` if it has room for `more` bytes after `used`, otherwise a larger copy. */
 export function withRoom(bytes: Buffer, used: number, more: number): Buffer {
   if (used + more <= bytes.length) return bytes;
   const larger = Buffer.allocUnsafeSlow(Math.max(2 * bytes.length, used + more, INITIAL_BYTES));
@@ -103,14 +103,14 @@ export function withRoom(bytes: Buffer, used: number, more: number): Buffer {
   return larger;
 }
 
-/** Entries in ascending order, each key once, as of the moment at which they were asked for. */
+/** A point-in-time view of entries in ascending key order, without duplicate keys. */
 export interface EntryView {
   readonly bytes: Buffer;
   readonly starts: readonly number[];
   readonly count: number;
 }
 
-/** The first of the entries whose key is `key` or behind it. */
+/** Returns the index of the first entry whose key is at or after `key`. */
 export function lowerBound({ bytes, starts, count }: EntryView, key: Buffer): number {
   const place = new EntryPlace();
   let low = 0;
@@ -124,7 +124,7 @@ export function lowerBound({ bytes, starts, count }: EntryView, key: Buffer): nu
   return low;
 }
 
-/** The value of a key, a view of the bytes; null when it is removed, undefined when it is not there. */
+/** Returns a view of the key's value, null for a removal, or undefined if there is no entry. */
 export function findEntry(view: EntryView, key: Buffer): Buffer | null | undefined {
   const at = lowerBound(view, key);
   if (at === view.count) return undefined;
@@ -134,19 +134,19 @@ export function findEntry(view: EntryView, key: Buffer): Buffer | null | undefin
   return place.isRemoval ? null : view.bytes.subarray(place.keyTo, place.to);
 }
 
-/** Entries in ascending order, each key once, made one after the other. */
+/** Produces entries in ascending key order, without duplicate keys. */
 export interface EntrySource {
-  /** At most so many will come. */
+  /** An upper bound on the number of entries. */
   readonly countMax: number;
-  /** The entry that `next` came to lies in bytes[from, place.to). */
+  /** The current entry is bytes[from, place.to). */
   readonly bytes: Buffer;
   readonly from: number;
   readonly place: EntryPlace;
-  /** Goes to the next entry, which is there until the call after that; false at the end. */
+  /** Advances to the next entry, which stays valid until the next call. Returns false at the end. */
   next(): boolean;
 }
 
-/** The entries of a list that is in order. */
+/** Produces the entries of a sorted list. */
 export class ListedEntries implements EntrySource {
   readonly countMax: number;
   readonly bytes: Buffer;
@@ -170,13 +170,13 @@ export class ListedEntries implements EntrySource {
   }
 }
 
-/** Entries as they come, and in order once `sort` was called. What a view has is never changed. */
+/** A list of entries in insertion order until `sort` is called. Later changes do not affect existing views. */
 export class EntryList {
   #bytes: Buffer = Buffer.alloc(0);
   #used = 0;
   #starts: number[] = [];
   #isAscending = true;
-  /** The entries lie end to end in their order. */
+  /** True if the entries are stored contiguously in list order. */
   #isDense = true;
   #lastKeyFrom = 0;
   #lastKeyTo = 0;
@@ -202,7 +202,7 @@ export class EntryList {
     this.#used = at + key.length + valueBytes;
   }
 
-  /** Brings all into order; of a key that came more than once the last one stays. */
+  /** Sorts the entries by key. If a key was added more than once, the last entry wins. */
   sort(): void {
     if (this.#isAscending) return;
     this.#isDense = false;
@@ -224,7 +224,7 @@ export class EntryList {
     this.#lastKeyTo = a.keyTo;
   }
 
-  /** Adds all of a list that is in order; what is in both is as `other` has it. This list is in order before and after. */
+  /** Merges `other` into this list, and its entries win. Both lists must be sorted, and this list stays sorted. */
   addAll(other: EntryList): void {
     if (this.#isBefore(other)) {
       this.#append(other);
@@ -244,7 +244,7 @@ export class EntryList {
     this.sort();
   }
 
-  /** Every key of this list comes before all of `other`, whose entries lie end to end. */
+  /** Returns true if `other` is contiguous and all of its keys sort after this list's, so that it can be appended. */
   #isBefore(other: EntryList): boolean {
     if (!other.#isDense || other.count === 0) return false;
     if (this.count === 0) return true;
@@ -269,7 +269,7 @@ export class EntryList {
     return { bytes: this.#bytes, starts: this.#starts, count: this.#starts.length };
   }
 
-  /** The key in [from, to), which is about to be the last one. */
+  /** Records the key in [from, to) as the last key, and tracks whether the list is still sorted. */
   #noteKey(from: number, to: number): void {
     const bytes = this.#bytes;
     if (this.#starts.length > 0 && this.#isAscending)

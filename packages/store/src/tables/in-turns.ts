@@ -1,10 +1,10 @@
 import { crc32 } from "node:zlib";
 import { nextTurn } from "../bytes/turns.js";
 
-/** Bytes that one turn of the event loop goes over: half a millisecond (C5). A filter of 100,000,000 keys is 128 MiB. */
+/** Processing this much blocks the event loop for half a millisecond (C5). A Bloom filter can be 128 MiB. */
 const BYTES_PER_TURN = 1024 * 1024;
 
-/** Parts of [0, length), each in a turn of its own. */
+/** Calls `act` for consecutive parts of [0, length), yielding to the event loop between them. */
 export async function inTurns(
   length: number,
   act: (from: number, to: number) => void,
@@ -16,7 +16,7 @@ export async function inTurns(
   }
 }
 
-/** The checksum of many bytes. */
+/** Computes the CRC-32 of a large buffer without blocking the event loop. */
 export async function crcInTurns(bytes: Buffer): Promise<number> {
   let crc = 0;
   await inTurns(bytes.length, (from, to) => void (crc = crc32(bytes.subarray(from, to), crc)));

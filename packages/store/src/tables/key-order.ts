@@ -1,10 +1,10 @@
 /**
- * What lies behind so many bytes is compared by Node.js, which costs as much as 100 bytes here. Keys of 64 KiB that begin alike would take a look-up
- * a millisecond otherwise, and a batch of them a tenth of a second (C5).
+ * Bytes beyond this length are compared by `Buffer.compare`, whose call overhead equals about 100 loop iterations.
+ * Otherwise one lookup among 64 KiB keys with a common prefix would take a millisecond (C5).
  */
 const SHORT_BYTES = 128;
 
-/** Compares the keys in a[aFrom, aTo) and b[bFrom, bTo) byte by byte: below 0, 0 or above. */
+/** Compares a[aFrom, aTo) with b[bFrom, bTo) bytewise. Returns a negative number, 0 or a positive number. */
 export function compareKeys(
   a: Buffer,
   aFrom: number,
@@ -23,7 +23,7 @@ export function compareKeys(
   return aTo - aFrom - (bTo - bFrom);
 }
 
-/** How many bytes both begin with. */
+/** Returns the length of the common prefix of two keys. */
 export function sharedBytes(
   a: Buffer,
   aFrom: number,
@@ -38,7 +38,7 @@ export function sharedBytes(
   return shared;
 }
 
-/** A hash of 32 bits, signed, of the key in bytes[from, to), for filters: the same in every process, and no defence against chosen keys. */
+/** Hashes a key to a signed 32-bit integer for Bloom filters. It is stable across processes, and not secure. */
 export function hashKey(bytes: Buffer, from: number, to: number): number {
   let hash = 0x9747_b28c ^ (to - from);
   for (let i = from; i < to; i++) {

@@ -5,10 +5,10 @@ import { BlockScratch } from "./table.js";
 import type { TablesView } from "./table-scan.js";
 import { performance } from "../bytes/timers.js";
 
-/** So long one turn of the event loop looks up keys (C5). By time, since one that is not in the page cache takes as long as hundreds that are. */
+/** The time budget per event-loop turn (C5). A count would not do, since a page cache miss costs hundreds of hits. */
 const LOOKUP_MS = 1;
 
-/** The value of a key, a copy; undefined when it is not there. */
+/** Returns a copy of the key's value, or undefined if the key is absent. */
 export function find({ memory, tables }: TablesView, key: Buffer): Buffer | undefined {
   const written = findInMemory(memory, key);
   if (written !== undefined) return written ?? undefined;
@@ -21,7 +21,7 @@ export function find({ memory, tables }: TablesView, key: Buffer): Buffer | unde
   return undefined;
 }
 
-/** The same of many keys, in short turns: one table after the other, so that keys in their order cost one reading of a block for all that it has of them. */
+/** Looks up many keys, yielding to the event loop. It goes table by table, so sorted keys share block reads. */
 export async function findMany(
   { memory, tables }: TablesView,
   keys: readonly Buffer[],
@@ -47,7 +47,7 @@ export async function findMany(
   return found.map((value) => value ?? undefined);
 }
 
-/** A copy; null when the key is removed, undefined when it is not there. */
+/** Returns a copy of the value, null for a removal, or undefined if there is no entry. */
 function findInMemory(memory: TablesView["memory"], key: Buffer): Buffer | null | undefined {
   for (const entries of memory) {
     const found = findEntry(entries, key);

@@ -11,11 +11,11 @@ const HEAD_BYTES_MAX = 128;
 const NEWLINE = 0x0a;
 const TABLE_NAME = /^\d+\.table$/;
 
-/** The tables that count, oldest first. */
+/** The list of live tables, oldest first. */
 export interface Manifest {
-  /** No table has this number or a higher one. */
+  /** The next unused table number. */
   readonly next: number;
-  /** No record is of a newer one, see `SortedTables.revision`; null when nobody said so. */
+  /** An upper bound on the records' revisions, or null if it is unknown. See `SortedTables.revision`. */
   readonly revision: number | null;
   readonly tables: readonly (TableSize & { readonly number: number })[];
 }
@@ -28,17 +28,14 @@ export function isTableName(name: string): boolean {
   return TABLE_NAME.test(name);
 }
 
-/**
- * Reads the manifest; null when there is none.
- * @throws {StoreCorruptError} it is not what was written.
- */
+/** Reads the manifest, or returns null if there is none. @throws {StoreCorruptError} it is corrupt. */
 export async function readManifest(fileSystem: FileSystem, location: string): Promise<Manifest | null> {
   const path = manifestPath(location);
   const bytes = await fileSystem.readFile(path);
   return bytes === null ? null : decodeManifest(bytes, path);
 }
 
-/** Makes `manifest` the one that counts, durably. Its tables are durable, with their names. */
+/** Replaces the manifest atomically and durably. Its tables and their directory entries must already be durable. */
 export async function writeManifest(
   fileSystem: FileSystem,
   location: string,
@@ -61,7 +58,7 @@ function decodeManifest(bytes: Buffer, path: string): Manifest {
   const head = HEAD.exec(bytes.toString("latin1", 0, Math.max(0, headEnd)));
   if (head === null) throw new StoreCorruptError(path, "the head of a manifest", "another first line");
   const [, format = "", crc = "", length = ""] = head;
-  // No checksum covers this number. A newer store is refused by its checkpoint, which is read first, so another format here is damage.
+  // A different number means corruption, because a newer store would have been rejected by its checkpoint first.
   if (Number(format) !== MANIFEST_FORMAT)
     throw new StoreCorruptError(path, `format ${MANIFEST_FORMAT}`, format);
   const body = bytes.subarray(headEnd + 1);
@@ -69,7 +66,7 @@ function decodeManifest(bytes: Buffer, path: string): Manifest {
     throw new StoreCorruptError(path, `${length} bytes`, String(body.length));
   const found = hex(crc32(body));
   if (found !== crc) throw new StoreCorruptError(path, `the checksum ${crc}`, found);
-  // Earlier versions wrote no revision.
+  // Earlier releases did not write `revision`.
   const manifest: unknown = { revision: null, ...(JSON.parse(body.toString("latin1")) as object) };
   if (!isManifest(manifest)) throw new StoreCorruptError(path, "the fields of a manifest", "others");
   return manifest;

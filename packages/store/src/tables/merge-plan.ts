@@ -1,25 +1,27 @@
 import type { TableSize } from "./table-writer.js";
 
-/** Tables of one tier that are merged at once. */
+/** The number of tables of one tier that triggers a merge. */
 const FAN_IN = 8;
-/** Up to this many bytes a table is of the first tier, up to FAN_IN times as many of the second one, and so on. */
+/** The maximum table size in the first tier. Each further tier is FAN_IN times larger. */
 const FIRST_TIER_BYTES = 4 * 1024 * 1024;
 
-/** Removals that are worth a merge of all tables, where they are a good part of the entries. */
+/** All tables are merged once the removals reach both this count and this share of the entries. */
 const REMOVALS_MIN = 10_000;
 const REMOVALS_PART = 1 / 4;
 
-/** Tables [from, to) of those there are, newest first. */
+/** The tables to merge, as indexes [from, to) into the newest-first list. */
 export interface MergePlan {
   readonly from: number;
   readonly to: number;
 }
 
 /**
- * What is to be merged next, of tables newest first; null for nothing. Neighbours of one tier are, once there are enough of them, so that an entry is
- * written again once for each tier, and not once for each table (size-tiered compaction, as in Bigtable and Cassandra). What
- * is smaller and lies between them goes with them. Smaller ones that lie behind a larger one will never become more, so that no tier of them
- * fills: they are made one at once. Where small and large tables are flushed by turns there would be hundreds of them.
+ * Picks the next tables to merge from a newest-first list, or returns null. This is size-tiered compaction, as in
+ * Cassandra. Adjacent tables of one tier are merged once there are enough of them, along with any smaller tables in
+ * between, so each entry is rewritten once per tier.
+ *
+ * Small tables that are older than a larger one can never fill their tier, so they are merged right away. Otherwise
+ * alternating small and large flushes would leave hundreds of tables.
  */
 export function planMerge(tables: readonly TableSize[]): MergePlan | null {
   const tiers = tables.map(({ bytes }) => tierOf(bytes));
@@ -45,8 +47,8 @@ function tierOf(bytes: number): number {
 }
 
 /**
- * Whether all tables are to be merged for what was removed: that goes only with the oldest table, in which a removed key could still be, and every reader steps over it until then. Beside many keys
- * that stay, keys that come and go would leave tens of millions behind.
+ * Returns true if there are enough removals to justify merging all tables. Only a merge that includes the oldest table
+ * can drop a removal, and until then every scan has to step over it.
  */
 export function isMergeOfAllDue(tables: readonly TableSize[]): boolean {
   const removals = tables.reduce((sum, size) => sum + (size.removals ?? 0), 0);

@@ -8,25 +8,25 @@ import type { Table } from "./table.js";
 import { TableWriter } from "./table-writer.js";
 import type { TableSize } from "./table-writer.js";
 
-/** Entries that one turn of the event loop merges: a quarter of a millisecond (C5). */
+/** Merging this many entries blocks the event loop for about a quarter of a millisecond (C5). */
 const ENTRIES_PER_TURN = 512;
-/** Filling an entry may read LevelDB, so a merge that does looks at the clock this often, and ends its turn after so long. */
+/** Filling an entry may read LevelDB, so a filling merge also checks the clock this often and yields after TURN_MS. */
 const ENTRIES_PER_LOOK = 16;
 const TURN_MS = 1;
-/** Behind every key. */
+/** This key sorts after every stored key. */
 const END = Buffer.from([0xff]);
 const ALL = { from: Buffer.alloc(0), to: END, reverse: false } as const;
 
-/** Makes larger entries of those that lack a part. */
+/** Extends entries during a merge, for example by inlining their values. */
 export interface EntryFiller {
-  /** The entry that `fill` made last lies in bytes[0, place.to). */
+  /** The entry that `fill` last produced is bytes[0, place.to). */
   readonly bytes: Buffer;
   readonly place: EntryPlace;
-  /** False: the entry stays as it is. */
+  /** Produces an extended copy of the entry. Returns false if the entry should stay unchanged. */
   fill(bytes: Buffer, place: EntryPlace): boolean;
 }
 
-/** The entries of the keys in [from, to) are filled, until that has added `bytesMax`. */
+/** Asks a merge to fill the entries with keys in [from, to), adding about `bytesMax` bytes at most. */
 export interface Filling {
   readonly from: Buffer;
   readonly to: Buffer;
@@ -35,17 +35,17 @@ export interface Filling {
 }
 
 export interface Merge {
-  /** Newest first. */
+  /** The tables to merge, newest first. */
   readonly tables: readonly Table[];
   readonly path: string;
-  /** There is no older table, in which a removed key could still be. */
+  /** True if the merge includes the oldest table, so that removals can be dropped. */
   readonly isLast: boolean;
   readonly filling?: Filling | null;
-  /** Waited for after every turn; false: give it up. */
+  /** Awaited after each slice of work. Returning false aborts the merge. */
   readonly pause: () => Promise<boolean>;
 }
 
-/** Writes a table of all that the given ones have. Its bytes are durable then, its name is not. Null when it was given up. */
+/** Merges tables into a new synced file, or returns null if aborted. The caller must sync the directory. */
 export async function mergeTables(fileSystem: FileSystem, merge: Merge): Promise<TableSize | null> {
   const { tables, path, isLast, filling = null, pause } = merge;
   const entriesMax = tables.reduce((sum, { size }) => sum + size.entries, 0);

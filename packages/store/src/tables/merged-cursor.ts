@@ -2,17 +2,17 @@ import type { EntryCursor } from "./cursor.js";
 import { compareKeys } from "./key-order.js";
 
 /**
- * Several cursors as one: each key once, as the newest of those that have it tells. Removals come as well.
+ * Merges several cursors. Each key appears once, with its newest entry, which may be a removal.
  *
  *     for (await merged.load(); merged.current !== null; merged.isLoaded || (await merged.load())) { …; merged.advance(); }
  */
 export class MergedCursor {
-  /** How many entries were passed because a newer one has their key. */
+  /** The number of entries skipped because a newer entry has the same key. */
   shadowed = 0;
   readonly #sign: 1 | -1;
-  /** At entries of different keys, in the order of these. There are few, and most often the one that was first stays first. */
+  /** The cursors, sorted by their distinct current keys. An array beats a heap, since the first usually stays first. */
   readonly #heads: EntryCursor[] = [];
-  /** At the end of what they had in memory. Until they are loaded nobody knows what comes next. */
+  /** The cursors that must be loaded before the next key is known. */
   #empty: EntryCursor[];
 
   constructor(cursors: readonly EntryCursor[], reverse: boolean) {
@@ -20,7 +20,7 @@ export class MergedCursor {
     this.#empty = [...cursors];
   }
 
-  /** `current` is the next entry, or null at the end; otherwise `load` is to be awaited. */
+  /** True if `current` is valid (null at the end). Otherwise the caller must await `load`. */
   get isLoaded(): boolean {
     return this.#empty.length === 0;
   }
@@ -38,13 +38,12 @@ export class MergedCursor {
     }
   }
 
-  /** Goes on behind the current key. */
   advance(): void {
     const heads = this.#heads;
     let cursor = heads[0];
     if (cursor === undefined) return;
     cursor.advance();
-    // Those that come before it now move up by one. Of two at one key the older one goes on, as in `#place`.
+    // Move the cursor to its new position in `heads`. If two cursors are at the same key, the older one advances.
     let at = 1;
     for (; cursor.isAtEntry && at < heads.length; at += 1) {
       const other = heads[at] as EntryCursor;
@@ -65,7 +64,7 @@ export class MergedCursor {
     if (!cursor.hasEnded) this.#empty.push(cursor);
   }
 
-  /** Puts a cursor where its key belongs. Of two at one key the older one goes on. */
+  /** Inserts a cursor into `#heads` in key order. If two cursors are at the same key, the older one advances. */
   #place(placed: EntryCursor): void {
     const heads = this.#heads;
     let cursor = placed;

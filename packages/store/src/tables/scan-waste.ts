@@ -2,20 +2,19 @@ import type { Span } from "./cursor.js";
 import type { EntryFiller, Filling } from "./merge-tables.js";
 import type { TableSize } from "./table-writer.js";
 
-/** The default of `scanStepsPerEntry`. */
 export const SCAN_STEPS_PER_ENTRY = 3;
 /** Fewer wasted steps are never worth a merge, however small the tables are. */
 const STEPS_MIN = 100_000;
 
 /**
- * Counts the work that scans would not have if all tables were one, with the values in it: outdated entries that they pass, and values that
- * they look up. That merge comes once the scans have wasted about as much time as it takes. So it at most doubles their cost, and a store that
- * nobody scans never pays for it, as with LevelDB's compaction after seeks.
+ * Counts the scan work that a full merge would save: skipping outdated entries and looking up values that are not
+ * inlined. The merge is triggered once scans have wasted about as much time as it takes. It therefore at most doubles
+ * their cost, and a store that is never scanned never pays for it. LevelDB's seek compaction works similarly.
  */
 export class ScanWaste {
   readonly #stepsPerEntry: number;
   #steps = 0;
-  /** Covers the keys whose values were looked up. */
+  /** The key range that covers all values that were looked up. */
   #filling: Omit<Filling, "bytesMax"> | null = null;
 
   constructor(stepsPerEntry = SCAN_STEPS_PER_ENTRY) {
@@ -41,7 +40,7 @@ export class ScanWaste {
     return this.#steps >= this.#stepsPerEntry * tables.reduce((sum, size) => sum + size.entries, 0);
   }
 
-  /** Begins the count anew, for a merge of all tables. Returns the keys that are to get their values in it, if any. */
+  /** Resets the count for a full merge. Returns the key range whose values the merge should inline, if any. */
   take(): Omit<Filling, "bytesMax"> | null {
     const filling = this.#filling;
     this.#steps = 0;

@@ -22,50 +22,48 @@ import { TableIterator } from "./table-iterator.js";
 import { TableScan } from "./table-scan.js";
 import type { TablesView } from "./table-scan.js";
 
-/** With so many, writers wait until some were merged. */
+/** With more tables than this, writers wait for merges. */
 const TABLES_MAX = 64;
-/** A merge rests behind each of its turns for so long, and a millisecond less for every so many tables: with 48 not at all. */
+/** A merge pauses this long between slices, minus 1 ms per TABLES_PER_REST_MS tables, so not at all with 48. */
 const REST_MS_MAX = 4;
 const TABLES_PER_REST_MS = 12;
-/** Values that a merge adds for scans take at most this share of the room that it could still use. They stay, unlike the merged tables. */
+/** Inlined values stay on disk, so they may use only this share of the space that a merge has to spare. */
 const FILLING_SHARE = 1 / 8;
 
 export interface TablesOptions {
-  /** What is in memory only is written as a table when it takes more. */
+  /** The write buffer is flushed to a table when it exceeds this size. */
   readonly writeBufferBytes: number;
-  /** See `DatabaseOptions`. */
   readonly scanStepsPerEntry?: number;
-  /** There must be none, or there must be some. */
+  /** If true, the tables must not exist yet. If false, they must exist. */
   readonly create: boolean;
 }
 
 /**
- * Records in tables that never change, each in the order of keys: what is written waits in memory until it is flushed as one more table, and
- * tables of about one size are merged into one (O'Neil et al., "The log-structured merge-tree", 1996). There is no log: what was
- * not flushed is lost with the process. What was flushed is there in the order in which it was, never without what came before it.
+ * A log-structured merge tree (O'Neil et al., 1996). Writes are buffered in memory and flushed as immutable sorted
+ * tables, and tables of similar size are merged. There is no write-ahead log, so a crash loses unflushed writes.
+ * Flushes become durable in order.
  *
- * LevelDB keeps each of its levels ten times as large as the one before, and merges what comes into one with all that it overlaps there. Where keys
- * come at random that is everything: of 10,000,000 latest versions each was written again some twenty times, ten microseconds of CPU for
- * every put. Here it is three times. docs/internals/storage-format.md has the bytes.
+ * LevelDB's leveled compaction is a poor fit for random keys. With 10 million keys it rewrites each one about twenty
+ * times, at 10 µs of CPU per put, compared with three times here. docs/internals/storage-format.md has the format.
  */
 export class SortedTables implements Records {
   readonly location: string;
   readonly #fileSystem: FileSystem;
   readonly #writeBufferBytes: number;
-  /** The newest of all. */
+  /** The write buffer. */
   #memory = new EntryList();
-  /** What is being written as a table. */
+  /** The previous write buffer, while it is being flushed. */
   #flushing: EntryList | null = null;
-  /** Newest first. */
+  /** The live tables, newest first. */
   #tables: readonly Table[];
   #next: number;
   #revision: number | null;
-  /** Tables and the manifest change one step after the other. */
+  /** Serializes changes to the table list and the manifest. */
   #lastStep: Promise<unknown> = Promise.resolve();
   #merging: Promise<void> | null = null;
   readonly #waste: ScanWaste;
   #isClosed = false;
-  /** A step failed: nobody knows what is on the disk, so nothing more is written (S9). */
+  /** Set when a step fails. The state of the disk is then unknown, so all further writes are rejected (S9). */
   #failure: Error | null = null;
 
   private constructor(location: string, fileSystem: FileSystem, options: TablesOptions, opened: Opened) {
@@ -78,14 +76,14 @@ export class SortedTables implements Records {
     this.#revision = opened.revision;
   }
 
-  /** What the last `add` said of everything that is here, in another process perhaps; null when there was none. */
+  /** The revision passed to the last `add`, even before a restart, or null if there was none. */
   get revision(): number | null {
     return this.#revision;
   }
 
   /**
-   * @throws {StoreCorruptError} there are none and must be, or they are not what was written.
-   * @throws {StoreOpenError} there are some and must not be.
+   * @throws {StoreCorruptError} the tables are corrupt, or are missing although `create` is false.
+   * @throws {StoreOpenError} tables exist although `create` is true.
    */
   static async open(location: string, options: TablesOptions, fileSystem: FileSystem): Promise<SortedTables> {
     await fileSystem.makeDirectory(location);
@@ -93,7 +91,7 @@ export class SortedTables implements Records {
     if (manifest === null && !options.create)
       throw new StoreCorruptError(location, "the tables that the checkpoint names", "none");
     if (manifest !== null && options.create) throw new StoreOpenError(location, "there are tables in it");
-    // A process that was killed behind the rename left a name that may be in memory only (W11).
+    // If the previous process was killed right after renaming the manifest, the rename may not be durable yet (W11).
     await fileSystem.syncDirectory(location);
     const kept = manifest?.tables ?? [];
     const names = new Set(kept.map(({ number }) => tablePath(location, number)));
@@ -144,7 +142,7 @@ export class SortedTables implements Records {
     return new TableIterator(this.scan({ ...options, isLong: false }), options.highWaterMarkBytes);
   }
 
-  /** What is there now, one by one. */
+  /** Scans a point-in-time view of the records. */
   scan(options: LatestOptions): TableScan {
     const view = this.#retainedView();
     return new TableScan(view, options, this.#waste, () => {
@@ -163,17 +161,17 @@ export class SortedTables implements Records {
     return Promise.resolve(bytes);
   }
 
-  /** Makes everything that was written before the call durable. */
+  /** Makes all earlier writes durable. */
   async flush(): Promise<void> {
-    // Another may have opened what lies there by then, or removed it.
+    // After `close`, the directory may have been reopened or removed.
     if (this.#isClosed) throw new StoreClosedError();
     await this.#step(() => this.#flush());
     await this.#fewTables();
   }
 
   /**
-   * Writes entries as a table of their own, durable when it resolves. What is written meanwhile counts as older: it must be of other keys. With them, no record is of a
-   * revision above `revision`.
+   * Durably writes `entries` as a new table. Concurrent writes are ordered before it, so they must use other keys.
+   * `revision` must be an upper bound on the revisions of all records, including the new ones.
    */
   async add(entries: EntrySource, revision: number): Promise<void> {
     this.#assertWritable();
@@ -195,7 +193,7 @@ export class SortedTables implements Records {
     await this.#fewTables();
   }
 
-  /** Resolves when there are no more than some: not when all is merged, which may be gigabytes. */
+  /** Waits until there are at most TABLES_MAX tables. Waiting for all merges to finish could take minutes. */
   async #fewTables(): Promise<void> {
     while (this.#tables.length > TABLES_MAX && this.#merging !== null) await rested();
   }
@@ -205,7 +203,7 @@ export class SortedTables implements Records {
     if (this.#failure !== null) throw this.#failure;
   }
 
-  /** Waits for what is under way, gives up a merge, and leaves what was not flushed. */
+  /** Aborts any merge, waits for the current step, and discards unflushed writes. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -221,7 +219,7 @@ export class SortedTables implements Records {
     if (sync || this.#memory.byteLength > this.#writeBufferBytes) await this.flush();
   }
 
-  /** One after the other; once one failed, none. */
+  /** Runs `step` after all earlier steps. Once a step has failed, all later steps are rejected. */
   #step<Result>(step: () => Promise<Result>): Promise<Result> {
     const done = this.#lastStep.then(async () => {
       if (this.#failure !== null) throw this.#failure;
@@ -252,15 +250,15 @@ export class SortedTables implements Records {
     this.#mergeWhatIsDue();
   }
 
-  /** Merges in the background as long as there is something to merge. */
+  /** Starts merging in the background, unless a merge is already running. */
   #mergeWhatIsDue(): void {
     this.#merging ??= this.#merge(null)
-      // The next write reports it.
+      // The next write reports the error.
       .catch((error: unknown) => void (this.#failure ??= asError(error)))
       .finally(() => void (this.#merging = null));
   }
 
-  /** Merges what is due, of the tables that are newer than `oldest` where that is given: these are smaller, and go before it. */
+  /** Runs merges until none is due. If `oldest` is given, only tables newer than it are considered. */
   async #merge(oldest: Table | null): Promise<void> {
     for (;;) {
       const tables = oldest === null ? this.#tables : this.#tables.slice(0, this.#tables.indexOf(oldest));
@@ -286,8 +284,8 @@ export class SortedTables implements Records {
   }
 
   /**
-   * A merge takes a twentieth of the event loop, and more only where tables pile up. A large one takes minutes, in which the newer tables would become so
-   * many that writers wait for its end: so it waits for the smaller ones that are due meanwhile.
+   * Throttles a merge to about a twentieth of the event loop's time, or more if tables pile up. A large merge takes
+   * minutes, so it also runs the merges of newer tables here. Otherwise those would pile up and stall writers.
    */
   async #pause(newest: Table | null): Promise<boolean> {
     const restMs = REST_MS_MAX - Math.floor(this.#tables.length / TABLES_PER_REST_MS);
@@ -297,8 +295,8 @@ export class SortedTables implements Records {
   }
 
   /**
-   * A merge needs as much room again as its tables have, and ENOSPC would be the end of the node (W12). It may take half of what is
-   * free; the others wait for room, and are looked at again with the next flush. Returns what the merge leaves of that half.
+   * Returns the space left if a merge may use half of the free disk space. A merge needs as much space as its inputs,
+   * and ENOSPC would stop the node (W12). If the result is negative, the merge is retried after the next flush.
    */
   async #spareBytes(tables: readonly Table[]): Promise<number> {
     const bytes = tables.reduce((sum, { size }) => sum + size.bytes, 0);
@@ -309,7 +307,7 @@ export class SortedTables implements Records {
     return this.#isClosed || this.#failure !== null;
   }
 
-  /** Puts one table in the place of several neighbours, none of which is newer than what was flushed meanwhile. */
+  /** Replaces adjacent tables with the result of their merge, and removes their files. */
   async #replace(merged: readonly Table[], by: TableSize & { readonly number: number }): Promise<void> {
     const from = this.#tables.findIndex((found) => found === merged[0]);
     await this.#take(by, (table) => this.#tables.toSpliced(from, merged.length, table));
@@ -317,7 +315,7 @@ export class SortedTables implements Records {
     for (const old of merged) await this.#fileSystem.remove(old.path);
   }
 
-  /** Makes a table that was written, whose name need not be durable yet, one of those that count. */
+  /** Makes a newly written table live: syncs its directory entry, opens it and adds it to the manifest. */
   async #take(
     written: TableSize & { readonly number: number },
     placed: (table: Table) => readonly Table[],
@@ -360,7 +358,7 @@ export class SortedTables implements Records {
 }
 
 interface Opened {
-  /** Newest first. */
+  /** The tables, newest first. */
   readonly tables: readonly Table[];
   readonly next: number;
   readonly revision: number | null;

@@ -3,9 +3,11 @@ import { StoreCorruptError, StoreError } from "../bytes/errors.js";
 import { BloomFilter } from "./bloom-filter.js";
 import { EntryPlace } from "./entries.js";
 
-/** docs/internals/storage-format.md shows a table byte by byte: blocks of entries, the index of the blocks, the filter, and a footer that leads to both. */
+/**
+ * A table consists of blocks of entries, an index, a Bloom filter and a footer. See docs/internals/storage-format.md.
+ */
 export const TABLE_FORMAT = 1;
-/** A block ends with the entry that makes it so large. */
+/** A block ends once it reaches this size. */
 export const BLOCK_BYTES = 4_096;
 export const CRC_BYTES = 4;
 const MAGIC = "RKVT";
@@ -19,12 +21,12 @@ const INDEX_CRC_AT = 36;
 const FILTER_CRC_AT = 40;
 const FOOTER_CRC_AT = 44;
 export const FOOTER_BYTES = 48;
-/** Enough for every size of a file. */
+/** 48 bits are enough for any file size. */
 const SIZE_BYTES = 6;
 
 export interface Footer {
   readonly entries: number;
-  /** Where the blocks end. */
+  /** The offset of the index, which follows the last block. */
   readonly indexAt: number;
   readonly indexBytes: number;
   readonly blocks: number;
@@ -49,8 +51,8 @@ export function encodeFooter(footer: Footer): Buffer {
 }
 
 /**
- * @throws {StoreCorruptError} these are not the last bytes of a table of `fileBytes`.
- * @throws {StoreError} UNKNOWN_FORMAT: a newer version wrote it.
+ * @throws {StoreCorruptError} the bytes are not the footer of a table of size `fileBytes`.
+ * @throws {StoreError} UNKNOWN_FORMAT if a newer version wrote the table.
  */
 export function decodeFooter(bytes: Buffer, fileBytes: number, path: string): Footer {
   const found = crc32(bytes.subarray(0, FOOTER_CRC_AT));
@@ -80,8 +82,8 @@ export function decodeFooter(bytes: Buffer, fileBytes: number, path: string): Fo
 }
 
 /**
- * Adds to `starts` where the entries of the block in bytes[from, to) begin. Its checksum lies behind `to`.
- * @throws {StoreCorruptError} the last entry ends beyond the block.
+ * Appends the offsets of a block's entries to `starts`. The block is bytes[from, to), without its checksum.
+ * @throws {StoreCorruptError} the last entry extends beyond the block.
  */
 export function readStarts(bytes: Buffer, from: number, to: number, starts: number[], path: string): void {
   for (let at = from; at < to; at = SCRATCH.to) {
@@ -95,7 +97,7 @@ export function readStarts(bytes: Buffer, from: number, to: number, starts: numb
 
 const SCRATCH = new EntryPlace();
 
-/** @throws {StoreCorruptError} the four bytes behind the block are not its checksum. `at` is where it stands in the file. */
+/** Verifies the checksum at the end of a block. `at` is the block's file offset. @throws {StoreCorruptError} */
 export function checkBlock(bytes: Buffer, at: number, path: string): void {
   const end = bytes.length - CRC_BYTES;
   const expected = bytes.readUInt32LE(end);

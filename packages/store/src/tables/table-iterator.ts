@@ -2,15 +2,15 @@ import type { DatabaseIterator } from "../disk/database.js";
 import { nextTurn } from "../bytes/turns.js";
 import type { TableScan } from "./table-scan.js";
 
-/** Entries that one turn of the event loop goes over, removals among them: a millisecond or two (C5). */
+/** Visiting this many entries, including removals, blocks the event loop for 1 to 2 ms (C5). */
 const ENTRIES_PER_TURN = 4_096;
 
-/** Copies of the records that a scan comes to, without those that are removed. */
+/** Adapts a scan to `DatabaseIterator`. It copies the records and skips removals. */
 export class TableIterator implements DatabaseIterator {
   readonly #scan: TableScan;
   readonly #bytesMax: number;
 
-  /** A single call gives no more than `bytesMax`, but at least one record. */
+  /** One `nextv` call stops once it has `bytesMax` bytes, but returns at least one record. */
   constructor(scan: TableScan, bytesMax: number) {
     this.#scan = scan;
     this.#bytesMax = bytesMax;
@@ -28,7 +28,7 @@ export class TableIterator implements DatabaseIterator {
       if (entry === null) break;
       const { keyFrom, keyTo, to, isRemoval } = entry.place;
       if (!isRemoval) {
-        // One copy, since the bytes that were read are many and would live as long as one record of them.
+        // Copy the record, so that it does not keep the large read buffer alive.
         const record = Buffer.from(entry.bytes.subarray(keyFrom, to));
         records.push([record.subarray(0, keyTo - keyFrom), record.subarray(keyTo - keyFrom)]);
         bytes += record.length;

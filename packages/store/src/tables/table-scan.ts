@@ -8,13 +8,13 @@ import type { ScanWaste } from "./scan-waste.js";
 import type { Table } from "./table.js";
 import { asError } from "../bytes/errors.js";
 
-/** What is there at one moment, newest first. */
+/** The write buffers and tables at one point in time, each newest first. */
 export interface TablesView {
   readonly memory: readonly EntryView[];
   readonly tables: readonly Table[];
 }
 
-/** Over the records of one moment, removed ones among them. */
+/** Scans a `TablesView`, including removals. */
 export class TableScan extends MergedCursor implements LatestRecords {
   readonly #span: Span;
   readonly #waste: ScanWaste;
@@ -39,7 +39,7 @@ export class TableScan extends MergedCursor implements LatestRecords {
     this.#waste.lookedUp(values, this.#span, filler);
   }
 
-  /** Never again once something could not be read. The cursors are behind that: who asked again would get older versions in its place, or nothing (S10). */
+  /** Stays false after a failed read. The cursors have skipped the failed blocks, so retrying would lose data (S10). */
   override get isLoaded(): boolean {
     return this.#failure === null && super.isLoaded;
   }

@@ -8,35 +8,35 @@ import { crcInTurns } from "./in-turns.js";
 import { hashKey, sharedBytes } from "./key-order.js";
 import { BLOCK_BYTES, CRC_BYTES, encodeFooter } from "./table-format.js";
 
-/** So much is handed to the file at once. */
+/** Blocks are buffered until they reach this size, and then written together. */
 const WRITE_BYTES = 128 * 1024;
 const NUMBERS_BYTES_MAX = 10;
 const BYTES_PER_INDEX_BYTE = 16;
 const BLOCK_BYTES_MAX = 256 * 1024;
-/** Entries that one turn of the event loop writes out: a quarter of a millisecond (C5). */
+/** Writing this many entries blocks the event loop for about a quarter of a millisecond (C5). */
 const ENTRIES_PER_TURN = 512;
 
-/** What the manifest knows of a table. */
+/** The statistics that the manifest stores for a table. */
 export interface TableSize {
   readonly bytes: number;
   readonly entries: number;
-  /** Entries that say that a key is gone. Of earlier versions it is not known. */
+  /** The number of removal entries. Tables written by earlier releases do not record it. */
   readonly removals?: number;
 }
 
-/** Writes a table: entries in ascending order, each key once. */
+/** Writes a table. Entries must be added in ascending key order, without duplicate keys. */
 export class TableWriter {
   readonly #file: WritableFile;
   readonly #filter: BloomFilter;
-  /** What is not in the file yet. */
+  /** The output buffer. */
   #out: Buffer = Buffer.allocUnsafeSlow(WRITE_BYTES + 2 * BLOCK_BYTES);
   #used = 0;
   #written = 0;
-  /** Of the block that is open, in `#out`. */
+  /** The offset of the current block in `#out`. */
   #blockFrom = 0;
-  /** It ends with the entry that makes it as large. */
+  /** The current block ends once it reaches this size. */
   #blockBytes = BLOCK_BYTES;
-  /** What its index entry will be, a copy: the first bytes of its first key that tell it from the last key before. */
+  /** The current block's index key: the shortest prefix of its first key that sorts after the previous key. */
   #separator: Buffer = Buffer.alloc(0);
   #lastKeyFrom = 0;
   #lastKeyTo = 0;
@@ -52,12 +52,12 @@ export class TableWriter {
     this.#filter = BloomFilter.for(entriesMax);
   }
 
-  /** Creates the file, or writes over what a crash left under its name. At most `entriesMax` entries will come. */
+  /** Creates the file, overwriting any leftover from a crash. `entriesMax` sizes the Bloom filter. */
   static async create(fileSystem: FileSystem, path: string, entriesMax: number): Promise<TableWriter> {
     return new TableWriter(await fileSystem.createFile(path), entriesMax);
   }
 
-  /** There is enough for `writeOut`. */
+  /** True if enough data is buffered to call `writeOut`. */
   get isFull(): boolean {
     return this.#blockFrom >= WRITE_BYTES;
   }
@@ -65,7 +65,7 @@ export class TableWriter {
   /** Adds the entry in bytes[from, place.to). */
   add(bytes: Buffer, from: number, place: EntryPlace): void {
     const length = place.to - from;
-    // A block that is large for the length of its keys ends where those begin that are told apart by less.
+    // A block that was enlarged because of a long separator ends early once a short separator is possible.
     const open = this.#used - this.#blockFrom;
     if (open >= BLOCK_BYTES && BYTES_PER_INDEX_BYTE * this.#separatorLength(bytes, place) < open)
       this.#endBlock();
@@ -93,7 +93,7 @@ export class TableWriter {
     this.#blockFrom = 0;
   }
 
-  /** Writes what is left, synced; the file's name is for the caller to sync. */
+  /** Finishes, syncs and closes the file. The caller must sync the directory. */
   async finish(): Promise<TableSize> {
     if (this.#used > this.#blockFrom) this.#endBlock();
     await this.writeOut();
@@ -118,19 +118,22 @@ export class TableWriter {
     };
   }
 
-  /** Closes the file as it is: unless `finish` did so, it means nothing. */
+  /** Closes the file, which is not a valid table unless `finish` was called. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
     await this.#file.close();
   }
 
-  /** To be called before the first entry of a block takes its place: the last one before is where it was written, also when `writeOut` was called: what that moves takes less room than what stood before it. */
+  /**
+   * Computes the separator for a new block. It must run before the block's first entry is copied, which may overwrite
+   * the previous key. That key survives `writeOut`, which moves fewer bytes than it has written.
+   */
   #separate(bytes: Buffer, { keyFrom, keyTo }: EntryPlace): void {
     this.#separator = Buffer.from(
       bytes.subarray(keyFrom, keyFrom + this.#separatorLength(bytes, { keyFrom, keyTo })),
     );
-    // The index is in memory as long as the table is open: of long keys that begin alike it would have all there is.
+    // The index stays in memory, so long separators get larger blocks to keep it small relative to the table.
     this.#blockBytes = Math.max(
       BLOCK_BYTES,
       Math.min(BYTES_PER_INDEX_BYTE * this.#separator.length, BLOCK_BYTES_MAX),
@@ -159,7 +162,7 @@ export class TableWriter {
   }
 }
 
-/** Writes a table of all that comes. Its bytes are durable then, its name is not. */
+/** Writes all entries of `source` as a synced table. The caller must sync the directory. */
 export async function writeTable(
   fileSystem: FileSystem,
   path: string,

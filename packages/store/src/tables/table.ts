@@ -10,26 +10,25 @@ import type { TableSize } from "./table-writer.js";
 
 const SCRATCH_BYTES = 16 * 1024;
 const PLACE = new EntryPlace();
-/** Blocks of an index that one turn of the event loop reads: a millisecond (C5). */
+/** Decoding the index entries of this many blocks takes about 1 ms of one event-loop turn (C5). */
 const BLOCKS_PER_TURN = 4_096;
 
-/** The block that was looked into last, for look-ups in one table. */
+/** Caches the most recently read block for consecutive lookups in one table. */
 export class BlockScratch {
   readonly #bytes = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
   #block: Buffer = this.#bytes;
   #number = -1;
 
-  /** The next look-up is in another table. */
+  /** Must be called before switching to another table. */
   forget(): void {
     this.#number = -1;
   }
 
-  /** The block, if it is the last one. */
   get(number: number): Buffer | null {
     return number === this.#number ? this.#block : null;
   }
 
-  /** Room for a block, which `get` gives from here on. */
+  /** Returns a buffer to read the block into, and caches it as that block. */
   take(number: number, length: number): Buffer {
     this.#number = number;
     this.#block = length <= SCRATCH_BYTES ? this.#bytes.subarray(0, length) : Buffer.allocUnsafeSlow(length);
@@ -39,16 +38,16 @@ export class BlockScratch {
 
 const SCRATCH = new BlockScratch();
 
-/** A table that is whole and never changes. Its index and its filter are in memory; its blocks the page cache has. */
+/** An immutable table. Its index and filter are in memory, and its blocks are left to the OS page cache. */
 export class Table {
   readonly number: number;
   readonly size: TableSize;
   readonly path: string;
   readonly #file: ReadableFile;
-  /** Of each block the beginning of its first key, as far as that tells it from the last key before, end to end, and where each ends. */
+  /** The concatenated separator keys of all blocks, and the end offset of each. */
   readonly #firstKeys: Buffer;
   readonly #firstKeyEnds: Uint32Array;
-  /** Where in the file each block begins, and where the last one ends. */
+  /** The file offset of each block, followed by the end offset of the last block. */
   readonly #blockStarts: Float64Array;
   readonly #filter: BloomFilter;
   #users = 1;
@@ -64,7 +63,7 @@ export class Table {
     this.#filter = parts.filter;
   }
 
-  /** Opens the table, with one user. @throws {StoreCorruptError} it is not the one that was written. */
+  /** Opens the table with a reference count of 1. @throws {StoreCorruptError} it is missing or corrupt. */
   static async open(
     fileSystem: FileSystem,
     path: string,
@@ -83,7 +82,7 @@ export class Table {
     return this.#firstKeyEnds.length;
   }
 
-  /** The last block that can hold `key`; -1 when the table begins behind it. */
+  /** Returns the block that could contain `key`, or -1 if the key sorts before the table. */
   blockOf(key: Buffer): number {
     let low = 0;
     let high = this.blocks;
@@ -97,12 +96,12 @@ export class Table {
     return low - 1;
   }
 
-  /** Where a block begins in the file; for the number of blocks, where the last one ends. */
+  /** Returns a block's file offset. Passing `blocks` gives the end of the last block. */
   blockStart(block: number): number {
     return this.#blockStarts[block] ?? 0;
   }
 
-  /** Blocks [from, to), as they are in the file. */
+  /** Reads the blocks [from, to) without verifying them. */
   async readBlocks(from: number, to: number): Promise<Buffer> {
     const start = this.blockStart(from);
     const bytes = Buffer.allocUnsafeSlow(this.blockStart(to) - start);
@@ -111,8 +110,8 @@ export class Table {
   }
 
   /**
-   * The value of a key, a copy; null when it is removed, undefined when this table does not know it. `hash` is the key's; `scratch` was used for this
-   * table alone.
+   * Returns a copy of the key's value, null for a removal, or undefined if the table has no entry for it. `hash` is the
+   * key's `hashKey`. `scratch` must not hold a block of another table.
    */
   get(key: Buffer, hash: number, scratch: BlockScratch | null = null): Buffer | null | undefined {
     if (!this.#filter.mayHave(hash)) return undefined;
@@ -138,7 +137,7 @@ export class Table {
     return block;
   }
 
-  /** One more reads this table: it stays open until `release`, also when its file has lost its name. */
+  /** Adds a reference, which keeps the file open until `release`, even if it is unlinked. */
   retain(): void {
     this.#users += 1;
   }
@@ -194,7 +193,7 @@ async function readChecked(
   return bytes;
 }
 
-/** Of each block: the length of the beginning of its first key, its own, and that beginning. These are moved together. */
+/** Decodes the index. Each entry is a separator length, a block length and the separator. It overwrites `index`. */
 async function readIndex(index: Buffer, footer: Footer, path: string): Promise<Omit<TableParts, "filter">> {
   const place = new EntryPlace();
   const firstKeyEnds = new Uint32Array(footer.blocks);
@@ -203,7 +202,7 @@ async function readIndex(index: Buffer, footer: Footer, path: string): Promise<O
   let keysEnd = 0;
   const read = (from: number, to: number): void => {
     for (let block = from; block < to; block++) {
-      // The same two numbers as before an entry; here the key stands behind both, and nothing behind the key.
+      // An index entry starts with two varints like a table entry, so `EntryPlace` can decode it.
       place.read(index, at, index.length);
       const blockBytes = place.to - place.keyTo + 1;
       index.copyWithin(keysEnd, place.keyFrom, place.keyTo);
