@@ -15,15 +15,18 @@ export interface AppenderResult {
   readonly ok: boolean;
   readonly findings: readonly AppenderFinding[];
   readonly submitted: number;
-  /** Reads of a log with an answer. A history without one proves nothing, and is not `ok`. */
+  /** The number of successful log reads. A history without any proves nothing, so it is not `ok`. */
   readonly reads: number;
 }
 
 /**
- * Appenders submit without waiting for answers, and still: in every read of the log the elements of each appender stand in the
- * order of their numbers, each once, without a gap behind which a later one stands; what was acknowledged before the read, or read
- * before, is there; nothing is there that was not submitted, or failed. Answers come in the order of the numbers (C3).
- * @throws {HistoryError} the history is malformed or has other operations than `submit` and `log`.
+ * Checks pipelined appends (C3). In every read of the log:
+ * - each appender's elements appear in sequence order, without duplicates or gaps;
+ * - every element that was acknowledged or read before the read began is present;
+ * - no element appears that was never submitted or whose submission failed.
+ *
+ * Each appender must also receive its responses in sequence order.
+ * @throws {HistoryError} the history is malformed or has operations other than `submit` and `log`.
  */
 export function checkAppenders(history: readonly AppenderOperation[]): AppenderResult {
   validateHistory(history, ["submit", "log"]);
@@ -51,7 +54,7 @@ export function checkAppenders(history: readonly AppenderOperation[]): AppenderR
   return { ok: findings.length === 0 && reads > 0, findings, submitted, reads };
 }
 
-/** Answers that a callback has seen in another order than that of the numbers. */
+/** Reports responses that arrived out of sequence order. */
 function checkAnswers(
   key: string,
   appender: string,
@@ -72,7 +75,7 @@ function checkAnswers(
 
 const nameOf = (appender: string, sequence: number): string => `${appender}:${sequence}`;
 
-/** From when on each element must be in the log. */
+/** Tracks the position from which each element must be in the log. */
 class CertainElements {
   readonly #from = new Map<string, { at: number; why: string; appender: string; sequence: number }>();
 
@@ -86,7 +89,7 @@ class CertainElements {
         if (end !== null) this.#note(appender, sequence, end, `it had been read at ${end}`);
   }
 
-  /** What must be in a read that was called at `call`, and is not in `present`. */
+  /** Yields the elements that a read called at `call` must contain but that are not in `present`. */
   *missing(
     call: number,
     present: ReadonlySet<string>,

@@ -12,20 +12,20 @@ export interface BankFinding {
 export interface BankResult {
   readonly ok: boolean;
   readonly findings: readonly BankFinding[];
-  /** Transfers that were done for certain. */
+  /** The number of transfers that were acknowledged and not refused. */
   readonly transfers: number;
-  /** Reads with an answer. A history without one proves nothing, and is not `ok`. */
+  /** The number of successful reads. A history without any proves nothing, so it is not `ok`. */
   readonly reads: number;
 }
 
-/** What each account holds at first, by name. */
+/** The initial balance of each account, by name. */
 export type OpeningBalances = Readonly<Record<string, number>>;
 
 /**
- * Money is moved, never made. Every read shows the same accounts with the same sum, none below zero; and each account holds no
- * more than what it had at first, with everything that may have come in and nothing of what may have gone out, and no less
- * than the opposite. Reads one moment: so a read in the middle of a transfer shows a wrong sum.
- * @throws {HistoryError} the history is malformed or has other operations than `transfer` and `balances`.
+ * Checks that transfers move money without creating or destroying it. Every read must show the same accounts and the
+ * same total, with no negative balance. Each balance must also be within the bounds set by the transfers that may have
+ * happened and those that must have. A read that sees half of a transfer shows a wrong total.
+ * @throws {HistoryError} the history is malformed or has operations other than `transfer` and `balances`.
  */
 export function checkBank(history: readonly BankOperation[], opening: OpeningBalances): BankResult {
   validateHistory(history, ["transfer", "balances"]);
@@ -66,10 +66,10 @@ function sumOf(balances: OpeningBalances): number {
   return Object.values(balances).reduce((sum, held) => sum + held, 0);
 }
 
-/** What each account may hold at a time: events of its transfers, in the order of positions. */
+/** Computes the lowest and highest balance that each account can have during a read. */
 class Bounds {
   readonly #opening: OpeningBalances;
-  /** Of those that may have happened, by call; of those that certainly have, by return. */
+  /** `#may` has the transfers that may have happened, by call. `#must` has those that certainly did, by return. */
   readonly #may: { at: number; from: string; to: string; amount: number }[] = [];
   readonly #must: { at: number; from: string; to: string; amount: number }[] = [];
 

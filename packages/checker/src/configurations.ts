@@ -1,9 +1,10 @@
 /**
- * The configurations that a search has been in, so that it enters none twice: which finished operations are placed, the
- * state they led to, and how many open operations of each class were used up on the way.
+ * Remembers the configurations that a search has visited, so that none is explored twice. A configuration consists of
+ * the set of completed operations placed so far, the resulting state, and the number of open (unknown-outcome)
+ * operations used from each class.
  *
- * A configuration that used up no more open operations than another, all else equal, can do all that the other can: so
- * one that was left without success rules out every one that used the same or more.
+ * Using fewer open operations can only leave more options. A failed configuration therefore rules out every otherwise
+ * equal configuration that used at least as many.
  */
 export class Configurations {
   readonly #used = new Map<string, Uint32Array[]>();
@@ -27,9 +28,8 @@ export class Configurations {
   }
 
   /**
-   * Enters the present configuration. Everything before operation `first` is placed and nothing after operation `last` (-1: nothing is).
-   * `used` is kept and must not change afterwards.
-   * @returns whether it was new.
+   * Records the current configuration, and returns true if it is new. All operations before `first` must be placed, and
+   * none after `last` (-1 if none is placed). `used` is retained, so it must not be modified afterwards.
    */
   enter(first: number, last: number, state: number, used: Uint32Array): boolean {
     const key = this.#key(first, last, state);
@@ -47,7 +47,7 @@ export class Configurations {
     return true;
   }
 
-  /** Exact, not a hash: a collision would be a wrong verdict. Two characters a word. */
+  /** Encodes a configuration exactly, at two characters per word. A hash collision could cause a wrong verdict. */
   #key(first: number, last: number, state: number): string {
     let key = String.fromCharCode(first >>> 16, first & 0xffff, state >>> 16, state & 0xffff);
     for (let word = first >>> 5; word * 32 <= last; word += 1) {

@@ -6,7 +6,7 @@ export interface CounterFinding {
   readonly kind: "out of bounds" | "not monotone" | "told twice";
   readonly key: string;
   readonly operation: CounterOperation;
-  /** The total that was told, and in words what it had to be. */
+  /** The total that the operation returned. */
   readonly total: number;
   readonly reason: string;
 }
@@ -15,26 +15,28 @@ export interface CounterResult {
   readonly ok: boolean;
   readonly findings: readonly CounterFinding[];
   readonly increments: number;
-  /** Totals that were told, by reads and by increments. A history without one proves nothing, and is not `ok`. */
+  /** The number of totals returned by reads and increments. A history without any proves nothing and is not `ok`. */
   readonly totals: number;
 }
 
-/** A total that somebody was told. */
+/** A total that a client observed. */
 interface Reading {
   readonly operation: CounterOperation;
   readonly total: number;
   readonly call: number;
   readonly end: number;
-  /** What the operation itself added: it is certainly part of the total. */
+  /** The amount that the operation itself added, which the total must include. */
   readonly own: number;
 }
 
 /**
- * A counter begins at 0. Every total told lies between what must and what may have been added when it was told: all
- * increments acknowledged before it was called count, those called before it ended may count, failed ones never do.
- * While all increments are positive, totals also never go back in real time, and no two increments are told the same.
- * This is necessary, not sufficient: it finds lost and doubled increments once they exceed what is uncertain.
- * @throws {HistoryError} the history is malformed or has other operations than `increment` and `total`.
+ * Checks a counter that starts at 0. Every observed total must include all increments acknowledged before its call, may
+ * include those called before its return, and must not include failed ones. If all increments are positive, totals must
+ * also never decrease in real time, and no two increments may return the same total.
+ *
+ * These conditions are necessary but not sufficient. Lost or duplicated increments are detected only once they exceed
+ * the uncertainty from concurrent and unknown operations.
+ * @throws {HistoryError} the history is malformed or has operations other than `increment` and `total`.
  */
 export function checkCounter(history: readonly CounterOperation[]): CounterResult {
   validateHistory(history, ["increment", "total"]);
@@ -85,7 +87,7 @@ function checkBounds(
   }
 }
 
-/** For increments that are all positive. */
+/** Checks that totals are monotonic and distinct. All increments must be positive. */
 function checkOrder(key: string, readings: readonly Reading[], findings: CounterFinding[]): void {
   const byEnd = [...readings].sort((a, b) => a.end - b.end);
   let ended = 0;
@@ -111,7 +113,7 @@ interface Sums {
   readonly negative: number;
 }
 
-/** Sums of all amounts at positions before a given one, positive and negative ones apart. */
+/** Prefix sums of amounts by position, with positive and negative amounts summed separately. */
 class RunningSums {
   readonly #positions: number[] = [];
   readonly #sums: Sums[] = [{ positive: 0, negative: 0 }];

@@ -5,20 +5,21 @@ import type { SearchLimit, SearchResult } from "./search.js";
 import type { Part } from "./weaken.js";
 import { windows } from "./windows.js";
 
-/** How many open operations may stand in a row, one search after the other. */
+/** The limits on consecutive open (unknown-outcome) operations that successive searches use. */
 const RUNS = [1, 3, Number.POSITIVE_INFINITY];
 const NARROW_RUNS = [1, 3];
-/** Steps of the first searches, for each operation and at least: most histories need one or two for each. */
+/** The step budget of the first searches, per operation. Most histories need only one or two steps per operation. */
 const NARROW_STEPS_EACH = 50;
 const NARROW_STEPS_MIN = 500_000;
-/** Small windows first: what a window leaves out of its past costs nothing, and makes it cheap. */
+/** Small windows are tried first, because they are the cheapest to search. */
 const WINDOW_SIZES = [4, 12, 48];
 const WINDOW_STEPS = 100_000;
 
 /**
- * Decides about the operations of one key: first by searches that use few open operations at a time, which finds an
- * order quickly where there is one; then by looking for a short window that is impossible by itself, which finds most
- * anomalies quickly; then by searches to the end.
+ * Decides whether one key's operations are linearizable, in three phases:
+ *   1. Searches that use few open operations at a time, which usually find a valid order quickly if one exists.
+ *   2. A search for a short window that is not linearizable by itself, which finds most anomalies quickly.
+ *   3. Exhaustive searches.
  */
 export function decide<O extends Operation, State>(
   operations: readonly O[],
@@ -36,7 +37,7 @@ export function decide<O extends Operation, State>(
   return { ...rest, steps: steps + rest.steps };
 }
 
-/** Searches one part, with each of `runs` in turn as the number of open operations in a row, until one is certain. */
+/** Searches a part once for each limit on consecutive open operations in `runs`, until a verdict is definite. */
 export function searchPart<O extends Operation, State>(
   part: Part<O>,
   model: Model<O, State>,
@@ -56,7 +57,7 @@ export function searchPart<O extends Operation, State>(
   return result;
 }
 
-/** The first window, of the smallest size that has one, that is impossible by itself. */
+/** Returns the first window that is not linearizable by itself, trying the smallest window size first. */
 export function findWrongWindow<O extends Operation, State>(
   operations: readonly O[],
   model: Model<O, State>,

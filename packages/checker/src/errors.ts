@@ -1,13 +1,13 @@
 /**
- * A history that cannot be judged, because it is not one: a line that does not parse, an operation that returned
- * before it was called, an answer without the field that its kind tells.
+ * The history is malformed and cannot be checked. For example, a line does not parse, an operation returned before it
+ * was called, or a response lacks a required field.
  */
 export class HistoryError extends Error {
   override readonly name = "HistoryError";
   readonly code = "BAD_HISTORY";
-  /** The line of a text or the position in an array, from 1; null when no single one is to blame. */
+  /** The 1-based line number or array position, or null if the error does not concern a single entry. */
   readonly at: number | null;
-  /** The message without the place. */
+  /** The message without the position. */
   readonly what: string;
 
   constructor(what: string, at: number | null) {

@@ -6,36 +6,36 @@ import type { SearchLimit } from "./search.js";
 import { cutAt, cutBefore, weaken } from "./weaken.js";
 import type { Part } from "./weaken.js";
 
-/** What makes the operations of one key impossible, cut down to what a person needs to see it. */
+/** A linearizability violation on one key, reduced to the operations needed to understand it. */
 export interface Violation<O extends Operation = Operation> {
   readonly key: string;
-  /** The answer with which the window becomes impossible. */
+  /** The operation whose response first makes the history non-linearizable. */
   readonly at: O;
   /**
-   * The offending window: operations, in the order of their calls, that cannot all have been answered as they were,
-   * wherever the `others` are placed. Without any single one of these answers the rest is possible (unless `isMinimal`
-   * is false: then a limit ended the cutting down).
+   * The operations, in call order, whose responses cannot all be correct, wherever the other operations are placed. If
+   * `isMinimal` is true, ignoring any one of these responses makes the rest linearizable. It is false if the step limit
+   * stopped the minimization.
    */
   readonly window: readonly O[];
   readonly isMinimal: boolean;
   /**
-   * The position from which on the window alone is impossible, whatever the key held there; operations that ended before
-   * do not matter. `null`: the window contradicts what the key held at first.
+   * The position from which the window is non-linearizable regardless of the key's earlier state. It is null if the
+   * violation depends on the key's initial state.
    */
   readonly since: number | null;
-  /** How many operations beside the window had not ended at `since`; each is granted any time after its call, any answer. */
+  /** The number of other operations that overlap or follow `since`. Their responses are ignored. */
   readonly others: number;
-  /** The longest order that was found, in which every answer is right, and the state that it ends in. */
+  /** The longest valid order that was found. `stateAfter` describes the state that it leads to. */
   readonly placed: readonly O[];
   readonly stateAfter: string;
-  /** What could come next by its call, but not by its answer. */
+  /** The operations that could come next in real time, but whose responses do not fit that state. */
   readonly notPlaced: readonly O[];
 }
 
-/** Steps that each of the parts of an explanation may take: it only serves the reader. */
+/** The step budget for each phase of an explanation. It does not affect the verdict. */
 const EXPLAIN_STEPS = 2_000_000;
 
-/** @param operations of one key, by call, none failed, and not linearizable. */
+/** `operations` are one key's non-failed operations in call order. They must not be linearizable. */
 export function explain<O extends Operation, State>(
   key: string,
   operations: readonly O[],
@@ -66,12 +66,12 @@ export function explain<O extends Operation, State>(
   };
 }
 
-/** Searches within one allowance of steps. */
+/** Runs searches against a shared step budget. */
 class Judge<O extends Operation, State> {
   readonly #model: Model<O, State>;
   readonly #limit: SearchLimit;
   #steps = 0;
-  /** Whether a question had to be left open, so that the window may hold more than it must. */
+  /** True if a search was inconclusive, so the window may not be minimal. */
   isTired = false;
 
   constructor(model: Model<O, State>, limit: SearchLimit) {
@@ -79,7 +79,7 @@ class Judge<O extends Operation, State> {
     this.#limit = limit;
   }
 
-  /** Whether the part is certainly impossible. */
+  /** Returns true if the part is certainly not linearizable. */
   isWrong(part: Part<O>): boolean {
     const limit = { ...this.#limit, steps: this.#limit.steps - this.#steps };
     const { verdict, steps } = searchPart(part, this.#model, limit);
@@ -89,7 +89,7 @@ class Judge<O extends Operation, State> {
   }
 }
 
-/** Each beginning of a possible history is possible, so the first answer that makes it impossible is found by halving. */
+/** Finds the shortest non-linearizable prefix by binary search. All prefixes of a valid history are valid. */
 function shortestWrongBeginning<O extends Operation, State>(
   whole: Part<O>,
   judge: Judge<O, State>,
@@ -109,7 +109,7 @@ function shortestWrongBeginning<O extends Operation, State>(
   return { part: { operations: cutAt(operations, endOf(at)), isFromStart }, at };
 }
 
-/** The shortest end that is impossible whatever went before it; the part itself when there is none. */
+/** Returns the shortest suffix that is non-linearizable from any state, or the whole part if there is none. */
 function latestWrongEnd<O extends Operation, State>(part: Part<O>, judge: Judge<O, State>): Part<O> {
   const calls = part.operations
     .filter((operation) => operation.outcome === "ok")
@@ -128,7 +128,7 @@ function latestWrongEnd<O extends Operation, State>(part: Part<O>, judge: Judge<
   return low < 0 ? part : endFrom(low);
 }
 
-/** Takes away answers as long as what remains is wrong, first in large pieces, in the end one by one. */
+/** Drops responses as long as the rest stays non-linearizable, in chunks that halve in size (delta debugging). */
 function cutDown<O extends Operation, State>(part: Part<O>, judge: Judge<O, State>): O[] {
   const { operations, isFromStart } = part;
   let kept = new Set<O>(operations.filter((operation) => operation.outcome === "ok"));

@@ -1,6 +1,6 @@
 import type { Operation } from "./history.js";
 
-/** What a field may hold, and how to say so. */
+/** A field validator, and a description of the values that it accepts. */
 export type Check = readonly [accepts: (value: unknown) => boolean, expected: string];
 
 const scalar: Check = [
@@ -56,13 +56,13 @@ const records: Check = [
 ];
 
 export interface Fields {
-  /** What the client asked: needed whatever the outcome. */
+  /** The request fields, which are required for every outcome. */
   readonly asked: Readonly<Record<string, Check>>;
-  /** What it was told: judged when the outcome is `ok`. */
+  /** The response fields, which are validated only if the outcome is `ok`. */
   readonly told: Readonly<Record<string, Check>>;
 }
 
-/** Every kind of operation, and the fields that it has beside those that all have. */
+/** The fields of each kind of operation, in addition to the fields that all operations share. */
 export const operationFields: Readonly<Record<Operation["op"], Fields>> = {
   read: { asked: {}, told: { value: scalar } },
   write: { asked: { value: scalar }, told: {} },
@@ -109,7 +109,7 @@ function isElement(value: unknown): boolean {
   return typeof value === "string" || isNumber(value);
 }
 
-/** A place in the order of calls and returns, a revision, a count. */
+/** Returns true for a non-negative integer, such as a position in the history, a revision or a count. */
 export function isPosition(value: unknown): boolean {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }

@@ -3,17 +3,17 @@ import { operationFields } from "./fields.js";
 import type { Operation } from "./history.js";
 import { validateHistory } from "./validate.js";
 
-/** An operation to a line, in the given order. */
+/** Formats a history as JSON lines, one operation per line. */
 export function formatHistory(history: readonly Operation[]): string {
   return history.map((operation) => `${JSON.stringify(operation)}\n`).join("");
 }
 
 /**
- * Reads a history from JSON lines: either operations, one whole one a line, or events, whose order is that of the lines:
- * `{"type":"invoke","process":0,"op":"put","key":"a","value":"1"}` and later
- * `{"type":"ok","process":0,"revision":7}` (or `fail`, or `unknown`). Empty lines are passed over. Answer fields that may
- * be "not told" may be left out, and so may the key of a history of one object.
- * @throws {HistoryError} names the first line that is wrong.
+ * Parses a history from JSON lines. Either each line is a whole operation, or each line is an event in history order,
+ * such as `{"type":"invoke","process":0,"op":"put","key":"a","value":"1"}` followed later by
+ * `{"type":"ok","process":0,"revision":7}` (or `fail` or `unknown`). Empty lines are skipped. Optional response fields
+ * may be omitted, and so may the key if the history has only one object.
+ * @throws {HistoryError} names the first invalid line.
  */
 export function parseHistory(text: string): Operation[] {
   const parser = new HistoryParser();
@@ -23,16 +23,16 @@ export function parseHistory(text: string): Operation[] {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The same for lines that come one after the other, as from a file that is too large to be one text. */
+/** An incremental version of `parseHistory`, for files that are too large for one string. */
 export class HistoryParser {
   readonly #history: Fields[] = [];
-  /** The line of each operation: of its call, when it has one of its own. */
+  /** The line number of each operation, or of its `invoke` event. */
   readonly #lines: number[] = [];
   readonly #running = new Map<unknown, { operation: Record<string, unknown>; line: number }>();
   #line = 0;
   #form: "operations" | "events" | null = null;
 
-  /** @throws {HistoryError} the line is wrong. */
+  /** @throws {HistoryError} the line is invalid. */
   add(line: string): void {
     this.#line += 1;
     if (line.trim() === "") return;
@@ -48,7 +48,7 @@ export class HistoryParser {
     else this.#push(complete(record));
   }
 
-  /** @throws {HistoryError} names the first line whose operation is none. */
+  /** @throws {HistoryError} names the first line with an invalid operation. */
   finish(): Operation[] {
     const history = this.#history as unknown as Operation[];
     validateHistory(history, undefined, this.#lines);
@@ -100,7 +100,7 @@ function parseLine(line: string, at: number): Fields {
   return record as Fields;
 }
 
-/** Fills in `null` for answer fields that the line leaves out, so that every operation of a kind has one shape. */
+/** Sets omitted response fields to null, so that all operations of one kind have the same shape. */
 function complete(record: Fields): Fields {
   const renamed = rename(record);
   const fields = operationFields[renamed["op"] as Operation["op"]] as
@@ -110,7 +110,7 @@ function complete(record: Fields): Fields {
   return { ...Object.fromEntries(told), key: "", ...renamed };
 }
 
-/** The names that Jepsen uses for the same things. */
+/** Translates Jepsen's field names and value shapes to the ones used here. */
 function rename(record: Fields): Fields {
   const { f, ...rest } = record;
   const renamed: Record<string, unknown> =
@@ -136,7 +136,7 @@ function renameStep(step: unknown): unknown {
   return [kind === "r" ? "read" : kind, typeof key === "number" ? String(key) : key, ...rest];
 }
 
-/** An answer says again what was asked, or leaves it out; it cannot change it. */
+/** Keeps only the response fields, so that a response event cannot overwrite the request. */
 function withoutAsked(answer: Fields, operation: Fields): Fields {
   const fields = operationFields[operation["op"] as Operation["op"]] as
     | (typeof operationFields)[Operation["op"]]

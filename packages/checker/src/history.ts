@@ -1,33 +1,35 @@
 /**
- * The history of what clients asked and what they were told. Every checker reads it; `tests/jepsen-lite/src/check/README.md` describes it
- * for those who write one. An operation is one flat object that survives JSON unchanged.
+ * A history records the clients' requests and responses, and is the input of every checker. Each operation is a flat
+ * object that survives a JSON round trip. `tests/jepsen-lite/src/check/README.md` describes the format.
  */
 
-/** What a register or a key holds. `null`: never written, or deleted. */
+/** The value of a register or key. Null means that it was never written or was deleted. */
 export type Value = string | number | boolean | null;
 
 /**
- * - `ok`: it took effect, exactly once, between `call` and `return`, and the answer fields are what the client was told.
- *   A condition that was false is `ok` too (`swapped: false`).
- * - `fail`: it certainly had no effect. Checkers pass it over; whoever sees its value has seen an anomaly.
- * - `unknown`: it may take effect at any time after `call`, also long after, or never (C1). Its answer fields say nothing.
+ * - `ok`: the operation took effect exactly once between `call` and `return`, and its response fields are valid.
+ *   A conditional operation whose condition was false is also `ok` (`swapped: false`).
+ * - `fail`: the operation certainly had no effect. Observing its value is an anomaly.
+ * - `unknown`: the operation may take effect at any time after `call`, or never (C1). Its response fields are ignored.
  */
 export type Outcome = "ok" | "fail" | "unknown";
 
 interface Base {
-  /** Whoever waits for one answer before it asks again. It may go on after an `unknown`: that operation stays open. */
+  /** A client that sends one request at a time. It may continue after an `unknown` outcome, which stays open. */
   readonly process: number;
   readonly key: string;
-  /** Position in one order that all calls and returns share. A count, never a clock. */
+  /** The position of the call in the total order of all calls and returns. It is a counter, not a timestamp. */
   readonly call: number;
-  /** Position of the answer in the same order; `null` while none came, and always for `unknown`. */
+  /**
+   * The position of the response in the same order. It is null if there was no response or the outcome is `unknown`.
+   */
   readonly return: number | null;
   readonly outcome: Outcome;
 }
 
 export interface Read extends Base {
   readonly op: "read";
-  /** Answer. */
+  /** The value that was read. */
   readonly value: Value;
 }
 export interface Write extends Base {
@@ -38,53 +40,53 @@ export interface CompareAndSet extends Base {
   readonly op: "cas";
   readonly expected: Value;
   readonly value: Value;
-  /** Answer: whether `expected` was found and replaced. */
+  /** The response: true if the register held `expected` and was updated. */
   readonly swapped: boolean | null;
 }
 export type RegisterOperation = Read | Write | CompareAndSet;
 
 export interface Get extends Base {
   readonly op: "get";
-  /** Answer; `null` for a missing key. */
+  /** The value that was read, or null if the key was missing. */
   readonly value: string | null;
-  /** Answers that the client may or may not tell: `null` is "not told" and is not checked. */
+  /** This field and the next two are optional parts of the response. Null means not reported, and is not checked. */
   readonly modRevision: number | null;
   readonly createRevision: number | null;
-  /** Puts since the key was created, 1 after the first. */
+  /** The number of puts since the key was created, starting at 1. */
   readonly version: number | null;
 }
 export interface Put extends Base {
   readonly op: "put";
   readonly value: string;
-  /** Answer: the revision that this put made; `null` is "not told". */
+  /** The revision that this put created, or null if it was not reported. */
   readonly revision: number | null;
 }
 export interface Delete extends Base {
   readonly op: "delete";
-  /** Answer: whether there was anything to delete; `null` is "not told". */
+  /** The response: true if the key existed. Null if it was not reported. */
   readonly deleted: boolean | null;
-  /** Answer: the revision that this delete made, or the current one when nothing was there; `null` is "not told". */
+  /** The revision of the delete, or the current revision if the key was missing. Null if it was not reported. */
   readonly revision: number | null;
 }
 export type KvOperation = Get | Put | Delete;
 
-/** Adds to the end of a string; a key that is not there is an empty one. */
+/** Appends to a string. A missing key counts as the empty string. */
 export interface Append extends Base {
   readonly op: "append";
   readonly value: string;
 }
 export type StringOperation = Get | Put | Delete | Append;
 
-/** An element of a list, or of a set. */
+/** An element of a list or a set. */
 export type Element = string | number;
-/** One step of a transaction: an element added to the end of a list, or a list read (`null`: not told). */
+/** One step of a transaction, which appends to a list or reads it. A read's elements are null without a response. */
 export type Step =
   | readonly ["append", key: string, element: Element]
   | readonly ["read", key: string, elements: readonly Element[] | null];
 /** A transaction over several lists. Its `key` names the store that holds them. */
 export interface Transaction extends Base {
   readonly op: "txn";
-  /** In the order in which they ran. Asked, but for the lists that were read: those are answers. */
+  /** The steps in execution order. The elements of read steps come from the response. */
   readonly steps: readonly Step[];
 }
 
@@ -94,155 +96,154 @@ export interface Add extends Base {
 }
 export interface Members extends Base {
   readonly op: "members";
-  /** Answer: everything in the set, each element once. */
+  /** The response: all elements of the set, each once. */
   readonly values: readonly (string | number)[];
 }
 export type SetOperation = Add | Members;
 
 export interface Increment extends Base {
   readonly op: "increment";
-  /** May be negative, not zero. */
+  /** The amount, which may be negative but not zero. */
   readonly by: number;
-  /** Answer: the total right after it; `null` is "not told". */
+  /** The total just after this increment, or null if it was not reported. */
   readonly total: number | null;
 }
 export interface Total extends Base {
   readonly op: "total";
-  /** Answer. */
+  /** The total that was read. */
   readonly total: number | null;
 }
 export type CounterOperation = Increment | Total;
 
-/** What a bank's accounts hold, by name. */
+/** The balance of each account, by name. */
 export type Balances = Readonly<Record<string, number>>;
 export interface Transfer extends Base {
   readonly op: "transfer";
   readonly from: string;
   readonly to: string;
   readonly amount: number;
-  /** Answer: `false` when the account did not hold enough; `null` is "not told". */
+  /** The response: false if the source account had insufficient funds. Null if it was not reported. */
   readonly done: boolean | null;
 }
 export interface ReadBalances extends Base {
   readonly op: "balances";
-  /** Answer: all accounts, read at one moment. */
+  /** The response: a consistent snapshot of all accounts. */
   readonly balances: Balances | null;
 }
 export type BankOperation = Transfer | ReadBalances;
 
-/** Puts one more element behind the others of its appender, without waiting for their answers. `key` names the log. */
+/** Appends an element to the log `key`, without waiting for the responses to the appender's earlier elements. */
 export interface Submit extends Base {
   readonly op: "submit";
   readonly appender: string;
-  /** Counts the elements of one appender, from 1. */
+  /** The appender's sequence number for this element, starting at 1. */
   readonly sequence: number;
 }
-/** Reads the log. */
 export interface ReadLog extends Base {
   readonly op: "log";
-  /** Answer: everything in the log, in its order, each element by its appender and its sequence number. */
+  /** The response: all elements of the log, in order. */
   readonly entries: readonly (readonly [appender: string, sequence: number])[] | null;
 }
 export type AppenderOperation = Submit | ReadLog;
 
 export interface Acquire extends Base {
   readonly op: "acquire";
-  /** Answer: the fencing token of this holding; `null`: somebody else holds the lock. */
+  /** The response: the fencing token, or null if another client holds the lock. */
   readonly token: number | null;
 }
 export interface Release extends Base {
   readonly op: "release";
   readonly token: number;
 }
-/** A use of what the lock protects, which looks at the token. */
+/** An access to the resource that the lock protects. The resource checks the fencing token. */
 export interface Guarded extends Base {
   readonly op: "guarded";
   readonly token: number;
-  /** Answer: whether the token was taken for a valid one. */
+  /** The response: true if the resource accepted the token. */
   readonly accepted: boolean | null;
 }
 export type LockOperation = Acquire | Release | Guarded;
 
-/** Lease operations have clock readings too: milliseconds of one monotonic clock, never to order anything by. */
+/** Lease operations also record times from one monotonic clock. These measure durations, and never determine order. */
 interface Timed extends Base {
   readonly callMs: number;
-  /** `null` as `return` is. */
+  /** Null whenever `return` is null. */
   readonly returnMs: number | null;
 }
-/** Makes the lease that `key` names. */
+/** Grants the lease named by `key`. */
 export interface Grant extends Timed {
   readonly op: "grant";
   readonly ttlMs: number;
 }
 export interface Renew extends Timed {
   readonly op: "renew";
-  /** Answer: whether the lease was still there; `null` is "not told". */
+  /** The response: true if the lease still existed. Null if it was not reported. */
   readonly found: boolean | null;
 }
 export interface Revoke extends Timed {
   readonly op: "revoke";
 }
-/** Looks whether the lease, or a key that hangs on it, is there. */
+/** Checks whether the lease, or a key attached to it, still exists. */
 export interface Alive extends Timed {
   readonly op: "alive";
   readonly alive: boolean | null;
 }
 export type LeaseOperation = Grant | Renew | Revoke | Alive;
 
-/** What a transaction changed in a key, `null` for a delete. */
+/** A key and its new value, which is null for a delete. */
 export type Change = readonly [key: string, value: string | null];
-/** Several puts and deletes in one transaction, which share a revision. Its `key` names the store. */
+/** A transaction of puts and deletes that share one revision. Its `key` names the store. */
 export interface ChangeTogether extends Base {
   readonly op: "change";
   readonly changes: readonly Change[];
-  /** Answer: the revision that it made; `null` is "not told". */
+  /** The revision that the transaction created, or null if it was not reported. */
   readonly revision: number | null;
 }
-/** A message that a watch received: the changes of one revision, or a progress mark. */
+/** A message that a watch received: the changes of one revision, or a progress notification. */
 export type WatchMessage =
   | { readonly revision: number; readonly changes: readonly Change[] }
   | { readonly progress: number };
-/** One stream of a watch, from its opening to its end. A watch that was resumed is several, with one `watcher`. */
+/** One watch stream, from open to close. A resumed watch consists of several streams with the same `watcher`. */
 export interface Watch extends Base {
   readonly op: "watch";
   readonly watcher: string;
-  /** Keys in [start, end) are watched, in the order of JavaScript's strings; `null`: no end. */
+  /** The watched keys are [start, end) in JavaScript string order. A null `end` means no upper bound. */
   readonly start: string;
   readonly end: string | null;
-  /** The first revision that is wanted. */
+  /** The first revision requested. */
   readonly from: number;
-  /** Answer: what came, in its order. */
+  /** The response: the messages in the order in which they arrived. */
   readonly received: readonly WatchMessage[] | null;
 }
 export type WatchOperation = Put | Delete | ChangeTogether | Watch;
 
-/** Appends records to the stream `key`, all or none. No two records of a stream have the same body. */
+/** Atomically appends records to the stream `key`. Record bodies must be unique within a stream. */
 export interface Publish extends Base {
   readonly op: "publish";
   readonly bodies: readonly string[];
-  /** Appends of one pipelined writer stand in the order of their calls; `null`: of none. */
+  /** The pipelined writer, whose appends must be stored in call order, or null if there is none. */
   readonly writer: string | null;
-  /** Conditions; `null`: none. */
+  /** `matchSeq` and `fence` are the append's conditions, and are null if unused. */
   readonly matchSeq: number | null;
   readonly fence: string | null;
-  /** Answer: the number of its first record; `null`: a condition did not hold. */
+  /** The response: the sequence number of the first record, or null if a condition failed. */
   readonly first: number | null;
 }
 export type NumberedRecord = readonly [seq: number, body: string];
-/** Reads a stream from a number on: up to its tail, or following it for a while. */
+/** Reads a stream starting at `from`, either up to its tail or by following it for a while. */
 export interface Consume extends Base {
   readonly op: "consume";
   readonly from: number;
   readonly toTail: boolean;
-  /** Answer. */
+  /** The records that were read. */
   readonly records: readonly NumberedRecord[] | null;
 }
-/** Takes the records below `seq` away. */
+/** Removes the records below `seq`. */
 export interface Trim extends Base {
   readonly op: "trim";
   readonly seq: number;
 }
-/** Sets a fence that no other operation of this kind sets. */
+/** Sets the stream's fencing token. Each `fence` operation must use a unique token. */
 export interface Fence extends Base {
   readonly op: "fence";
   readonly fence: string;
@@ -263,7 +264,7 @@ export type Operation =
   | WatchOperation
   | StreamOperation;
 
-/** The operations of a history by key, each list in the order of `call`. Keys come in the order of their first call. */
+/** Groups operations by key, in call order. The keys are ordered by their first call. */
 export function splitByKey<O extends Operation>(history: readonly O[]): Map<string, O[]> {
   const byKey = new Map<string, O[]>();
   for (const operation of inCallOrder(history)) {
@@ -274,12 +275,12 @@ export function splitByKey<O extends Operation>(history: readonly O[]): Map<stri
   return byKey;
 }
 
-/** A copy in the order of `call`; operations called at the same position keep their order. */
+/** Returns a copy that is stably sorted by `call`. */
 export function inCallOrder<O extends Operation>(history: readonly O[]): O[] {
   return [...history].sort((a, b) => a.call - b.call);
 }
 
-/** Where the operation is over: its return, or never while its outcome is unknown. */
+/** Returns the position of the operation's return, or Infinity if its outcome is unknown. */
 export function endOf(operation: Operation): number {
   return operation.return ?? Number.POSITIVE_INFINITY;
 }

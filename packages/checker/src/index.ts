@@ -1,6 +1,6 @@
 /**
- * Judges histories: what clients asked, what they were told, and in which order. Plain functions without I/O.
- * The format and what each check proves: `tests/jepsen-lite/src/check/README.md`.
+ * Consistency checkers for histories of client requests and responses. They are pure functions without I/O.
+ * `tests/jepsen-lite/src/check/README.md` describes the history format and what each check proves.
  */
 export type * from "./history.js";
 export { HistoryError } from "./errors.js";

@@ -11,24 +11,24 @@ export interface LeaseFinding {
 
 export interface LeaseOptions {
   /**
-   * How much longer than its time a lease may stay, in milliseconds: elections, pauses and a leader that grants every lease its
-   * full time again all prolong it (F5). `null`: however long.
+   * How long a lease may outlive its TTL, or null for no limit. Elections, pauses and a new leader that restarts every
+   * TTL can all extend a lease (F5).
    */
   readonly graceMs: number | null;
-  /** By how much the clocks of servers may run faster than the one of the history. Default 0. */
+  /** The fraction by which the servers' clocks may run faster than the history's clock. The default is 0. */
   readonly driftRatio?: number;
 }
 
 export interface LeaseResult {
   readonly ok: boolean;
   readonly findings: readonly LeaseFinding[];
-  /** Looks and renewals with an answer. A history without one proves nothing, and is not `ok`. */
+  /** The number of `alive` and `renew` responses. A history without any proves nothing, so it is not `ok`. */
   readonly looks: number;
-  /** Leases that were seen to be gone although nobody revoked them. */
+  /** The number of leases that were seen to be gone without having been revoked. */
   readonly expired: number;
 }
 
-/** A look at a lease: a renewal tells whether it was there, too. */
+/** An observation of whether a lease exists, made by `alive` or `renew`. */
 interface Look {
   readonly operation: Alive | Renew;
   readonly isThere: boolean;
@@ -37,9 +37,9 @@ interface Look {
 }
 
 /**
- * A lease stays for its time after every grant and renewal, counted from when that was called at the earliest; it goes
- * afterwards, unless revoked before; and what is gone stays gone, until it is granted anew.
- * @throws {HistoryError} the history is malformed or has other operations than `grant`, `renew`, `revoke` and `alive`.
+ * Checks leases. Unless it is revoked, a lease must live for its TTL after the call of each grant and renewal, and must
+ * expire afterwards. A lease that is gone must stay gone until it is granted again.
+ * @throws {HistoryError} the history is malformed or has operations other than `grant`, `renew`, `revoke`, `alive`.
  */
 export function checkLeases(history: readonly LeaseOperation[], options: LeaseOptions): LeaseResult {
   validateHistory(history, ["grant", "renew", "revoke", "alive"]);
@@ -69,7 +69,7 @@ function lookOf(operation: LeaseOperation): Look[] {
 
 type Found = Pick<LeaseFinding, "kind" | "reason"> | null;
 
-/** What is known of one lease. */
+/** The grants, renewals and revocations of one lease. */
 class LeaseFacts {
   readonly #options: LeaseOptions;
   readonly #grants: readonly Grant[];
@@ -85,7 +85,7 @@ class LeaseFacts {
     this.#revokes = operations.filter((operation) => operation.op === "revoke");
   }
 
-  /** It may be gone only when its time has passed since the last answer that gave it time, or somebody may have revoked it. */
+  /** A lease may be gone only if it may have been revoked, or its TTL has passed since the last grant or renewal. */
   judgeGone({ operation, returnMs }: Look): Found {
     if (this.#revokes.some(({ call }) => call < endOf(operation))) return null;
     const ttlMs = Math.min(...this.#grants.map((grant) => grant.ttlMs));
@@ -105,7 +105,7 @@ class LeaseFacts {
     const begun = this.#grants.filter(({ call }) => call < endOf(operation));
     if (begun.length === 0) return { kind: "never granted", reason: "nobody had asked for it yet" };
     const gone = looks.find(({ isThere, operation: other }) => !isThere && endOf(other) < operation.call);
-    // A grant that may have come after it was seen to be gone brings it back.
+    // A grant that may have taken effect after the lease was seen to be gone explains its return.
     const isAnew = (other: Alive | Renew): boolean =>
       this.#grants.some((grant) => endOf(grant) > other.call && grant.call < endOf(operation));
     if (gone !== undefined && !isAnew(gone.operation))
@@ -120,7 +120,7 @@ class LeaseFacts {
     const { graceMs } = this.#options;
     if (graceMs === null) return null;
     const given = [...begun, ...this.#renewals.filter(({ call }) => call < endOf(operation))];
-    // One of unknown outcome may have given it time at any moment since; this very look, if it renews, gives it time too late.
+    // A renewal cannot justify its own success. An unknown-outcome operation may have extended the lease at any time.
     const others = given.filter((one) => one !== operation);
     if (others.some(({ outcome }) => outcome === "unknown")) return null;
     const ttlMs = Math.max(...begun.map((grant) => grant.ttlMs));

@@ -7,36 +7,36 @@ import type { Model } from "./model.js";
 import { validateHistory } from "./validate.js";
 
 export interface CheckOptions {
-  /** Steps of the model that the search may take for all keys together. Default 200 million, some tens of seconds. */
+  /** The total number of model steps for all keys. The default is 200 million, which takes tens of seconds. */
   readonly maxSteps?: number;
-  /** Configurations that it may remember for one key. Default 2 million, some hundred megabytes. */
+  /** The number of configurations cached per key. The default is 2 million, which takes a few hundred megabytes. */
   readonly maxConfigurations?: number;
 }
 
 interface Cost {
   readonly operations: number;
   readonly keys: number;
-  /** Steps of the model that were taken. */
+  /** The number of model steps taken. */
   readonly steps: number;
 }
 
-/** `ok` stands for a proof. A search that a limit ended proves nothing: its verdict is "unknown", which is no pass. */
+/** `ok` is true only if a valid order was found. A search that hits a limit gives "unknown", which is not a pass. */
 export type LinearizabilityResult<O extends Operation = Operation> =
   | (Cost & { readonly ok: true; readonly verdict: "linearizable" })
   | (Cost & {
       readonly ok: false;
       readonly verdict: "not linearizable";
-      /** Every key that is certainly wrong. */
+      /** All keys whose operations are certainly not linearizable. */
       readonly wrongKeys: readonly string[];
-      /** What is wrong with the one of them that has the fewest operations. */
+      /** The violation on the wrong key with the fewest operations. */
       readonly violation: Violation<O>;
     })
   | (Cost & { readonly ok: false; readonly verdict: "unknown"; readonly undecidedKeys: readonly string[] });
 
 /**
- * Is there one order of all operations, true to their calls and returns, in which one correct object would have given
- * these answers? Keys are judged each for itself: linearizability is a property of every object alone (Herlihy & Wing).
- * @throws {HistoryError} the history is malformed, or has operations that the model does not know.
+ * Checks whether the operations have a total order that respects real time and in which the model gives the recorded
+ * responses. Keys are checked independently, because linearizability is a local property (Herlihy & Wing).
+ * @throws {HistoryError} the history is malformed, or has operations that the model does not support.
  */
 export function checkLinearizability<O extends Operation, State>(
   history: readonly O[],

@@ -16,8 +16,8 @@ export interface LockFinding {
 
 export interface LockOptions {
   /**
-   * Whether a holding can end by itself, with its lease. Then two may believe that they hold the lock, and only the tokens keep
-   * the late one out; otherwise "held twice" is looked for as well.
+   * True if a lock can expire with its lease. Two clients may then both believe that they hold it, and only the tokens
+   * protect the resource. If false, overlapping holders are also reported as "held twice".
    */
   readonly expires: boolean;
 }
@@ -25,9 +25,9 @@ export interface LockOptions {
 export interface LockResult {
   readonly ok: boolean;
   readonly findings: readonly LockFinding[];
-  /** Holdings that were granted. A history without one proves nothing, and is not `ok`. */
+  /** The number of successful acquisitions. A history without any proves nothing, so it is not `ok`. */
   readonly acquired: number;
-  /** Uses of the protected object that were accepted, and that were refused for their token. */
+  /** The numbers of accesses that the protected resource accepted and rejected. */
   readonly accepted: number;
   readonly refused: number;
 }
@@ -35,9 +35,9 @@ export interface LockResult {
 type Granted = Acquire & { readonly token: number };
 
 /**
- * A lock with fencing tokens: each holding has a token of its own; who is granted the lock after another was has the larger one; and
- * what the lock protects accepts nothing under a token once it has accepted something under a larger one.
- * @throws {HistoryError} the history is malformed or has other operations than `acquire`, `release` and `guarded`.
+ * Checks a lock with fencing tokens. Each acquisition must get a unique token, later acquisitions must get larger
+ * tokens, and the protected resource must reject a token once it has accepted a larger one.
+ * @throws {HistoryError} the history is malformed or has operations other than `acquire`, `release` and `guarded`.
  */
 export function checkLock(history: readonly LockOperation[], { expires }: LockOptions): LockResult {
   validateHistory(history, ["acquire", "release", "guarded"]);
@@ -84,7 +84,7 @@ function checkTokens(granted: readonly Granted[], find: Find): void {
 }
 
 function checkUses(operations: readonly LockOperation[], accepted: readonly Guarded[], find: Find): void {
-  // An acquire of unknown outcome may have been granted any token, which its client never learnt: nobody can use it.
+  // An acquire with an unknown outcome may have been granted a token, but no client knows it, so none can use it.
   const tokens = new Set(
     operations.flatMap((operation) => (operation.op === "acquire" ? [operation.token] : [])),
   );
@@ -100,7 +100,7 @@ function checkUses(operations: readonly LockOperation[], accepted: readonly Guar
   });
 }
 
-/** Calls `visit` for each operation with the one of the largest token among those that had ended before it was called. */
+/** Calls `visit` with each operation and the highest-token operation that returned before its call, if there is one. */
 function forEachAfter<O extends Granted | Guarded>(
   operations: readonly O[],
   earlier: readonly O[],
@@ -118,7 +118,7 @@ function forEachAfter<O extends Granted | Guarded>(
   }
 }
 
-/** Holdings without an end of their own: from the answer to the acquire until the release is called. */
+/** Reports overlapping holders. A lock is certainly held from the acquire's return until the release's call. */
 function checkHoldings(granted: readonly Granted[], operations: readonly LockOperation[], find: Find): void {
   const releases = new Map<number, Release>();
   for (const operation of operations)

@@ -1,53 +1,50 @@
 import type { Operation } from "./history.js";
 
-/** Stands for all values that no operation of a key looks at: states that differ in them only are one. */
+/** Represents every value that no operation observes, so that states differing only in such values are equal. */
 export const UNSEEN: unique symbol = Symbol("unseen");
 
-/** Stands for a value of which nothing is known: any answer fits it. */
+/** Represents an unknown value, which is consistent with any response. */
 export const ANYTHING: unique symbol = Symbol("anything");
 
 export type Identity = string | number | boolean | null | typeof UNSEEN | typeof ANYTHING;
 
 /**
- * What the object under test is, as if it were used by one client at a time. A model makes a fresh {@link KeyModel}
- * for the operations of one key, so that it can leave out of its states what none of them ever looks at.
+ * The sequential specification of the object under test. A model creates a new {@link KeyModel} for each key, so that
+ * its states can omit details that none of the key's operations observe.
  */
 export interface Model<O extends Operation, State> {
   readonly name: string;
-  /** The kinds of operation that it knows. */
+  /** The kinds of operation that the model supports. */
   readonly kinds: readonly O["op"][];
-  /** `operations`: all of one key. None of them has failed. */
+  /** `operations` are all non-failed operations on one key. */
   forKey(operations: readonly O[]): KeyModel<O, State>;
 }
 
 export interface KeyModel<O extends Operation, State> {
   readonly initial: State;
-  /**
-   * A state that allows whatever any other allows, and more if need be: where a part of a history begins whose past is
-   * left out.
-   */
+  /** A state that allows everything that any other state allows. A partial history starts in this state. */
   readonly anything: State;
   /**
-   * The state after `operation`, or `undefined` when it cannot have been answered as it was in this state. Total and
-   * without side effects. For an unknown outcome: the state after it took effect, whatever its answer would have been.
+   * Returns the state after `operation`, or undefined if its response is impossible in `state`. An operation with an
+   * unknown outcome is applied regardless of its response. The function must be pure and must not throw.
    */
   step(state: State, operation: O): State | undefined;
-  /** Equal (as keys of a `Map`) for states that none of the key's operations can tell apart, and only for them. */
+  /** Returns a `Map` key that is equal for two states exactly if none of the key's operations can distinguish them. */
   identity(state: State): Identity;
   /**
-   * For an operation of unknown outcome: two with the same answer here take every state to states of one identity.
-   * `null`: it explains nothing that another operation was told, so it may be taken for one that never happened.
+   * Returns the equivalence class of an operation with an unknown outcome. Operations of one class have the same effect
+   * on every state. Null means that the operation cannot explain any response, so the search may ignore it.
    */
   openClass(operation: O): string | null;
-  /** The value that an operation of unknown outcome leaves behind where it takes effect. */
+  /** Returns the value that an operation with an unknown outcome leaves in the object if it takes effect. */
   leaves(operation: O): Identity;
   /**
-   * What an operation right behind one of unknown outcome must find there for that one to be of any use to it: a value,
-   * `ANYTHING`, or `undefined` when it could as well do without.
+   * Returns the value that `operation` needs a directly preceding unknown-outcome operation to leave. The result is
+   * `ANYTHING` if any value could help, and undefined if none would.
    */
   finds(operation: O): Identity | undefined;
-  /** Whether a finished operation, answered as it was, only ever looks: it changes no state that such an answer fits. */
+  /** Returns true if a completed operation is read-only, given its response. */
   isLook(operation: O): boolean;
-  /** For people. */
+  /** Formats a state for a report. */
   describeState(state: State): string;
 }

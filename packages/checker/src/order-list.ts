@@ -2,18 +2,18 @@ import { endOf } from "./history.js";
 import type { Operation } from "./history.js";
 
 /**
- * The calls and returns of operations in their order, as a doubly linked list of numbers: node `i` is the call of
- * operation `i`, node `n + i` its return. Taking an operation out and putting it back (in the reverse order) costs a few
- * assignments, which is what lets a search walk only over what is still to be placed. (Wing & Gong; Lowe, 2017)
+ * A doubly linked list of calls and returns in history order. Node `i` is the call of operation `i`, and node `n + i`
+ * is its return. Removing an operation and restoring it (in reverse order) takes constant time, so the search visits
+ * only operations that are still unplaced (Wing & Gong; Lowe, 2017).
  */
 export class OrderList {
   readonly #count: number;
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
-  /** One node beyond the last stands in front of the first. */
+  /** A sentinel node that precedes the first node. */
   readonly #head: number;
 
-  /** `operations`: all with a return. At equal positions calls come first: such operations overlap. */
+  /** All operations must have returned. At equal positions calls sort first, so such operations overlap. */
   constructor(operations: readonly Operation[]) {
     const count = operations.length;
     this.#count = count;
@@ -33,12 +33,12 @@ export class OrderList {
     }
   }
 
-  /** The first node; always a call. -1 when nothing is left. */
+  /** Returns the first node, which is always a call, or -1 if the list is empty. */
   first(): number {
     return this.#next[this.#head] as number;
   }
 
-  /** The node behind `node`; -1 behind the last. */
+  /** Returns the next node, or -1 at the end. */
   after(node: number): number {
     return this.#next[node] as number;
   }
@@ -47,7 +47,6 @@ export class OrderList {
     return node < this.#count;
   }
 
-  /** The operation that a return node belongs to. */
   operationOf(node: number): number {
     return node < this.#count ? node : node - this.#count;
   }

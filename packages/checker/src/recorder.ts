@@ -1,7 +1,7 @@
 import { HistoryError } from "./errors.js";
 import type { Balances, NumberedRecord, Operation, Outcome, Step, WatchMessage } from "./history.js";
 
-/** What is known when an operation is called: everything but its place in the order, its end and its answer. */
+/** The request fields of an operation, which are known when it is called. */
 export type Invocation = DistributiveInvocation<Operation>;
 type DistributiveInvocation<O> = O extends Operation
   ? Omit<O, "process" | "call" | "return" | "outcome" | AnswerOf<O>>
@@ -12,7 +12,7 @@ type AnswerOf<O> = O extends { op: "read" | "get" }
     ? "accepted"
     : Exclude<keyof Answer, "value" | "steps">;
 
-/** What the client was told. Fields that are left out are "not told". */
+/** The response fields of an operation. Omitted fields count as not reported. */
 export interface Answer {
   readonly value?: string | number | boolean | null;
   readonly swapped?: boolean;
@@ -23,7 +23,7 @@ export interface Answer {
   readonly deleted?: boolean | null;
   readonly values?: readonly (string | number)[];
   readonly total?: number | null;
-  /** Of a transaction: all steps again, the reads with what they read. */
+  /** All steps of a transaction, with the results of its reads filled in. */
   readonly steps?: readonly Step[];
   readonly done?: boolean | null;
   readonly balances?: Balances | null;
@@ -38,7 +38,7 @@ export interface Answer {
   readonly records?: readonly NumberedRecord[] | null;
 }
 
-/** The answer fields of each kind, not told yet. */
+/** The default response fields for each kind of operation. */
 const untold: Readonly<Record<Operation["op"], Answer>> = {
   read: { value: null },
   write: {},
@@ -82,15 +82,14 @@ interface Slot {
 }
 
 /**
- * Writes a history down while it happens. It gives out the positions itself, so what is recorded as an order is the
- * order in which this one thread saw calls leave and answers come: an answer must be recorded before the process asks
- * again, and a call before the request leaves.
+ * Records a history as it happens, assigning positions in the order of its method calls. Record each call before
+ * sending the request, and each response before the same process sends its next request.
  */
 export class HistoryRecorder {
   readonly #slots: Slot[] = [];
   #position = 0;
 
-  /** Records a call; the number it returns names the operation in `ok`, `fail` and `unknown`. */
+  /** Records a call, and returns the id to pass to `ok`, `fail` or `unknown`. */
   call(process: number, invocation: Invocation): number {
     this.#position += 1;
     this.#slots.push({
@@ -111,17 +110,17 @@ export class HistoryRecorder {
     slot.answer = { ...slot.answer, ...answer };
   }
 
-  /** Only for what certainly had no effect. */
+  /** Records a failure. Use it only if the operation certainly had no effect. */
   fail(id: number): void {
     this.#answered(this.#end(id), "fail");
   }
 
-  /** The client gave up without an answer. What never ended at all has an unknown outcome as well. */
+  /** Records that the client gave up without a response. */
   unknown(id: number): void {
     this.#end(id);
   }
 
-  /** Everything called so far; what has not ended is `unknown`. */
+  /** Returns all operations so far. Operations that are still pending have the outcome `unknown`. */
   history(): Operation[] {
     return this.#slots.map((slot) => ({
       process: slot.process,

@@ -7,7 +7,7 @@ const BAR_COLUMNS = 40;
 const ORDER_SHOWN = 8;
 const WINDOW_SHOWN = 24;
 
-/** Says in a few lines what is wrong with a history, with the offending window drawn as bars. Ends without a newline. */
+/** Formats a violation as a few lines with a timeline of the offending operations, without a trailing newline. */
 export function describeViolation(violation: Violation): string {
   const { key, at, window, placed, stateAfter, notPlaced } = violation;
   const lines = [
@@ -31,7 +31,7 @@ function whateverElse({ since, others }: Violation): string {
   return `${before}${since === null ? "," : " and"} wherever the ${concurrent} placed`;
 }
 
-/** A bar for each operation, over one common axis on which only the order counts. */
+/** Draws one bar per operation on a shared axis, which shows order but not duration. */
 function drawWindow(window: readonly Operation[]): string[] {
   const positions = window.flatMap((operation) => [operation.call, endOf(operation)]).filter(Number.isFinite);
   const axis = [...new Set(positions)].sort((a, b) => a - b);

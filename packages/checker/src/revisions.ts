@@ -6,22 +6,22 @@ export interface RevisionFinding {
   readonly kind: "used twice" | "goes back";
   readonly revision: number;
   readonly operation: KvOperation;
-  /** In words: what it contradicts. */
+  /** A description of the contradiction. */
   readonly reason: string;
 }
 
 export interface RevisionsResult {
   readonly ok: boolean;
   readonly findings: readonly RevisionFinding[];
-  /** Changes whose revision was told. A history without one proves nothing, and is not `ok`. */
+  /** The number of changes with a reported revision. A history without any proves nothing, so it is not `ok`. */
   readonly revisions: number;
 }
 
 /**
- * Revisions count the changes of the whole store, so unlike linearizability this looks across keys:
- * - each is used once: by one change of one key. A get that tells a revision tells of the change that made it;
- * - they follow real time: what was acknowledged before another change was called has the smaller revision.
- * @throws {HistoryError} the history is malformed or has other operations than `get`, `put` and `delete`.
+ * Checks revisions across all keys, which the per-key linearizability check cannot do:
+ * - each revision belongs to one change of one key, whether that change or a get reports it;
+ * - a change that was acknowledged before another was called has the smaller revision.
+ * @throws {HistoryError} the history is malformed or has operations other than `get`, `put` and `delete`.
  */
 export function checkRevisions(history: readonly KvOperation[]): RevisionsResult {
   validateHistory(history, ["get", "put", "delete"]);
@@ -32,7 +32,7 @@ export function checkRevisions(history: readonly KvOperation[]): RevisionsResult
   return { ok: findings.length === 0 && revisions > 0, findings, revisions };
 }
 
-/** What the change behind a revision is known to have been. */
+/** The change that a revision is known to belong to, and the operation that reported it. */
 interface Use {
   readonly operation: KvOperation;
   readonly change: string;
@@ -69,7 +69,7 @@ function checkUse(ordered: readonly KvOperation[], findings: RevisionFinding[]):
   return revisions;
 }
 
-/** Whether the operation certainly made a revision of its own: a delete that found nothing tells the current one. */
+/** Returns true if the operation certainly created a revision. A delete of a missing key does not. */
 function isChange(operation: Put | Delete): boolean {
   return operation.op === "put" || operation.deleted === true;
 }
@@ -101,7 +101,7 @@ function checkRealTime(ordered: readonly KvOperation[], findings: RevisionFindin
   }
 }
 
-/** The largest revision that this answer proves to have been made. */
+/** Returns the largest revision that this response proves to exist. */
 function toldBy(operation: KvOperation): number | null {
   return operation.op === "get" ? operation.modRevision : operation.revision;
 }

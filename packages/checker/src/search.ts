@@ -6,9 +6,9 @@ import type { Identity, KeyModel } from "./model.js";
 import { OrderList } from "./order-list.js";
 
 export interface SearchLimit {
-  /** Steps of the model. */
+  /** The maximum number of model steps. */
   readonly steps: number;
-  /** Configurations kept in memory, a few hundred bytes each. */
+  /** The maximum number of cached configurations, at a few hundred bytes each. */
   readonly configurations: number;
 }
 
@@ -16,8 +16,8 @@ export interface SearchOptions<State> {
   readonly limit: SearchLimit;
   readonly initial: State;
   /**
-   * How many open operations may stand in a row. A search that may use all of them at once can lose itself in their
-   * combinations, while mostly one is enough. A small number can only miss orders: then the verdict is "unknown".
+   * The maximum number of consecutive open (unknown-outcome) operations. One is usually enough, and a limit avoids a
+   * combinatorial explosion. If the limit may have hidden a valid order, the verdict is "unknown".
    */
   readonly openRunMax: number;
 }
@@ -27,24 +27,24 @@ export type SearchVerdict = "linearizable" | "not linearizable" | "unknown";
 export interface SearchResult<O> {
   readonly verdict: SearchVerdict;
   readonly steps: number;
-  /** An order that explains every answer, or the longest found that explains some. Includes the open ones it needed. */
+  /** A valid order, or the longest valid partial order found. It includes the open operations that it uses. */
   readonly order: readonly O[];
 }
 
-/** A place in the search that it can come back to: what was placed last, and how things stood before that. */
+/** A backtracking point, which holds the operation placed last and the search state before it. */
 interface Frame<State> {
-  /** A finished operation, or an open one as `-1 - index`. */
+  /** The index of a completed operation, or `-1 - index` for an open one. */
   readonly placed: number;
   readonly state: State;
   readonly used: Uint32Array;
   readonly last: number;
   readonly beforeOpen: State | typeof NONE;
   readonly openRun: number;
-  /** Where to look for the next alternative; `null`: there is no need for one. */
+  /** The position of the next alternative to try, or null if none needs to be tried. */
   readonly next: Cursor | null;
 }
 
-/** A call node of the order list, or, once those are through, the index of an open operation. */
+/** A position among the candidates, which are the calls in the order list followed by the open operations. */
 interface Cursor {
   readonly node: number;
   readonly open: number;
@@ -53,16 +53,15 @@ interface Cursor {
 const NONE = Symbol("none");
 
 /**
- * Looks for an order of one key's operations in which each takes effect between its call and its return and the model
- * gives the answers that were given. Depth first, as Wing & Gong do it, with Lowe's cache of configurations, and:
+ * Searches for a linearization of one key's operations. It is Wing & Gong's depth-first search with Lowe's cache of
+ * configurations, plus two optimizations:
  *
- * - An operation that only looks, and could come next, is placed at once, without an alternative: moving it forward
- *   harms no order that works.
- * - Operations of unknown outcome are used only when all else has failed, the oldest of a class first, and never right
- *   before one that leads to the same state without them: an order that works needs none of those. Nor are they tried
- *   where nothing that could follow has a use for them.
+ * - A read-only operation that can come next is placed immediately, without backtracking over it. Moving it earlier
+ *   never invalidates an order.
+ * - Open operations, whose outcome is unknown, are tried last and oldest first within each class. They are skipped if
+ *   the next operation would reach the same state without them, or if no possible successor needs their effect.
  *
- * So reads cost nothing, and an operation that timed out costs something only where somebody saw its effect.
+ * Reads therefore cause no branching, and a timed-out operation causes it only where a client saw its effect.
  */
 export class Search<O extends Operation, State> {
   readonly #model: KeyModel<O, State>;
@@ -74,10 +73,10 @@ export class Search<O extends Operation, State> {
   readonly #configurations: Configurations;
 
   readonly #open: readonly O[];
-  /** For each open operation its class, and how many of that class were called before it. */
+  /** For each open operation, its class and the number of earlier operations in that class. */
   readonly #classOf: Int32Array;
   readonly #rankOf: Int32Array;
-  /** What each leaves behind, and what open operations find useful to find. */
+  /** The value that each open operation leaves, and the values that open operations need to find. */
   readonly #leaves: readonly Identity[];
   readonly #openFinds: ReadonlySet<Identity>;
 
@@ -85,19 +84,19 @@ export class Search<O extends Operation, State> {
   readonly #stateIds = new Map<Identity, number>();
   #state: State;
   #used: Uint32Array;
-  /** The largest index of a placed finished operation, -1 for none. */
+  /** The largest index of a placed completed operation, or -1. */
   #last = -1;
   #placedCount = 0;
-  /** The state before the open operation that was placed just now. */
+  /** The state before the last placed operation if that operation is open, otherwise NONE. */
   #beforeOpen: State | typeof NONE = NONE;
-  /** How many open operations were placed in a row just now, and whether more were wanted than may be. */
+  /** The number of consecutive open operations just placed. `#isNarrowed` is set if the limit pruned a branch. */
   #openRun = 0;
   #isNarrowed = false;
   #steps = 0;
   #bestCount = -1;
   #best: O[] = [];
 
-  /** `operations`: of one key, in the order of their calls, none of them failed. */
+  /** `operations` are one key's non-failed operations in call order. */
   constructor(model: KeyModel<O, State>, operations: readonly O[], options: SearchOptions<State>) {
     this.#model = model;
     this.#limit = options.limit;
@@ -145,8 +144,8 @@ export class Search<O extends Operation, State> {
   }
 
   /**
-   * Places everything that can be placed without an alternative, and enters the configuration.
-   * @returns where to begin to look for what to place next, or `null` when this has been tried before.
+   * Places all read-only operations that fit and records the configuration. Returns a cursor at the first candidate for
+   * the next operation, or null if the configuration was already visited or nothing is left.
    */
   #arrive(): Cursor | null {
     while (this.#placeLook());
@@ -167,7 +166,7 @@ export class Search<O extends Operation, State> {
     return false;
   }
 
-  /** Places the first operation from `cursor` on that can come next. */
+  /** Places the first candidate from `cursor` on that can come next. Returns false if there is none. */
   #placeFrom(cursor: Cursor): boolean {
     let node = cursor.node;
     for (; node >= 0 && this.#list.isCall(node); node = this.#list.after(node)) {
@@ -179,7 +178,7 @@ export class Search<O extends Operation, State> {
     return this.#placeOpenFrom(cursor.open, node);
   }
 
-  /** The same for open operations, from index `from` on. `node`: the return before which something must come next. */
+  /** Like `#placeFrom`, for the open operations from index `from`. `node` is the earliest unplaced return. */
   #placeOpenFrom(from: number, node: number): boolean {
     const deadline = endOf(this.#done[this.#list.operationOf(node)] as O);
     const isUseful = this.#usefulLeavings();
@@ -200,7 +199,9 @@ export class Search<O extends Operation, State> {
     return false;
   }
 
-  /** The values that are of use to any operation that could come right behind an open one. `null`: all are. */
+  /**
+   * Returns the values that some possible successor needs an open operation to leave, or null if any value may help.
+   */
   #usefulLeavings(): ReadonlySet<Identity> | null {
     if (this.#openFinds.has(ANYTHING)) return null;
     const useful = new Set(this.#openFinds);
@@ -212,7 +213,9 @@ export class Search<O extends Operation, State> {
     return useful;
   }
 
-  /** The state after `operation`, or `undefined` when it cannot come next, or need not. */
+  /**
+   * Returns the state after `operation`, or undefined if it is invalid or makes the preceding open operation redundant.
+   */
   #tryStep(operation: O): State | undefined {
     this.#steps += 1;
     const next = this.#model.step(this.#state, operation);
@@ -254,7 +257,7 @@ export class Search<O extends Operation, State> {
     });
   }
 
-  /** Takes back what was placed last. @returns where to go on, `null` when only further back. */
+  /** Undoes the last placement. Returns the next alternative, or null if the search must backtrack further. */
   #goBack(): Cursor | null {
     if (this.#placedCount > this.#bestCount) {
       this.#bestCount = this.#placedCount;

@@ -7,7 +7,7 @@ export interface SetFinding {
   readonly key: string;
   readonly element: string | number;
   readonly read: Members;
-  /** In words: why the element had to be there, or must not. */
+  /** A description of why the element had to be present or absent. */
   readonly reason: string;
 }
 
@@ -15,16 +15,16 @@ export interface SetResult {
   readonly ok: boolean;
   readonly findings: readonly SetFinding[];
   readonly adds: number;
-  /** Elements whose add had an unknown outcome and that were read: they did take effect. */
+  /** The number of adds with an unknown outcome that a read proved to have taken effect. */
   readonly recovered: number;
-  /** Reads with an answer. A history without one proves nothing, and is not `ok`. */
+  /** The number of successful reads. A history without any proves nothing, so it is not `ok`. */
   readonly reads: number;
 }
 
 /**
- * Elements are added, never removed. In every read must be what was acknowledged, or read, before the read began; and
- * nothing else than what somebody had begun to add before the read ended; each once.
- * @throws {HistoryError} the history is malformed or has other operations than `add` and `members`.
+ * Checks a grow-only set. Every read must contain each element that was acknowledged or read before it began. It must
+ * not contain duplicates, or elements whose add failed or was called after the read returned.
+ * @throws {HistoryError} the history is malformed or has operations other than `add` and `members`.
  */
 export function checkSet(history: readonly SetOperation[]): SetResult {
   validateHistory(history, ["add", "members"]);
@@ -50,11 +50,11 @@ export function checkSet(history: readonly SetOperation[]): SetResult {
 }
 
 interface Element {
-  /** Every read that is called after this position must show it; infinite while it may be missing. */
+  /** Every read called after this position must contain the element. Infinity if it may always be missing. */
   certainFrom: number;
-  /** No read that ended before this position may show it; infinite when no add of it can have had an effect. */
+  /** No read that returned before this position may contain the element. Infinity if all of its adds failed. */
   possibleFrom: number;
-  /** What made it certain. */
+  /** A description of the event at `certainFrom`. */
   why: string;
 }
 

@@ -21,16 +21,17 @@ export interface StreamFinding {
 export interface StreamResult {
   readonly ok: boolean;
   readonly findings: readonly StreamFinding[];
-  /** Records that are known to have got a number. */
+  /** The number of records whose sequence number is known. */
   readonly appended: number;
-  /** Records in all reads. A history without one proves nothing, and is not `ok`. */
+  /** The number of records returned by all reads. A history without any proves nothing, so it is not `ok`. */
   readonly read: number;
 }
 
 /**
- * Each stream is one list that acknowledgements and readers agree on: every record has one number and every number one record, an
- * append's records stand together and behind all that was acknowledged before it, and only trims take records away.
- * @throws {HistoryError} the history is malformed or has operations that are not of streams.
+ * Checks that acknowledgements and reads agree on one sequence of records per stream. Records and sequence numbers must
+ * correspond one to one. An append's records must be contiguous and follow all previously acknowledged records. Only
+ * trims may remove records.
+ * @throws {HistoryError} the history is malformed or has operations other than stream operations.
  */
 export function checkStreams(history: readonly StreamOperation[]): StreamResult {
   validateHistory(history, ["publish", "consume", "trim", "fence"]);
@@ -49,7 +50,7 @@ class StreamCheck {
   readonly #consumes: readonly Consume[];
   readonly #trims: readonly Trim[];
   readonly #fences: readonly Fence[];
-  /** The number of each append's first record, as its answer or a reader told it. */
+  /** The sequence number of each append's first record, as reported by its response or by a read. */
   readonly #firsts = new Map<Publish, number>();
   readonly #bodies = new Map<number, string>();
 
@@ -84,7 +85,7 @@ class StreamCheck {
     this.#findings.push({ kind, key: this.#key, operation, reason });
   }
 
-  /** One record of an append tells where all of them stand. */
+  /** Records that an append starts at `first`, and reports conflicts with earlier observations. */
   #place(publish: Publish, first: number, witness: StreamOperation): void {
     const known = this.#firsts.get(publish);
     if (known !== undefined) {
@@ -117,7 +118,7 @@ class StreamCheck {
     }
   }
 
-  /** For a place in the history, the number that the stream had certainly reached by then. */
+  /** Returns a function that maps a history position to the tail that the stream had certainly reached by then. */
   #tails(): (position: number) => number {
     const told = [
       ...this.#publishes.flatMap((each) =>
@@ -175,14 +176,14 @@ class StreamCheck {
     }
   }
 
-  /** A fence that had certainly replaced the append's own before the append began. */
+  /** Returns a fence that had certainly replaced the append's fence before the append was called, if any. */
   #fenceAgainst({ call, fence }: Publish): Fence | undefined {
     const own = this.#fences.find((each) => each.fence === fence);
     if (own === undefined) return undefined;
     return this.#fences.find((each) => each.call > endOf(own) && endOf(each) < call);
   }
 
-  /** A number without a known record can only be that of an append whose outcome nobody learned. */
+  /** A sequence number without a known record must belong to an append with an unknown outcome. */
   #checkGaps(): void {
     const unseen = this.#publishes.filter((each) => each.outcome === "unknown" && !this.#firsts.has(each));
     let spare = unseen.reduce((sum, { bodies }) => sum + bodies.length, 0);

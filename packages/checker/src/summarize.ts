@@ -11,13 +11,13 @@ import type {
   Watch,
 } from "./history.js";
 
-/** One operation in one line, with its process and its place in the order. */
+/** Formats an operation on one line, with its process and its positions in the history. */
 export function describeOperation(operation: Operation): string {
   const end = operation.return === null ? "open" : `return ${operation.return}`;
   return `process ${operation.process}: ${summarize(operation)} (call ${operation.call}, ${end})`;
 }
 
-/** What was asked and told, without who and when. */
+/** Formats an operation's request and response. */
 export function summarize(operation: Operation): string {
   const isTold = operation.outcome === "ok";
   const answer = (text: string): string =>
@@ -64,7 +64,6 @@ export function summarize(operation: Operation): string {
   }
 }
 
-/** One step of a transaction. */
 export function summarizeStep([kind, key, element]: Step): string {
   if (kind === "append") return `append ${JSON.stringify(element)} to ${key}`;
   return `read ${key} ${element === null ? "-> ?" : `-> [${element.join(" ")}]`}`;
@@ -79,7 +78,7 @@ type Recipe =
   | Watch
   | StreamOperation;
 
-/** The same for what is built on a store: banks, logs, locks, leases, watches, streams. */
+/** Formats the operations of the higher-level workloads: banks, logs, locks, leases, watches and streams. */
 function summarizeRecipe(operation: Recipe): string {
   const isTold = operation.outcome === "ok";
   const answer = (text: string | null): string => {

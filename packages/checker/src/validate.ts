@@ -6,9 +6,9 @@ import type { Operation } from "./history.js";
 const outcomes: readonly unknown[] = ["ok", "fail", "unknown"];
 
 /**
- * Checks that these objects are operations, of the given kinds, and that each process asked one thing at a time.
- * @param lines the line of each entry, when they come from a text.
- * @throws {HistoryError} names the first entry that is none, the field, and what is allowed there.
+ * Checks that the entries are valid operations of the given kinds, and that each process had one request at a time.
+ * @param lines the line number of each entry, if the history was parsed from text.
+ * @throws {HistoryError} names the first invalid entry, the field and the allowed values.
  */
 export function validateHistory(
   history: readonly Operation[],

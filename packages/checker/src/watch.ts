@@ -5,10 +5,11 @@ import { validateHistory } from "./validate.js";
 
 export interface WatchFinding {
   /**
-   * - `missing`: a change that was made is not in a stream that went past it. `unexpected`: one that nobody made, or otherwise.
-   * - `out of order`, `repeated`, `torn` (a transaction in two messages), `below progress`: of the messages of one stream.
-   * - `gap`: a watch went on behind where it had ended. `disagree`: two streams tell a revision differently.
-   * - `from the future`: told before it was asked for.
+   * - `missing`: a stream passed a revision without delivering one of its changes.
+   * - `unexpected`: a stream delivered a change that no client made at that revision.
+   * - `out of order`, `repeated`, `torn` (split over two messages), `below progress`: faults in a stream's sequence.
+   * - `gap`: a resumed watch skipped revisions. `disagree`: two sources report different values for one revision.
+   * - `from the future`: a change was delivered before it was requested.
    */
   readonly kind:
     | "missing"
@@ -30,7 +31,7 @@ export interface WatchResult {
   readonly ok: boolean;
   readonly findings: readonly WatchFinding[];
   readonly streams: number;
-  /** Messages with changes. A history without one proves nothing, and is not `ok`. */
+  /** The number of messages with changes. A history without any proves nothing, so it is not `ok`. */
   readonly messages: number;
   readonly progressMarks: number;
 }
@@ -39,10 +40,11 @@ type Event = Extract<WatchMessage, { revision: number }>;
 type Mutation = Put | Delete | ChangeTogether;
 
 /**
- * Watches (F6): the messages of a stream are ordered by revision; none is missing, none comes twice; the changes of a transaction come in
- * one message; a watch goes on where it ended; after a progress mark nothing at or below it follows; and all that is told was
- * done, with these values. The changes are known from their answers, and from what other streams told.
- * @throws {HistoryError} the history is malformed or has other operations than `put`, `delete`, `change` and `watch`.
+ * Checks watches (F6). Each stream must deliver every change exactly once, in revision order, with one message per
+ * transaction and nothing at or below an earlier progress notification. A resumed watch must continue where it stopped.
+ * Every delivered change must match a write. The expected changes are derived from the writes' responses and from the
+ * other streams.
+ * @throws {HistoryError} the history is malformed or has operations other than `put`, `delete`, `change`, `watch`.
  */
 export function checkWatches(history: readonly WatchOperation[]): WatchResult {
   validateHistory(history, ["put", "delete", "change", "watch"]);
@@ -57,7 +59,7 @@ export function checkWatches(history: readonly WatchOperation[]): WatchResult {
     checkStream(watch, findings);
     known.judgeTold(watch, findings);
   }
-  // What a stream tells is known from then on: so streams are held against each other, too.
+  // The first pass learned the changes of all streams, so this pass also checks the streams against each other.
   for (const watch of watches) known.judgeComplete(watch, findings);
   checkResumes(watches, findings);
   const messages = watches.flatMap(({ received }) => received ?? []);
@@ -104,7 +106,7 @@ function isWatched({ end, start }: Watch, key: string): boolean {
   return key >= start && (end === null || key < end);
 }
 
-/** The last revision that a stream has certainly told everything of; below `from` when it told nothing. */
+/** Returns the last revision that the stream has fully delivered, or `from - 1` if it delivered nothing. */
 function reachedBy({ from, received }: Watch): number {
   let reached = from - 1;
   for (const message of received ?? [])
@@ -125,26 +127,26 @@ function checkResumes(watches: readonly Watch[], findings: WatchFinding[]): void
   }
 }
 
-/** What is known to have been changed at a revision. */
+/** A change that is known to have happened at some revision. */
 interface Known {
   readonly change: Change;
-  /** In words: who says so. */
+  /** A description of the operation that reported it. */
   readonly source: string;
 }
 
 class KnownChanges {
-  /** By revision, and by key below that. */
+  /** The known changes, by revision and then by key. */
   readonly #byRevision = new Map<number, Map<string, Known>>();
-  /** Changes that may have been made without an answer that tells their revision, by key and value. */
+  /** The non-failed writes that could have made each change, by key and value. */
   readonly #possible = new Map<string, Mutation[]>();
-  /** Those of them that were made for certain, since nobody else can have made what was told, and the revision. */
+  /** The revision of each write that is the only possible source of a delivered change. */
   readonly #made = new Map<Mutation, number>();
 
   constructor(mutations: readonly (Mutation | Watch)[]) {
     for (const operation of mutations) {
       if (operation.op === "watch" || operation.outcome === "fail") continue;
       const isTold = operation.outcome === "ok" && operation.revision !== null;
-      // A delete that found nothing changes nothing, and tells the revision of somebody else's change.
+      // A delete of a missing key changes nothing, and reports the revision of some other change.
       if (operation.op === "delete" && operation.outcome === "ok" && operation.deleted === false) continue;
       const isCertain = isTold && (operation.op !== "delete" || operation.deleted === true);
       for (const change of changesOf(operation)) {
@@ -158,7 +160,7 @@ class KnownChanges {
     }
   }
 
-  /** Whether everything that the stream told was done, as it told it; and learns from it. */
+  /** Checks that each change in the stream matches a write, and records it as known. */
   judgeTold(watch: Watch, findings: WatchFinding[]): void {
     const find = (kind: WatchFinding["kind"], revision: number, reason: string): void => {
       findings.push({ kind, watch, revision, reason });
@@ -191,14 +193,14 @@ class KnownChanges {
         const source = `the watch ${watch.watcher} told so (call ${watch.call})`;
         this.#learn(revision, change, source);
         if (first === undefined || makers.length > 1) continue;
-        // Then all of it was done, at once.
+        // Only one write can have made this change, so all of that write's changes happened at this revision.
         this.#made.set(first, revision);
         for (const other of changesOf(first)) this.#learn(revision, other, source);
       }
     }
   }
 
-  /** Whether the stream told all that is known of the revisions that it went through. */
+  /** Checks that the stream delivered every known change in the revisions that it covered. */
   judgeComplete(watch: Watch, findings: WatchFinding[]): void {
     const told = new Map<number, Set<string>>();
     for (const message of watch.received ?? []) {

@@ -4,14 +4,13 @@ import type { Part } from "./weaken.js";
 import { weaken } from "./weaken.js";
 
 /**
- * Cuts the operations of one key into windows of `size` finished operations that overlap by half, from the oldest on.
- * To each window belong, without their answers, all operations that may have taken effect within it: those of unknown
- * outcome, and those that overlap with its first or last ones.
+ * Splits one key's operations into half-overlapping windows of `size` completed operations, oldest first. Each window
+ * also includes, without their responses, all other operations that may have taken effect during it.
  */
 export function* windows<O extends Operation>(operations: readonly O[], size: number): Generator<Part<O>> {
   const done = operations.filter((operation) => operation.outcome === "ok");
   const open = operations.filter((operation) => operation.outcome === "unknown");
-  /** For each operation the latest return up to it: how far back one has to look for overlaps. */
+  /** The latest return up to each index, which bounds the backward search for overlapping operations. */
   const latest: number[] = [];
   for (const operation of done) latest.push(Math.max(latest.at(-1) ?? 0, endOf(operation)));
   for (let from = 0; from < done.length; from += size >>> 1) {

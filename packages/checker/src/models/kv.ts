@@ -3,32 +3,32 @@ import { ANYTHING, UNSEEN } from "../model.js";
 import type { Identity, KeyModel, Model } from "../model.js";
 
 /**
- * One key of a store with revisions, missing at first. `null` in a fact: not known, because the outcome of the put that
- * made it is unknown, or its past; the first answer that tells it settles it.
+ * The state of one key in a store with revisions. Numeric fields are null while they are unknown, for example after a
+ * put with an unknown outcome. The first response that reports such a field fixes its value.
  */
 export interface KvState {
-  /** `null`: missing. */
+  /** Null if the key is missing, as it is initially. */
   readonly value: string | null | typeof ANYTHING;
   readonly modRevision: number | null;
   readonly createRevision: number | null;
-  /** While `createRevision` is not known, it lies between these two, exclusive. */
+  /** Exclusive bounds on `createRevision` while it is unknown. */
   readonly createdAfter: number;
   readonly createdBefore: number;
-  /** Whether the put that made this value created the key too: then both revisions are the same one. */
+  /** True if the last put also created the key, so that `createRevision` equals `modRevision`. */
   readonly isFirst: boolean | null;
   readonly version: number | null;
-  /** The largest revision that is known to be used up: the next change has a larger one. */
+  /** The largest revision known to be used. The next change must have a larger one. */
   readonly revisionFloor: number;
 }
 
-/** Which facts any answer of this key tells. Others are left out of the states, so that more of them are the same. */
+/** The facts that this key's responses report. States omit all other facts, so that more of them are equal. */
 interface Told {
   readonly values: ReadonlySet<string>;
-  /** The largest version that was told, 0 for none: larger ones are one and the same to all who look. */
+  /** The largest reported version, or 0. No response can distinguish between larger versions. */
   readonly versionMax: number;
   readonly createRevisions: boolean;
   readonly revisions: boolean;
-  /** A delete said that there was something to delete. */
+  /** True if a delete reported that the key existed. */
   readonly removals: boolean;
 }
 
@@ -44,7 +44,7 @@ const missing: KvState = {
 };
 const anything: KvState = { ...missing, value: ANYTHING, isFirst: null, version: null };
 
-/** Put, get and delete on a key, with the facts that the answers told: revisions, version, whether a delete found something. */
+/** Models put, get and delete on one key, including any revisions, versions and delete results that were reported. */
 export const kvModel: Model<KvOperation, KvState> = {
   name: "kv",
   kinds: ["get", "put", "delete"],
@@ -70,7 +70,8 @@ export const kvModel: Model<KvOperation, KvState> = {
         return told.values.has(operation.value) ? operation.value : UNSEEN;
       },
       finds: (operation) => finds(operation, told),
-      // A get may settle a revision; but where it settles nothing now, it would not have settled another later.
+      // A get can fix an unknown revision, but the search treats it as read-only only where it leaves the state
+      // unchanged.
       isLook: (operation) =>
         operation.op === "get" || (operation.op === "delete" && operation.deleted === false),
       describeState: (state) => describeState(state, told),
@@ -154,13 +155,13 @@ function stepPut(state: KvState, put: Put, told: Told): KvState | undefined {
 function stepDelete(state: KvState, operation: Delete, told: Told): KvState | undefined {
   const { deleted, revision } = operation;
   const isKnown = operation.outcome === "ok";
-  // From a state of which nothing is known, the answer itself says what was there.
+  // In an unknown state, the response determines whether the key existed.
   const exists = state.value === ANYTHING ? isKnown && deleted === true : state.value !== null;
   let { revisionFloor } = state;
   if (isKnown) {
     if (deleted !== null && deleted !== exists) return undefined;
     if (revision !== null && told.revisions) {
-      // With nothing to delete the answer tells the current revision, which others may have made.
+      // A delete of a missing key reports the current revision, which an earlier change may have created.
       if (exists ? revision <= revisionFloor : revision < revisionFloor) return undefined;
       revisionFloor = revision;
     }
@@ -203,7 +204,7 @@ function openClass(operation: KvOperation, told: Told): string | null {
       return "delete";
     case "put":
       if (told.values.has(operation.value)) return `put ${operation.value}`;
-      // A value that nobody saw can still have been counted, have created the key, or have been removed.
+      // A put whose value was never read can still affect the version, the create revision or a delete's result.
       return told.versionMax > 0 || told.createRevisions || told.removals ? "put" : null;
   }
 }

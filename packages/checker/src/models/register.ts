@@ -4,7 +4,7 @@ import type { Identity, KeyModel, Model } from "../model.js";
 
 export type RegisterState = Value | typeof ANYTHING;
 
-/** A register that can be read, written, and replaced on condition. It begins unset (`null`). */
+/** A register with read, write and compare-and-set. Its initial value is null. */
 export const registerModel: Model<RegisterOperation, RegisterState> = {
   name: "register",
   kinds: ["read", "write", "cas"],
@@ -15,7 +15,7 @@ function registerForKey(
   operations: readonly RegisterOperation[],
 ): KeyModel<RegisterOperation, RegisterState> {
   const seen = new Set<Value>();
-  // A condition that was false is the one answer that a value nobody ever saw can explain.
+  // A failed compare-and-set is the only response that a write of an unobserved value can explain.
   let isRefused = false;
   for (const operation of operations) {
     if (operation.op === "cas") {

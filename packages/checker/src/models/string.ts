@@ -3,24 +3,25 @@ import type { StringOperation } from "../history.js";
 import { ANYTHING } from "../model.js";
 import type { Identity, KeyModel, Model } from "../model.js";
 
-/** What a key holds: a beginning of some strings that were told, or something that is the beginning of none. */
+/** The key's value, represented as a prefix of some observed string, or `OTHER` if it is a prefix of none. */
 export type StringState = Beginning | typeof OTHER | typeof ANYTHING;
 
-/** `length` characters that all strings in [from, to) of the sorted told ones begin with, and no other does. */
+/** A prefix of `length` characters, shared by exactly the strings [from, to) in the sorted list of observed strings. */
 interface Beginning {
   readonly from: number;
   readonly to: number;
   readonly length: number;
 }
 
-/** Nobody can have been told this, nor anything that begins with it. */
+/** Represents every string that is not a prefix of an observed string. */
 const OTHER: unique symbol = Symbol("other");
 
 /**
- * Strings that are put, added to and read. What is missing reads as the empty string.
+ * Models strings with put, append, get and delete. A missing key reads as the empty string.
  *
- * A string matters only as long as it may become one that somebody was told: so a state is a place in the sorted list of
- * those, not the string itself. That costs the same however long the strings have grown, and strings that lead nowhere are one.
+ * A value matters only while it can still grow into a string that some get returned. A state is therefore a range in
+ * the sorted list of those strings. Its size does not depend on the string's length, and all other values collapse into
+ * one state.
  */
 export const stringModel: Model<StringOperation, StringState> = {
   name: "string",
@@ -87,10 +88,10 @@ function openClass(operation: StringOperation, told: Told): string | null {
   }
 }
 
-/** The strings that the answers of one key told, sorted, each once. */
+/** The distinct strings that one key's gets returned, in sorted order. */
 class Told {
   readonly #sorted: readonly string[];
-  /** Those that are the beginning of no other. */
+  /** The strings that are not a prefix of another. */
   readonly #longest: readonly string[];
   readonly #places = new Map<string, Beginning | typeof OTHER>();
 
@@ -102,7 +103,7 @@ class Told {
     this.#longest = this.#sorted.filter((value, at) => !(this.#sorted[at + 1] ?? "").startsWith(value));
   }
 
-  /** Where a string stands that replaces everything. */
+  /** Returns the state after a put of `value`. */
   put(value: string): Beginning | typeof OTHER {
     let place = this.#places.get(value);
     if (place === undefined) {
@@ -121,7 +122,7 @@ class Told {
     return first < last ? { from: first, to: last, length: end } : OTHER;
   }
 
-  /** Whether this stands anywhere in a string that was told. */
+  /** Returns true if `value` is a substring of an observed string. */
   isPart(value: string): boolean {
     return this.#longest.some((told) => told.includes(value));
   }
@@ -134,14 +135,15 @@ class Told {
 }
 
 /**
- * Appends after which no answer may begin with what is there then, because a get is to come before anything replaces it. Those of
- * unknown outcome all are: what leads to a string that nobody was told explains nothing.
+ * Identifies appends that must not lead to `OTHER`, so that the search can prune them early. This holds for a completed
+ * append if a get must follow before any put or delete. It holds for every append with an unknown outcome, because an
+ * unobserved string explains no response.
  */
 class DeadEnds {
-  /** Gets by their calls; with each the earliest return from there on. */
+  /** The gets' call positions in order, and for each index the earliest return among the gets from there on. */
   readonly #getCalls: readonly number[];
   readonly #firstReturns: readonly number[];
-  /** Puts and deletes by their calls; with each the latest end up to there. */
+  /** The call positions of puts and deletes in order, and for each index the latest return up to there. */
   readonly #resetCalls: readonly number[];
   readonly #lastEnds: readonly number[];
   readonly #known = new Map<StringOperation, boolean>();
@@ -173,7 +175,7 @@ class DeadEnds {
     return isDeadEnd;
   }
 
-  /** Whether some get comes behind it for certain, and nothing that replaces the string can come between. */
+  /** Returns true if some get certainly follows the append, and no put or delete can come in between. */
   #isFollowedByGet(append: StringOperation): boolean {
     const calls = this.#getCalls;
     const next = lowest(0, calls.length, (at) => (calls[at] as number) > endOf(append));
@@ -185,7 +187,9 @@ class DeadEnds {
   }
 }
 
-/** The lowest in [from, to) for which `holds`, which holds for all above it too; `to` when there is none. */
+/**
+ * Binary search for the first index in [from, to) where the monotonic predicate holds. Returns `to` if there is none.
+ */
 function lowest(from: number, to: number, holds: (at: number) => boolean): number {
   let low = from;
   let high = to;
@@ -197,7 +201,7 @@ function lowest(from: number, to: number, holds: (at: number) => boolean): numbe
   return low;
 }
 
-/** The order in which `<` compares, which the search for beginnings relies on. */
+/** Sorts in the order of the `<` operator, which the prefix search relies on. */
 function byCodeUnits(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -13,7 +13,7 @@ export type CycleName =
 interface CycleClass {
   readonly name: CycleName;
   readonly kinds: ReadonlySet<DependencyKind>;
-  /** Exactly one edge of the cycle is an `rw`. */
+  /** True if the cycle must have exactly one `rw` edge. */
   readonly isSingle: boolean;
 }
 
@@ -21,7 +21,7 @@ const WRITES: readonly DependencyKind[] = ["ww"];
 const READS: readonly DependencyKind[] = ["ww", "wr"];
 const ALL: readonly DependencyKind[] = ["ww", "wr", "rw"];
 
-/** The strongest first: a cycle is called by the first of these that it fits (Adya; Kingsbury & Alvaro, "Elle", 2020). */
+/** A cycle is named after the first, most severe class that it fits (Adya; Kingsbury & Alvaro, "Elle", 2020). */
 const CLASSES: readonly CycleClass[] = [
   { name: "G0", kinds: new Set(WRITES), isSingle: false },
   { name: "G1c", kinds: new Set(READS), isSingle: false },
@@ -35,16 +35,16 @@ const CLASSES: readonly CycleClass[] = [
 
 export interface Cycle {
   readonly name: CycleName;
-  /** Between transactions, each from where the one before ends; the last ends where the first begins. */
+  /** The edges between the cycle's transactions, in order. */
   readonly edges: readonly Edge[];
 }
 
-/** Edges that the search for short cycles may walk over, for each set of entangled transactions: it only serves the reader. */
+/** The number of edges to visit per component while looking for a short cycle. It affects only the report. */
 const WALKED_MAX = 5_000_000;
 
 /**
- * One short cycle of each set of entangled transactions, by its strongest name. Sets with one of `explained` in them are passed
- * over: what is wrong there has been told.
+ * Returns a short cycle from each strongly connected component, named after its most severe class. Components that
+ * contain a transaction in `explained` are skipped, because an anomaly has already been reported for them.
  */
 export function findCycles(graph: DependencyGraph, explained: ReadonlySet<number>): Cycle[] {
   const cycles: Cycle[] = [];
@@ -72,8 +72,8 @@ function shortestCycle(
   const rest = isSingle ? new Set([...kinds].filter((kind) => kind !== "rw")) : kinds;
   const starts = [...component].filter((node) => node < graph.transactions).sort((a, b) => a - b);
   for (const start of starts) {
-    // A cycle of two cannot be beaten. A search that has cost too much ends with what it has: where any cycle will do, every
-    // start has one; where there is none with a single rw yet, the set is called G2, the weaker name.
+    // No cycle is shorter than two edges. When the budget runs out, the best cycle so far is used. If no single-rw
+    // cycle has been found by then, the component is reported under the weaker name G2-item.
     if (best !== null && best.length <= 2) break;
     if (budget.left <= 0 && (best !== null || isSingle)) break;
     const firsts = graph
@@ -92,7 +92,7 @@ interface Walk {
   readonly budget: { left: number };
 }
 
-/** The shortest way that begins with one of `firsts` and ends at `start`, by the number of transactions on it. */
+/** Finds the path with the fewest transactions that starts with one of `firsts` and ends at `walk.start`. */
 function shortestFrom(graph: DependencyGraph, firsts: readonly Edge[], walk: Walk): Edge[] | null {
   const cameBy = new Map<number, Edge>();
   let now: number[] = [];
@@ -102,7 +102,7 @@ function shortestFrom(graph: DependencyGraph, firsts: readonly Edge[], walk: Wal
     now.push(edge.to);
   }
   for (let next: number[] = []; now.length > 0; now = next, next = []) {
-    // Nodes that are no transactions cost nothing: they are gone through before the next ring.
+    // Auxiliary nodes add no length, so they are visited within the current level of the breadth-first search.
     for (let node = now.pop(); node !== undefined; node = now.pop()) {
       if (node === walk.start) return between(graph, cameBy, walk.start);
       for (const edge of graph.from(node)) {
@@ -117,7 +117,7 @@ function shortestFrom(graph: DependencyGraph, firsts: readonly Edge[], walk: Wal
   return null;
 }
 
-/** The way back to `start`, with the nodes that are no transactions left out. */
+/** Reconstructs the cycle through `start`, omitting auxiliary nodes. */
 function between(graph: DependencyGraph, cameBy: ReadonlyMap<number, Edge>, start: number): Edge[] {
   const edges: Edge[] = [];
   let to = start;

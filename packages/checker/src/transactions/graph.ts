@@ -1,18 +1,20 @@
-/** - `ww`: wrote what the other overwrites. `wr`: wrote what the other read. `rw`: read what the other overwrote. */
+/**
+ * Adya's dependencies. The target overwrites (`ww`) or reads (`wr`) the source's write, or overwrites its read (`rw`).
+ */
 export type DependencyKind = "ww" | "wr" | "rw" | "realtime";
 
 export interface Edge {
   readonly from: number;
   readonly to: number;
   readonly kind: DependencyKind;
-  /** The list that the dependency is about; `null` for one of time. */
+  /** The list that causes the dependency, or null for a `realtime` edge. */
   readonly key: string | null;
 }
 
 /**
- * Which transactions must come before which. Nodes below `transactions` are those; nodes from there on stand for
- * "everything behind here", so that n transactions before m others need n + m edges, not n · m. An edge that leaves such a node
- * continues the one that came in: paths count by the transactions on them.
+ * The graph of which transactions must precede which. Nodes below `transactions` are transactions. The others are
+ * auxiliary nodes, which let n transactions precede m others with n + m edges instead of n × m. Auxiliary nodes do not
+ * count toward the length of a path.
  */
 export class DependencyGraph {
   readonly transactions: number;
@@ -41,13 +43,13 @@ export class DependencyGraph {
     else edges.push(edge);
   }
 
-  /** From each of `sources` to each of `targets` but itself. */
+  /** Connects every source to every target other than itself. */
   addAll(sources: readonly number[], targets: readonly number[], kind: DependencyKind, key: string): void {
     if (sources.length * targets.length <= 4 * (sources.length + targets.length)) {
       for (const from of sources) for (const to of targets) this.add(from, to, kind, key);
       return;
     }
-    // `heads[i]` leads to all targets up to i, `tails[i]` to all from i on: so each source can leave itself out.
+    // `heads[i]` reaches the targets up to i, and `tails[i]` those from i on, so that a source can skip itself.
     const heads = targets.map(() => this.addNode());
     const tails = targets.map(() => this.addNode());
     const places = new Map<number, number>();
@@ -65,14 +67,12 @@ export class DependencyGraph {
     }
   }
 
-  /** The edges that leave `node`. */
+  /** Returns the outgoing edges of `node`. */
   from(node: number): readonly Edge[] {
     return this.#out[node] ?? [];
   }
 
-  /**
-   * The sets of nodes that reach each other over edges of these kinds, those of one node left out. (Tarjan, without recursion.)
-   */
+  /** Returns the strongly connected components of two or more nodes over these edge kinds (iterative Tarjan). */
   components(kinds: ReadonlySet<DependencyKind>): number[][] {
     const order = new Int32Array(this.#size).fill(-1);
     const low = new Int32Array(this.#size);

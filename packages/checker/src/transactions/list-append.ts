@@ -10,10 +10,12 @@ import type { ListFacts, ListRead, SelfContradiction } from "./lists.js";
 import { findReadAnomalies } from "./read-anomalies.js";
 
 /**
- * - `G1a`: read what a failed transaction appended. `G1b`: read the middle of another transaction.
- * - `internal`: a transaction contradicts itself. `incompatible order`: two reads that no one list can have given.
- * - `duplicate element`, `phantom element` (nobody appended it), `lost element` (acknowledged, and missing later).
- * - The others are cycles of dependencies, see `tests/jepsen-lite/src/check/README.md`.
+ * - `G1a`: a read saw an append of a failed transaction.
+ * - `G1b`: a read saw an intermediate state of another transaction.
+ * - `internal`: a transaction contradicts itself.
+ * - `incompatible order`: the reads cannot all be prefixes of one list.
+ * - `duplicate element`, `phantom element` (never appended), `lost element` (acknowledged but later missing).
+ * - The others are dependency cycles, see `tests/jepsen-lite/src/check/README.md`.
  */
 export type TransactionAnomaly =
   | CycleName
@@ -25,22 +27,22 @@ export type TransactionAnomaly =
   | "phantom element"
   | "lost element";
 
-/** One transaction must come before another. */
+/** States that `from` must precede `to`. */
 export interface Dependency {
   readonly from: Transaction;
   readonly to: Transaction;
   readonly kind: DependencyKind;
-  /** The list that says so; `null` for `realtime`. */
+  /** The list that causes the dependency, or null for `realtime`. */
   readonly key: string | null;
 }
 
 export interface TransactionFinding {
   readonly anomaly: TransactionAnomaly;
-  /** In words; for a cycle, what each of its dependencies rests on. */
+  /** A description of the anomaly. For a cycle, it explains each dependency. */
   readonly reason: string;
-  /** All that take part, in the order of the cycle, or of their calls. */
+  /** The transactions involved, in cycle order or otherwise in call order. */
   readonly transactions: readonly Transaction[];
-  /** From each to the next, and from the last to the first. Empty when it takes no cycle to see it. */
+  /** The dependencies that form the cycle. It is empty if the anomaly is not a cycle. */
   readonly cycle: readonly Dependency[];
 }
 
@@ -48,19 +50,18 @@ export interface ListAppendResult {
   readonly ok: boolean;
   readonly findings: readonly TransactionFinding[];
   readonly transactions: number;
-  /** Lists that were read and told. A history without one proves nothing, though nothing is wrong with it. */
+  /** The number of list reads with a response. A history without any is `ok`, but proves nothing. */
   readonly reads: number;
-  /** Transactions of unknown outcome of which somebody read something: they did take effect. */
+  /** The number of transactions with an unknown outcome that a read proved to have taken effect. */
   readonly recovered: number;
 }
 
 /**
- * Could these transactions have run one after the other, each between its call and its return (strict serializability)?
- * Elements of a list differ, so who reads a list sees in which order all before had written, and that decides the order of everything
- * (Kingsbury & Alvaro, "Elle: inferring isolation anomalies from experimental observations", 2020). Exact, in about linear time: when
- * no finding is made, an order exists. A transaction of unknown outcome took effect if anybody read something of it; otherwise
- * it may be taken for one that never happened.
- * @throws {HistoryError} the history is malformed, has other operations than `txn`, or appends an element twice to one list.
+ * Checks list-append transactions for strict serializability. Elements are unique within a list, so each read reveals
+ * the order of all earlier appends (Kingsbury & Alvaro, "Elle: inferring isolation anomalies from experimental
+ * observations", 2020). The check is exact and takes roughly linear time. A transaction with an unknown outcome counts
+ * as committed only if one of its elements was read.
+ * @throws {HistoryError} the history is malformed, has operations other than `txn`, or appends an element twice.
  */
 export function checkListAppend(history: readonly Transaction[]): ListAppendResult {
   validateHistory(history, ["txn"]);
@@ -104,7 +105,7 @@ export function checkListAppend(history: readonly Transaction[]): ListAppendResu
   };
 }
 
-/** Those that were acknowledged, and those of unknown outcome of which something was read. */
+/** Marks the transactions that were acknowledged, or had an unknown outcome and were observed by a read. */
 function whichHappened(transactions: readonly Transaction[], lists: readonly ListFacts[]): boolean[] {
   const happened = transactions.map(({ outcome }) => outcome === "ok");
   for (const list of lists) {
@@ -157,13 +158,15 @@ function addList(graph: DependencyGraph, list: ListFacts, happened: readonly boo
       if (to !== null) graph.add(by, to, "rw", key);
     }
   }
-  // What nobody read was appended behind all that somebody did.
+  // Elements that were never read must have been appended after all elements that were.
   graph.addAll([...new Set(atEnd)], unread, "rw", key);
   const last = order.length === 0 ? null : writerOf(order.length - 1);
   if (last !== null) graph.addAll([last], unread, "ww", key);
 }
 
-/** Whatever returned before another was called comes before it. One node for each return, each leading to the next. */
+/**
+ * Orders each transaction after all that returned before its call, through a chain of one auxiliary node per return.
+ */
 function addRealTime(graph: DependencyGraph, transactions: readonly Transaction[]): void {
   const done = [...transactions.keys()].filter((by) => transactions[by]?.outcome === "ok");
   const end = (by: number): number => transactions[by]?.return ?? Number.POSITIVE_INFINITY;
@@ -195,7 +198,7 @@ function describeDependency({ from, to, kind, key }: Dependency): string {
   }
 }
 
-/** Transactions are called by their place in the order of calls. */
+/** Names a transaction after the position of its call. */
 function nameOf(transaction: Transaction): string {
   return `T${transaction.call}`;
 }

@@ -1,39 +1,39 @@
 import { HistoryError } from "../errors.js";
 import type { Element, Transaction } from "../history.js";
 
-/** Who put an element into a list. */
+/** The transaction that appended an element. */
 export interface Writer {
-  /** Index of the transaction. */
+  /** The index of the transaction. */
   readonly by: number;
-  /** Counts the appends of this transaction to this list, from 0. */
+  /** The index of this append among the transaction's appends to the same list. */
   readonly nth: number;
 }
 
-/** A list as somebody read it. */
+/** One read of a list, by the transaction with index `by`. */
 export interface ListRead {
   readonly by: number;
   readonly key: string;
-  /** What others had appended: without the elements that the reader itself had put behind them before. */
+  /** The elements read, without the reader's own earlier appends. */
   readonly base: readonly Element[];
-  /** All that it was told. */
+  /** All elements read. */
   readonly all: readonly Element[];
 }
 
-/** One list, as far as it can be known from what was asked and told. */
+/** Everything that the history reveals about one list. */
 export interface ListFacts {
   readonly key: string;
-  /** Appends by element. One that failed, and was tried again by another, counts for the other. */
+  /** The writer of each element. If a failed append was retried by another transaction, the retry is the writer. */
   readonly writers: ReadonlyMap<Element, Writer>;
-  /** How often each transaction appended to it. */
+  /** The elements that each transaction appended. */
   readonly appends: ReadonlyMap<number, readonly Element[]>;
   readonly reads: readonly ListRead[];
-  /** The longest read: the order of its elements. Empty when it was never read, or only while it was empty. */
+  /** The longest read, which determines the order of the elements. Null if no read returned an element. */
   readonly longest: ListRead | null;
-  /** Reads that the longest does not begin with: no one list can have given both. */
+  /** The reads that are not a prefix of `longest`, and therefore contradict it. */
   readonly strays: ReadonlySet<ListRead>;
 }
 
-/** Collects all lists. `reads` come from `readsOf`, by transaction. @throws {HistoryError} an element was appended twice. */
+/** Groups appends and reads (from `readsOf`) by list. @throws {HistoryError} an element was appended twice. */
 export function collectLists(
   transactions: readonly Transaction[],
   reads: readonly (readonly ListRead[])[],
@@ -74,7 +74,7 @@ export function collectLists(
   });
 }
 
-/** Those that all others are beginnings of: a look at each of their elements is a look at everything that was read. */
+/** Returns reads that together cover every element that was read. All other reads are prefixes of the longest. */
 export function widestReads({ longest, strays }: ListFacts): ListRead[] {
   return longest === null ? [] : [longest, ...strays];
 }
@@ -85,19 +85,18 @@ function longestOf(reads: readonly ListRead[]): ListRead | null {
   return longest;
 }
 
-/** Whether `list` begins with `beginning`. */
 export function beginsWith(list: readonly Element[], beginning: readonly Element[]): boolean {
   return beginning.length <= list.length && beginning.every((element, at) => list[at] === element);
 }
 
-/** Something that a transaction was told although it contradicts the transaction itself. */
+/** A read that contradicts the other steps of its own transaction. */
 export interface SelfContradiction {
   readonly by: number;
   readonly key: string;
   readonly reason: string;
 }
 
-/** What one transaction read of others, and where it contradicts itself. Only for those whose answers are known. */
+/** Returns a transaction's reads and internal contradictions. The transaction's outcome must be `ok`. */
 export function readsOf(
   transaction: Transaction,
   by: number,

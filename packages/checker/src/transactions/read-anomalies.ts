@@ -3,7 +3,7 @@ import type { TransactionAnomaly } from "./list-append.js";
 import { widestReads } from "./lists.js";
 import type { ListFacts, ListRead, SelfContradiction } from "./lists.js";
 
-/** What can be seen without a cycle. `by`: the transactions that take part. */
+/** An anomaly that is not a dependency cycle. `by` holds the indexes of the transactions involved. */
 export interface ReadAnomaly {
   readonly anomaly: TransactionAnomaly;
   readonly reason: string;
@@ -14,11 +14,11 @@ interface Facts {
   readonly transactions: readonly Transaction[];
   readonly lists: readonly ListFacts[];
   readonly contradictions: readonly SelfContradiction[];
-  /** Which transactions took effect. */
+  /** For each transaction, whether it took effect. */
   readonly happened: readonly boolean[];
 }
 
-/** In the order in which they are easiest to understand. One element or one pair of reads is told once for each list. */
+/** Returns the anomalies, simplest first. Each element or pair of reads is reported once per list. */
 export function findReadAnomalies({ transactions, lists, contradictions, happened }: Facts): ReadAnomaly[] {
   const found: ReadAnomaly[] = contradictions.map(({ by, reason }) => ({
     anomaly: "internal",
@@ -33,7 +33,7 @@ export function findReadAnomalies({ transactions, lists, contradictions, happene
   return found;
 }
 
-/** Elements that nobody can have read there. */
+/** Reports elements that were duplicated, never appended, or appended by a failed transaction. */
 function findWrongElements(
   transactions: readonly Transaction[],
   list: ListFacts,
@@ -65,7 +65,7 @@ function findWrongElements(
   for (const read of reads) findIntermediate(transactions, list, { read, told, found });
 }
 
-/** A read that ends in the middle of what another transaction appended. */
+/** Reports a read that saw only some of another transaction's appends (G1b). */
 function findIntermediate(
   transactions: readonly Transaction[],
   { appends, key, writers }: ListFacts,
@@ -84,7 +84,7 @@ function findIntermediate(
   found.push({ anomaly: "G1b", reason, by: [by, writer.by] });
 }
 
-/** Reads that do not all show one growing list, and transactions whose own appends are found in another order. */
+/** Reports reads that are not prefixes of one list, and transactions whose appends appear out of order. */
 function findOrders(
   transactions: readonly Transaction[],
   { key, longest, strays, writers }: ListFacts,
@@ -111,7 +111,7 @@ function findOrders(
   }
 }
 
-/** What was acknowledged, is in no read at all, and is missing in one that was called later. */
+/** Reports acknowledged elements that no read contains, although a read was called after the acknowledgement. */
 function findLost(
   transactions: readonly Transaction[],
   { key, longest, reads, appends }: ListFacts,
