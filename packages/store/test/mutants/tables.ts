@@ -99,7 +99,7 @@ export const MUTANTS_OF_TABLES: readonly Mutant[] = [
     "void error",
   ]),
   mutant("S9", "tables are written once they are closed", "tables/sorted-tables.ts", [
-    "    // Another may have opened what lies there by then, or removed it.\n    if (this.#isClosed) throw new StoreClosedError();\n",
+    "    // After `close`, the directory may have been reopened or removed.\n    if (this.#isClosed) throw new StoreClosedError();\n",
     "",
   ]),
   mutant("S10", "a scan goes on behind what could not be read", "tables/table-scan.ts", [
