@@ -1,5 +1,4 @@
-// A program that always knows its current configuration: it reads it once, and then follows what changes. Run it against a
-// cluster:
+// Keeps a program's configuration up to date by reading it once and then watching it. Run it against a cluster:
 //
 //     node examples/dist/config-watcher.js 127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
 import { RaftKvError, connect } from "raftkv";
@@ -8,17 +7,14 @@ import type { Client } from "raftkv";
 const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(",");
 const PREFIX = "config/app/";
 
-/**
- * Calls `onChange` with the whole configuration, at first and after each change, until the signal says stop. What belongs
- * together, since one transaction changed it, comes together.
- */
+/** Calls `onChange` with the whole configuration at the start and after each transaction, until `signal` aborts. */
 async function follow(
   client: Client,
   onChange: (config: ReadonlyMap<string, string>) => void,
   signal: AbortSignal,
 ): Promise<void> {
   while (!signal.aborted) {
-    // All of it at one revision; the watch goes on exactly behind that, so nothing is missed between the two.
+    // The watch starts right after the revision of this read, so no change is missed between the two.
     const config = new Map<string, string>();
     const { entries, revision } = await client.getRange({ prefix: PREFIX });
     for (const entry of entries) config.set(entry.key, entry.text());
@@ -34,7 +30,7 @@ async function follow(
       }
     } catch (error) {
       if (signal.aborted) return;
-      // This program was away for so long that the changes it missed are compacted: then it reads everything anew.
+      // COMPACTED means that the changes this program missed are no longer stored, so the loop reads everything again.
       if (!(error instanceof RaftKvError) || error.code !== "COMPACTED") throw error;
     }
   }

@@ -1,4 +1,4 @@
-// A test of a program that uses raftkv, against a real cluster in the test's own process. No cluster has to run for it:
+// Tests a program against a real cluster that runs in the test's own process. You need not start a cluster first:
 //
 //     node --test examples/dist/counter.test.js
 import assert from "node:assert/strict";
@@ -7,7 +7,7 @@ import { connect } from "raftkv";
 import type { Client } from "raftkv";
 import { startTestCluster } from "raftkv/testing";
 
-/** What is tested: a counter that many may raise at once. Whoever comes second begins anew, for which there must be time. */
+/** The code under test: a counter that is safe to raise concurrently. The long timeout leaves room for retries. */
 function raise(client: Client, key: string): Promise<number> {
   return client.stm(
     async (tx) => {
@@ -20,12 +20,12 @@ function raise(client: Client, key: string): Promise<number> {
 }
 
 await test("the counter", async (t) => {
-  // One cluster for all tests of a file: it takes a second or two to start. Each test has keys of its own.
+  // A cluster takes a second or two to start, so all tests of a file share one. Each test uses its own keys.
   const cluster = await startTestCluster({ nodes: 3 });
   const client = await connect({ endpoints: [...cluster.endpoints] });
   t.after(async () => {
     await client.close();
-    // Stops the nodes, and removes their directory.
+    // This stops the nodes and removes their data directory.
     await cluster.close();
   });
 

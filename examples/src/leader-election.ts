@@ -1,5 +1,5 @@
-// Several copies of a program, of which one at a time does the work. Here two candidates in one process; in earnest each is a
-// process of its own, on a machine of its own. Run it against a cluster:
+// Elects one of several copies of a program to do the work. Both candidates run in one process here; in production each
+// would run on its own machine. Run it against a cluster:
 //
 //     node examples/dist/leader-election.js 127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
 import { compare, connect, put } from "raftkv";
@@ -9,9 +9,8 @@ const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7
 const STEPS = 3;
 
 /**
- * Does one step of what only the leader may do. That this program was the leader a moment ago proves nothing: it may have been
- * paused for a minute, and another leads by now. So the write itself says "only if I still lead": the key of the leadership
- * was created at the revision that is its token, and is gone, or another one, once the leadership is lost.
+ * Does one step of the leader's work. The process may have been paused while another took over, so the write is fenced:
+ * it succeeds only if the leadership key still exists and its create revision equals the token.
  */
 async function step(client: Client, { key, token }: Leadership, text: string): Promise<boolean> {
   const { succeeded } = await client
@@ -22,16 +21,16 @@ async function step(client: Client, { key, token }: Leadership, text: string): P
   return succeeded;
 }
 
-/** Waits until it leads, works, and ends by `ending`. */
+/** Waits to be elected, works, and then resigns or crashes. */
 async function candidate(name: string, ending: "resigns" | "crashes"): Promise<void> {
   const client = await connect({ endpoints, clientName: name });
-  // If it says goodbye the next one leads at once. If this process dies, that takes ttlSeconds; longer when the cluster changes
-  // its own leader meanwhile, since each new one gives every lease its whole time again.
+  // If the leader resigns, the next candidate takes over at once. If it dies, the takeover takes ttlSeconds, or longer
+  // if the cluster elects a new Raft leader meanwhile, because that restarts the TTL of every lease.
   const election = client.election("election/leader", { ttlSeconds: 2 });
   const leadership = await election.campaign(name);
   console.log(`${name} leads, with token ${leadership.token}`);
   for (let n = 1; n <= STEPS; n += 1) {
-    // `signal` tells of the loss between two steps; the condition in `step` is what makes it safe.
+    // `signal` only reports the loss early. The condition in `step` is what makes the write safe.
     if (leadership.signal.aborted || !(await step(client, leadership, `${name}, step ${n}`))) {
       console.log(`${name} does not lead any more`);
       break;
@@ -40,16 +39,16 @@ async function candidate(name: string, ending: "resigns" | "crashes"): Promise<v
   }
   if (ending === "resigns") await election.resign();
   console.log(`${name} ${ending}`);
-  // Without resigning the lease of the leadership runs out by itself: so it is for a process that is killed.
+  // Closing without resigning leaves the lease to expire, as if the process had been killed.
   await client.close();
   if (ending === "crashes") await tooLate(name, leadership);
 }
 
-/** What a leader that was paused would do when it wakes up: its write has no effect. */
+/** Acts like a leader that wakes up from a long pause. Its write has no effect. */
 async function tooLate(name: string, leadership: Leadership): Promise<void> {
   const client = await connect({ endpoints, clientName: name });
   try {
-    // Its key is there as long as its lease lasts; the next one leads only after that.
+    // The old leader's key exists until its lease expires. Only then can the next candidate lead.
     const { key } = leadership;
     while ((await client.get(key)) !== null) await new Promise((resolve) => setTimeout(resolve, 100));
     const done = await step(client, leadership, `${name}, too late`);

@@ -9,13 +9,13 @@ const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7
 const ORDERS = 10;
 const CRASH_AT = 4;
 const cluster = await connect({ endpoints });
-// Each run has a namespace of its own, so that it begins with nothing.
+// Each run uses a fresh namespace, so it starts empty.
 const client = cluster.namespace(`outbox-${randomUUID()}/`);
 const events = client.stream("events");
 
 /**
- * This stands for a service outside the cluster. No transaction includes it, so after a crash it is asked a second time,
- * and must know the repeat by its id, as payment and mail services do by an idempotency key.
+ * A stand-in for an external service. It is outside the transaction, so a crash can cause a second call. It must
+ * recognize the duplicate by its id, as payment and mail services do with an idempotency key.
  */
 const mails = new Map<number, string>();
 function sendMail(id: number, text: string): void {
@@ -23,7 +23,7 @@ function sendMail(id: number, text: string): void {
   else mails.set(id, text);
 }
 
-/** No order is paid without its event, and no event tells of an order that is not paid. */
+/** Writes the order and its event atomically, so neither exists without the other. */
 async function pay(order: number): Promise<void> {
   const event = { body: `order ${order} is paid`, headers: { type: "paid" } };
   await client
@@ -32,7 +32,7 @@ async function pay(order: number): Promise<void> {
     .commit();
 }
 
-/** What the handler writes is committed with the worker's position, so it happens exactly once. */
+/** The handler's writes are committed together with the worker's position, so they take effect exactly once. */
 function work(crashAt: number | null): Promise<void> {
   return events.consume(
     "mailer/position",

@@ -1,4 +1,5 @@
-// What to do when a write's outcome is unknown. Run it as hello.ts, and kill the leader meanwhile if you like:
+// Shows how to handle a write whose outcome is unknown. Run it like hello.ts, and kill the leader meanwhile if you
+// like:
 //
 //     node examples/dist/retry.js 127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
 import { RaftKvError, connect } from "raftkv";
@@ -8,13 +9,13 @@ const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7
 const ATTEMPTS = 5;
 
 /**
- * Puts a value until it is certainly there. Two kinds of errors are worth another try:
+ * Retries a put until it is acknowledged. Two kinds of errors are worth retrying:
  *
- * - `error.retryable`: nothing was done, and the same request may succeed later (no leader, no room, no node in reach);
- * - OUTCOME_UNKNOWN: the put was sent, and may have happened, or may yet happen. Putting the same value to the same key
- *   again does no harm as long as nobody else puts that key; where others do, read before you decide.
+ * - `error.retryable`: the put had no effect and may succeed later (no leader, no space, no reachable node).
+ * - OUTCOME_UNKNOWN: the put was sent, and may have been applied or may still be. Repeating it is harmless if no
+ *   other client writes the key. Otherwise, read the key before you decide.
  *
- * Everything else (a value that is too large, a wrong argument, a closed client) fails the same way every time.
+ * Any other error (a value that is too large, a bad argument, a closed client) would only happen again.
  */
 async function putUntilDone(client: Client, key: string, value: string): Promise<number> {
   for (let attempt = 1; ; attempt += 1) {

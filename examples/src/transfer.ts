@@ -1,5 +1,5 @@
-// Money moves between accounts, by many at once, and none is made or lost: read, decide, and write only if nothing has changed
-// meanwhile. Run it against a cluster:
+// Moves money between accounts concurrently without creating or losing any. Each transfer reads, decides, and writes
+// only if nothing changed in the meantime. Run it against a cluster:
 //
 //     node examples/dist/transfer.js 127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
 import { compare, connect, put } from "raftkv";
@@ -12,13 +12,13 @@ const client = await connect({ endpoints });
 const keyOf = (account: string): string => `accounts/${account}`;
 
 /**
- * Moves an amount, if it is there. Nothing is locked: if somebody changes one of the accounts before both are written, neither
- * is, and all of this runs again and sees what they did.
+ * Moves `amount` if the source account covers it. Nothing is locked: if either account changes before the commit,
+ * neither is written, and the function runs again with the new balances.
  */
 function transfer(from: string, to: string, amount: number): Promise<"done" | "not enough"> {
   return client.stm(
     async (tx) => {
-      // Both as they stood at one revision.
+      // Both accounts are read at the same revision.
       const [source, target] = await Promise.all([tx.get(keyOf(from)), tx.get(keyOf(to))]);
       if (source === null || target === null) throw new Error(`there is no account ${from} or ${to}`);
       const left = Number(source.text()) - amount;
@@ -27,12 +27,12 @@ function transfer(from: string, to: string, amount: number): Promise<"done" | "n
       tx.put(keyOf(to), String(Number(target.text()) + amount));
       return "done";
     },
-    // Thirty transfers between three accounts are in each other's way for a while.
+    // Thirty concurrent transfers between three accounts conflict often, so the retries need time.
     { timeoutMs: 60_000 },
   );
 }
 
-/** Makes the account only if it is not there: two programs that start at once do not pay twice. */
+/** Creates the account only if it is missing, so that two programs starting at once do not both fund it. */
 async function open(account: string): Promise<void> {
   await client
     .txn()

@@ -1,4 +1,4 @@
-// A queue of jobs: an appender puts them in, in order and several at a time under way; workers take them out, each job once.
+// A job queue. An appender adds the jobs in order through a pipeline, and workers finish each job exactly once.
 // Run it against a cluster:
 //
 //     node examples/dist/work-queue.js 127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
@@ -11,23 +11,23 @@ const WORKERS = 3;
 const client = await connect({ endpoints });
 
 /**
- * `append` waits only while the pipeline is full, so the jobs go out without a round trip between them, and still arrive in
- * this order, each once, over lost connections and changes of the leader.
+ * `append` waits only while the pipeline is full, so there is no round trip between jobs. They are still applied in
+ * order and exactly once, even across reconnects and leader changes.
  */
 async function produce(): Promise<void> {
   const appender = client.appender({ pipelineSize: 4 });
   for (let n = 1; n <= JOBS; n += 1) {
     const id = String(n).padStart(6, "0");
-    // A batch is carried out whole or not at all: no job is there without being counted.
+    // A batch is atomic, so no job exists without being counted.
     await appender.append([put(`jobs/${id}`, `job ${n}`), put("jobs-made", String(n))], (_result, error) => {
       if (error !== null) console.error(`job ${n}: ${error.code}, ${error.message}`);
     });
   }
-  // Everything is on a majority of the disks when this resolves.
+  // When this resolves, a majority of the nodes has every job on disk.
   await appender.close();
 }
 
-/** Takes a job that nobody has. The claim goes with the lease: a worker that dies leaves its job to the others. */
+/** Claims an unclaimed job. The claim expires with the lease, so other workers take over the job of a dead worker. */
 async function claim(worker: string, lease: Lease): Promise<{ id: string; text: string } | null> {
   for await (const job of client.range({ prefix: "jobs/" })) {
     const id = job.key.slice("jobs/".length);
@@ -41,7 +41,7 @@ async function claim(worker: string, lease: Lease): Promise<{ id: string; text: 
   return null;
 }
 
-/** The result, the end of the job and the end of the claim are one step, and only while the claim is still this worker's. */
+/** Atomically stores the result and deletes the job and its claim, provided this worker still holds the claim. */
 async function finish(client: Client, worker: string, id: string): Promise<boolean> {
   const steps = [put(`done/${id}`, worker), del(`jobs/${id}`), del(`claims/${id}`)];
   const { succeeded } = await client
@@ -58,7 +58,7 @@ async function work(worker: string): Promise<number> {
   for (;;) {
     const job = await claim(worker, lease);
     if (job === null) break;
-    // Here the work is done; it may be done twice when a worker dies, but it is finished once.
+    // The real work would go here. It may run twice if a worker dies, but the job is finished only once.
     if (await finish(client, worker, job.id)) done += 1;
   }
   await lease.revoke();

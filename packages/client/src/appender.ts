@@ -14,17 +14,17 @@ import type { TxnResult } from "./txn.js";
 import { whenAborted } from "./requests/when-aborted.js";
 
 /**
- * Gets the outcome of a batch: either the result or the error is null. The next callback runs when what this one
- * returns has settled.
+ * Receives the outcome of a batch; exactly one of `result` and `error` is null. If the callback returns a promise, the
+ * next callback waits for it.
  */
 export type AppendCallback = (result: TxnResult | null, error: RaftKvError | null) => unknown;
 
 export interface AppenderOptions {
-  /** Batches that may be under way at the same time. 2; less than 1 is taken for 1, more than 16 for 16. */
+  /** The maximum number of batches in flight, clamped to between 1 and 16. Defaults to 2. */
   readonly pipelineSize?: number;
-  /** Told of every batch that has no callback of its own. */
+  /** Called for every batch that has no callback of its own. */
   readonly defaultCallback?: AppendCallback;
-  /** How long a batch is tried, from its acceptance on, before its outcome is unknown. 30,000 ms. */
+  /** How long an accepted batch is retried before its outcome counts as unknown. Defaults to 30,000 ms. */
   readonly batchTimeoutMs?: number;
 }
 
@@ -35,14 +35,13 @@ const WAIT_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, {
 
 const PIPELINE_SIZE = { default: 2, min: 1, max: 16 };
 
-/** Tells which callback the running code was called from. */
+/** Lets an appender detect that it is being called from inside one of its own callbacks. */
 const running = new AsyncLocalStorage<{ readonly appender: Appender; isOver: boolean }>();
 
-/** A batch from its call until its callback has run. */
 class Batch {
   readonly call: TxnCall;
   readonly callback: AppendCallback | null;
-  /** Called as soon as the answer is there, before the callback's turn. */
+  /** Called as soon as the reply arrives, without waiting for the callbacks of earlier batches. */
   readonly onAnswer: AppendCallback | null;
   answer: { readonly result: TxnResult | null; readonly error: RaftKvError | null } | null = null;
   readonly onAnswered: (() => void)[] = [];
@@ -62,13 +61,13 @@ interface Waiter {
 }
 
 /**
- * One ordered stream of batches, each of them atomic. Several are under way at the same time, and the cluster carries
- * them out in the order in which they were accepted, each once, over reconnects and changes of the leader. When one
- * fails the appender has come to its end, and no batch is carried out unless all before it were. Behind one that ends with
- * OUTCOME_UNKNOWN those that were sent already may still succeed; each is told its own outcome.
+ * An ordered pipeline of atomic batches. The cluster applies the batches exactly once and in the order in which they
+ * were accepted, even across reconnects and leader changes. A batch is applied only if all earlier ones were, so the
+ * first failure ends the appender. After an OUTCOME_UNKNOWN, batches that were already sent may still succeed, and each
+ * gets its own outcome.
  *
- * Callbacks run one at a time, in that order (C3). A batch that is refused before it is accepted (INVALID_ARGUMENT,
- * TOO_LARGE, TIMEOUT) never was in the stream, and does it no harm.
+ * Callbacks run one at a time, in batch order (C3). A batch that is rejected before it is accepted (INVALID_ARGUMENT,
+ * TOO_LARGE, TIMEOUT) does not affect the appender.
  */
 export class Appender {
   readonly pipelineSize: number;
@@ -76,14 +75,13 @@ export class Appender {
   readonly #defaultCallback: AppendCallback | null;
   readonly #batchTimeoutMs: number;
   readonly #chain = new Chain();
-  /** The accepted batches in their order. Each stays until its callback begins. */
+  /** The accepted batches, in order. A batch is removed when its callback starts. */
   readonly #batches: Batch[] = [];
-  /** The batch whose callback runs now. */
+  /** The batch whose callback is running. */
   #told: Batch | null = null;
-  /** Counts the accepted batches without an answer. */
   #unanswered = 0;
   #waiters: Waiter[] = [];
-  /** Appends from inside a callback: they go first, for those outside may wait for that callback. */
+  /** Appends made from inside a callback. They go first, because other appends may be waiting for that callback. */
   #insiders: Waiter[] = [];
   #failure: RaftKvError | null = null;
   #closed = false;
@@ -98,12 +96,14 @@ export class Appender {
   }
 
   /**
-   * Appends a batch. With a callback it resolves once the batch is accepted, which is at once unless the pipeline is
-   * full; what became of it the callback is told. Without, it resolves with what became of it: from inside a callback as soon as that is known, for
-   * its own turn comes behind that callback. The options are about the wait for acceptance. Uint8Arrays that were passed in must not change before the callback is called.
-   * @throws {RaftKvError} CLOSED: the appender was closed, or an earlier batch failed (then with its error as `cause`);
-   *   TIMEOUT, TOO_LARGE, INVALID_ARGUMENT: it was not accepted. Without a callback also as `client.put`, and
-   *   SESSION_EXPIRED: neither it nor any after it was carried out.
+   * Appends a batch. With a callback, the promise resolves once the batch is accepted, which is immediate unless the
+   * pipeline is full, and the callback receives the outcome. Without a callback, the promise resolves with the result.
+   * Inside another callback it does so as soon as the reply arrives, since waiting for its turn would deadlock.
+   *
+   * `options` limit only the wait for acceptance. Do not modify the batch's Uint8Arrays until the outcome is reported.
+   * @throws {RaftKvError} CLOSED if the appender is closed or an earlier batch failed (see `cause`); TIMEOUT, TOO_LARGE
+   * or INVALID_ARGUMENT if the batch was not accepted. Without a callback, also the errors of `client.put`, and
+   * SESSION_EXPIRED, which means that neither this batch nor a later one was applied.
    */
   append(operations: readonly Operation[]): Promise<TxnResult>;
   append(operations: readonly Operation[], callback: AppendCallback, options?: RequestOptions): Promise<void>;
@@ -130,9 +130,9 @@ export class Appender {
   }
 
   /**
-   * Resolves when everything that was appended before is durable, and its callbacks have run; called from inside a
-   * callback it waits neither for callbacks nor for what others have waiting to be accepted. Nothing ends.
-   * @throws {RaftKvError} what the first batch that failed ended with; TIMEOUT: there is no answer to everything yet.
+   * Resolves when all batches appended so far are durable and their callbacks have run. Inside a callback, it waits
+   * neither for callbacks nor for outside appends that are not accepted yet. The appender stays open.
+   * @throws {RaftKvError} the error of the first failed batch, or TIMEOUT if some batch is still unanswered.
    */
   async flush(options: RequestOptions = NO_OPTIONS): Promise<void> {
     WAIT_OPTIONS.check("flush", options);
@@ -141,9 +141,9 @@ export class Appender {
   }
 
   /**
-   * Accepts nothing more, and refuses what waits to be accepted with CLOSED. Resolves when everything that was accepted
-   * has its answer, and its callbacks have run; called from inside a callback it does not wait for callbacks (C4).
-   * @throws {RaftKvError} TIMEOUT: it is closed, and there is no answer to everything yet.
+   * Stops accepting batches, and rejects waiting appends with CLOSED. Resolves when every accepted batch is answered
+   * and its callback has run. Inside a callback, it does not wait for callbacks (C4).
+   * @throws {RaftKvError} TIMEOUT if some batch is still unanswered. The appender is closed anyway.
    */
   async close(options: RequestOptions = NO_OPTIONS): Promise<void> {
     WAIT_OPTIONS.check("close", options);
@@ -205,10 +205,7 @@ export class Appender {
     });
   }
 
-  /**
-   * For appends from outside a callback, batches that wait for their callback count too, so that slow callbacks
-   * hold up the stream.
-   */
+  /** Outside a callback, batches that wait for their callback count too, so slow callbacks apply backpressure. */
   #hasRoom(isInside: boolean): boolean {
     if (this.#unanswered >= this.pipelineSize) return false;
     return isInside || this.#batches.length - this.#unanswered < this.pipelineSize;
@@ -223,7 +220,7 @@ export class Appender {
     );
   }
 
-  /** Its place in the pipeline is free from here on, before its callback runs (C3). */
+  /** Frees the batch's pipeline slot before its callback runs (C3). */
   #answered(batch: Batch, result: TxnResult | null, error: RaftKvError | null): void {
     batch.answer = { result, error };
     this.#unanswered -= 1;
@@ -256,7 +253,7 @@ export class Appender {
     for (const waiter of waiters) waiter.refuse(error);
   }
 
-  /** Runs callbacks, one at a time, in the order of their batches. */
+  /** Runs the callbacks one at a time, in batch order. */
   async #tell(): Promise<void> {
     this.#isTelling = true;
     for (;;) {
@@ -271,7 +268,7 @@ export class Appender {
         const returned = running.run(store, () => batch.callback?.(answer.result, answer.error));
         if (isPromise(returned)) await returned;
       } catch (error) {
-        // The application's mistake: it surfaces as it would from a listener of its own, and the stream goes on (J).
+        // The error surfaces as an uncaught exception, as it would from an event listener. The appender continues (J).
         queueMicrotask(() => {
           throw error;
         });
@@ -283,10 +280,10 @@ export class Appender {
     this.#isTelling = false;
   }
 
-  /** Everything so far has its answer, and has been told; from inside a callback: has its answer. */
+  /** Resolves when every batch so far is answered and, unless called inside a callback, its callback has run. */
   async #settled(): Promise<void> {
     const isInside = this.#isInside;
-    // Appends from outside may wait for room that only the end of this callback makes.
+    // Outside appends may be waiting for a slot that is freed only when this callback returns.
     const waiters = isInside ? this.#insiders : [...this.#insiders, ...this.#waiters];
     const waiting = waiters.map(({ batch }) => batch);
     const told = this.#told === null || isInside ? [] : [this.#told];
@@ -299,12 +296,11 @@ export class Appender {
   }
 }
 
-/** A size outside of the allowed ones is taken for the nearest. */
 export function toPipelineSize(size: number): number {
   return Math.min(PIPELINE_SIZE.max, Math.max(PIPELINE_SIZE.min, Math.trunc(size) || PIPELINE_SIZE.min));
 }
 
-/** Other libraries have promises of their own. */
+/** Also recognizes the thenables of other libraries. */
 function isPromise(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as PromiseLike<unknown> | null | undefined)?.then === "function";
 }

@@ -1,15 +1,15 @@
 import { types } from "node:util";
 import { RaftKvError } from "@raftkv/protocol";
 
-/** A key or a value as an application has it. Strings are stored as UTF-8. */
+/** A key or a value. Strings are stored as UTF-8. */
 export type Bytes = string | Uint8Array;
 
-/** A key comes back in the kind in which it was asked for. */
+/** The type of returned keys: a string if the request used a string, and a Uint8Array otherwise. */
 export type KindOf<K extends Bytes> = K extends string ? string : Uint8Array;
 
 /**
- * @throws {RaftKvError} INVALID_ARGUMENT for anything but a string or a Uint8Array, and for a string with half of a
- *   surrogate pair: UTF-8 has no form for it, so two different keys would become one.
+ * @throws {RaftKvError} INVALID_ARGUMENT for anything but a string or a Uint8Array, and for a string with a lone
+ * surrogate. UTF-8 cannot encode those, so two different keys would collide.
  */
 export function toBytes(what: string, bytes: unknown): Uint8Array {
   if (typeof bytes === "string") {
@@ -17,7 +17,7 @@ export function toBytes(what: string, bytes: unknown): Uint8Array {
     throw new RaftKvError("INVALID_ARGUMENT", `the ${what} is a string with half of a surrogate pair in it`);
   }
   if (bytes instanceof Uint8Array) return bytes;
-  // Under Jest an array may come from another vm context, whose Uint8Array is another class.
+  // Under Jest, an array may come from another vm context, which has its own Uint8Array class.
   if (types.isUint8Array(bytes)) return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   throw new RaftKvError(
     "INVALID_ARGUMENT",
@@ -25,10 +25,10 @@ export function toBytes(what: string, bytes: unknown): Uint8Array {
   );
 }
 
-/** Whether it is a string or a Uint8Array, of whichever vm context. */
+/** Also recognizes a Uint8Array from another vm context. */
 export function isBytes(given: unknown): given is Bytes {
   return typeof given === "string" || given instanceof Uint8Array || types.isUint8Array(given);
 }
 
-/** Node.js has this method since 20, but TypeScript's library only from es2024 on. */
+/** Node.js 20 has this method, but TypeScript declares it only in the es2024 library. */
 type WellFormedness = string & { isWellFormed(): boolean };

@@ -61,37 +61,36 @@ import { Txn } from "./txn.js";
 import { openWatch } from "./watch/open-watch.js";
 import type { Watch, WatchOptions } from "./watch/watch.js";
 
-/** A client and its namespaces have these in common, beside the channel. */
+/** State that a client shares with its namespaces, in addition to the channel. */
 interface Family {
   readonly turns: KeyTurns;
   readonly closing: AbortController;
 }
 
 /**
- * A cluster, as an application sees it. Safe to share: requests of all callers go over one connection, and those of
- * one turn of the event loop in one message. Requests that are under way at the same time may be carried out in any
- * order; to order them, await the first before the second, or use an appender.
+ * A client for one cluster. It is safe to share: all requests use one connection, and requests made in the same
+ * event-loop turn are sent in one message. Concurrent requests may be applied in any order. To order them, await each
+ * one or use an appender.
  *
- * Every method rejects with a RaftKvError, told apart by its `code`. All codes but OUTCOME_UNKNOWN promise that
- * nothing was done. Uint8Arrays that were passed in must not change before the promise settles.
+ * Methods reject with a RaftKvError, whose `code` identifies the cause. Every code except OUTCOME_UNKNOWN guarantees
+ * that the request had no effect. Do not modify a Uint8Array argument until the promise settles.
  */
 export class Client {
   readonly #channel: Channel;
   readonly #settings: Settings;
-  /** Null for a client that sees all keys. */
   readonly #namespace: Namespace | null;
   readonly #family: Family;
   readonly #requests: Requests;
   readonly #ranges: RangeReader;
   readonly #streams: StreamContext;
-  /** The members of the cluster, and who leads it. */
+  /** Lists and changes the cluster's members, and transfers leadership. */
   readonly members: Members;
-  /** Whether the leader answers reads by leases. */
+  /** Controls whether the leader uses a lease to serve reads. */
   readonly leaderLeases: LeaderLeases;
-  /** Users and roles, and whether they are in force. */
+  /** Manages users and roles, and turns authentication on and off. */
   readonly auth: Auth;
 
-  /** Use `connect`, or `namespace`. */
+  /** Use `connect` or `client.namespace`. */
   constructor(channel: Channel, namespace: Namespace | null = null, family?: Family) {
     const { dispatcher, settings } = channel;
     this.#channel = channel;
@@ -116,9 +115,9 @@ export class Client {
   }
 
   /**
-   * @throws {RaftKvError} TOO_LARGE, INVALID_ARGUMENT, LEASE_NOT_FOUND; UNAVAILABLE, OVERLOADED, NO_SPACE, TIMEOUT:
-   *   nothing was done;
-   *   OUTCOME_UNKNOWN: it was sent, and no answer came (C1); CLOSED.
+   * Sets a key. Resolves once a majority of the nodes has the write on disk.
+   * @throws {RaftKvError} TOO_LARGE, INVALID_ARGUMENT, LEASE_NOT_FOUND, UNAVAILABLE, OVERLOADED, NO_SPACE, TIMEOUT or
+   * CLOSED if the put had no effect; OUTCOME_UNKNOWN if it was sent but never answered (C1).
    */
   put<K extends Bytes>(
     key: K,
@@ -135,9 +134,9 @@ export class Client {
   }
 
   /**
-   * Null when there is no such key. It is sent again as often as it takes until the deadline.
-   * @throws {RaftKvError} TOO_LARGE, INVALID_ARGUMENT, UNAVAILABLE, OVERLOADED, TIMEOUT, CLOSED; with a revision,
-   *   COMPACTED and FUTURE_REVISION.
+   * Reads a key, or returns null if it does not exist. The read is retried until the timeout.
+   * @throws {RaftKvError} TOO_LARGE, INVALID_ARGUMENT, UNAVAILABLE, OVERLOADED, TIMEOUT, CLOSED. With the `revision`
+   * option, also COMPACTED and FUTURE_REVISION.
    */
   get<K extends Bytes>(key: K, options: GetOptions = NO_OPTIONS): Promise<KeyValue<KindOf<K>> | null> {
     let call: Call;
@@ -149,7 +148,10 @@ export class Client {
     return this.#submit(call, options) as Promise<KeyValue<KindOf<K>> | null>;
   }
 
-  /** Adds to the number in a key, 0 if it is missing. @throws {RaftKvError} NOT_A_NUMBER, COUNTER_OVERFLOW; as `put`. */
+  /**
+   * Atomically adds to the number in a key. A missing key counts as 0.
+   * @throws {RaftKvError} NOT_A_NUMBER, COUNTER_OVERFLOW, and the errors of `put`.
+   */
   increment(key: Bytes, by: number | IncrementOptions = 1, ...surplus: []): Promise<IncrementResult> {
     let call: Call;
     try {
@@ -160,12 +162,12 @@ export class Client {
     return this.#submit(call, typeof by === "number" ? NO_OPTIONS : by) as Promise<IncrementResult>;
   }
 
-  /** The keys that have a time to live, those first that end first. @throws {RaftKvError} as `get`. */
+  /** Lists the keys that have a TTL, soonest to expire first. Fails like `get`. */
   expiringKeys(options: RequestOptions = NO_OPTIONS): AsyncGenerator<ExpiringKey, void, undefined> {
     return listExpiringKeys(this.#streams.submit, options);
   }
 
-  /** Deletes a key, or all keys of a range at one revision. @throws {RaftKvError} as `put`. */
+  /** Deletes a key, or all keys of a range in one revision. Fails like `put`. */
   delete<K extends Bytes>(
     keys: K | Range<K>,
     options: DeleteOptions = NO_OPTIONS,
@@ -180,9 +182,9 @@ export class Client {
   }
 
   /**
-   * The keys of a range in their order, read page by page as the loop goes on, all as they stood at one revision.
-   * `timeoutMs` is that of each page.
-   * @throws {RaftKvError} as `get`; COMPACTED when its revision is gone: a node holds on to it for a minute after each page but the first.
+   * Iterates over a range in key order. All pages are read at one revision, and `timeoutMs` applies to each page.
+   * @throws {RaftKvError} the errors of `get`, and COMPACTED if that revision is compacted during the iteration. After
+   * each page except the first, the node protects the revision from compaction for one minute.
    */
   async *range<K extends Bytes>(
     keys: Range<K>,
@@ -193,7 +195,7 @@ export class Client {
     }
   }
 
-  /** Reads a range a page at a time. Each page has the revision, and says whether more follows. */
+  /** Reads a range one page at a time. Each page carries the revision and says whether more pages follow. */
   async *rangePages<K extends Bytes>(
     keys: Range<K>,
     options: RangeOptions = NO_OPTIONS,
@@ -203,7 +205,7 @@ export class Client {
     }
   }
 
-  /** Reads a whole range at once. Ranges that may be large are better read with `range`. */
+  /** Reads a whole range into memory. Use `range` if the range may be large. */
   async getRange<K extends Bytes>(
     keys: Range<K>,
     options: RangeOptions = NO_OPTIONS,
@@ -219,21 +221,20 @@ export class Client {
     return { revision, entries: all as KeyValue<KindOf<K>>[], more };
   }
 
-  /** How many keys a range has. @throws {RaftKvError} as `get`. */
+  /** Counts the keys in a range. Fails like `get`. */
   count(keys: Range, options: GetOptions = NO_OPTIONS): Promise<number> {
     return this.#ranges.count(keys, options);
   }
 
-  /** A transaction: `client.txn().if(…).then(…).else(…).commit()`. With `txn<string>()` its keys are typed as strings. */
+  /** Starts a transaction: `client.txn().if(…).then(…).else(…).commit()`. `txn<string>()` types its keys as strings. */
   txn<K extends Bytes = Bytes>(): Txn<K> {
     return new Txn<K>((transaction, options) => this.#submit(txnCall(transaction), options));
   }
 
   /**
-   * Runs `body`, and commits its writes at one revision if nothing that it has read was changed since. Otherwise the body
-   * runs again, so it must be safe to repeat.
-   * @returns what the body returns.
-   * @throws {RaftKvError} TIMEOUT: others were faster each time; as `put`. Or what the body has thrown: nothing was written.
+   * Runs `body` and commits its writes atomically, provided that nothing it read has changed. Otherwise `body` runs
+   * again, so it must be safe to repeat. Resolves with the result of `body`. If `body` throws, nothing is written.
+   * @throws {RaftKvError} TIMEOUT if every attempt conflicted with another writer, and the errors of `put`.
    */
   async stm<Result>(body: StmBody<Result>, options: RequestOptions = NO_OPTIONS): Promise<Result> {
     REQUEST_OPTIONS.check("stm", options);
@@ -242,18 +243,20 @@ export class Client {
     return transact(this.#streams.stm, body, { timeoutMs, requestMsMin: 0, signal });
   }
 
-  /** An ordered, pipelined stream of batches. */
+  /** Creates an appender, which pipelines atomic batches of writes and keeps them in order. */
   appender(options: AppenderOptions = NO_OPTIONS): Appender {
     APPENDER_OPTIONS.check("appender", options);
     return new Appender(this.#requests, options);
   }
 
-  /** A durable stream of records. Nothing is sent until it is used. @throws {RaftKvError} INVALID_ARGUMENT. */
+  /**
+   * Returns a handle to a durable stream of records, without sending anything. @throws {RaftKvError} INVALID_ARGUMENT.
+   */
   stream<K extends Bytes>(name: K): Stream<KindOf<K>> {
     return new Stream<Bytes>(this.#streams, name) as Stream<KindOf<K>>;
   }
 
-  /** The streams whose names begin with a prefix, by name. @throws {RaftKvError} as `get`. */
+  /** Lists the streams whose names start with a prefix, in name order. Fails like `get`. */
   streams<K extends Bytes = string>(
     names: { readonly prefix: K } = { prefix: "" as K },
     options: StreamListOptions = NO_OPTIONS,
@@ -265,47 +268,47 @@ export class Client {
     >;
   }
 
-  /** Changes of a key, or of a range of keys. @throws {RaftKvError} INVALID_ARGUMENT; the rest where it is iterated. */
+  /** Watches a key or range. Throws INVALID_ARGUMENT at once; the iterator throws all other errors. */
   watch<K extends Bytes>(keys: K | Range<K>, options: WatchOptions = NO_OPTIONS): Watch<KindOf<K>> {
     return openWatch(this.#channel.watches, this.#namespace, keys, options);
   }
 
-  /** Grants a lease that keeps itself alive. @throws {RaftKvError} as `put`. */
+  /** Grants a lease and keeps it alive in the background. Fails like `put`. */
   async lease(options: LeaseOptions): Promise<Lease> {
     LEASE_OPTIONS.check("lease", options);
     return this.#channel.leases.grant(options);
   }
 
-  /** Keeps a lease alive that somebody else was granted. @throws {RaftKvError} LEASE_NOT_FOUND; as `get`. */
+  /** Starts keeping an existing lease alive. @throws {RaftKvError} LEASE_NOT_FOUND, and the errors of `get`. */
   async attachLease(lease: number, options: AttachOptions = NO_OPTIONS): Promise<Lease> {
     ATTACH_OPTIONS.check("attachLease", options, lease);
     return this.#channel.leases.attach(toCount("lease", lease, 0), options);
   }
 
-  /** Ends a lease that somebody holds, and its keys with it. @throws {RaftKvError} LEASE_NOT_FOUND; as `put`. */
+  /** Revokes a lease by id and deletes its keys. @throws {RaftKvError} LEASE_NOT_FOUND, and the errors of `put`. */
   async revokeLease(lease: number, options: RequestOptions = NO_OPTIONS): Promise<DeleteResult> {
     HOLDER_OPTIONS.check("revokeLease", options);
     const call = leaseRevokeCall(toCount("lease", lease, 0));
     return (await this.#submit(call, options)) as DeleteResult;
   }
 
-  /** @throws {RaftKvError} LEASE_NOT_FOUND; as `get`. */
+  /** Returns a lease's remaining time and keys. @throws {RaftKvError} LEASE_NOT_FOUND, and the errors of `get`. */
   async leaseStatus(lease: number, options: RequestOptions = NO_OPTIONS): Promise<LeaseStatus> {
     HOLDER_OPTIONS.check("leaseStatus", options);
     const call = leaseTimeToLiveCall(toCount("lease", lease, 0), (key) => keyFromReply(key, false));
     return (await this.#submit(call, options)) as LeaseStatus;
   }
 
-  /** All leases of the cluster. @throws {RaftKvError} as `get`. */
+  /** Lists all leases in the cluster. Fails like `get`. */
   async leases(options: RequestOptions = NO_OPTIONS): Promise<readonly LeaseInfo[]> {
     HOLDER_OPTIONS.check("leases", options);
     return this.#submit(leaseListCall(), options) as Promise<readonly LeaseInfo[]>;
   }
 
   /**
-   * Waits for a lock, and takes it. Without `timeoutMs` it waits as long as it takes, also while no node serves. With `wait: false` it gives null when
-   * somebody has the lock.
-   * @throws {RaftKvError} TIMEOUT; with `wait: false` as `put`.
+   * Acquires a lock. Without `timeoutMs` it waits indefinitely, even through a cluster outage. With `wait: false` it
+   * returns null if the lock is already held.
+   * @throws {RaftKvError} TIMEOUT. With `wait: false`, the errors of `put`.
    */
   lock(name: string, options: TryLockOptions): Promise<Lock | null>;
   lock(name: string, options?: LockOptions): Promise<Lock>;
@@ -313,7 +316,7 @@ export class Client {
     return acquire(this, name, options);
   }
 
-  /** Waits for a lock, does `work` while it is held, and releases it, whatever came of that. Gives what `work` gives. */
+  /** Acquires a lock, runs `work`, and releases the lock even if `work` throws. Returns the result of `work`. */
   withLock<T>(
     name: string,
     work: (lock: Lock) => Promise<T> | T,
@@ -322,14 +325,15 @@ export class Client {
     return withLock(this, name, work, options);
   }
 
-  /** An election, to stand in or to look at. @throws {RaftKvError} INVALID_ARGUMENT. */
+  /** Returns a handle for campaigning in an election or observing it. @throws {RaftKvError} INVALID_ARGUMENT. */
   election(name: string, options: ElectionOptions = NO_OPTIONS): Election {
     return new Election(this, name, options, this.#family.closing.signal);
   }
 
   /**
-   * A client for the keys that begin with `prefix`, which names them without it: keys, ranges, transactions, watches, locks and elections are all in there, and none leads
-   * out. It goes over the same connections, and closing either closes both. Leases, revisions, the catalog and the members are the cluster's.
+   * Returns a client that is confined to the keys under `prefix`. It adds and strips the prefix in keys, ranges,
+   * transactions, watches, locks and elections. Leases, revisions, the catalog and the members stay cluster-wide. The
+   * two clients share their connections, so closing either closes both.
    * @throws {RaftKvError} INVALID_ARGUMENT.
    */
   namespace(prefix: Bytes): Client {
@@ -338,8 +342,8 @@ export class Client {
   }
 
   /**
-   * Lets the cluster forget what was before `revision`.
-   * @throws {RaftKvError} COMPACTED: that was done before; FUTURE_REVISION; as `put`.
+   * Discards the history before `revision`.
+   * @throws {RaftKvError} COMPACTED if it is already discarded, FUTURE_REVISION, and the errors of `put`.
    */
   async compact(revision: number, options: RequestOptions = NO_OPTIONS): Promise<{ readonly floor: number }> {
     REQUEST_OPTIONS.check("compact", options);
@@ -348,21 +352,21 @@ export class Client {
     return { floor };
   }
 
-  /** Raises the cluster's revision to at least `revision`, and compacts to there. @throws {RaftKvError} NOT_UPGRADED; as `put`. */
+  /** Raises the cluster's revision to at least `revision`, and compacts up to it. Fails like `put`, or NOT_UPGRADED. */
   async raiseRevision(revision: number, options: RequestOptions = NO_OPTIONS): Promise<void> {
     REQUEST_OPTIONS.check("raiseRevision", options);
     await this.#submit(revisionRaiseCall(toCount("revision", revision, 1)), options);
   }
 
-  /** @throws {RaftKvError} as `get`. */
+  /** Returns the catalog, which maps key ranges to Raft groups. Fails like `get`. */
   async catalog(options: RequestOptions = NO_OPTIONS): Promise<Catalog> {
     REQUEST_OPTIONS.check("catalog", options);
     return this.#submit(catalogCall(), options) as Promise<CatalogReply>;
   }
 
   /**
-   * Replaces the whole catalog, if it still has the version that is expected.
-   * @throws {RaftKvError} CATALOG_VERSION_CONFLICT, UNKNOWN_GROUP; as `put`.
+   * Replaces the whole catalog, provided that its version is still `expectedVersion`.
+   * @throws {RaftKvError} CATALOG_VERSION_CONFLICT, UNKNOWN_GROUP, and the errors of `put`.
    */
   async changeCatalog(
     expectedVersion: number,
@@ -376,15 +380,15 @@ export class Client {
   }
 
   /**
-   * Ends what is under way: writes that were sent with OUTCOME_UNKNOWN, everything else with CLOSED, as will every
-   * later call (C4). Resolves when the connections are gone. Calling it again gives the same promise.
+   * Closes the client. Writes that were already sent fail with OUTCOME_UNKNOWN. All other pending and future calls fail
+   * with CLOSED (C4). Resolves when the connections are closed. Repeated calls return the same promise.
    */
   close(): Promise<void> {
     this.#family.closing.abort();
     return this.#channel.close();
   }
 
-  /** This is not `async` and makes no closure, so that a request costs one promise and few objects. */
+  /** This method is not `async` and creates no closure, so a request costs one promise and few objects. */
   #submit(call: Call, options: RequestOptions): Promise<unknown> {
     let timeoutMs: number;
     let signal: AbortSignal | null;

@@ -7,13 +7,13 @@ import type { GivenConnectOptions } from "./options/options.js";
 import { unavailable } from "./requests/outcome.js";
 
 /**
- * Connects to a cluster, and resolves when one node has taken us and the other endpoints have had a moment to say that
- * they are of the same cluster. The leader is looked for on the way and afterwards: a cluster that has none at the moment
- * still serves serializable gets.
- * @throws {RaftKvError} INVALID_ARGUMENT; UNAVAILABLE: no endpoint answered within `timeoutMs`, with what each said;
- *   WRONG_CLUSTER, UNSUPPORTED_VERSION, TLS_FAILED: every endpoint refused for good; MIXED_CLUSTERS: they are of
- *   several clusters, and there is no `clusterId`; LOGIN_FAILED, unless no leader confirms that the password is wrong:
- *   then the first request fails so. Or the signal's reason.
+ * Connects to a cluster. Resolves once one node has accepted the connection and the other endpoints have had a moment
+ * to confirm that they belong to the same cluster. It does not wait for a leader, because a cluster without one still
+ * serves serializable gets. If `signal` aborts, it rejects with the signal's reason.
+ * @throws {RaftKvError} INVALID_ARGUMENT; UNAVAILABLE if no endpoint answered within `timeoutMs`; WRONG_CLUSTER,
+ * UNSUPPORTED_VERSION or TLS_FAILED if every endpoint failed permanently; MIXED_CLUSTERS if the endpoints belong to
+ * different clusters and `clusterId` is not set; LOGIN_FAILED if the password is wrong. If no leader is available to
+ * check the password, the first request fails with LOGIN_FAILED instead.
  */
 export async function connect(options: GivenConnectOptions): Promise<Client> {
   const settings = toSettings(options);
@@ -40,7 +40,7 @@ export async function connect(options: GivenConnectOptions): Promise<Client> {
         finder.otherClusters.connected();
         resolve();
       };
-      // If this process stood still, an answer may have come in time and be unread.
+      // If this process was stalled, a reply may have arrived in time and still be unread.
       const afterReading = (): void => {
         lastLook = setImmediate(succeed);
       };
@@ -62,7 +62,7 @@ export async function connect(options: GivenConnectOptions): Promise<Client> {
         if (refusal !== null) fail(refusal);
         else if (finder.limits === null) return;
         else if (finder.hasHeardAll) succeed();
-        // A slow first answer means a slow machine or network, so the others get as long again.
+        // A slow first reply suggests a slow machine or network, so the other endpoints get the same time again.
         else
           lastCall ??= setTimeout(
             afterReading,

@@ -4,14 +4,13 @@ import { expiryListCall } from "./calls/stream-calls.js";
 import { REQUEST_OPTIONS } from "./options/options.js";
 import type { RequestOptions } from "./options/options.js";
 
-/** A key that was given `ttlSeconds`. */
+/** A key that was written with `ttlSeconds`. */
 export interface ExpiringKey {
   readonly key: Uint8Array;
-  /** 0 if it is due and about to be deleted. */
+  /** The time until the key expires, or 0 if its deletion is already due. */
   readonly remainingMs: number;
 }
 
-/** See `Client.expiringKeys`. */
 export async function* listExpiringKeys(
   submit: (call: Call, options: RequestOptions) => Promise<unknown>,
   options: RequestOptions,

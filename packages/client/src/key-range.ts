@@ -8,21 +8,20 @@ import type { OptionNames } from "./options/option-names.js";
 import { doubtOption, passOver, refuseOption } from "./options/refusal.js";
 
 /**
- * Several keys: those that begin with `prefix`, or those in [start, end) in byte order; without an `end`, all from
- * `start` on. `{ prefix: "" }` is every key.
+ * A set of keys: either all keys that start with `prefix`, or the keys in [start, end) in byte order. Without `end`,
+ * the range has no upper bound. `{ prefix: "" }` matches every key.
  */
 export type Range<K extends Bytes = Bytes> =
   | { readonly prefix: K }
   | { readonly start: K; readonly end?: Bytes | null };
 
-/** A range as it was checked. */
 export interface CheckedRange {
   readonly range: KeyRange;
-  /** It was given as text, and so its keys come back as text. */
+  /** Whether the range was given as strings, in which case its keys are returned as strings. */
   readonly asText: boolean;
 }
 
-/** Copies a range for work that outlasts the call, since the caller may reuse its arrays by then. */
+/** Copies a range that is needed after the call returns, when the caller may reuse its arrays. */
 export function ownRange({ start, end }: KeyRange): KeyRange {
   return { start: new Uint8Array(start), end: end === null ? null : new Uint8Array(end) };
 }
@@ -32,7 +31,7 @@ export function toKeyRange(given: Bytes | Range): CheckedRange {
   if (isBytes(given)) {
     return { range: singleKey(toBytes("key", given)), asText: typeof given === "string" };
   }
-  // JavaScript can pass anything here.
+  // JavaScript callers can pass anything here.
   const fields = given as { prefix?: unknown; start?: unknown; end?: unknown } | null | undefined;
   if (fields?.prefix !== undefined) {
     const range = prefixRange(toBytes("key", fields.prefix));
@@ -49,10 +48,7 @@ export function toKeyRange(given: Bytes | Range): CheckedRange {
   return { range: { start, end }, asText: typeof fields.start === "string" };
 }
 
-/**
- * Checks the names in the two arguments of a call that takes a key or a range.
- * @throws {RaftKvError} INVALID_ARGUMENT.
- */
+/** Checks the field names of a range argument and of the options. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function checkKeysAndOptions<Options extends object>(
   call: string,
   keys: Bytes | Range,
@@ -70,7 +66,7 @@ export function checkKeysAndOptions<Options extends object>(
       value !== undefined &&
       Reflect.get(Object(options), field) !== value
     ) {
-      // An option in the range does nothing, unless one object describes the query and is given as both.
+      // An option inside the range has no effect, unless the same object is also passed as the options.
       doubtOption(
         `a range has no field "${field}": it belongs in the options of ${call}(), behind the range`,
       );
@@ -79,19 +75,16 @@ export function checkKeysAndOptions<Options extends object>(
   checkFields(keys, others);
 }
 
-/** Checks the names in a range of a call without options. @throws {RaftKvError} INVALID_ARGUMENT. */
+/** Checks the field names of a range for a call that takes no options. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function checkRangeFields(keys: Bytes | Range): void {
   if (hasFields(keys)) checkFields(keys, Object.keys(keys));
 }
 
-/**
- * Refuses a `limit` for the deletion of a range: whoever gives one expects fewer keys to go, and a warning would come too late.
- * @throws {RaftKvError} INVALID_ARGUMENT.
- */
+/** Rejects `limit` on a range deletion. A mere warning would come after the whole range had been deleted. */
 export function refuseLimitedDeletion(call: string, keys: Bytes | Range, options: object): void {
   if (!hasFields(keys)) return;
   const hasLimit = (given: object): boolean => typeof Reflect.get(Object(given), "limit") === "number";
-  // An object that holds the range is a plan of the program's own, as in `delete(plan.keys, plan)`.
+  // Options that contain the range are the caller's own object, as in `delete(plan.keys, plan)`.
   if (hasLimit(keys) || (hasLimit(options) && !Object.values(options).includes(keys)))
     refuseOption(`${call}() has no option "limit": it deletes all keys of the range`);
 }
@@ -100,7 +93,7 @@ function hasFields(keys: Bytes | Range): keys is Range {
   return typeof keys === "object" && keys !== null && !isBytes(keys) && !Array.isArray(keys);
 }
 
-/** A range may have fields for other purposes, as a route of the catalog has. With a misspelt end it would go on to the last key. */
+/** Extra fields are allowed, as in a catalog route. A misspelled `end` is not, since the range would be unbounded. */
 function checkFields(range: Range, fields: readonly string[]): void {
   const has = (field: string): boolean => (Reflect.get(range, field) ?? null) !== null;
   if (has("prefix") && (has("start") || has("end")))
@@ -120,7 +113,7 @@ function adviceOnRange(field: string): string {
   return nearest === null ? "it is { prefix }, or { start, end }" : `did you mean "${nearest}"?`;
 }
 
-/** Refuses a key where a range is wanted: `range("user/")` would find one key, not those below it. */
+/** Rejects a key where a range is expected, because `range("user/")` would match one key and not the prefix. */
 export function refuseSingleKey(call: string, keys: Bytes | Range): void {
   if (!isBytes(keys)) return;
   const prefix = typeof keys === "string" ? `{ prefix: ${JSON.stringify(keys.slice(0, 60))} }` : "{ prefix }";

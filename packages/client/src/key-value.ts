@@ -4,7 +4,7 @@ import type { KeyValue as WireKeyValue } from "@raftkv/protocol";
 import type { Bytes } from "./bytes.js";
 import { asBuffer, readable, textOrBase64 } from "./key-value-forms.js";
 
-/** What is known of a key beside its value. */
+/** The metadata of a key. */
 export interface KeyFacts {
   readonly createRevision: number;
   readonly modRevision: number;
@@ -12,7 +12,7 @@ export interface KeyFacts {
   readonly lease: number;
 }
 
-/** A KeyValue as the command prints it with `--json`. Bytes that are not UTF-8 are in the base64 field, and the text is null. */
+/** A KeyValue as printed by `--json`. If a key or value is not UTF-8, its text field is null and base64 is used. */
 export interface KeyValueJson extends KeyFacts {
   readonly key: string | null;
   readonly keyBase64: string | null;
@@ -20,22 +20,22 @@ export interface KeyValueJson extends KeyFacts {
   readonly valueBase64: string | null;
 }
 
-/** A key with its value as they stood at one revision. */
+/** A key, its value and its metadata at one revision. */
 export class KeyValue<K extends Bytes = Bytes> {
-  /** A string or bytes, as it was asked for. A key of a range keeps a few others in memory, as `value` does. */
+  /** The key, as a string if the request used a string. A key from a range read may share memory, like `value`. */
   readonly key: K;
   /**
-   * A value of a range shares its buffer with a few others, as a small `Buffer` of Node.js does. The value of an event is
-   * shared by the watches of a client, and must not be changed.
+   * The value. Values from a range read share a buffer with a few others, like small Node.js Buffers. The value of a
+   * watch event is shared between the client's watches and must not be modified.
    */
   readonly value: Uint8Array;
-  /** The revision that brought the key into being. */
+  /** The revision at which the key was created. */
   readonly createRevision: number;
-  /** The revision of its last change. */
+  /** The revision at which the key was last modified. */
   readonly modRevision: number;
-  /** How many puts it has seen since it came into being; the first makes it 1. */
+  /** The number of puts since the key was created, starting at 1. */
   readonly version: number;
-  /** The lease that the key ends with; 0: none. */
+  /** The id of the lease that the key is attached to, or 0. */
   readonly lease: number;
 
   constructor(key: K, value: Uint8Array, facts: KeyFacts) {
@@ -47,12 +47,12 @@ export class KeyValue<K extends Bytes = Bytes> {
     this.lease = facts.lease;
   }
 
-  /** The value read as UTF-8; bytes that are none become U+FFFD. */
+  /** Decodes the value as UTF-8. Invalid bytes become U+FFFD. */
   text(): string {
     return toText(this.value);
   }
 
-  /** `JSON.stringify` calls this. It is always there, and optional only so that a hand-written fake has this type too. */
+  /** Called by `JSON.stringify`. It always exists, and is optional only so that test fakes can omit it. */
   toJSON?(): KeyValueJson {
     const [key, keyBase64] = textOrBase64(this.key);
     const [value, valueBase64] = textOrBase64(this.value);
@@ -61,23 +61,22 @@ export class KeyValue<K extends Bytes = Bytes> {
   }
 }
 
-// This is what `console.log` shows. It is on the prototype, so entries cost no more, and compare and spread as plain fields.
+// This formats a KeyValue for `console.log`. It is on the prototype, so it does not affect size, equality or spread.
 Object.defineProperty(KeyValue.prototype, inspect.custom, {
   configurable: true,
   writable: true,
   value(this: KeyValue, depth: number | null, options: InspectOptions): string {
     const fields = { ...(this as object), key: readable(this.key), value: readable(this.value) };
-    // The KeyValues of a transaction's result lie below the default depth, and are what the reader wants to see.
+    // The entries in a transaction result are nested below the default depth, but should still be shown.
     return `KeyValue ${inspect(fields, { ...options, depth: depth === null ? null : Math.max(depth, 1) })}`;
   },
 });
 
-/** Copies the bytes, so that what the caller keeps does not keep the whole frame alive (J). */
+/** Copies the bytes, so that the caller's result does not keep the whole frame in memory (J). */
 export function keyValueFromReply(kv: WireKeyValue, asText: boolean): KeyValue {
   return new KeyValue(keyFromReply(kv.key, asText), new Uint8Array(kv.value), kv);
 }
 
-/** A key in the kind in which its range was asked for. */
 export function keyFromReply(key: Uint8Array, asText: boolean): Bytes {
   return asText ? toText(key) : new Uint8Array(key);
 }

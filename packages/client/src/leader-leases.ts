@@ -10,7 +10,7 @@ export { LEASE_MARGIN_PERCENT, LEASE_MARGIN_PERCENT_MAX } from "@raftkv/protocol
 export type { LeaderLeaseSettings, LeaderLeases as LeaderLeasesStatus } from "@raftkv/protocol";
 
 export interface LeaderLeasesOnOptions extends RequestOptions {
-  /** By how much of the election timeout a lease ends earlier, for clocks that drift: 1 to 90 percent. 20. */
+  /** The allowance for clock drift, as a percentage of the election timeout, from 1 to 90. Defaults to 20. */
   readonly marginPercent?: number;
 }
 
@@ -18,8 +18,8 @@ const ON_OPTIONS = new OptionNames<LeaderLeasesOnOptions>({ ...REQUEST_NAMES, ma
 const OTHER_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, { ignores: ON_OPTIONS.names });
 
 /**
- * Whether the leader answers linearizable reads by a lease, without asking a majority for each. A setting of the cluster, off at
- * first. Each method may be called again when its outcome is not known.
+ * Controls leader leases, which let the leader serve linearizable reads without contacting a majority each time. The
+ * setting is cluster-wide and off by default. Every method is safe to retry after an unknown outcome.
  */
 export class LeaderLeases {
   readonly #submit: (call: Call, options: RequestOptions) => Promise<unknown>;
@@ -29,15 +29,15 @@ export class LeaderLeases {
     this.#submit = submit;
   }
 
-  /** As the leader has them. @throws {RaftKvError} as `get`. */
+  /** Returns the leader's current lease settings. Fails like `get`. */
   async show(options: RequestOptions = NO_OPTIONS): Promise<LeaderLeasesStatus> {
     OTHER_OPTIONS.check("leaderLeases.show", options);
     return this.#submit(new LeaderLeasesShowCall(), options) as Promise<LeaderLeasesStatus>;
   }
 
   /**
-   * With the election timeout of the leader of this moment. Resolves once a majority has it in its log.
-   * @throws {RaftKvError} LEASES_REFUSED, INVALID_ARGUMENT; as `put`.
+   * Turns leases on, based on the current leader's election timeout. Resolves once a majority has logged the change.
+   * @throws {RaftKvError} LEASES_REFUSED, INVALID_ARGUMENT, and the errors of `put`.
    */
   async on(options: LeaderLeasesOnOptions = NO_OPTIONS): Promise<LeaderLeasesStatus> {
     ON_OPTIONS.check("leaderLeases.on", options);
@@ -49,7 +49,7 @@ export class LeaderLeases {
     return this.#submit(new LeaderLeasesSetCall(margin), options) as Promise<LeaderLeasesStatus>;
   }
 
-  /** @throws {RaftKvError} as `put`. */
+  /** Turns leases off. Fails like `put`. */
   async off(options: RequestOptions = NO_OPTIONS): Promise<LeaderLeasesStatus> {
     OTHER_OPTIONS.check("leaderLeases.off", options);
     return this.#submit(new LeaderLeasesSetCall(null), options) as Promise<LeaderLeasesStatus>;

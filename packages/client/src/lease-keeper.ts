@@ -10,13 +10,13 @@ import type { RequestOptions } from "./options/options.js";
 import { noteHolderOptions } from "./options/shared-ttl.js";
 import { closedError, unknownOutcome } from "./requests/outcome.js";
 
-/** Fewer than a cluster takes in one request by default. */
+/** This is below the cluster's default limit for one request. */
 const LEASES_IN_REQUEST_MAX = 512;
 
-/** Leases that fall due within this are kept alive together. */
+/** Leases that become due within this window are renewed together. */
 const COLLECT_MS = 10;
 
-/** Grants leases and keeps them alive: those that are due together in one request. */
+/** Grants leases and keeps them alive. Leases that are due at the same time share one keep-alive request. */
 export class LeaseKeeper {
   readonly #dispatcher: Dispatcher;
   readonly #timeoutMs: number;
@@ -25,7 +25,7 @@ export class LeaseKeeper {
   #due: Lease[] = [];
   #closed = false;
 
-  /** `limits`: what the cluster takes, null while no node has said so. */
+  /** @param limits returns the cluster's limits, or null until a node has reported them. */
   constructor(dispatcher: Dispatcher, timeoutMs: number, limits: () => Limits | null) {
     this.#dispatcher = dispatcher;
     this.#timeoutMs = timeoutMs;
@@ -33,7 +33,7 @@ export class LeaseKeeper {
   }
 
   async grant(options: LeaseOptions): Promise<Lease> {
-    // Nothing types a call from JavaScript: `lease()` arrives here as well.
+    // A JavaScript caller may call `lease()` without options.
     const ttlMs = toTtlMs((options as LeaseOptions | undefined)?.ttlSeconds ?? Number.NaN);
     noteHolderOptions(options);
     toCallback("onLost", options.onLost);
@@ -45,13 +45,12 @@ export class LeaseKeeper {
     const tookMs = performance.now() - sentAt;
     const untilLostMs = granted.ttlMs * (1 - marginPercent / 100);
     if (tookMs < (untilLostMs * 2) / 3) return this.#keep(granted, options.onLost);
-    // The grant was delayed, as by an election. Counted from the call, the lease would be lost before its first
-    // keep-alive.
+    // The grant was delayed, perhaps by an election. Renew it now, or it would be lost before its first keep-alive.
     const leftMs = Math.max(1, Math.ceil(timeoutMs - tookMs));
     return this.attach(granted.lease, { ...options, timeoutMs: leftMs });
   }
 
-  /** Keeps a lease alive that was granted to somebody else. @throws {RaftKvError} LEASE_NOT_FOUND. */
+  /** Starts keeping an existing lease alive. @throws {RaftKvError} LEASE_NOT_FOUND. */
   async attach(lease: number, options: AttachOptions): Promise<Lease> {
     toCallback("onLost", options.onLost);
     const marginPercent = toMarginPercent(options.marginPercent);
@@ -73,30 +72,29 @@ export class LeaseKeeper {
     await this.#dispatcher.submit(leaseRevokeCall(lease), timeoutMs, toSignal(options.signal));
   }
 
-  /** It is kept alive no more. */
   forget(lease: Lease): void {
     this.#leases.delete(lease);
   }
 
-  /** A lease is due to be kept alive. */
+  /** Queues the lease for the next keep-alive request. */
   renew(lease: Lease): void {
     this.#due.push(lease);
     if (this.#due.length === 1) setTimeout(() => this.#renewAll(), COLLECT_MS);
   }
 
-  /** The leases go on until their time has passed, but nobody keeps them alive any more. */
+  /** Stops renewing. The leases remain in the cluster until they expire. */
   close(): void {
     this.#closed = true;
     this.loseAll(closedError());
   }
 
-  /** None of them can be kept alive any more, so their holders are not left to wait until their time has passed. */
+  /** Reports every lease as lost now, so that holders do not have to wait for the TTL to find out. */
   loseAll(reason: RaftKvError): void {
     for (const lease of this.#leases) lease.lose(reason);
   }
 
   #keep(granted: Granted, onLost: AttachOptions["onLost"]): Lease {
-    // The client was closed between the reply and now. The lease will expire by itself.
+    // The client was closed after the reply arrived. The lease will expire by itself.
     if (this.#closed) throw unknownOutcome("the client was closed", closedError());
     const lease = new Lease(this, granted, onLost ?? null);
     this.#leases.add(lease);
@@ -113,8 +111,7 @@ export class LeaseKeeper {
   #renew(leases: readonly Lease[]): void {
     const sentAt = performance.now();
     const call = leaseKeepAliveCall(leases.map(({ id }) => id));
-    // The request may take as long as any of the leases has left. After a failure each lease's own timer tries
-    // again.
+    // The timeout is the longest time that any lease has left. After a failure, each lease's own timer retries.
     const timeoutMs = Math.max(1, Math.ceil(Math.max(...leases.map((lease) => lease.remainingMs))));
     this.#dispatcher.submit(call, Math.min(timeoutMs, this.#timeoutMs), null).then(
       (result) => this.#answered(leases, sentAt, (result as LeaseKeepAliveReply).ttlsMs),

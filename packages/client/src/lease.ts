@@ -7,36 +7,35 @@ import { NO_OPTIONS } from "./options/option-names.js";
 import { HOLDER_OPTIONS } from "./options/options.js";
 import type { RequestOptions } from "./options/options.js";
 
-/** Leases, locks and elections all take this option. */
+/** An option shared by leases, locks and elections. */
 export interface MarginOption {
   /**
-   * A lease that could not be kept alive counts as lost when this share of its time is still left, so that its holder can stop before
-   * somebody else begins. From 1 to 50; 10.
+   * If renewal keeps failing, the lease counts as lost while this percentage of its TTL is still left, so that its
+   * holder can stop before another starts. From 1 to 50; defaults to 10.
    */
   readonly marginPercent?: number | undefined;
 }
 
 export interface AttachOptions extends RequestOptions, MarginOption {
-  /** Called once when the lease is lost, with the reason. Not after `revoke`, nor when the client is closed: that was wanted. */
+  /** Called once if the lease is lost. It is not called after `revoke` or when the client is closed. */
   readonly onLost?: (reason: RaftKvError) => void;
 }
 
 export interface LeaseOptions extends AttachOptions {
-  /** How long the cluster keeps the lease when it hears nothing. */
+  /** How long the cluster keeps the lease after the last keep-alive. */
   readonly ttlSeconds: number;
 }
 
-/** The cluster's grant of a lease, and the margin with which it is held. */
 export interface Granted {
   readonly lease: number;
   readonly ttlMs: number;
-  /** `performance.now()` as it was asked for. */
+  /** The value of `performance.now()` when the request was sent. */
   readonly sentAt: number;
   readonly marginPercent?: number;
 }
 
 const MARGIN_PERCENT = 10;
-/** A lease is renewed when a third of its time has passed, and the answer needs time too. */
+/** Renewal starts after a third of the TTL, and a larger margin would leave too little time for the reply. */
 const MARGIN_PERCENT_MAX = 50;
 
 /** @throws {RaftKvError} INVALID_ARGUMENT. */
@@ -48,18 +47,18 @@ export function toMarginPercent(value: number | undefined): number {
 }
 
 /**
- * A lease: keys that were put with it end with it. It keeps itself alive until it is revoked, or the client closes.
- * When that does not succeed in time, or the cluster does not know it any more, it is lost, for good.
+ * A lease. Keys attached to it are deleted when it ends. The client renews it until it is revoked or the client is
+ * closed. If renewal does not succeed in time, or the cluster no longer knows the lease, it is permanently lost.
  */
 export class Lease {
   readonly id: number;
   readonly ttlMs: number;
-  /** The lease counts as lost this long before its time is over. */
+  /** The lease counts as lost this long before it expires. */
   readonly #marginMs: number;
   readonly #keeper: LeaseKeeper;
   readonly #onLost: ((reason: RaftKvError) => void) | null;
   readonly #lost = new AbortController();
-  /** `performance.now()` until which the cluster keeps it for certain. */
+  /** The `performance.now()` time until which the cluster is guaranteed to keep the lease. */
   #untilMs: number;
   #isKept = true;
   #keepTimer: Timer | null = null;
@@ -76,58 +75,58 @@ export class Lease {
     this.#rearm();
   }
 
-  /** Aborted when the lease is lost, with a RaftKvError as its reason; with CLOSED when the client was closed. */
+  /** Aborts with a RaftKvError when the lease is lost. The code is CLOSED if the client was closed. */
   get signal(): AbortSignal {
     return this.#lost.signal;
   }
 
-  /** Milliseconds for which the cluster keeps it for certain, if nothing more is heard. */
+  /** The time for which the cluster is guaranteed to keep the lease without another renewal. */
   get remainingMs(): number {
     return this.#isKept ? Math.max(0, this.#untilMs - performance.now()) : 0;
   }
 
-  /** Ends it now, and its keys with it. */
+  /** Revokes the lease and deletes its keys. */
   async revoke(options: RequestOptions = NO_OPTIONS): Promise<void> {
     HOLDER_OPTIONS.check("revoke", options);
     this.stop();
     await this.#keeper.revoke(this.id, options);
   }
 
-  /** Stops keeping it alive: it expires when its time has passed. The client's part; nothing is sent. */
+  /** Stops renewing the lease, so that it expires after its TTL. Nothing is sent to the cluster. */
   stop(): void {
     this.#isKept = false;
     this.#clear();
     this.#keeper.forget(this);
   }
 
-  /** @internal The cluster has renewed it. @param sentAt `performance.now()` as that was asked for. */
+  /** @internal Records a successful renewal that was requested at the `performance.now()` time `sentAt`. */
   renewed(sentAt: number, ttlMs: number): void {
     if (!this.#isKept) return;
     this.#untilMs = Math.max(this.#untilMs, sentAt + ttlMs);
     this.#rearm();
   }
 
-  /** @internal Nothing came of keeping it alive: once more, soon. */
+  /** @internal Schedules a retry after a failed renewal. */
   notRenewed(): void {
     if (this.#isKept) this.#rearm();
   }
 
-  /** @internal It is gone. */
+  /** @internal */
   lose(reason: RaftKvError): void {
     if (!this.#isKept) return;
     this.stop();
     this.#lost.abort(reason);
-    // A program that closes its client wants its leases to end, so `onLost` is not called.
+    // Closing the client is deliberate, so `onLost` is not called.
     if (reason.code !== "CLOSED") callListener(() => this.#onLost?.(reason));
   }
 
-  /** Sets two timers: the renewal after a third of its time, and the loss when only the margin is left. */
+  /** Schedules the renewal after a third of the TTL, and the loss for when only the margin is left. */
   #rearm(): void {
     this.#clear();
     const leftMs = this.#untilMs - performance.now();
     const spentMs = this.ttlMs - leftMs;
     const untilLostMs = leftMs - this.#marginMs;
-    // The pause between two tries shrinks towards the end, or the lease would be lost during it although the cluster is back.
+    // Retries speed up near the deadline, so that the lease is not lost during a pause after the cluster recovers.
     const pauseMs = Math.min(this.ttlMs / 10, untilLostMs / 4);
     const keepInMs = Math.max(pauseMs, this.ttlMs / 3 - spentMs, 1);
     this.#keepTimer = timer(keepInMs, () => this.#keeper.renew(this));
@@ -137,7 +136,7 @@ export class Lease {
   #expire(): void {
     const leftMs = this.#untilMs - this.#marginMs - performance.now();
     if (leftMs > 0) {
-      // Times beyond what a timer takes are waited for in parts.
+      // A delay above the timer maximum takes several timers.
       this.#lossTimer = timer(leftMs, () => this.#expire());
       return;
     }

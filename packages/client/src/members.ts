@@ -8,16 +8,18 @@ import { REQUEST_NAMES, isLinearizable, toText } from "./options/options.js";
 import type { GetOptions, RequestOptions } from "./options/options.js";
 
 export interface AddMemberOptions extends RequestOptions {
-  /** Where the other members reach it, `host:port`. */
+  /** The `host:port` at which the other members reach the new member. */
   readonly peer: string;
-  /** It votes and stores the log, and has no data. False. */
+  /** Adds a witness, which votes and stores the log but holds no data. Defaults to false. */
   readonly witness?: boolean;
-  /** It stays a learner until it is promoted. False: it gets its vote by itself, once it is nearly caught up. */
+  /**
+   * Keeps the member a learner until `promote` is called. By default it becomes a voter once it has nearly caught up.
+   */
   readonly learner?: boolean;
 }
 
 export interface ForcibleOptions extends RequestOptions {
-  /** Do it also when too few of the voters that there would be are alive. False. */
+  /** Makes the change even if too few of the resulting voters are alive. Defaults to false. */
   readonly force?: boolean;
 }
 
@@ -47,8 +49,8 @@ const TRANSFER_OPTIONS = new OptionNames<TransferOptions>(
 );
 
 /**
- * The members of the cluster, and who leads it. Each method may be called again after an unknown outcome, since a change
- * that is already in force succeeds. All resolve with the members as they are then.
+ * Manages the cluster's members and leadership. Every method is safe to retry after an unknown outcome, because a
+ * change that is already in effect succeeds. Membership changes resolve with the updated member list.
  */
 export class Members {
   readonly #submit: (call: Call, options: RequestOptions) => Promise<unknown>;
@@ -59,8 +61,8 @@ export class Members {
   }
 
   /**
-   * The leader answers, and says who is alive and how far each member lags. With `serializable` any node answers, without that.
-   * @throws {RaftKvError} as `get`.
+   * Lists the members with their liveness and lag, as seen by the leader. With `consistency: "serializable"` any node
+   * may answer, and liveness and lag are omitted. Fails like `get`.
    */
   list(options: MemberListOptions = NO_OPTIONS): Promise<readonly MemberInfo[]> {
     let call: Call;
@@ -74,12 +76,12 @@ export class Members {
   }
 
   /**
-   * Expects a new node, which is then started with `--join` and an empty directory.
-   * @throws {RaftKvError} MEMBER_EXISTS, INVALID_ARGUMENT; as `put`.
+   * Registers a new member. Afterwards, start its node with `--join` and an empty data directory.
+   * @throws {RaftKvError} MEMBER_EXISTS, INVALID_ARGUMENT, and the errors of `put`.
    */
   async add(name: string, options: AddMemberOptions): Promise<readonly MemberInfo[]> {
     ADD_OPTIONS.check("members.add", options, name);
-    // JavaScript can call `add("n4")` without options.
+    // A JavaScript caller may call `add("n4")` without options.
     const { learner, peer, witness } = (options as AddMemberOptions | undefined) ?? { peer: undefined };
     const member = { name: toText("name", name), peer: toText("peer", peer) };
     const change = {
@@ -91,7 +93,7 @@ export class Members {
     return this.#change(change, options);
   }
 
-  /** Gives a learner a vote. @throws {RaftKvError} MEMBER_NOT_FOUND, MEMBER_LAGS, QUORUM_AT_RISK; as `put`. */
+  /** Makes a learner a voter. Fails like `put`, or with MEMBER_NOT_FOUND, MEMBER_LAGS or QUORUM_AT_RISK. */
   async promote(name: string, options: ForcibleOptions = NO_OPTIONS): Promise<readonly MemberInfo[]> {
     FORCIBLE_OPTIONS.check("members.promote", options, name);
     return this.#change(
@@ -100,7 +102,7 @@ export class Members {
     );
   }
 
-  /** Where the others reach it from now on. @throws {RaftKvError} MEMBER_NOT_FOUND, MEMBER_EXISTS; as `put`. */
+  /** Changes a member's peer address. Fails like `put`, or with MEMBER_NOT_FOUND or MEMBER_EXISTS. */
   async update(name: string, options: UpdateOptions): Promise<readonly MemberInfo[]> {
     UPDATE_OPTIONS.check("members.update", options, name);
     const peer = toText("peer", (options as typeof options | undefined)?.peer);
@@ -108,9 +110,9 @@ export class Members {
   }
 
   /**
-   * A leader that is removed hands over first. Looks up which server has the name, so that a late copy of the request does not
-   * take away another one that got it later. Called again after it was done, it finds nobody.
-   * @throws {RaftKvError} MEMBER_NOT_FOUND, QUORUM_AT_RISK; as `put`.
+   * Removes a member. If it is the leader, it transfers leadership first. The name is resolved to a server id up front,
+   * so a delayed request cannot remove a later member of the same name.
+   * @throws {RaftKvError} MEMBER_NOT_FOUND (also if it is already removed), QUORUM_AT_RISK, and the errors of `put`.
    */
   async remove(name: string, options: ForcibleOptions = NO_OPTIONS): Promise<readonly MemberInfo[]> {
     FORCIBLE_OPTIONS.check("members.remove", options, name);
@@ -124,7 +126,7 @@ export class Members {
     }
     const { serverId } = member;
     const { timeoutMs } = options;
-    // The list and the change share the one timeout.
+    // The lookup and the change share one timeout.
     const left =
       timeoutMs === undefined
         ? {}
@@ -134,8 +136,8 @@ export class Members {
   }
 
   /**
-   * Hands leadership over, to `to` or to whoever is best placed. Resolves with who leads then.
-   * @throws {RaftKvError} MEMBER_NOT_FOUND; TRANSFER_FAILED: the leader leads on; as `put`.
+   * Transfers leadership to the member `to`, or by default to the best candidate. Resolves with the new leader.
+   * @throws {RaftKvError} MEMBER_NOT_FOUND; TRANSFER_FAILED if the old leader stays; the errors of `put`.
    */
   async transferLeadership(options: TransferOptions = NO_OPTIONS): Promise<LeaderHint> {
     TRANSFER_OPTIONS.check("members.transferLeadership", options);

@@ -24,68 +24,67 @@ import type { NewRecord } from "./stream/records.js";
 import { CONDITIONS, toFence, toMatchSeq, toStreamName } from "./stream/stream-options.js";
 import type { AppendConditions } from "./stream/stream-options.js";
 
-/** One operation of a transaction or of an appender's batch. Made by `put`, `get`, `del`, `increment` and `append`. */
+/** An operation in a transaction or appender batch. Create one with `put`, `get`, `del`, `increment` or `append`. */
 export interface Operation<K extends Bytes = Bytes> {
   readonly op: TxnOp;
-  /** Whether keys in its result come back as text. */
+  /** Whether the keys in the result are returned as strings. */
   readonly asText: boolean;
-  /** Tells the compiler the kind of the keys. It is never set. */
+  /** Carries the key type for the compiler. It is never set. */
   readonly keys?: K;
   /** Set when the operation is a nested transaction. */
   readonly nested: Transaction | null;
 }
 
-/** A transaction as it was put together. */
 export interface Transaction {
   readonly txn: Txn;
   readonly then: readonly Operation[];
   readonly else: readonly Operation[];
 }
 
-/** What became of one operation of a transaction. */
+/** The result of one operation in a transaction. */
 export type OperationResult<K extends Bytes = Bytes> =
-  /** `previous` only if it was asked for. */
+  /** `previous` is null unless the `previous` option was set and the key existed. */
   | { readonly kind: "put"; readonly previous: KeyValue<K> | null }
   | { readonly kind: "delete"; readonly deleted: number; readonly previous: readonly KeyValue<K>[] }
   | {
       readonly kind: "get";
-      /** The first of `entries`, for a get of one key. */
+      /** The first element of `entries`, or null. It is a shortcut for single-key gets. */
       readonly kv: KeyValue<K> | null;
       readonly entries: readonly KeyValue<K>[];
       readonly more: boolean;
       readonly count: number | null;
     }
   | { readonly kind: "increment"; readonly value: number }
-  /** The records got the numbers in [first, next). */
+  /** The appended records have the sequence numbers in [first, next). */
   | { readonly kind: "append"; readonly first: number; readonly next: number; readonly timestampMs: number }
   | { readonly kind: "txn"; readonly succeeded: boolean; readonly results: readonly OperationResult<K>[] };
 
 export interface PutFields {
-  /** The lease that the key ends with. */
+  /** Attaches the key to a lease, so that it is deleted when the lease ends. */
   readonly lease?: Lease | number;
-  /** The key ends by itself after this time, unless it is put again. Beside `lease` it is ignored. */
+  /** Deletes the key after this many seconds, unless it is put again. Ignored if `lease` is set. */
   readonly ttlSeconds?: number | undefined;
-  /** Whether the result shall have what was there before. */
+  /** Includes the key's previous entry in the result. */
   readonly previous?: boolean;
-  /** Allows a key that looks like a chunk of a stream, as long as no stream has that name. */
+  /** Allows a key that has the form of a stream's chunk key, provided that no such stream exists. */
   readonly anyKey?: boolean;
 }
 
 export interface IncrementFields {
-  /** A safe integer of either sign. 1. */
+  /** The amount to add, a positive or negative safe integer. Defaults to 1. */
   readonly by?: number;
-  /** The time to live of a key that the increment creates. A key that is there keeps its own. */
+  /** The TTL to use if the increment creates the key. An existing key keeps its TTL. */
   readonly ttlSeconds?: number;
 }
 
-/** Which keys of a range are wanted, and what of them. */
+/** Filters, orders and limits the keys of a range. */
 export interface Selection {
-  /** Most keys that are wanted; none when it is absent. */
+  /** The maximum number of keys to return. By default there is no limit. */
   readonly limit?: number;
   readonly order?: "ascending" | "descending";
-  /** Values come back empty. */
+  /** Returns the keys with empty values. */
   readonly keysOnly?: boolean;
-  /** Both ends inclusive. */
+  /** This and the other revision bounds are inclusive. */
   readonly minModRevision?: number;
   readonly maxModRevision?: number;
   readonly minCreateRevision?: number;
@@ -118,7 +117,7 @@ const DELETE_FIELDS = new OptionNames<DeleteFields>(
   { ignores: [...OF_LISTINGS, ...OF_WRITES], mayBeCallback: true },
 );
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
+/** Creates an operation that sets a key. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function put<K extends Bytes>(
   key: K,
   value: Bytes,
@@ -136,7 +135,9 @@ export function put<K extends Bytes>(
   return { op: extra === undefined ? op : { ...op, extra }, asText: typeof key === "string", nested: null };
 }
 
-/** Adds to the number in a key. It counts as a put of that key. @throws {RaftKvError} INVALID_ARGUMENT. */
+/**
+ * Creates an operation that adds to the number in a key. It counts as a put. @throws {RaftKvError} INVALID_ARGUMENT.
+ */
 export function increment<K extends Bytes>(
   key: K,
   by: number | IncrementFields = 1,
@@ -146,7 +147,7 @@ export function increment<K extends Bytes>(
   return { op, asText: typeof key === "string", nested: null };
 }
 
-/** Appends records to a stream. A condition that fails refuses the whole transaction. @throws {RaftKvError} INVALID_ARGUMENT. */
+/** Creates an operation that appends records to a stream. If a condition fails, the whole transaction is rejected. */
 export function append(
   stream: Bytes,
   records: readonly NewRecord[],
@@ -171,7 +172,7 @@ export function append(
   };
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
+/** Creates an operation that reads a key or range. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function get<K extends Bytes>(
   keys: K | Range<K>,
   selection: GetFields = NO_OPTIONS,
@@ -182,7 +183,7 @@ export function get<K extends Bytes>(
   return { op: { kind: "get", ...toSelection(range, selection, countOnly) }, asText, nested: null };
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
+/** Creates an operation that deletes a key or range. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function del<K extends Bytes>(
   keys: K | Range<K>,
   fields: DeleteFields = NO_OPTIONS,
@@ -193,7 +194,7 @@ export function del<K extends Bytes>(
   return { op: { kind: "delete", range, wantPrevious: fields.previous === true }, asText, nested: null };
 }
 
-/** JavaScript can pass anything as an operation. @throws {RaftKvError} INVALID_ARGUMENT. */
+/** Rejects a value from a JavaScript caller that is not an operation. */
 export function checkOperation(given: Operation): Operation {
   if ((given as Operation | null | undefined)?.op !== undefined) return given;
   throw new RaftKvError(
@@ -202,12 +203,12 @@ export function checkOperation(given: Operation): Operation {
   );
 }
 
-/** Gives undefined for a plain put, which nodes of every version understand. @throws {RaftKvError} INVALID_ARGUMENT. */
+/** Returns undefined for a plain put, which nodes of every version support. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toPutExtra(fields: PutFields): PutExtra | undefined {
   const { anyKey, lease, ttlSeconds } = fields;
   let ttlMs = ttlSeconds === undefined || ttlSeconds === null ? 0 : toTtlMs(ttlSeconds);
   if (ttlMs !== 0 && toLeaseId(lease) !== 0) {
-    // In 0.1.0 a put had no ttlSeconds, so a program may give it the options of the lease too.
+    // In 0.1.0 a put had no ttlSeconds, so older programs may pass it the lease's options object.
     doubtOption("a key with a lease ends with that, and its ttlSeconds is ignored: give one of them");
     ttlMs = 0;
   }
@@ -222,7 +223,7 @@ export function toIncrement<Fields extends IncrementFields>(
   names: OptionNames<Fields>,
   surplus: readonly unknown[],
 ): TxnIncrement {
-  // JavaScript can pass options third, as `put` takes them. A rate limit that silently missed its time to live would never end.
+  // A JavaScript caller may pass options third, as for `put`. Ignoring them would create a key that never expires.
   if (surplus[0] !== undefined) {
     const message = "increment() takes two arguments, as in increment(key, { by: 1, ttlSeconds: 60 })";
     throw new RaftKvError("INVALID_ARGUMENT", message);
@@ -235,14 +236,14 @@ export function toIncrement<Fields extends IncrementFields>(
     throw new RaftKvError("INVALID_ARGUMENT", `by is ${shown}: a safe integer is wanted`);
   }
   const ttlMs = isFields && given.ttlSeconds !== undefined ? toTtlMs(given.ttlSeconds) : 0;
-  // Adding 0 turns -0, which would travel as a float, into 0.
+  // Adding 0 turns -0, which would be encoded as a float, into 0.
   return { kind: "increment", key: toBytes("key", key), by: by + 0, ttlMs };
 }
 
 /** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toLeaseId(lease: Lease | number | undefined): number {
   if (lease === undefined) return 0;
-  // JavaScript can pass anything here, and a key that silently missed its lease would stay for ever.
+  // An invalid lease from a JavaScript caller must not be ignored, or the key would never expire.
   const id: unknown = typeof lease === "number" ? lease : (lease as Lease | null)?.id;
   if (typeof id === "number") return toCount("lease", id, 0);
   throw new RaftKvError(
@@ -275,7 +276,7 @@ export function toSelection(
   };
 }
 
-/** One thing of a key, or of every key in a range, to be compared. */
+/** A property of a key, or of every key in a range, that a transaction can test. */
 export class Comparison<Operand> {
   readonly #compare: (relation: CompareRelation, operand: Operand) => Compare;
 
@@ -297,7 +298,7 @@ export class Comparison<Operand> {
   }
 }
 
-/** What of a key can be compared. A key that is not there has 0 for its numbers, and no value that compares. */
+/** The properties that can be compared. For a missing key the numbers are 0, and every value comparison fails. */
 export interface Comparable {
   readonly value: Comparison<Bytes>;
   readonly version: Comparison<number>;
@@ -306,7 +307,7 @@ export interface Comparable {
   readonly lease: Comparison<number>;
 }
 
-/** A compare of a range must hold for every key in it. @throws {RaftKvError} INVALID_ARGUMENT. */
+/** Starts a transaction condition. For a range, it must hold for every key. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function compare(keys: Bytes | Range): Comparable {
   checkRangeFields(keys);
   const { range } = toKeyRange(keys);

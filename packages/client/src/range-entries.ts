@@ -2,26 +2,26 @@ import { COLUMNS } from "@raftkv/protocol";
 import type { FrameKeyValues } from "@raftkv/protocol";
 import { KeyValue } from "./key-value.js";
 
-/** Filled again and again. */
+/** A scratch object that is reused for every entry. */
 const FACTS = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
 /**
- * Entries that lie next to each other in a frame are copied together, up to so many bytes: a buffer for each would take as long as all the rest. So who keeps one value
- * keeps no more than this, and not the whole frame (J).
+ * Adjacent entries are copied out of the frame in blocks of up to this size, because one buffer per entry would double
+ * the decoding time. A retained value keeps only its block in memory, not the whole frame (J).
  */
 const SHARED_BYTES = 16 * 1024;
 
-/** The keys of what is copied together, end to end. Filled again and again. */
+/** A scratch buffer for the concatenated keys of one block. */
 const KEYS = Buffer.allocUnsafeSlow(SHARED_BYTES);
 const KEYS_VIEW = new DataView(KEYS.buffer);
 
-/** What a range found, as the caller gets it. */
+/** Converts the entries of a range reply into KeyValues. */
 export function entriesFromReply({ frame, length, numbers }: FrameKeyValues, asText: boolean): KeyValue[] {
   const entries: KeyValue[] = [];
   const view = new DataView(frame.buffer, frame.byteOffset, frame.length);
   let copy = new ArrayBuffer(0);
-  /** Of what was copied, in the frame. */
+  /** The offsets of the current block in the frame. */
   let [from, to] = [0, 0];
-  /** The keys of what was copied, and where in them the next one begins. */
+  /** The concatenated keys of the current block, and the offset of the next key in that string. */
   let keys: string | null = null;
   let nextKey = 0;
   for (let at = 0; entries.length < length; at += COLUMNS) {
@@ -50,8 +50,8 @@ export function entriesFromReply({ frame, length, numbers }: FrameKeyValues, asT
 }
 
 /**
- * The keys of the entries from `first` on that end by `end`, as one string: a call for each takes several times as long. Null where a character takes several bytes, or keys are too long for
- * that: a text of as many characters as there are bytes has one of each.
+ * Decodes all keys of a block as one string, which is several times faster than decoding each key. Returns null if they
+ * overflow `KEYS` or contain a multi-byte character, since byte offsets must equal string offsets.
  */
 function keysAsText(frame: DataView, numbers: Float64Array, first: number, end: number): string | null {
   let length = 0;
@@ -66,14 +66,14 @@ function keysAsText(frame: DataView, numbers: Float64Array, first: number, end: 
   return text.length === length ? text : null;
 }
 
-/** What comes out of a `Float64Array` is a floating-point number to V8: each field that keeps one would be an object more. */
+/** Converts to a small integer if possible. V8 would otherwise allocate a heap number for each field that stores it. */
 function wholeAt(numbers: Float64Array, at: number): number {
   const number = numbers[at] as number;
   const whole = number | 0;
   return whole === number ? whole : number;
 }
 
-/** Where the last entry ends that is copied with the one at `first`. */
+/** Returns the end offset of the block that starts with the entry at `first`. */
 function endOfShared(numbers: Float64Array, first: number, from: number): number {
   let to = numbers[first + 3] as number;
   for (let at = first + COLUMNS; at < numbers.length; at += COLUMNS) {

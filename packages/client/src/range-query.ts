@@ -26,7 +26,7 @@ import type { Requests } from "./requests/requests.js";
 const BEHIND_MS = { first: 10, last: 200 };
 
 export interface RangeOptions extends GetOptions, Selection {
-  /** Most keys that are asked for at once; none but the node's own limits when it is absent. */
+  /** The maximum number of keys per request. By default only the node's own limits apply. */
   readonly pageSize?: number;
 }
 
@@ -34,22 +34,24 @@ const RANGE_OPTIONS = new OptionNames<RangeOptions>(
   { ...GET_NAMES, ...SELECTION_NAMES, pageSize: true },
   { ignores: OF_WRITES, mayBeCallback: true },
 );
-/** A program that shows one page and the total gives both calls its `limit`. A filter by revisions would make the count wrong. */
+/**
+ * `limit` is ignored, since a page and its total may share options. Revision filters are not, as they change a count.
+ */
 const COUNT_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, {
   ignores: [...OF_LISTINGS, ...OF_WRITES, "limit"],
   mayBeCallback: true,
 });
 
-/** What a range holds. */
+/** The entries of a range, or of one page of it. */
 export interface RangeResult<K extends Bytes = Bytes> {
   /** The revision at which the range was read. */
   readonly revision: number;
   readonly entries: readonly KeyValue<K>[];
-  /** Whether the limit left keys out. */
+  /** Whether the range has further keys that were not returned. */
   readonly more: boolean;
 }
 
-/** Reads ranges: as many pages as it takes, all at the revision of the first. */
+/** Reads ranges page by page, all at the revision of the first page. */
 export class RangeReader {
   readonly #requests: Requests;
   readonly #settings: Settings;
@@ -59,7 +61,7 @@ export class RangeReader {
     this.#settings = settings;
   }
 
-  /** Reads each page when it is asked for. @param method names the caller in errors. */
+  /** Fetches each page on demand. @param method the method name for error messages. */
   async *pages(
     method: string,
     keys: Range,
@@ -99,7 +101,7 @@ export class RangeReader {
     return (await this.#requests.submit(call, timeoutMs, signal)) as FoundPage;
   }
 
-  /** A later page may be asked of another node that has not reached the revision yet, so FUTURE_REVISION is retried. */
+  /** A later page may go to another node that has not reached the revision yet, so FUTURE_REVISION is retried. */
   async #nextPage(call: RangeCall, timeoutMs: number, signal: AbortSignal | null): Promise<FoundPage> {
     const endMs = performance.now() + timeoutMs;
     for (let tries = 0, leftMs = timeoutMs; ; tries += 1) {
@@ -132,7 +134,7 @@ export class RangeReader {
   }
 }
 
-/** Gives the part of a range that is read after `key`, or null when no such part is left. */
+/** Returns the part of the range that remains to be read after `key`, or null if none does. */
 function behind(key: Uint8Array, range: KeyRange, order: "ascending" | "descending"): KeyRange | null {
   const start = order === "ascending" ? (singleKey(key).end ?? key) : range.start;
   const end = order === "ascending" ? range.end : key;

@@ -3,33 +3,33 @@ import type { Bytes } from "./bytes.js";
 import type { KeyValue } from "./key-value.js";
 
 export interface PutResult<K extends Bytes = Bytes> {
-  /** The store's revision that the put made. */
+  /** The store revision that the put created. */
   readonly revision: number;
-  /** What was there before; absent unless it was asked for, null when there was nothing. */
+  /** The previous entry, or null if the key was new. It is present only with the `previous` option. */
   readonly previous?: KeyValue<K> | null;
 }
 
 export interface DeleteResult<K extends Bytes = Bytes> {
-  /** The store's revision behind the deletion; when nothing was deleted, the one that stood. */
+  /** The store revision after the deletion. It is unchanged if nothing was deleted. */
   readonly revision: number;
-  /** How many keys were deleted. */
+  /** The number of deleted keys. */
   readonly deleted: number;
-  /** What was deleted; absent unless it was asked for. */
+  /** The deleted entries. They are present only with the `previous` option. */
   readonly previous?: readonly KeyValue<K>[];
 }
 
 export interface IncrementResult {
-  /** The sum. */
+  /** The value after the increment. */
   readonly value: number;
   readonly revision: number;
 }
 
-/** A lease as the cluster sees it. */
+/** The state of a lease in the cluster, with its attached keys. */
 export interface LeaseStatus extends LeaseInfo {
   readonly keys: readonly Uint8Array[];
 }
 
-/** Which group holds which range of keys. */
+/** The mapping from key ranges to Raft groups. */
 export interface Catalog {
   readonly version: number;
   readonly routes: readonly Route[];

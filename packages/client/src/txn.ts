@@ -7,27 +7,27 @@ import { NO_OPTIONS } from "./options/option-names.js";
 import { REQUEST_OPTIONS } from "./options/options.js";
 import type { RequestOptions } from "./options/options.js";
 
-/** What became of a transaction. */
+/** The result of a committed transaction. */
 export interface TxnResult<K extends Bytes = Bytes> {
-  /** The store's revision behind it. */
+  /** The store revision after the transaction. */
   readonly revision: number;
-  /** Whether all compares held, and so `then` was carried out; else `else` was. */
+  /** True if all compares held and the `then` branch ran, and false if the `else` branch ran. */
   readonly succeeded: boolean;
-  /** One for each operation that was carried out, in their order. */
+  /** One result for each operation of that branch, in order. */
   readonly results: readonly OperationResult<K>[];
 }
 
 /** Resolves with a `TxnResult`. */
 type Commit = (transaction: Transaction, options: RequestOptions) => Promise<unknown>;
 
-/** A transaction being put together, whose keys are of the kind `K`. Each call gives a new one. */
+/** An immutable transaction builder, whose methods return a new builder. `K` is the type of its keys. */
 export class Txn<K extends Bytes = Bytes> {
   readonly #commit: Commit | null;
   readonly #compares: readonly Compare[];
   readonly #then: readonly Operation[];
   readonly #else: readonly Operation[];
 
-  /** Use `client.txn`, or `txn` for one within another. */
+  /** Use `client.txn`, or `txn` for a nested transaction. */
   constructor(
     commit: Commit | null,
     compares: readonly Compare[] = [],
@@ -40,7 +40,7 @@ export class Txn<K extends Bytes = Bytes> {
     this.#else = otherwise;
   }
 
-  /** Compares that must all hold. */
+  /** Adds compares, all of which must hold. */
   if(...compares: readonly Compare[]): Txn<K> {
     for (const one of compares) {
       if ((one as Compare | undefined)?.range === undefined)
@@ -52,22 +52,23 @@ export class Txn<K extends Bytes = Bytes> {
     return new Txn<K>(this.#commit, [...this.#compares, ...compares], this.#then, this.#else);
   }
 
-  /** What is done when they do. */
+  /** Adds operations that run if all compares hold. */
   then(...operations: readonly (Operation<K> | Txn<K>)[]): Txn<K> {
     refuseAwait(operations);
     const then = [...this.#then, ...operations.map(toOperation)];
     return new Txn<K>(this.#commit, this.#compares, then, this.#else);
   }
 
-  /** What is done when one does not. */
+  /** Adds operations that run if any compare fails. */
   else(...operations: readonly (Operation<K> | Txn<K>)[]): Txn<K> {
     const otherwise = [...this.#else, ...operations.map(toOperation)];
     return new Txn<K>(this.#commit, this.#compares, this.#then, otherwise);
   }
 
   /**
-   * Carries it out, all or nothing, at one revision.
-   * @throws {RaftKvError} as `put`; INVALID_ARGUMENT: a key is put twice, or put and deleted; LEASE_NOT_FOUND.
+   * Runs the transaction atomically, at one revision.
+   * @throws {RaftKvError} the errors of `put`, including INVALID_ARGUMENT if a key is put twice or both put and
+   * deleted.
    */
   commit(options: RequestOptions = NO_OPTIONS): Promise<TxnResult<K>> {
     try {
@@ -87,12 +88,12 @@ export class Txn<K extends Bytes = Bytes> {
   }
 }
 
-/** A transaction to stand in another. */
+/** Starts a nested transaction, to be passed to `then` or `else`. */
 export function txn<K extends Bytes = Bytes>(): Txn<K> {
   return new Txn<K>(null);
 }
 
-/** `await` calls a `then` method with two functions, and would wait for ever unless one of them is called. */
+/** Rejects `await txn` without `commit()`. `await` passes two callbacks to `then`, and would otherwise hang. */
 function refuseAwait(given: readonly unknown[]): void {
   const [, reject] = given;
   if (typeof reject !== "function") return;
@@ -100,7 +101,7 @@ function refuseAwait(given: readonly unknown[]): void {
   (reject as (error: unknown) => void)(new RaftKvError("INVALID_ARGUMENT", message));
 }
 
-/** A transaction may come from another copy of this library, so it is known by its method and not by its class. */
+/** Uses duck typing, because a transaction may come from another copy of this library. */
 function isTxn(given: Operation | Txn): given is Txn {
   return typeof (given as Partial<Txn> | null | undefined)?.build === "function";
 }

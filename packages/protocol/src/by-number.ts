@@ -1,15 +1,14 @@
 const SLOTS_MIN = 64;
-/** 2^32 by the golden ratio: numbers in a row would fill slots in a row, and each one that goes would move up all behind it. */
+/** 2^32 divided by the golden ratio. It scatters consecutive ids, which would form long runs and slow down deletion. */
 const SPREAD = 0x9e37_79b1;
 
 /**
- * What is under way, by its number: a `Map` for things that come and go all the time.
+ * A hash map from ids to short-lived objects such as in-flight requests. It uses linear probing and is at most half
+ * full.
  *
- * With V8's own `Map` they outlive their end by seconds. A map makes itself a new table each time that it is full of what was deleted, and the old table
- * keeps a reference to the new one, for iterators that may be under way. Once a table has grown old, every later one hangs on it, with all that was in them,
- * and half of the young generation is copied in each collection instead of nothing: 18 ms instead of 2 in a client with 256 puts under way.
- *
- * Open addressing with linear probing, at most half full.
+ * V8's `Map` keeps such objects alive for seconds. It allocates a new table whenever deleted entries fill the old one,
+ * and links the old table to the new one for the sake of iterators. Once one table is in the old generation, it retains
+ * all later tables and their contents. With 256 puts in flight, a minor GC then takes 18 ms instead of 2.
  */
 export class ByNumber<T extends object> {
   #numbers = new Float64Array(SLOTS_MIN);
@@ -32,12 +31,12 @@ export class ByNumber<T extends object> {
     if (this.#size * 2 > this.#items.length) this.#resize(this.#items.length * 2);
   }
 
-  /** False when it was not there. */
+  /** Returns false if the number was not in the map. */
   delete(number: number): boolean {
     return this.take(number) !== undefined;
   }
 
-  /** Gives what was there, and lets go of it. */
+  /** Removes and returns an item. */
   take(number: number): T | undefined {
     const slot = this.#slotOf(number);
     const item = this.#items[slot];
@@ -48,7 +47,7 @@ export class ByNumber<T extends object> {
     return item;
   }
 
-  /** Those that are wanted, or all, as they are now, in the order of their numbers. */
+  /** Returns a snapshot of the matching items, sorted by number. */
   values(isWanted: (item: T) => boolean = () => true): T[] {
     if (this.#size === 0) return [];
     const found: { readonly number: number; readonly item: T }[] = [];
@@ -64,7 +63,7 @@ export class ByNumber<T extends object> {
     this.#resize(SLOTS_MIN);
   }
 
-  /** Where it is, or would be. */
+  /** Returns the slot that holds the number, or the free slot where it would go. */
   #slotOf(number: number): number {
     const mask = this.#items.length - 1;
     let slot = homeOf(number, mask);
@@ -72,7 +71,7 @@ export class ByNumber<T extends object> {
     return slot;
   }
 
-  /** Moves up what lies behind a slot that became free, and would not be found past it. */
+  /** Closes the gap after a deletion by shifting back the entries that probing would otherwise miss. */
   #close(free: number): void {
     const items = this.#items;
     const numbers = this.#numbers;
@@ -102,7 +101,7 @@ export class ByNumber<T extends object> {
   }
 }
 
-/** The upper bits are those that all of the number has a part in. */
+/** The product's low bits are dropped, because they depend only on the number's low bits. */
 function homeOf(number: number, mask: number): number {
   return (Math.imul(number, SPREAD) >>> 12) & mask;
 }

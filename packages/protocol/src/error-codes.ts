@@ -1,25 +1,23 @@
 import { AUTH_ERRORS } from "./auth/auth-errors.js";
 
-/** The facts of an error that are one number each. Every code has at most one of them, and it travels as such. */
+/** The numeric details that an error can carry. Each code has at most one, so they share a field on the wire. */
 export type ErrorFact = "floor" | "revision" | "lease" | "version";
 
 export interface ErrorKind {
-  /** The code's number on the wire; null for codes that have none of their own. Never given to another code. */
+  /** The code's number on the wire, or null if it has none. Numbers are never reused. */
   readonly wire: number | null;
   /** Whether the same request may succeed if it is sent again. */
   readonly retryable: boolean;
-  /** False only where the request may have been carried out (C1). */
+  /** False only if the request may have been applied (C1). */
   readonly outcomeKnown: boolean;
-  /** What the command line exits with. */
+  /** The exit code of the CLI. */
   readonly exitCode: 2 | 3 | 4 | 5;
-  /** What the one number that travels with the code says; null when none does. */
+  /** The numeric detail that is sent with the code, or null. */
   readonly fact: ErrorFact | null;
   readonly meaning: string;
 }
 
-/**
- * Every error that a client can meet. All but OUTCOME_UNKNOWN promise that the request had no effect.
- */
+/** Every error that a client can see. All except OUTCOME_UNKNOWN guarantee that the request had no effect. */
 export const ERRORS = {
   NOT_LEADER: {
     wire: 1,
@@ -354,12 +352,12 @@ export const ERRORS = {
 
 export type ErrorCode = keyof typeof ERRORS;
 
-/** Those that travel: all but the ones that a client makes for itself. */
+/** The codes that a node can send. The others originate in the client. */
 export type WireErrorCode = Exclude<ErrorCode, "STREAM_TRIMMED" | "TLS_FAILED" | "MIXED_CLUSTERS" | "CLOSED">;
 
 /**
- * These travel as INVALID_ARGUMENT, with their place in here, from 1, as the fact. Older clients cut the connection over a number that they do
- * not know, and do not look at the fact of a code that has none.
+ * These codes are sent as INVALID_ARGUMENT, with their 1-based position in this list as the fact. Older clients close
+ * the connection on an unknown code number, but ignore the fact of INVALID_ARGUMENT.
  */
 export const MARKED_CODES: readonly ErrorCode[] = [
   "UNKNOWN_GROUP",
@@ -368,7 +366,7 @@ export const MARKED_CODES: readonly ErrorCode[] = [
   "PERMISSION_DENIED",
 ];
 
-/** What is said of each code, by a name that is not narrowed to the table. */
+/** `ERRORS` with its literal types widened. */
 const KINDS: Readonly<Record<ErrorCode, ErrorKind>> = ERRORS;
 const CODE_OF_WIRE = new Map<number, ErrorCode>();
 for (const code of Object.keys(KINDS) as ErrorCode[]) {
@@ -376,22 +374,18 @@ for (const code of Object.keys(KINDS) as ErrorCode[]) {
   if (wire !== null) CODE_OF_WIRE.set(wire, code);
 }
 
-/** The code that has this number on the wire, or null. */
 export function errorCodeOfWire(wire: number): ErrorCode | null {
   return CODE_OF_WIRE.get(wire) ?? null;
 }
 
-/** The number that `code` has on the wire; null when it has none of its own. */
 export function wireOfErrorCode(code: ErrorCode): number | null {
   return KINDS[code].wire;
 }
 
-/** What the number that travels with `code` says; null when none does. */
 export function factOfErrorCode(code: ErrorCode): ErrorFact | null {
   return KINDS[code].fact;
 }
 
-/** What is known of `code`. */
 export function kindOfErrorCode(code: ErrorCode): ErrorKind {
   return KINDS[code];
 }

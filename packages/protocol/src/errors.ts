@@ -3,8 +3,8 @@ import { kindOfErrorCode } from "./error-codes.js";
 import type { ErrorCode } from "./error-codes.js";
 
 /**
- * Where the leader is, as a node believes. Of two hints the one with the higher term is right: at most one server
- * leads in a term (§5.2 of the paper), so a hint of an older term is only stale.
+ * A node's belief about which node is the leader. At most one server leads in a term (§5.2 of the Raft paper), so the
+ * hint with the higher term wins.
  */
 export interface LeaderHint {
   readonly name: string;
@@ -13,16 +13,16 @@ export interface LeaderHint {
   readonly term: number;
 }
 
-/** What one endpoint said, for an error that several of them caused. */
+/** One endpoint's response or failure, in an error that involves several endpoints. */
 export interface EndpointReport {
   readonly address: string;
   readonly said: string;
 }
 
-/** Facts that go with an error. What is not given is null, or empty. */
+/** The optional details of an error. Omitted fields become null or empty. */
 export interface ErrorFacts {
   readonly leader?: LeaderHint | null;
-  /** Milliseconds after which another try makes sense. */
+  /** How long to wait before retrying. */
   readonly retryAfterMs?: number | null;
   /** The limit that was exceeded, in the unit that the message names. */
   readonly limit?: number | null;
@@ -33,42 +33,42 @@ export interface ErrorFacts {
   readonly nextSeq?: number | null | undefined;
   readonly fence?: string | null | undefined;
   readonly endpoints?: readonly EndpointReport[];
-  /** Overrides what the table says of the code. */
+  /** Overrides the code's default in `ERRORS`. */
   readonly retryable?: boolean;
   readonly cause?: unknown;
 }
 
-/** A program may load two copies of this package, and registered symbols are the same in all copies and vm contexts. */
+/** A program may load two copies of this package. Registered symbols are shared by all copies and vm contexts. */
 const IS_RAFTKV_ERROR = Symbol.for("raftkv.RaftKvError");
 const IS_PROTOCOL_ERROR = Symbol.for("raftkv.ProtocolError");
 
-/** Expected in operation. Callers match on `code`, never on the message. */
+/** An operational error. Match on `code`, never on the message. */
 export class RaftKvError extends Error {
   override readonly name: string = "RaftKvError";
   readonly code: ErrorCode;
-  /** Whether the same request may succeed if it is sent again, without a risk of doing it twice. */
+  /** Whether the same request may succeed if it is sent again, with no risk of applying it twice. */
   readonly retryable: boolean;
-  /** False only for OUTCOME_UNKNOWN: the request may have been, or may yet be, carried out (C1). */
+  /** False only for OUTCOME_UNKNOWN, where the request may have been applied or may still be (C1). */
   readonly outcomeKnown: boolean;
-  /** What the command line exits with. */
+  /** The exit code of the CLI. */
   readonly exitCode: number;
-  /** Who leads, when the node that refused knew. */
+  /** The current leader, if the node that rejected the request knew it. */
   readonly leader: LeaderHint | null;
   readonly retryAfterMs: number | null;
   readonly limit: number | null;
-  /** With COMPACTED: the oldest revision that can still be read. */
+  /** For COMPACTED, the oldest revision that can still be read. */
   readonly floor: number | null;
-  /** With FUTURE_REVISION: the latest. With OUTCOME_UNKNOWN: the one at which it was carried out, if that is known. */
+  /** For FUTURE_REVISION, the latest revision. For OUTCOME_UNKNOWN, the revision of the write, if known. */
   readonly revision: number | null;
-  /** With LEASE_NOT_FOUND. */
+  /** For LEASE_NOT_FOUND, the lease id. */
   readonly lease: number | null;
-  /** With CATALOG_VERSION_CONFLICT and WRONG_ROUTE: the version of the catalog. */
+  /** For CATALOG_VERSION_CONFLICT and WRONG_ROUTE, the catalog's version. */
   readonly version: number | null;
-  /** With APPEND_CONDITION: the number that the stream's next record gets. With STREAM_TRIMMED: the first that is kept. */
+  /** For APPEND_CONDITION, the stream's next sequence number. For STREAM_TRIMMED, the oldest retained one. */
   readonly nextSeq: number | null;
-  /** With APPEND_CONDITION: the stream's fence, if one is set. */
+  /** For APPEND_CONDITION, the stream's fence, if one is set. */
   readonly fence: string | null;
-  /** What each endpoint said; empty unless the error is about all of them. */
+  /** The response or failure of each endpoint. It is empty unless the error involves all endpoints. */
   readonly endpoints: readonly EndpointReport[];
 
   constructor(code: ErrorCode, message: string, facts: ErrorFacts = {}) {
@@ -90,7 +90,9 @@ export class RaftKvError extends Error {
     this.endpoints = facts.endpoints ?? [];
   }
 
-  /** Makes `instanceof` hold for the errors of other copies too. Subclasses inherit this, and keep the usual meaning. */
+  /**
+   * Makes `instanceof` work for errors from other copies of this package. Other subclasses keep the normal behavior.
+   */
   static override [Symbol.hasInstance](value: unknown): boolean {
     if (Function.prototype[Symbol.hasInstance].call(this, value)) return true;
     if (typeof value !== "object" || value === null) return false;
@@ -100,7 +102,7 @@ export class RaftKvError extends Error {
   }
 }
 
-/** The peer sent what the protocol does not allow. The connection must be cut: nothing after it can be trusted. */
+/** The peer violated the protocol. The connection must be closed, because later data cannot be trusted. */
 export class ProtocolError extends RaftKvError {
   override readonly name = "ProtocolError";
 
@@ -112,7 +114,7 @@ export class ProtocolError extends RaftKvError {
 Object.defineProperty(RaftKvError.prototype, IS_RAFTKV_ERROR, { value: true });
 Object.defineProperty(ProtocolError.prototype, IS_PROTOCOL_ERROR, { value: true });
 
-/** The errors of release 0.1.0 have no symbol, and are known by their name and fields. */
+/** Errors from version 0.1.0 have no symbol, so they are recognized by their name and fields. */
 function isUnmarked(value: object, names: readonly string[]): boolean {
   return (
     types.isNativeError(value) && names.includes(value.name) && "code" in value && "outcomeKnown" in value

@@ -14,15 +14,15 @@ import { count, describe, isCount, text } from "./wire/values.js";
 /** Path of the WebSocket upgrade on a node's client address. */
 export const CLIENT_PATH = "/v1/client";
 
-/** The versions that this code speaks, both ends included. */
+/** The supported protocol versions, inclusive. */
 export const PROTOCOL_VERSION_MIN = 1;
 export const PROTOCOL_VERSION_MAX = 4;
 
-/** From here on a frame of events may be for several watches. */
+/** The first version in which one frame of events may address several watches. */
 export const VERSION_OF_SHARED_EVENTS = 2;
-/** From here on there are streams, counters, keys with a ttl and chosen lease ids; see `needsVersion3`. */
+/** The first version with streams, counters, key TTLs and client-chosen lease ids. See `needsVersion3`. */
 export const VERSION_OF_STREAMS = 3;
-/** From here on a node may send warnings. */
+/** The first version in which a node may send warnings. */
 export const VERSION_OF_WARNINGS = 4;
 
 /** WebSocket close codes that a node uses (RFC 6455, §7.4.1). */
@@ -31,12 +31,12 @@ export const CLOSE_PROTOCOL_ERROR = 1002;
 export const CLOSE_REFUSED = 1008;
 export const CLOSE_TRY_LATER = 1013;
 
-/** Nobody is known yet when a hello comes in, so it may not be large (C7). */
+/** A hello comes from an unauthenticated client, so its size is tightly limited (C7). */
 export const HELLO_BYTES_MAX = 4096;
 
 const MAGIC = "raftkv";
 
-/** The limits as they stand in a welcome. */
+/** The order of the limits in a welcome. */
 const LIMITS_IN_ORDER = [
   "frameBytes",
   "frameRequests",
@@ -51,30 +51,30 @@ const LIMITS_IN_ORDER = [
 export interface Hello {
   readonly versionMin: number;
   readonly versionMax: number;
-  /** The cluster that the client wants; null takes any. */
+  /** The cluster that the client expects, or null to accept any. */
   readonly clusterId: string | null;
-  /** For logs. */
+  /** The client's name in the node's logs. */
   readonly clientName: string;
-  /** The ticket of an earlier login. A node that takes it says so in its welcome, and no login has to follow. */
+  /** The ticket of an earlier login. If the node accepts it, the welcome says so and no login is needed. */
   readonly ticket?: string;
 }
 
-/** The node's first message, when it takes the client. */
+/** The node's first message if it accepts the client. */
 export interface Welcome {
   readonly accepted: true;
-  /** The one version that both speak from here on. */
+  /** The negotiated protocol version. */
   readonly version: number;
   readonly clusterId: string;
   readonly nodeName: string;
   readonly leader: LeaderHint | null;
   readonly limits: Limits;
-  /** Where the members are that serve clients, as far as the node knows. */
+  /** The client addresses of the members, as far as the node knows them. */
   readonly members: readonly MemberAddress[];
-  /** The hello's ticket has logged the connection in. */
+  /** Set if the hello's ticket authenticated the connection. */
   readonly tookTicket?: true;
 }
 
-/** The node's first and last message, when it does not. */
+/** The node's only message if it rejects the client. */
 export interface Refusal {
   readonly accepted: false;
   readonly versionMin: number;
@@ -82,7 +82,7 @@ export interface Refusal {
   readonly error: RaftKvError;
 }
 
-/** What a node says of itself in a welcome. */
+/** The node's description of itself in a welcome. */
 export interface NodeIdentity {
   readonly clusterId: string;
   readonly nodeName: string;
@@ -91,7 +91,7 @@ export interface NodeIdentity {
   readonly members: readonly MemberAddress[];
 }
 
-/** A ticket is left out where it would make the hello too large. */
+/** Omits the ticket if it would make the hello too large. */
 export function encodeHello(hello: Hello): PackedFrame {
   const fields = [MAGIC, hello.versionMin, hello.versionMax, hello.clusterId, hello.clientName];
   const withTicket = hello.ticket === undefined ? null : pack([...fields, Buffer.from(hello.ticket)]);
@@ -99,8 +99,8 @@ export function encodeHello(hello: Hello): PackedFrame {
 }
 
 /**
- * Reads a client's first message. Fields behind those known here are passed over: a newer client may have some.
- * @throws {ProtocolError} it is no hello; the connection must be cut.
+ * Decodes a client's first message, ignoring extra fields that a newer client may send.
+ * @throws {ProtocolError} if the message is malformed. The connection must then be closed.
  */
 export function decodeHello(bytes: Buffer): Hello {
   if (bytes.length > HELLO_BYTES_MAX) {
@@ -116,7 +116,7 @@ export function decodeHello(bytes: Buffer): Hello {
   return ticket instanceof Uint8Array ? { ...hello, ticket: Buffer.from(ticket).toString() } : hello;
 }
 
-/** The answer to a hello, and its bytes. After a refusal the node closes the connection with CLOSE_REFUSED. */
+/** Builds and encodes the answer to a hello. After a refusal, the node closes the connection with CLOSE_REFUSED. */
 export function answerHello(
   hello: Hello,
   node: NodeIdentity,
@@ -130,7 +130,7 @@ export function answerHello(
     return refuse(new RaftKvError("UNSUPPORTED_VERSION", message));
   }
   if (hello.clusterId !== null && node.clusterId === "") {
-    // It may be about to join the cluster that the client wants, so this refusal is not for good.
+    // The node may be about to join the expected cluster, so this error is retryable.
     const message = `node ${node.nodeName} is of no cluster yet, the client wants ${hello.clusterId}`;
     return refuse(new RaftKvError("UNAVAILABLE", message));
   }
@@ -157,8 +157,8 @@ function refuse(error: RaftKvError): { readonly answer: Refusal; readonly bytes:
 }
 
 /**
- * Reads a node's first message. Fields behind those known here are passed over: a newer node may have some.
- * @throws {ProtocolError} it is neither a welcome nor a refusal, or chose a version that was not offered.
+ * Decodes a node's first message, ignoring extra fields that a newer node may send.
+ * @throws {ProtocolError} if the message is malformed or selects a version that was not offered.
  */
 export function decodeHelloAnswer(bytes: Buffer): Welcome | Refusal {
   const fields = afterMagic(bytes, 6);

@@ -1,6 +1,8 @@
 import type { KeyRange } from "./model.js";
 
-/** The range that holds `key` alone: up to the next key in byte order, which is the same with a 0 behind it. */
+/**
+ * Returns the range that contains only `key`. It ends at the next key in byte order, which is `key` plus a zero byte.
+ */
 export function singleKey(key: Uint8Array): KeyRange {
   const end = Buffer.allocUnsafe(key.length + 1);
   end.set(key);
@@ -13,7 +15,7 @@ export function isSingleKey({ start, end }: KeyRange): boolean {
   return Buffer.compare(start, end.subarray(0, start.length)) === 0;
 }
 
-/** All keys that begin with `prefix`. */
+/** Returns the range of all keys that start with `prefix`. */
 export function prefixRange(prefix: Uint8Array): KeyRange {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length -= 1;
@@ -23,7 +25,7 @@ export function prefixRange(prefix: Uint8Array): KeyRange {
   return { start: prefix, end };
 }
 
-/** The two fields of a range as it travels: nil for the one key, true for no upper bound, else the exclusive end. */
+/** Encodes a range as its start and its end. The end is nil for a single key, and true for no upper bound. */
 export function rangeToWire(range: KeyRange): readonly [Uint8Array, Uint8Array | true | null] {
   if (range.end === null) return [range.start, true];
   return [range.start, isSingleKey(range) ? null : range.end];

@@ -1,32 +1,30 @@
 import { RaftKvError } from "./errors.js";
 
-/** What a node takes (C7). It tells its clients in the welcome, so that they can refuse before they send. */
+/** A node's limits (C7). The welcome includes them, so that clients can reject an oversized request before sending. */
 export interface Limits {
-  /** Bytes of one message, in either direction; at least one largest request. */
+  /** The size of one message in either direction. It must fit the largest request. */
   readonly frameBytes: number;
-  /**
-   * Requests in one message, the operations in them counted as well; a message of one request may have
-   * `operationsInTxn` even if that is more.
-   */
+  /** The number of requests plus their operations in one message. A lone request may always have `operationsInTxn`. */
   readonly frameRequests: number;
   readonly keyBytes: number;
   readonly valueBytes: number;
-  /** Compares and operations of one transaction, both branches and nested ones counted. Also leases in a keep-alive. */
+  /**
+   * The number of compares and operations in a transaction, across all branches. It also limits leases per keep-alive.
+   */
   readonly operationsInTxn: number;
-  /** Watches that one connection may have open. */
   readonly watchesPerConnection: number;
-  /** Keys in one reply to a range; a client pages on from there. */
+  /** The number of keys in one range reply. Clients fetch the rest in further pages. */
   readonly rangeEntries: number;
-  /** An older node names none; see `appendLimitsOf`. */
+  /** Older nodes do not report this. See `appendLimitsOf`. */
   readonly append?: AppendLimits;
 }
 
-/** What one append to a stream may have. */
+/** The limits of one append to a stream. */
 export interface AppendLimits {
   readonly records: number;
-  /** Of all its encoded records. */
+  /** The total size of the encoded records. */
   readonly bytes: number;
-  /** Of one record. */
+  /** The number of headers per record. */
   readonly headers: number;
 }
 
@@ -36,9 +34,9 @@ export function appendLimitsOf(limits: Limits): AppendLimits {
   return limits.append ?? DEFAULT_APPEND_LIMITS;
 }
 
-/** Every stream keeps its fence in the small state. */
+/** Fences are short because every stream's fence is kept in the state machine's in-memory metadata. */
 export const FENCE_BYTES_MAX = 256;
-/** Every stream keeps its name there too. */
+/** Stream names are kept in the same metadata. */
 export const STREAM_NAME_BYTES_MAX = 1024;
 
 export const DEFAULT_LIMITS: Limits = {
@@ -51,24 +49,21 @@ export const DEFAULT_LIMITS: Limits = {
   rangeEntries: 10_000,
 };
 
-/** How deep transactions may stand in each other, the outermost counted. */
+/** The maximum nesting depth of transactions, counting the outermost. */
 export const TXN_DEPTH_MAX = 4;
 
-/** Leases and sessions longer than ten years are a mistake. */
+/** A lease or session TTL of more than ten years is assumed to be a mistake. */
 export const TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;
 
-/** Deadlines go into timers, and those of 2^31 ms or more fire at once (J). */
+/** Deadlines become timers, and a timer of 2^31 ms or more fires immediately (J). */
 export const DEADLINE_MS_MAX = 2 ** 31 - 1;
 
-/** More than a put, a get or a range takes beside its keys and its value, the frame around it included. */
+/** An upper bound on the size of a put, get or range without its keys and value, including the enclosing frame. */
 export const REQUEST_OVERHEAD_BYTES = 128;
 
 const FRAME_BYTES_MAX = 2 ** 30;
 
-/**
- * Takes limits as they were configured, or as they came over the wire.
- * @throws {RaftKvError} INVALID_ARGUMENT, naming the limit and what it may be.
- */
+/** Validates configured or received limits. @throws {RaftKvError} INVALID_ARGUMENT, naming the allowed range. */
 export function checkLimits(limits: Limits): Limits {
   atLeastOne("frameRequests", limits.frameRequests);
   atLeastOne("keyBytes", limits.keyBytes);

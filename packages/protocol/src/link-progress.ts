@@ -1,31 +1,34 @@
-/** What a socket of Node.js tells of the bytes that go through it. */
+/** The byte counters of a Node.js socket. */
 export interface ByteCounts {
   readonly bytesWritten?: number;
   readonly writableLength?: number;
 }
 
-/** Of a socket, by which Node.js itself knows one that does something. Under TLS there is the connection's own below it. */
+/** A socket's internal handle, which Node.js also uses to detect activity. Under TLS, `_parent` is the TCP handle. */
 interface Handle {
   readonly writeQueueSize?: number;
   readonly _parent?: Handle;
 }
 
-/** How much the system has not taken of the write under way; with TLS also what is encrypted and waits behind that. */
+/** Returns the bytes of the current write that the OS has not accepted yet, including queued TLS ciphertext. */
 function leftOf(handle: Handle | null | undefined): number | undefined {
   const left = handle?.writeQueueSize;
   return left === undefined ? undefined : left + (handle?._parent?.writeQueueSize ?? 0);
 }
 
 /**
- * Whether what is written to a connection goes on its way, asked now and then. A ping waits behind what a slow link takes its time for: where no answer comes meanwhile, the
- * other end may be there all the same.
+ * Detects, by polling, whether written data is still draining. On a slow link a ping queues behind that data, so a
+ * missing pong does not prove that the peer is gone.
  */
 export class LinkProgress {
-  /** Of writes that are through, while others wait; null: none waited when it was looked at. */
+  /** The bytes of completed writes at the last poll, or null if no write was pending then. */
   #sent: number | null = null;
   #left = 0;
 
-  /** Since this was asked last. What the system took while nothing else waited says nothing: it does so without anybody at the other end. */
+  /**
+   * Returns whether a backlog has shrunk since the last call. Without a backlog, the OS accepts data even for a dead
+   * peer.
+   */
   hasMoved(stream: ByteCounts): boolean {
     const { bytesWritten = 0, writableLength = 0 } = stream;
     const sent = writableLength === 0 ? null : bytesWritten - writableLength;

@@ -1,10 +1,10 @@
-// The data model that a client asks in and the state machine carries out: ranges, compares, transactions, routes.
-// It has types alone, so the state machine shares it without loading anything of the protocol.
+// The data model shared by clients and the state machine: ranges, compares, transactions and routes. It contains only
+// types, so the state machine can use it without loading the protocol.
 
 /** Keys in [start, end), in byte order. */
 export interface KeyRange {
   readonly start: Uint8Array;
-  /** Null: no upper bound. */
+  /** Null means no upper bound. */
   readonly end: Uint8Array | null;
 }
 
@@ -13,8 +13,8 @@ export type CompareNumberTarget = "version" | "create" | "mod" | "lease";
 export type CompareTarget = "value" | CompareNumberTarget;
 
 /**
- * Holds when it does for every key in the range. Where no key is, the numbers are taken for 0, and a compare of values
- * does not hold, whatever its relation.
+ * A condition that must hold for every key in the range. If the range has no keys, the numbers count as 0 and every
+ * value comparison fails.
  */
 export type Compare =
   | {
@@ -30,21 +30,21 @@ export type Compare =
       readonly operand: number;
     };
 
-/** What a range asks for, in a transaction and outside. The bounds on revisions include them. */
+/** The parameters of a range read, inside or outside a transaction. The revision bounds are inclusive. */
 export interface RangeSelection {
   readonly range: KeyRange;
-  /** Most keys that are wanted; 0: no limit. */
+  /** The maximum number of keys, or 0 for no limit. */
   readonly limit: number;
   readonly order: "ascending" | "descending";
-  /** Values come back empty. */
+  /** Whether to return the keys with empty values. */
   readonly keysOnly: boolean;
-  /** Only the number of keys comes back. */
+  /** Whether to return only the number of keys. */
   readonly countOnly: boolean;
   readonly minModRevision: number;
-  /** 0: no upper bound. */
+  /** 0 means no upper bound. */
   readonly maxModRevision: number;
   readonly minCreateRevision: number;
-  /** 0: no upper bound. */
+  /** 0 means no upper bound. */
   readonly maxCreateRevision: number;
 }
 
@@ -52,43 +52,43 @@ export interface TxnPut {
   readonly kind: "put";
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** The lease that the key is attached to; 0: none. */
+  /** The lease to attach the key to, or 0. */
   readonly lease: number;
-  /** Whether the result has the key-value that was there before. */
+  /** Whether to return the previous entry. */
   readonly wantPrevious: boolean;
-  /** Absent from a plain put, which every version understands. */
+  /** Absent for a plain put, which every version supports. */
   readonly extra?: PutExtra;
 }
 export interface PutExtra {
-  /** The key ends by itself after this much log time; 0: it does not. Not beside a lease. */
+  /** The key's TTL in log time, or 0. It cannot be combined with a lease. */
   readonly ttlMs: number;
-  /** The key must be there, and keeps its value. */
+  /** Whether to keep the current value. The key must exist. */
   readonly keepValue: boolean;
-  /** The key must be there, and keeps its lease or its due time. */
+  /** Whether to keep the current lease or expiry time. The key must exist. */
   readonly keepLease: boolean;
-  /** The key may have the shape of a chunk's, unless a stream has that name. An import brings old keys back so. */
+  /** Allows a key in the form of a chunk key if no such stream exists. Imports use this to restore old keys. */
   readonly anyKey: boolean;
 }
-/** Adds to the decimal number that a key holds. An absent key counts as 0. */
+/** Adds to the decimal number in a key. A missing key counts as 0. */
 export interface TxnIncrement {
   readonly kind: "increment";
   readonly key: Uint8Array;
-  /** A safe integer of either sign. */
+  /** A positive or negative safe integer. */
   readonly by: number;
-  /** Counts only if the increment creates the key; 0: none. */
+  /** The TTL to use if the increment creates the key, or 0. */
   readonly ttlMs: number;
 }
-/** Appends records to a stream, as one chunk. It creates a stream that is not there. */
+/** Appends records to a stream as one chunk, creating the stream if needed. */
 export interface TxnAppend {
   readonly kind: "append";
   readonly name: Uint8Array;
-  /** At least one record, as `encodeRecords` writes them. */
+  /** One or more records, encoded by `encodeRecords`. */
   readonly records: Uint8Array;
-  /** The number that the first record must get; null: any. */
+  /** The sequence number that the first record must get, or null for any. */
   readonly matchSeq: number | null;
-  /** Empty: none. */
+  /** The fencing token, which is empty if there is none. */
   readonly fence: Uint8Array;
-  /** The client's own time; null asks for the leader's. In the log it is the earlier of both. */
+  /** The client's timestamp, or null to use the leader's. The log gets the earlier of the two. */
   readonly timestampMs: number | null;
 }
 export interface TxnDelete {
@@ -98,24 +98,24 @@ export interface TxnDelete {
 }
 export interface TxnGet extends RangeSelection {
   readonly kind: "get";
-  /** Absent from a plain get, which every version understands. */
+  /** Absent for a plain get, which every version supports. */
   readonly extra?: GetExtra;
 }
 export type SortTarget = "key" | "version" | "create" | "mod" | "value";
 export interface GetExtra {
-  /** The revision to read; 0: the present, with the transaction's writes so far. */
+  /** The revision to read, or 0 for the current state including the transaction's earlier writes. */
   readonly revision: number;
-  /** What `order` is about. Entries that are equal in it come by ascending key. */
+  /** The field that `order` sorts by. Ties are sorted by ascending key. */
   readonly sortBy: SortTarget;
-  /** The count is that of the whole range, whatever the limit and the bounds on revisions, as in etcd. */
+  /** Whether to count the whole range, ignoring the limit and the revision bounds, as etcd does. */
   readonly countAll: boolean;
 }
 /**
- * As in etcd, every compare, of nested transactions too, is judged by what was there before the outermost transaction.
- * Reads see the writes before them.
+ * As in etcd, all compares, including nested ones, see the state before the outermost transaction. Reads see the
+ * transaction's earlier writes.
  */
 export interface Txn {
-  /** All must hold for `then` to be carried out, else `else` is. */
+  /** If all compares hold, `then` runs. Otherwise `else` runs. */
   readonly compares: readonly Compare[];
   readonly then: readonly TxnOp[];
   readonly else: readonly TxnOp[];
@@ -125,68 +125,68 @@ export interface NestedTxn extends Txn {
 }
 export type TxnOp = TxnPut | TxnDelete | TxnGet | NestedTxn | TxnIncrement | TxnAppend;
 
-/** One route of the whole catalog as it is to be. */
+/** One route of a new catalog. */
 export interface RouteChange {
-  /** Of a route that there is; 0 for a new one. */
+  /** The id of an existing route, or 0 for a new one. */
   readonly routeId: number;
   readonly start: Uint8Array;
-  /** Null: no upper bound. */
+  /** Null means no upper bound. */
   readonly end: Uint8Array | null;
   readonly groupId: number;
 }
 
-/** A number that is 0 sets no limit. */
+/** The settings of a stream. A value of 0 means no limit. */
 export interface StreamSettings {
   /** The leader trims records that are older than this. */
   readonly keepMs: number;
-  /** The leader trims whole chunks, but never the newest, until the records take no more than this. */
+  /** The leader trims whole chunks to stay within this size, but never trims the newest chunk. */
   readonly keepBytes: number;
   readonly keepRecords: number;
   /** The leader deletes the stream once it has been empty for this long. */
   readonly deleteEmptyMs: number;
-  /** While a fence is set, appends that carry none are refused too. */
+  /** While a fence is set, also rejects appends that carry no token. */
   readonly requireFence: boolean;
 }
 
 export interface StreamInfo extends StreamSettings {
   readonly name: Uint8Array;
-  /** Differs from that of every earlier stream of this name. */
+  /** An id that differs from that of every earlier stream with this name. */
   readonly id: number;
-  /** The number of the oldest record that is not trimmed; `next` if there is none. */
+  /** The sequence number of the oldest retained record, or `next` if the stream is empty. */
   readonly first: number;
   readonly next: number;
-  /** What the encoded records take, from the chunk that holds `first` on. */
+  /** The encoded size of the records, starting at the chunk that contains `first`. */
   readonly bytes: number;
-  /** 0 while the stream is empty. */
+  /** The timestamp of the oldest record, or 0 if the stream is empty. */
   readonly firstTimestampMs: number;
-  /** 0 before the first append. */
+  /** The timestamp of the last append, or 0 if there was none. */
   readonly lastTimestampMs: number;
-  /** Empty: none. */
+  /** The fencing token, which is empty if there is none. */
   readonly fence: Uint8Array;
 }
 
 export type StreamChange =
   | {
       readonly kind: "create";
-      /** Those that are left out stay as they are. */
+      /** Omitted settings are left unchanged. */
       readonly settings: Partial<StreamSettings>;
       readonly ifExists: "update" | "refuse";
-      /** The number of the first record, if the stream is new. */
+      /** The sequence number of the first record, if the stream is new. */
       readonly startSeq: number;
     }
-  /** An empty fence clears it. A stream that is not there is created. */
+  /** Sets the fence, or clears it if `fence` is empty. A missing stream is created. */
   | { readonly kind: "fence"; readonly fence: Uint8Array }
-  /** Records below `seq` go. */
+  /** Removes the records below `seq`. */
   | { readonly kind: "trim"; readonly seq: number }
   | { readonly kind: "delete" };
 
-/** Asks for the chunk that holds a number, or for the first one at or after a time. */
+/** Selects the chunk that contains a sequence number, or the first chunk at or after a time. */
 export interface StreamSeek {
   readonly by: "seq" | "time";
   readonly at: number;
 }
 
-/** What a role may do with the keys of a range. */
+/** A role's access to a range of keys. */
 export interface Permission {
   readonly access: "read" | "write" | "readwrite";
   readonly range: KeyRange;

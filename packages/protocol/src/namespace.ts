@@ -21,12 +21,12 @@ const BEGIN_WITH_KEY: ReadonlySet<unknown> = new Set([
 ]);
 
 /**
- * The keys below a prefix, as if there were no others and no prefix: requests get it on their way out, and replies lose it on
- * their way in. What names no keys stays as it is, and so does the catalog.
+ * A view of the keys under a prefix. It adds the prefix to requests and strips it from replies. Requests without keys,
+ * and the catalog, pass through unchanged.
  */
 export class Namespace {
   readonly prefix: Buffer;
-  /** The first key behind them; null: none is. */
+  /** The exclusive end of the namespace, or null if it has no upper bound. */
   readonly #end: Uint8Array | null;
 
   constructor(prefix: Uint8Array) {
@@ -38,12 +38,12 @@ export class Namespace {
     return Buffer.concat([this.prefix, key]);
   }
 
-  /** One without an end stops where the namespace does. */
+  /** Prefixes a range. An unbounded range ends where the namespace ends. */
   range({ start, end }: KeyRange): KeyRange {
     return { start: this.key(start), end: end === null ? this.#end : this.key(end) };
   }
 
-  /** Changes a request that is about to be sent, and returns it. */
+  /** Prefixes the keys of a request in place, and returns it. */
   request(request: WireRequest): WireRequest {
     const [, op] = request;
     if (BEGIN_WITH_KEY.has(op)) request[3] = this.key(request[3] as Uint8Array);
@@ -65,7 +65,7 @@ export class Namespace {
       case Op.txn:
         return { ...reply, results: reply.results.map((result) => this.#result(result)) };
       case Op.leaseTimeToLive: {
-        // A lease may have keys outside as well.
+        // A lease may also have keys outside the namespace.
         const { length } = this.prefix;
         const own = reply.keys.filter((key) => this.prefix.equals(key.subarray(0, length)));
         return { ...reply, keys: own.map((key) => key.subarray(length)) };
@@ -85,7 +85,7 @@ export class Namespace {
     }
   }
 
-  /** Two fields of a request, see `rangeToWire`. */
+  /** Prefixes the two fields that `rangeToWire` produces. */
   #range(fields: unknown[], at: number): void {
     const end = fields[at + 1];
     fields[at] = this.key(fields[at] as Uint8Array);
@@ -93,7 +93,7 @@ export class Namespace {
     else if (end !== null) fields[at + 1] = this.key(end as Uint8Array);
   }
 
-  /** Three fields, see `txnToWire`. */
+  /** Prefixes the keys in the three fields that `txnToWire` produces. */
   #txn(fields: unknown[], at: number): void {
     const [compares, then, otherwise] = fields.slice(at) as [unknown[][], unknown[][], unknown[][]];
     for (const compare of compares) this.#range(compare, 2);
@@ -128,7 +128,7 @@ export class Namespace {
     return { ...kv, key: kv.key.subarray(this.prefix.length) };
   }
 
-  /** Each key begins further behind in the frame; one that is shorter than that is a node's mistake, and empty. */
+  /** Advances each key's start offset past the prefix. A shorter key, which only a faulty node sends, becomes empty. */
   #shorten({ numbers }: FrameKeyValues): void {
     for (let at = 0; at < numbers.length; at += COLUMNS)
       numbers[at] = Math.min((numbers[at] as number) + this.prefix.length, numbers[at + 1] as number);

@@ -1,4 +1,4 @@
-/** What a request asks for. A reply that answers it in full carries the same number. */
+/** The operation codes of requests. A successful reply carries the same code. */
 export const Op = {
   put: 1,
   get: 2,
@@ -64,8 +64,8 @@ export const NODE_FRAME_WATCH_END = 4;
 export const NODE_FRAME_MEMBERS = 5;
 export const NODE_FRAME_WARNING = 6;
 
-/** Of a key with its value, see WireKeyValue. */
+/** The number of fields in a `WireKeyValue`. */
 export const ENTRY_FIELDS = 6;
 
-/** Stands where a reply that answers in full has its operation. */
+/** An error reply has this in place of the operation code. */
 export const REPLY_ERROR = 0;

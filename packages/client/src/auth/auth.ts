@@ -15,12 +15,12 @@ export type Access = Permission["access"];
 
 export interface AuthStatus {
   readonly enabled: boolean;
-  /** Counts the changes of users and roles. */
+  /** Increases with every change to users or roles. */
   readonly authRevision: number;
 }
 
 export interface EnableAuthOptions extends RequestOptions {
-  /** Turns it on although the members talk to each other over a network without TLS. */
+  /** Enables authentication even though the members communicate over a network without TLS. */
   readonly force?: boolean;
 }
 
@@ -28,8 +28,9 @@ const ENABLE_OPTIONS = new OptionNames<EnableAuthOptions>({ ...REQUEST_NAMES, fo
 const ACCESSES: ReadonlySet<unknown> = new Set<Access>(["read", "write", "readwrite"]);
 
 /**
- * The cluster's users and roles. While authentication is on these methods are for the role `root`, but a user may look at itself and
- * its roles. Changes fail as `put` does and questions as `get`, and both with the codes that are named.
+ * Manages the cluster's users and roles. While authentication is enabled, these methods require the `root` role, except
+ * that a user may read their own account and roles. Besides the codes listed on each method, changes can fail like
+ * `put` and queries like `get`.
  */
 export class Auth {
   readonly #submit: (call: Call, options: RequestOptions) => Promise<unknown>;
@@ -44,7 +45,7 @@ export class Auth {
     this.#namespace = namespace;
   }
 
-  /** Who the cluster takes this client for; null for nobody. It shows a wrong password while authentication is still off. */
+  /** Returns this client's user name, or null. It detects a wrong password even while authentication is disabled. */
   async whoami(options: RequestOptions = NO_OPTIONS): Promise<string | null> {
     REQUEST_OPTIONS.check("auth.whoami", options);
     return this.#submit(WHOAMI_CALL, options) as Promise<string | null>;
@@ -55,7 +56,10 @@ export class Auth {
     return { enabled, authRevision };
   }
 
-  /** @throws {RaftKvError} USER_NOT_FOUND, NOT_GRANTED: there is no user `root` with the role `root`; PEERS_NOT_SECURED. */
+  /**
+   * Enables authentication.
+   * @throws {RaftKvError} USER_NOT_FOUND or NOT_GRANTED if no user `root` has the role `root`; PEERS_NOT_SECURED.
+   */
   async enable(options: EnableAuthOptions = NO_OPTIONS): Promise<void> {
     ENABLE_OPTIONS.check("auth.enable", options);
     await this.#submit(authChangeCall({ kind: "enable", force: options.force === true }), options);
@@ -65,12 +69,12 @@ export class Auth {
     await this.#change("disable", { kind: "disable" }, options);
   }
 
-  /** @param password null for a user who comes by certificate only. @throws {RaftKvError} USER_EXISTS. */
+  /** Adds a user. With a null password, the user can log in only by certificate. @throws {RaftKvError} USER_EXISTS. */
   async addUser(name: string, password: Bytes | null, options: RequestOptions = NO_OPTIONS): Promise<void> {
     await this.#change("addUser", { kind: "userAdd", ...withPassword(name, password) }, options);
   }
 
-  /** The user's logins and tickets end with it. @throws {RaftKvError} USER_NOT_FOUND. */
+  /** Changes a password, which invalidates the user's logins and tickets. @throws {RaftKvError} USER_NOT_FOUND. */
   async setPassword(
     name: string,
     password: Bytes | null,
@@ -108,12 +112,16 @@ export class Auth {
     await this.#change("addRole", { kind: "roleAdd", name: toName("role", name) }, options);
   }
 
-  /** Its users lose it. @throws {RaftKvError} ROLE_NOT_FOUND, ROOT_NEEDED. */
+  /** Deletes a role and removes it from all users. @throws {RaftKvError} ROLE_NOT_FOUND, ROOT_NEEDED. */
   async deleteRole(name: string, options: RequestOptions = NO_OPTIONS): Promise<void> {
     await this.#change("deleteRole", { kind: "roleDelete", name: toName("role", name) }, options);
   }
 
-  /** Replaces what the role had for exactly these keys. In a namespace they lie within it. @throws {RaftKvError} ROLE_NOT_FOUND. */
+  /**
+   * Sets a role's access to a key or range, replacing any earlier permission for exactly that range. On a namespaced
+   * client, `keys` are relative to the namespace.
+   * @throws {RaftKvError} ROLE_NOT_FOUND.
+   */
   async allow(
     role: string,
     access: Access,
@@ -128,13 +136,15 @@ export class Auth {
     await this.#change("allow", { kind: "roleAllow", name: toName("role", role), permission }, options);
   }
 
-  /** Takes back what `allow` gave for exactly these keys. @throws {RaftKvError} ROLE_NOT_FOUND, NOT_GRANTED. */
+  /**
+   * Removes the permission that `allow` set for exactly these keys. @throws {RaftKvError} ROLE_NOT_FOUND, NOT_GRANTED.
+   */
   async deny(role: string, keys: Bytes | Range, options: RequestOptions = NO_OPTIONS): Promise<void> {
     const range = this.#rangeOf(keys);
     await this.#change("deny", { kind: "roleDeny", name: toName("role", role), range }, options);
   }
 
-  /** The ranges have whole keys, also in a namespace. */
+  /** Lists all roles. Their ranges contain full keys, even on a namespaced client. */
   async roles(options: RequestOptions = NO_OPTIONS): Promise<readonly RoleInfo[]> {
     return (await this.#query("roles", { kind: "roles" }, options)).roles.map(ownRole);
   }

@@ -2,17 +2,17 @@ import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX, RaftKvError } from "@raftkv/pr
 import { toBytes } from "../bytes.js";
 import type { Bytes } from "../bytes.js";
 
-/** A function is asked each time that the password is needed, so it can give one that was changed. */
+/** A password, or a function that is called whenever the password is needed, which allows rotating it. */
 export type Password = Bytes | (() => Bytes | Promise<Bytes>);
 
-/** The password lies in a closure, where no inspection and no JSON finds it. */
+/** The password is kept in a closure, so that neither `inspect` nor `JSON.stringify` reveals it. */
 export interface Credentials {
   readonly user: string;
-  /** @throws {RaftKvError} LOGIN_FAILED: the caller's function failed, or gave no password. */
+  /** @throws {RaftKvError} LOGIN_FAILED if the caller's function threw or returned no valid password. */
   password(): Promise<Uint8Array>;
 }
 
-/** Checks the options `user` and `password` of `connect`; null without either. @throws {RaftKvError} INVALID_ARGUMENT. */
+/** Validates the `user` and `password` options. Returns null if neither is set. */
 export function toCredentials(user: string | undefined, password: Password | undefined): Credentials | null {
   if (user === undefined && password === undefined) return null;
   if (user === undefined || password === undefined) {
@@ -32,10 +32,12 @@ async function ask(password: () => Bytes | Promise<Bytes>): Promise<Uint8Array> 
   }
 }
 
-/** Returns a copy. @throws {RaftKvError} INVALID_ARGUMENT, which never shows what was given. */
+/**
+ * Returns a copy of the password. @throws {RaftKvError} INVALID_ARGUMENT, whose message never contains the password.
+ */
 export function toPassword(password: unknown): Uint8Array {
   const bytes = toBytes("password", password);
-  // An empty one is what a variable gives that nobody has set.
+  // An empty password usually comes from an unset variable, so it is rejected.
   if (bytes.length > 0 && bytes.length <= PASSWORD_BYTES_MAX) return Uint8Array.from(bytes);
   throw new RaftKvError("INVALID_ARGUMENT", `a password has 1 to ${PASSWORD_BYTES_MAX} bytes`);
 }

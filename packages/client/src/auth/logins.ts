@@ -9,29 +9,28 @@ import type { Connection } from "../transport/connection.js";
 import type { Credentials } from "./credentials.js";
 
 const RETRY_MS = { first: 50, last: 1_000 };
-/** A connection waits so long for the ticket that another one is earning, whose node may stand still. */
+/** How long a connection waits for another connection's password login, whose node may be stalled. */
 const TICKET_WAIT_MS = 1_000;
-/** A ticket is renewed no sooner and no later than this, whatever a node says of its time (C6). */
+/** Bounds on the delay before a ticket is renewed, whatever TTL the node reports (C6). */
 const RENEW_MS = { soonest: 50, latest: 3_600_000 };
 
 export interface LoginsOwner {
-  /** A number that no other request has. */
   nextRequestId(): number;
-  /** Any connection that is open. */
   anyConnection(): Connection | null;
 }
 
 /**
- * Logs a client's connections in. The password earns a ticket, which every member takes and which is renewed in time. So a node
- * hashes the password once in the life of a client, and not when all clients come back after a failover.
+ * Authenticates a client's connections. A password login returns a ticket, which every member accepts and which is
+ * renewed before it expires. The cluster therefore hashes the password only once per client, and not again when all
+ * clients reconnect after a failover.
  */
 export class Logins {
-  /** Why the latest login was refused for good; null if it was not. */
+  /** The error with which the latest login failed permanently, or null. */
   failure: RaftKvError | null = null;
   readonly #credentials: Credentials;
   readonly #timeoutMs: number;
   readonly #owner: LoginsOwner;
-  /** A connection has one login at a time, which all share who need it. */
+  /** The login in progress on each connection. Concurrent callers share it. */
   readonly #underWay = new Map<Connection, Promise<RaftKvError | null>>();
   readonly #timers = new Set<Timer>();
   #ticket: string | null = null;
@@ -46,16 +45,17 @@ export class Logins {
   }
 
   /**
-   * A new connection shows this in its hello, since a further round trip to a new leader waits behind the writes of all clients that were
-   * quicker. Null after a refusal, which only a login clears.
+   * The ticket that a new connection sends in its hello. A separate login request to a new leader would queue behind
+   * the writes of faster clients. It is null from a rejected login until the next successful one.
    */
   get ticket(): string | null {
     return this.failure === null ? this.#ticket : null;
   }
 
   /**
-   * Resolves with the error if the cluster refuses the password, and never rejects. Null does not promise a login: authentication may
-   * be off, or the node unable to tell. A request that needs the login is refused then, and has this called again.
+   * Resolves with the error if the cluster rejects the password, and never rejects. Null does not guarantee a login:
+   * authentication may be off, or the node may be unable to check. A request that needs the login is then rejected,
+   * which triggers another call of this method.
    */
   logIn(connection: Connection, isRenewal = false): Promise<RaftKvError | null> {
     const joined = this.#underWay.get(connection);
@@ -89,7 +89,7 @@ export class Logins {
     if (this.#ticket === null && this.#byPassword !== null)
       await this.#pause(TICKET_WAIT_MS, this.#byPassword);
     const ticket = this.#ticket;
-    // A ticket that is refused stays until the password has earned another, since the node may only lag.
+    // A rejected ticket is kept until a password login replaces it, because the node may just be lagging.
     if (ticket !== null && (await this.#isTaken(connection, { kind: "ticket", ticket }))) return;
     const byPassword = this.#credentials
       .password()
@@ -107,7 +107,7 @@ export class Logins {
   async #isTaken(connection: Connection, proof: LoginProof): Promise<boolean> {
     try {
       const { enabled, ticket, user } = await this.#ask(connection, proof);
-      // A node that has just started may know of no user yet. It needs no login then, and is spared the password.
+      // A node that has just started may not know any users yet. It needs no login, so the password is not sent.
       if (!enabled && proof.kind === "ticket") return true;
       return user === this.#credentials.user && (ticket !== null || proof.kind === "ticket");
     } catch (error) {
@@ -142,7 +142,7 @@ export class Logins {
     this.#cancel(this.#renewal);
     this.#renewal = this.#after(delayMs, () => {
       if (this.failure !== null) return;
-      // A new ticket replaces this timer. Without one there is another try before the old ticket ends.
+      // A new ticket replaces this timer. If none arrives, the timer retries before the old ticket expires.
       this.#renewIn(retryMs, retryMs);
       const connection = this.#owner.anyConnection();
       if (connection !== null) void this.logIn(connection, true);
@@ -161,7 +161,7 @@ export class Logins {
     });
   }
 
-  /** No timer outlives the client (C4). */
+  /** Starts a timer that `close` cancels (C4). */
   #after(delayMs: number, then: () => void): Timer | null {
     if (this.#closed) return null;
     const timer = setTimeout(() => {

@@ -6,26 +6,26 @@ import type { Call } from "./call.js";
 import { TxnCall } from "./txn-call.js";
 import { WriteCall } from "./write-call.js";
 
-/** The records of an append got the numbers in [first, next). */
+/** The result of an append. Its records have the sequence numbers in [first, next). */
 export interface AppendResult {
   readonly first: number;
   readonly next: number;
-  /** That of the last record. */
+  /** The timestamp of the last record. */
   readonly timestampMs: number;
-  /** The store's revision that the append made. */
+  /** The store revision that the append created. */
   readonly revision: number;
 }
 
-/** Says to which stream records go, and on what conditions. */
+/** The stream to append to, and the conditions of the append. */
 export type AppendTarget = Pick<TxnAppend, "name" | "fence" | "matchSeq">;
 
 /** A call whose result is an `AppendResult`. */
 export interface RecordsCall extends Call {
-  /** Gives the timestamp that the part at an index got, once the call has its result. */
+  /** Returns the timestamp that was assigned to the part at `index`. */
   timestampOf(index: number, result: AppendResult): number;
 }
 
-/** Makes the call that appends all parts or none. */
+/** Creates a call that appends all parts atomically. */
 export function appendCall(target: AppendTarget, parts: readonly [Part, ...Part[]]): RecordsCall {
   return parts.length === 1 ? new AppendCall(target, parts[0]) : new PartsCall(target, parts);
 }
@@ -75,7 +75,7 @@ class AppendCall extends WriteCall implements RecordsCall {
   }
 }
 
-/** Records with several timestamps of their own travel as a transaction with an append for each. */
+/** Sends records with different explicit timestamps as one transaction, with one append per timestamp. */
 class PartsCall extends TxnCall implements RecordsCall {
   readonly #parts: readonly Part[];
   #timestamps: readonly number[] = [];

@@ -3,7 +3,7 @@ import type { AuthChange, AuthQuery, KeyRange } from "@raftkv/protocol";
 import { rangeFault } from "./call.js";
 import type { Call } from "./call.js";
 
-/** Its result is the reply itself. */
+/** The call resolves with the raw reply. */
 export function authChangeCall(change: AuthChange): Call {
   const range = rangeIn(change);
   return {
@@ -18,7 +18,7 @@ export function authChangeCall(change: AuthChange): Call {
   };
 }
 
-/** Its result is the reply itself, whose bytes are views of the frame. */
+/** The call resolves with the raw reply, whose byte arrays are views into the frame. */
 export function authQueryCall(query: AuthQuery): Call {
   return {
     op: Op.authQuery,
@@ -32,7 +32,7 @@ export function authQueryCall(query: AuthQuery): Call {
   };
 }
 
-/** Its result is the name of the connection's user, or null. */
+/** The call resolves with the name of the connection's user, or null. */
 export const WHOAMI_CALL: Call = {
   op: Op.login,
   route: "linearizable",

@@ -3,32 +3,32 @@ import type { ErrorReply, KeyRange, Limits, Op, Reply, WireRequest } from "@raft
 import type { Connection } from "../transport/connection.js";
 import type { Route } from "../transport/leader-finder.js";
 
-/** What a slow link of a megabyte a second brings in 16 ms: nobody minds to wait for that. */
+/** The size up to which a write counts as small. A slow link of 1 MB/s transfers this much in 16 ms. */
 export const SMALL_BYTES = 16 * 1024;
 
-/** What one request asks for, with its arguments already checked: how it travels, and what its reply means. */
+/** A request with validated arguments. It defines how the request is routed and encoded, and how its reply is read. */
 export interface Call {
   readonly op: Op;
   readonly route: Route;
-  /** Whether it changes anything, and so must not be sent twice on a guess (C1). */
+  /** Whether the call changes state. If so, it must not be resent blindly when its outcome is unknown (C1). */
   readonly isWrite: boolean;
-  /** It changes something, and done twice does no more than done once: it needs no session to be sent again (C1). */
+  /** Whether repeating the write has no further effect, so that it can be resent without a session (C1). */
   readonly isIdempotent: boolean;
-  /** It stands in no session, nor in a frame with one. No session remembers its answer then, so a write is never sent again on a guess. */
+  /** Whether the call is sent in a frame without a session. The cluster then cannot deduplicate a resent write. */
   readonly isOutsideSessions?: boolean;
-  /** A write with more than `SMALL_BYTES`: where there is not room for all, smaller ones go first (C5). */
+  /** Whether this is a write of more than `SMALL_BYTES`. When the send window is short, smaller ones go first (C5). */
   readonly isBulk?: boolean;
-  /** A node that speaks an older version of the protocol would not understand it. */
+  /** Whether the call needs protocol version 3 or later. */
   readonly isOfVersion3?: boolean;
-  /** Refuses here what the node would refuse, so that nothing of it is sent. */
+  /** Returns the error with which a node would reject the call, so that the call is never sent. */
   fault(limits: Limits): RaftKvError | null;
-  /** @param predecessor the write that must come before it in the session; 0: none. */
+  /** @param predecessor the write of the session that must be applied before this one, or 0. */
   toWire(id: number, deadlineMs: number, predecessor: number): WireRequest;
-  /** What the caller gets; undefined when the reply is to something else. */
+  /** Converts the reply into the caller's result. Returns undefined if the reply is for a different operation. */
   resultOf(reply: Exclude<Reply, ErrorReply>, connection: Connection): unknown;
 }
 
-/** @returns null when the bytes are no more than the cluster takes. */
+/** Returns TOO_LARGE if the key or value exceeds the cluster's limit, and null otherwise. */
 export function bytesFault(key: Uint8Array, value: Uint8Array | null, limits: Limits): RaftKvError | null {
   if (key.length > limits.keyBytes) return tooLarge("key", key.length, limits.keyBytes);
   if (value !== null && value.length > limits.valueBytes) {
@@ -37,14 +37,13 @@ export function bytesFault(key: Uint8Array, value: Uint8Array | null, limits: Li
   return null;
 }
 
-/** What follows the longest key at once is one byte longer, and a range may begin or end there, as that of a single key does. */
+/** A bound may be one byte longer than the longest key, because the range of a single key ends at key + "\0". */
 export function rangeFault({ start, end }: KeyRange, limits: Limits): RaftKvError | null {
   const bytesMax = limits.keyBytes + 1;
   if (start.length <= bytesMax && (end === null || end.length <= bytesMax)) return null;
   return bytesFault(start, null, limits) ?? (end === null ? null : bytesFault(end, null, limits));
 }
 
-/** @param records are encoded. */
 export function appendBytesFault(records: Uint8Array, limits: Limits): RaftKvError | null {
   const { bytes } = appendLimitsOf(limits);
   return records.length > bytes ? appendTooLarge(records.length, "bytes", bytes, "append-bytes") : null;

@@ -11,7 +11,7 @@ import type { DeleteOptions, GetOptions } from "../options/options.js";
 import type { Call } from "./call.js";
 import { DeleteCall, GetCall, IncrementCall, PutCall } from "./point-calls.js";
 
-// Each of these checks the arguments of a method of `Client` and makes its call, or throws INVALID_ARGUMENT.
+// Each function validates the arguments of a `Client` method and creates its call, or throws INVALID_ARGUMENT.
 
 export function putCall(key: Bytes, value: Bytes, options: PutOptions): Call {
   if (options === NO_OPTIONS) return new PutCall(toBytes("key", key), toBytes("value", value), 0, null);

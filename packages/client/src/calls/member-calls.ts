@@ -12,7 +12,7 @@ import type { Call } from "./call.js";
 
 type Answer = Exclude<Reply, ErrorReply>;
 
-/** What operators ask about the members and the leader. */
+/** The base class of administrative calls about membership and leadership. */
 abstract class MemberCall implements Call {
   abstract readonly op: Op;
   abstract toWire(id: number, deadlineMs: number): WireRequest;
@@ -25,7 +25,7 @@ abstract class MemberCall implements Call {
     return true;
   }
 
-  /** What is as it should be already is done: so each may be sent again. */
+  /** A change that is already in effect succeeds, so these calls are safe to resend. */
   get isIdempotent(): boolean {
     return true;
   }
@@ -87,7 +87,7 @@ export class LeaderTransferCall extends MemberCall {
     this.#to = to;
   }
 
-  /** Without a name it is not: whoever it went to would hand leadership on. */
+  /** A transfer without a target is not idempotent, because the new leader would transfer leadership again. */
   override get isIdempotent(): boolean {
     return this.#to !== null;
   }
@@ -117,7 +117,7 @@ export class LeaderLeasesSetCall extends MemberCall {
   readonly op = Op.leaderLeasesSet;
   readonly #marginPercent: number | null;
 
-  /** @param marginPercent null switches leases off. */
+  /** @param marginPercent null turns leader leases off. */
   constructor(marginPercent: number | null) {
     super();
     this.#marginPercent = marginPercent;

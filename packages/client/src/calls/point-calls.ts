@@ -16,13 +16,13 @@ import { SMALL_BYTES, bytesFault, rangeFault } from "./call.js";
 import type { Call } from "./call.js";
 import { WriteCall } from "./write-call.js";
 
-// Puts and gets are nearly everything there is: one object each, and no closures.
+// Puts and gets are the hot path, so each call allocates one object and no closures.
 
 export class PutCall extends WriteCall implements Call {
   readonly #key: Uint8Array;
   readonly #value: Uint8Array;
   readonly #lease: number;
-  /** Null: the previous key-value is not wanted. Else whether its key is to come back as text. */
+  /** Whether the previous key is returned as a string, or null if the previous entry was not requested. */
   readonly #previousAsText: boolean | null;
   readonly #extra: PutExtra | undefined;
 
@@ -82,7 +82,7 @@ export class PutCall extends WriteCall implements Call {
 
 export class GetCall implements Call {
   readonly #key: Uint8Array;
-  /** As the caller gave it, for the result. */
+  /** The key in the form that the caller passed, which the result reuses. */
   readonly #givenKey: Bytes;
   readonly #linearizable: boolean;
   readonly #revision: number;
@@ -121,7 +121,7 @@ export class GetCall implements Call {
   resultOf(reply: Exclude<Reply, ErrorReply>): unknown {
     if (reply.op !== Op.get) return undefined;
     if (reply.value === null) return null;
-    // The one copy (J): what the caller keeps must not keep the whole frame alive.
+    // The value is copied so that the caller's result does not keep the whole frame in memory (J).
     return new KeyValue(this.#givenKey, new Uint8Array(reply.value), reply);
   }
 }

@@ -6,24 +6,22 @@ import { entriesFromReply } from "../range-entries.js";
 import { rangeFault } from "./call.js";
 import type { Call } from "./call.js";
 
-/** What one page of a range asks for. */
 export interface RangePage extends RangeSelection {
   readonly linearizable: boolean;
-  /** 0: the latest. */
+  /** The revision to read at, or 0 for the latest. */
   readonly revision: number;
 }
 
-/** What one page found. */
 export interface FoundPage {
   readonly revision: number;
   readonly entries: readonly KeyValue[];
   readonly more: boolean;
   readonly count: number | null;
-  /** As bytes, in which it is what it was also where the keys are text. */
+  /** The last key as raw bytes, because decoding a key to a string can be lossy. */
   readonly lastKey: Uint8Array | null;
 }
 
-/** One page of a range. Its result is a `FoundPage`. */
+/** Reads one page of a range, and resolves with a `FoundPage`. */
 export class RangeCall implements Call {
   readonly #page: RangePage;
   readonly #asText: boolean;
@@ -37,7 +35,7 @@ export class RangeCall implements Call {
     return Op.range;
   }
 
-  /** A revision is asked of the leader alone: who gave one page of it holds on to it for the next, another node may have compacted it. */
+  /** Reads at a fixed revision go to the leader, which pins it between pages. Other nodes may have compacted it. */
   get route(): Route {
     const { linearizable, revision } = this.#page;
     if (!linearizable) return "serializable";

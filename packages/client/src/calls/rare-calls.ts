@@ -18,7 +18,7 @@ import type { Call } from "./call.js";
 
 type Answer = Exclude<Reply, ErrorReply>;
 
-/** A call of which there are never many, put together from its parts. */
+/** A generic call for infrequent operations, where allocating closures does not matter. */
 class RareCall implements Call {
   readonly op: Op;
   readonly isWrite: boolean;
@@ -37,7 +37,7 @@ class RareCall implements Call {
     this.#result = result;
   }
 
-  /** Leases, sessions and the catalog are the leader's, to ask about as well. */
+  /** Only the leader serves leases, sessions and the catalog, even for reads. */
   get route(): Route {
     return "write";
   }
@@ -59,7 +59,7 @@ class RareCall implements Call {
   }
 }
 
-/** The reply's fields, without what belongs to the protocol alone. */
+/** Returns the reply without its protocol fields. */
 function fieldsOf(reply: Answer): unknown {
   const { requestId: _id, op: _op, ...fields } = reply;
   return fields;
@@ -73,7 +73,7 @@ export function leaseRevokeCall(lease: number): Call {
   return new RareCall(Op.leaseRevoke, true, (id, ms) => leaseRevokeRequest(id, ms, lease), fieldsOf);
 }
 
-/** Done twice it does no more than done once, so it is no write to be careful with. */
+/** A keep-alive is safe to repeat, so it is not treated as a write. */
 export function leaseKeepAliveCall(leases: readonly number[]): Call {
   return new RareCall(Op.leaseKeepAlive, false, (id, ms) => leaseKeepAliveRequest(id, ms, leases), fieldsOf);
 }
@@ -96,7 +96,7 @@ export function leaseListCall(): Call {
   return new RareCall(Op.leaseList, false, leaseListRequest, result);
 }
 
-/** One that is opened twice leaves a session that nobody uses, and which expires. */
+/** This call is safe to repeat, because a duplicate only leaves an unused session that expires. */
 export function sessionOpenCall(ttlMs: number): Call {
   return new RareCall(Op.sessionOpen, false, (id, ms) => sessionOpenRequest(id, ms, ttlMs), fieldsOf);
 }

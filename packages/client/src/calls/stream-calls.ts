@@ -20,7 +20,7 @@ import type { Call } from "./call.js";
 
 const NO_KEY = new Uint8Array(0);
 
-/** A call about streams or lifetimes. Its result is the reply itself, whose bytes are views of the frame. */
+/** A call about streams or key TTLs. It resolves with the raw reply, whose byte arrays are views into the frame. */
 class ReplyCall implements Call {
   readonly op: Op;
   readonly route: Route;
@@ -30,7 +30,7 @@ class ReplyCall implements Call {
   readonly toWire: (id: number, deadlineMs: number) => WireRequest;
   readonly #key: Uint8Array;
 
-  /** @param key the longest bytes that the request has, which must fit into a frame. */
+  /** @param key the longest name or prefix in the request, which is checked against the key size limit. */
   constructor(op: Op, route: Route, key: Uint8Array, toWire: ReplyCall["toWire"]) {
     this.op = op;
     this.route = route;
@@ -70,7 +70,7 @@ export function streamListCall(page: Parameters<typeof streamListRequest>[2]): C
   );
 }
 
-/** Only the leader has the log's time. */
+/** This call goes to the leader, because only the leader knows the current log time. */
 export function expiryListCall(after: Uint8Array | null): Call {
   return new ReplyCall(Op.expiryList, "write", NO_KEY, (id, ms) => expiryListRequest(id, ms, after));
 }

@@ -16,15 +16,15 @@ import { SMALL_BYTES, appendBytesFault, bytesFault, rangeFault } from "./call.js
 import type { Call } from "./call.js";
 import { WriteCall } from "./write-call.js";
 
-/** The call for a transaction that stands alone. */
+/** Creates the call for a transaction that is not part of an appender. */
 export function txnCall(transaction: Transaction): Call {
   return isReadOnly(transaction.txn) ? new ReadTxnCall(transaction) : new TxnCall(transaction);
 }
 
-/** A transaction, also a batch of an appender. Its result is a `TxnResult`. */
+/** A transaction or an appender's batch. It resolves with a `TxnResult`. */
 export class TxnCall extends WriteCall implements Call {
   readonly #txn: Transaction;
-  /** These two are known from `fault` on, which comes before it is sent. */
+  /** `fault` sets these two fields, and always runs before the call is sent. */
   isBulk = false;
   isOfVersion3 = false;
 
@@ -59,7 +59,7 @@ export class TxnCall extends WriteCall implements Call {
   }
 }
 
-/** One that writes nothing, which every node answers as a get. */
+/** A read-only transaction, which any node can answer like a get. */
 class ReadTxnCall extends TxnCall {
   override get route(): Route {
     return "linearizable";
@@ -69,18 +69,18 @@ class ReadTxnCall extends TxnCall {
     return false;
   }
 
-  /** In a frame with a session a node takes it for a write there, and its number, a read's, for one of that (F3). */
+  /** In a frame with a session, the node would mistake this read's request id for that of a session write (F3). */
   get isOutsideSessions(): boolean {
     return true;
   }
 }
 
-/** As it travels, with the largest numbers that it may have. */
+/** Returns the wire request with the largest possible ids, so that its size is an upper bound. */
 export function sizedWire(call: Call): WireRequest {
   return call.toWire(Number.MAX_SAFE_INTEGER, 0, Number.MAX_SAFE_INTEGER);
 }
 
-/** Of the whole of it. */
+/** Checks the operation count and the size of the whole transaction. */
 export function txnSizeFault(wire: WireRequest, bytes: number, limits: Limits): RaftKvError | null {
   const operations = requestWeight(wire) - 1;
   const limit = limits.operationsInTxn;
@@ -93,9 +93,9 @@ export function txnSizeFault(wire: WireRequest, bytes: number, limits: Limits): 
   return new RaftKvError("TOO_LARGE", message, { limit: limits.frameBytes });
 }
 
-/** @param depth how many it is in, itself counted. */
+/** @param depth the nesting level, which is 1 for the outermost transaction. */
 function txnFault(txn: Txn, limits: Limits, depth = 1): RaftKvError | null {
-  // A node cuts the connection for one that is much too deep, and once more each time that it comes again, with all that was under way beside it.
+  // A node closes the connection if the nesting is far too deep. Every retry would then fail other requests too.
   if (depth > TXN_DEPTH_MAX) {
     const message = `transactions stand more than ${TXN_DEPTH_MAX} deep in each other`;
     return new RaftKvError("INVALID_ARGUMENT", message);
@@ -131,7 +131,7 @@ function operationFault(op: TxnOp, limits: Limits, depth: number): RaftKvError |
   }
 }
 
-/** A reply that does not fit the operations is a node's mistake; what is missing is taken for text. */
+/** If a faulty node returns a result without a matching operation, its keys are returned as strings. */
 function resultsOf(results: readonly TxnOpResult[], branch: Transaction["then"]): OperationResult[] {
   return results.map((result, i) => {
     const operation = branch[i];

@@ -6,9 +6,9 @@ import type { WatchFeed } from "../watch/watch-feed.js";
 import { rangeFault } from "./call.js";
 import type { Call } from "./call.js";
 
-/** Whom the placing of a watch tells what, in the turn in which it happens: events may come right behind the reply. */
+/** Hooks for registering a watch. They are called synchronously, because events may directly follow the reply. */
 export interface WatchPlaces {
-  /** It is being sent. @returns a number that no watch had before. */
+  /** Called each time the request is sent. Returns a new watch id. */
   sending(feed: WatchFeed): number;
   placed(
     feed: WatchFeed,
@@ -17,7 +17,7 @@ export interface WatchPlaces {
   ): void;
 }
 
-/** Asks a node to send a watch what it has not seen yet. */
+/** Registers a watch on a node, starting at the first revision that the watch has not seen. */
 export class WatchCall implements Call {
   readonly #feed: WatchFeed;
   readonly #places: WatchPlaces;
@@ -32,7 +32,7 @@ export class WatchCall implements Call {
     return Op.watch;
   }
 
-  /** Any node has the events, but one that has lost the leader hears of none. */
+  /** Any node has the events, but a node that is cut off from the leader would receive no new ones. */
   get route(): Route {
     return "linearizable";
   }
@@ -52,7 +52,7 @@ export class WatchCall implements Call {
   toWire(id: number, deadlineMs: number): WireRequest {
     const watchId = this.#places.sending(this.#feed);
     this.#watchId = watchId;
-    // With progress marks a watch that sees few events does not fall behind what is compacted.
+    // Progress notifications keep a quiet watch from falling behind the compacted revision.
     const { query, nextRevision: fromRevision } = this.#feed;
     return watchRequest(id, deadlineMs, { ...query, watchId, fromRevision, progress: true });
   }

@@ -1,6 +1,6 @@
 import type { Route } from "../transport/leader-finder.js";
 
-/** What the writes of keys and records share: each goes to the leader, and is sent again only in a session (C1). */
+/** The base class of key and record writes. They go to the leader and are resent only within a session (C1). */
 export abstract class WriteCall {
   get route(): Route {
     return "write";

@@ -1,7 +1,7 @@
-/** A batch that fails runs its handlers again, so a larger one is tried only after this many commits. */
+/** A failed batch reruns its handlers, so the limit grows only after this many successful commits. */
 const COMMITS_UNTIL_GROWTH = 100;
 
-/** How many records a consumer puts into one transaction: `batchSize`, or fewer while such batches fail. */
+/** The number of records that a consumer puts in one transaction: `batchSize`, or fewer after a batch has failed. */
 export class BatchLimit {
   readonly #max: number;
   #commits = 0;

@@ -5,21 +5,22 @@ import type { Lease } from "../lease.js";
 import type { RequestOptions } from "../options/options.js";
 import type { RecipeClient } from "../recipes/recipe-client.js";
 
-/** Another copy takes over this long after the worker died. A lease that is lost by mistake costs at most a repeated handler. */
+/** A standby takes over this long after the active copy dies. Losing the lease by mistake only repeats a handler. */
 const TTL_SECONDS = 3;
-/** A consumer without records gives its lease up, so that it costs the cluster nothing, and its restart waits for nothing. */
+/** An idle consumer releases its lease after this time, so it costs the cluster nothing and can restart at once. */
 const IDLE_MS = 10_000;
 const REVOKE_MS = 1_000;
-/** Records wait while a lease is asked for, and one that comes later has lost half of its time. */
+/** The timeout of a grant. Records wait for the grant, and a later one would have used up half of its TTL. */
 const GRANT_MS = 1_500;
-/** A copy that got no lease works without one for this long before it asks again. */
+/** How long a copy that was denied a lease works without one before it asks again. */
 const UNCLAIMED_MS = 30_000;
-/** These say that a grant was late, as in an election, so it is tried once more. */
+/** These codes mean that the grant was delayed, for example by an election, so it is retried once. */
 const LATE = new Set(["LEASE_NOT_FOUND", "OUTCOME_UNKNOWN", "TIMEOUT", "UNAVAILABLE"]);
 
 /**
- * The lease by which one copy of a consumer tells the others that it works. Its id stands in the position, so that a consumer
- * needs no other key and no further permission. It only saves work: the position makes each record count once (C12).
+ * The lease with which one copy of a consumer shows the other copies that it is active. The lease id is stored in the
+ * position, so a consumer needs no extra key or permission. The lease only avoids duplicate work; the position alone
+ * ensures that each record takes effect once (C12).
  */
 export class Claim {
   readonly #client: RecipeClient;
@@ -29,7 +30,7 @@ export class Claim {
   #revoked: Promise<void> = Promise.resolve();
   #unclaimedUntilMs = 0;
   #hasWarned = false;
-  /** The id of this copy's latest lease, even if that is given up; 0 before the first, and while it works without one. */
+  /** The id of this copy's latest lease, even after its release. It is 0 if no lease was granted. */
   id = 0;
 
   constructor(client: RecipeClient, options: RequestOptions) {
@@ -37,12 +38,12 @@ export class Claim {
     this.#options = options;
   }
 
-  /** Whether this copy has its lease, or goes without one for now. */
+  /** Whether this copy holds its lease or is temporarily allowed to work without one. */
   get mayWork(): boolean {
     return this.#lease === null ? performance.now() < this.#unclaimedUntilMs : this.#lease.remainingMs > 0;
   }
 
-  /** Whether `worker` is the lease of another copy, and alive. */
+  /** Returns whether `worker` is a live lease of another copy. */
   async isOfAnother(worker: number): Promise<boolean> {
     if (worker === 0 || worker === this.id) return false;
     try {
@@ -54,7 +55,7 @@ export class Claim {
     }
   }
 
-  /** Takes a lease if the cluster gives one. A consumer does not depend on it. */
+  /** Acquires a lease if possible. If the cluster grants none, the consumer continues without one. */
   async hold(): Promise<void> {
     if (!this.mayWork) {
       void this.release();
@@ -88,7 +89,7 @@ export class Claim {
     this.releaseAfter(IDLE_MS, () => {});
   }
 
-  /** Replaces the time at which the lease is given up. */
+  /** Schedules the release of the lease, replacing any earlier schedule. */
   releaseAfter(ms: number, onRelease: () => void): void {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => {
@@ -97,7 +98,7 @@ export class Claim {
     }, ms);
   }
 
-  /** It never fails: a lease that could not be revoked expires. */
+  /** Never rejects, because a lease that cannot be revoked expires anyway. */
   release(): Promise<void> {
     clearTimeout(this.#timer);
     if (this.#lease !== null) this.#revoked = this.#lease.revoke({ timeoutMs: REVOKE_MS }).catch(() => {});

@@ -10,11 +10,11 @@ import type { StreamContext } from "../stream/stream-context.js";
 import { Consumer } from "./consumer.js";
 import type { RecordHandler } from "./consumer.js";
 
-/** `from` counts only while there is no position, and `follow` is on by default. */
+/** Options for `Stream.consume`. `from` applies only if no position is stored yet, and `follow` defaults to true. */
 export interface StreamConsumeOptions extends Omit<StreamReadOptions, "limit" | "maxBytes" | "order"> {
-  /** Most records that share one transaction, if so many are waiting and fit into it. 1. */
+  /** The maximum number of waiting records that are handled in one transaction. Defaults to 1. */
   readonly batchSize?: number;
-  /** A handler that takes longer for one record counts as hung, and a copy that stands by runs it too. 20,000 ms. */
+  /** If the handler takes longer than this for one record, a standby copy takes over. Defaults to 20,000 ms. */
   readonly takeOverMs?: number;
 }
 
@@ -25,7 +25,7 @@ const CONSUME_OPTIONS = new OptionNames<StreamConsumeOptions>({
 });
 const TAKE_OVER_MS = 20_000;
 
-/** Checks the arguments of `Stream.consume`, and runs the consumer. */
+/** Validates the arguments of `Stream.consume` and runs the consumer. */
 export async function consume(
   stream: { readonly context: StreamContext; readonly name: Uint8Array },
   position: Bytes,
@@ -36,7 +36,7 @@ export async function consume(
   if (typeof handler !== "function")
     throw new RaftKvError("INVALID_ARGUMENT", `the handler is ${typeof handler}: a function is wanted`);
   const { batchSize, follow = true, takeOverMs } = options;
-  // A field of the program's own, such as `limit`, must not become an option of the reading.
+  // Unrelated fields of the caller's object, such as `limit`, must not be passed on as read options.
   const reading = Object.entries(options).filter(([name]) => Object.hasOwn(FOLLOW_NAMES, name));
   const consumer = new Consumer({
     ...stream,

@@ -13,10 +13,12 @@ import { PositionKey } from "./position-key.js";
 import { behind, isSame, parsePosition, stillAt, textOf } from "./position.js";
 import type { Position } from "./position.js";
 
-/** Has the effect of one record through `tx`. Like any body of `stm` it may run again, and then its earlier writes are dropped. */
+/**
+ * Processes one record, writing through `tx`. Like an `stm` body it may be rerun, which discards its earlier writes.
+ */
 export type RecordHandler = (record: StreamRecord, tx: Stm) => unknown;
 
-/** The arguments of `consume` as they were checked. */
+/** The validated arguments of `consume`. */
 export interface Job {
   readonly context: StreamContext;
   readonly name: Uint8Array;
@@ -28,21 +30,23 @@ export interface Job {
 }
 
 const AGAIN_MS = 100;
-/** A copy that stands by looks this often while records wait. */
+/** The interval at which a standby copy polls while records are waiting. */
 const STANDBY_MS = 250;
 const FIRST: Start = { by: "first", at: 0 };
 
-/** Carries an error that ends the consumer, whatever its class and code, past the retries. */
+/** Wraps an error that must stop the consumer, so that the retry logic ignores its class and code. */
 class RecordFailure extends Error {
   constructor(cause: unknown, { seq }: StreamRecord) {
     super(`the record ${seq} has failed`, { cause });
-    // The program gets the very thing that it threw, and only an object that is not frozen can carry the number.
+    // The original error is rethrown. If it is a primitive or frozen, a warning reports the record instead.
     if (!(cause === Object(cause) && Reflect.set(Object(cause), "recordSeq", seq)))
       process.emitWarning(`a consumer ends: ${this.message}`, { code: "RAFTKV_CONSUMER_FAILED" });
   }
 }
 
-/** One copy of a consumer. It follows the stream from the stored position, and works on a record unless another copy does. */
+/**
+ * One copy of a consumer. It reads the stream from the stored position and handles records unless another copy does.
+ */
 export class Consumer {
   readonly #job: Job;
   readonly #key: PositionKey;
@@ -61,7 +65,6 @@ export class Consumer {
     this.#endSeq = job.plan.endSeq;
   }
 
-  /** See `Stream.consume`. */
   async run(): Promise<void> {
     const { context, plan } = this.#job;
     try {
@@ -72,7 +75,7 @@ export class Consumer {
           plan.signal?.throwIfAborted();
           if (plan.follow && context.closed.aborted && isOfClosing(error)) return;
           if (error instanceof RecordFailure) throw error.cause;
-          // The position tells whether a commit of unknown outcome was carried out.
+          // After a commit with an unknown outcome, rereading the position shows whether it was applied.
           if (!plan.follow || !mayPass(error)) throw error;
           this.#setbacks.failed(error as RaftKvError);
           await delay(AGAIN_MS, {});
@@ -83,13 +86,13 @@ export class Consumer {
     }
   }
 
-  /** Consumes from the stored position on. Resolves with false when that must be read again, and with true at the end. */
+  /** Consumes from the stored position. Returns true when finished, and false if the position must be reread. */
   async #consume(): Promise<boolean> {
     const { context, name, plan } = this.#job;
     const found = await this.#key.settle();
     if (found === null) return !(await this.#awaitStream());
     let { position } = found;
-    // The end stays where the tail was at first, or a copy that stands by might never reach it.
+    // The end is fixed at the tail that was seen first. Otherwise a standby copy might never reach it.
     if (!plan.follow) this.#endSeq = Math.min(this.#endSeq, found.stream.next);
     if (position.next >= found.stream.next) this.#setbacks.passed();
     const onwards = { ...plan, from: startOf(position), id: found.stream.id, endSeq: this.#endSeq };
@@ -108,7 +111,9 @@ export class Consumer {
     return true;
   }
 
-  /** Resolves with false if the consumer ends before a stream has a record for it. @throws {RaftKvError} STREAM_NOT_FOUND. */
+  /**
+   * Waits for the stream's first record. Returns false if the read ends first. @throws {RaftKvError} STREAM_NOT_FOUND.
+   */
   async #awaitStream(): Promise<boolean> {
     const { context, name, plan } = this.#job;
     this.#setbacks.passed();
@@ -117,7 +122,7 @@ export class Consumer {
     return false;
   }
 
-  /** Stands by while another copy works, and then names this one in the position. Resolves with false if that has changed. */
+  /** Waits until no other copy is active, then records this copy as the worker. Returns false if the position moved. */
   async #takeTurn(position: Position): Promise<boolean> {
     const claim = this.#claim;
     for (;;) {
@@ -136,12 +141,12 @@ export class Consumer {
     }
   }
 
-  /** Resolves with the position behind the batch, or with null if nothing was written and the batch is to be formed anew. */
+  /** Returns the position after the batch, or null if nothing was written and the batch must be rebuilt. */
   async #commit(batch: readonly StreamRecord[], from: Position): Promise<Position | null> {
     const { context, key, plan } = this.#job;
     const last = batch.at(-1) as StreamRecord;
     const to = behind(last, from.stream);
-    // The position is read in the transaction of the effect, so of two copies with the same record one commits (C12).
+    // The position is read in the handler's transaction, so only one copy can commit a given record (C12).
     const body = async (tx: Attempt): Promise<boolean> => {
       const kv = await tx.get(key);
       const stored = kv === null ? null : parsePosition(kv);
@@ -152,7 +157,7 @@ export class Consumer {
       return true;
     };
     try {
-      // A slow handler uses up the transaction's time, and its requests must not fail for that.
+      // A slow handler uses up the transaction's timeout, so each request still gets a full timeout of its own.
       const patience = { timeoutMs: plan.timeoutMs, requestMsMin: plan.timeoutMs, signal: plan.signal };
       if (!(await transact(context.stm, body, patience))) return null;
     } catch (error) {
@@ -175,19 +180,19 @@ export class Consumer {
     try {
       await handler(record, tx);
     } catch (error) {
-      // An outage that the handler meets through `tx` is the consumer's to outlast.
+      // If a request made through `tx` fails because of an outage, the consumer retries instead of stopping.
       throw tx.hasFailedWith(error) && mayPass(error) ? error : new RecordFailure(error, record);
     } finally {
       this.#claim.idle();
     }
   }
 
-  /** Returns if another try at the batch's records may succeed, and throws otherwise. */
+  /** Handles a failed commit. Returns if retrying the records may succeed, and throws otherwise. */
   #refused(batch: readonly StreamRecord[], error: unknown): void {
     const [first] = batch as [StreamRecord];
     const isLost: boolean = error instanceof LostTransactionError;
     if (!(error instanceof RaftKvError) || (!isLost && mayPass(error))) throw error;
-    // A refusal does not say which record it is about, so only a single one is blamed.
+    // The error does not identify a record, so the batch shrinks until a single record can be blamed.
     if (batch.length > 1) this.#limit.lowerTo(isLost ? 1 : Math.ceil(batch.length / 2));
     else if (isLost && this.#job.plan.follow)
       this.#setbacks.failed(new RaftKvError("TIMEOUT", `at the record ${first.seq}, ${error.message}`));
@@ -204,7 +209,7 @@ function mayPass(error: unknown): boolean {
   return error instanceof RaftKvError && (error.retryable || !error.outcomeKnown);
 }
 
-/** Whether the closing of the client may have caused the error. It ends the calls that a handler makes too. */
+/** Returns whether closing the client may have caused the error. Closing also fails the handler's own calls. */
 function isOfClosing(error: unknown): boolean {
   if (!(error instanceof RecordFailure)) return error instanceof RaftKvError;
   const { cause } = error;

@@ -13,16 +13,16 @@ import { behind, digestOf, isSame, parsePosition, textOf } from "./position.js";
 import type { Position, Stored } from "./position.js";
 
 const NOWHERE: Position = { next: 0, timestampMs: null, digest: null, stream: null, fromTimestampMs: null };
-/** A stream that may be under import is looked at this often. After so many looks without a new record, it is taken as it is. */
+/** How often to poll a stream that may be being imported, and after how many polls without growth to stop waiting. */
 const IMPORT = { lookMs: 250, looks: 20 };
 
-/** The key of a consumer's position, and what it means for the stream that has the name now (C12). */
+/** Reads and writes a consumer's position, and maps it onto the stream that currently has the name (C12). */
 export class PositionKey {
   readonly key: Uint8Array;
   readonly options: RequestOptions;
   readonly #context: StreamContext;
   readonly #name: Uint8Array;
-  /** The consumer's plan, made for single looks at the stream. */
+  /** The consumer's read plan, adapted for one-off linearizable reads. */
   readonly #plan: ReadPlan;
 
   constructor(context: StreamContext, name: Uint8Array, key: Uint8Array, plan: ReadPlan) {
@@ -33,13 +33,13 @@ export class PositionKey {
     this.#plan = { ...plan, follow: false, linearizable: true };
   }
 
-  /** @throws {RaftKvError} NOT_A_NUMBER; as `get`. */
+  /** @throws {RaftKvError} NOT_A_NUMBER, and the errors of `get`. */
   async read(): Promise<Stored | null> {
     const kv = await this.#context.stm.client.get(this.key, this.options);
     return kv === null ? null : parsePosition(kv);
   }
 
-  /** Resolves with false if the key is not `old` any more. */
+  /** Writes the position. Returns false if the key has changed since `old` was read. */
   async write(position: Position, worker: number, old: KeyValue | null): Promise<boolean> {
     const { succeeded } = await this.#context.stm.client
       .txn()
@@ -50,9 +50,9 @@ export class PositionKey {
   }
 
   /**
-   * Sees to it that the key holds a position in the present stream, and gives both. It gives null where there is no stream, or
-   * an empty one that ends before the position. An older position is left as it is then, since its records may yet be imported.
-   * @throws {RaftKvError} NOT_A_NUMBER; STREAM_TRIMMED: the record of `from` is gone.
+   * Ensures that the key holds a position in the current stream, and returns both. Returns null if the stream is
+   * missing, or is empty and ends before the position. The old position is then kept, since an import may follow.
+   * @throws {RaftKvError} NOT_A_NUMBER; STREAM_TRIMMED if the record at `from` has been trimmed.
    */
   async settle(): Promise<{ readonly position: Position; readonly stream: StreamInfo } | null> {
     for (;;) {
@@ -73,7 +73,7 @@ export class PositionKey {
     }
   }
 
-  /** Turns `from` into a position, so that a start such as `{ last: 0 }` does not move on with the tail. */
+  /** Resolves `from` to a fixed position, so that a start such as `{ last: 0 }` does not move with the tail. */
   async #start(): Promise<Position> {
     const { by, at } = this.#plan.from ?? { by: "first", at: 0 };
     const { chunk, stream } = await this.#peek(by === "timestampMs" ? { by: "time", at } : null);
@@ -89,7 +89,7 @@ export class PositionKey {
     return next > stream.first ? this.#at(stream, next) : atFirst(stream);
   }
 
-  /** Resolves with true as soon as the stream can be judged, and with false if it has stopped growing before the position. */
+  /** Waits while the stream may be being imported. Returns false if it stops growing before it reaches the position. */
   async #awaitImport(found: StreamInfo, stored: Stored): Promise<boolean> {
     const why = `which may be under import: it ends before the position ${stored.next}`;
     this.#warn(`a consumer waits for ${this.#source().shownName}, ${why}`);
@@ -103,7 +103,7 @@ export class PositionKey {
     return false;
   }
 
-  /** Gives the stored position if it is one in this stream. If it is one in an earlier stream, nothing of this one is consumed. */
+  /** Returns the stored position if it belongs to this stream, and otherwise the start of this stream. */
   async #within(stream: StreamInfo, stored: Stored): Promise<Position> {
     const namesStream = stored.isOriginal && stored.stream !== null;
     if (namesStream && stored.stream === stream.id) return stored;
@@ -111,24 +111,26 @@ export class PositionKey {
     if (namesStream && !knowsRecord) return atFirst(stream);
     if (knowsRecord && stream.next < stored.next) return this.#anew(stream, stored, stream.lastTimestampMs);
     const record = await this.#recordBefore(stream, stored.next);
-    // Without the record nothing can be skipped by mistake: what the stream keeps begins at the position or behind it.
+    // If the previous record is trimmed, the stream starts at or after the position, so nothing can be skipped.
     if (record === null) return namesStream ? atFirst(stream) : { ...stored, stream: stream.id };
     if (knowsRecord && !(await this.#isLastConsumed(record, stored)))
       return this.#anew(stream, stored, record.timestampMs);
     return { ...behind(record, stream.id), fromTimestampMs: stored.fromTimestampMs };
   }
 
-  /** Whether `record` is the one that was consumed last, where the stream's id cannot tell. */
+  /** Returns whether `record` is the last consumed record. It is used when the stream id is inconclusive. */
   async #isLastConsumed(record: StreamRecord, stored: Stored): Promise<boolean> {
     const { digest, isOriginal, kv, timestampMs } = stored;
     if (digest !== null && digestOf(record) !== digest) return false;
     if (record.timestampMs === timestampMs) return true;
-    // Only an import into another cluster, whose clock is behind, lowers a record's time. It brings the position along.
+    // A timestamp drops only in an import into a cluster with a slower clock, and an import copies the position too.
     if (isOriginal || isLater(record.timestampMs, stored)) return false;
     return digest !== null || this.#isImported(kv);
   }
 
-  /** A consumer of 0.2.0 never writes a position twice. So a key that has never changed, or was put again, is an import's. */
+  /**
+   * A 0.2.0 consumer never writes the same position twice, so a key at version 1 or with a repeated value is imported.
+   */
   async #isImported(kv: KeyValue): Promise<boolean> {
     if (kv.version === 1) return true;
     for (const revision of [kv.modRevision - 1, kv.createRevision]) {
@@ -142,7 +144,9 @@ export class PositionKey {
     return false;
   }
 
-  /** A time behind the position's proves that the stream is a new one. Otherwise its records may count again, so it warns. */
+  /**
+   * Restarts at the first record. Warns of possible duplicates unless a later timestamp proves that the stream is new.
+   */
   #anew(stream: StreamInfo, stored: Stored, timestampMs: number): Position {
     if (!isLater(timestampMs, stored)) {
       const why = `it does not recognise the record before its position ${stored.next}`;
@@ -181,12 +185,12 @@ function atFirst({ first, id }: StreamInfo): Position {
   return { ...NOWHERE, next: first, stream: id, fromTimestampMs: 0 };
 }
 
-/** An import keeps a record's time or lowers it, so a later time than the position's is that of a later stream. */
+/** An import never raises a timestamp, so a timestamp after the position's must come from a newer stream. */
 function isLater(timestampMs: number, stored: Stored): boolean {
   return timestampMs > (stored.timestampMs ?? Infinity);
 }
 
-/** Whether the stream may be a copy of the position's, in which the consumed records are still to come. */
+/** Returns whether the stream may be a partial import that does not contain all consumed records yet. */
 function mayBeUnderImport(stream: StreamInfo, stored: Stored): boolean {
   if (stored.timestampMs === null || (stored.isOriginal && stored.stream === stream.id)) return false;
   return stream.next < stored.next && !isLater(stream.lastTimestampMs, stored);

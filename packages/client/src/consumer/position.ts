@@ -1,4 +1,4 @@
-// A consumer's position as it stands in its key: one JSON object, or a bare number that somebody has put there.
+// The stored form of a consumer's position: a JSON object, or a bare sequence number that a user has put in the key.
 import { createHash } from "node:crypto";
 import { RaftKvError } from "@raftkv/protocol";
 import type { Compare } from "@raftkv/protocol";
@@ -6,35 +6,37 @@ import type { KeyValue } from "../key-value.js";
 import { compare } from "../operations.js";
 import type { StreamRecord } from "../stream/records.js";
 
-/** Where a consumer goes on. Consumers of 0.2.0 read and write `next` and `timestampMs` alone, so these keep their meaning. */
+/** The point where a consumer resumes. 0.2.0 uses only `next` and `timestampMs`, so their meaning must not change. */
 export interface Position {
-  /** The number of the first record that is not consumed. */
+  /** The sequence number of the first unconsumed record. */
   readonly next: number;
-  /** The time of the record before `next`; null if that is not known. */
+  /** The timestamp of the record before `next`, or null if unknown. */
   readonly timestampMs: number | null;
-  /** A hash of that record. It finds the stream again after an import, which gives it another id and may lower its times. */
+  /**
+   * A hash of the record before `next`. It identifies the stream after an import, which may change id and timestamps.
+   */
   readonly digest: string | null;
-  /** The id of the stream; null while there is none. */
+  /** The id of the stream, or null if the stream does not exist yet. */
   readonly stream: number | null;
-  /** Until its first record, a consumer may go by time instead: it takes the oldest record that is kept from this time on. */
+  /** If set, the consumer starts at the oldest record at or after this time. It is cleared by the first record. */
   readonly fromTimestampMs: number | null;
 }
 
-/** A position as it was read from its key. */
 export interface Stored extends Position {
   readonly kv: KeyValue;
-  /** The lease of the copy that works on the records; 0 for none. */
+  /** The lease of the active copy, or 0. */
   readonly worker: number;
   /**
-   * Whether a consumer has written this very version of the key. Otherwise it is a copy, as from an import, and its `stream` and
-   * `worker` may be another cluster's numbers. A snapshot keeps ids and versions alike, so a restored position stays an original.
+   * Whether a consumer wrote this exact version of the key. If not, the key is a copy, for example from an import, and
+   * `stream` and `worker` may be ids from another cluster. A position restored from a snapshot is still an original,
+   * because snapshots preserve ids and versions.
    */
   readonly isOriginal: boolean;
 }
 
 const DIGEST_LENGTH = 16;
 
-/** Gives the position behind a record. */
+/** Returns the position just after `record`. */
 export function behind(record: StreamRecord, stream: number | null): Position {
   const { seq, timestampMs } = record;
   return { next: seq + 1, timestampMs, digest: digestOf(record), stream, fromTimestampMs: null };
@@ -45,18 +47,18 @@ export function digestOf({ body, headers }: StreamRecord): string {
   return hash.digest("base64url").slice(0, DIGEST_LENGTH);
 }
 
-/** Gives the text that replaces `old` in the key. */
+/** Serializes the position as the value that replaces `old`. */
 export function textOf(position: Position, worker: number, old: KeyValue | null): string {
   const stamp = stampOf(old?.createRevision ?? 0, (old?.version ?? 0) + 1);
   return `${headOf(position)}"worker":${worker},"stamp":"${stamp}"}`;
 }
 
-/** Whether two positions are the same, whoever works on them. */
+/** Compares two positions, ignoring their workers. */
 export function isSame(one: Position, other: Position): boolean {
   return headOf(one) === headOf(other);
 }
 
-/** Gives compares that hold while the key has this position. A change of the worker must not undo a slow handler's work. */
+/** Returns compares that hold while the key has this position. They ignore the worker, so a slow handler can commit. */
 export function stillAt(key: Uint8Array, position: Position): Compare[] {
   const head = headOf(position);
   return [compare(key).value.greaterThan(head), compare(key).value.lessThan(`${head}~`)];
@@ -68,7 +70,7 @@ export function parsePosition(kv: KeyValue): Stored {
   try {
     value = JSON.parse(kv.text().trim());
   } catch {
-    // It is refused below.
+    // Invalid JSON is rejected below.
   }
   const fields = (typeof value === "number" ? { next: value } : Object(value)) as Record<string, unknown>;
   const next = countOf(fields["next"]);
@@ -88,7 +90,7 @@ export function parsePosition(kv: KeyValue): Stored {
   return { ...position, kv, worker: isOriginal ? (countOf(fields["worker"]) ?? 0) : 0, isOriginal };
 }
 
-/** Gives the beginning of the key's text, which is all of it that says where the consumer is. */
+/** Returns the prefix of the stored value that holds the position, without the worker and the stamp. */
 function headOf({ next, timestampMs, digest, stream, fromTimestampMs }: Position): string {
   return `${JSON.stringify({ next, timestampMs, digest, stream, fromTimestampMs }).slice(0, -1)},`;
 }

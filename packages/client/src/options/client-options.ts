@@ -8,7 +8,7 @@ import { GET_NAMES, OF_LISTINGS, OF_WRITES, REQUEST_NAMES } from "./options.js";
 import type { DeleteOptions, GetOptions, RequestOptions } from "./options.js";
 import type { WatchOptions } from "../watch/watch.js";
 
-// These are the options of the calls that `Client` checks itself. The recipes, ranges and members have their own lists.
+// The options that `Client` validates itself. Recipes, ranges and members have their own lists.
 
 export interface PutOptions extends RequestOptions, PutFields {}
 

@@ -2,41 +2,40 @@ import { RaftKvError } from "@raftkv/protocol";
 import { mistakenName, misspeltOption } from "@raftkv/protocol/options";
 import { adviceOn, doubtOption, passOver, refuseOption } from "./refusal.js";
 
-/** The default of every `options` parameter. A call that has it skips the check. */
+/** The default of every `options` parameter. Validation is skipped for this object. */
 export const NO_OPTIONS = {};
 
-/** A list of option names. The compiler refuses one that lacks a name of `Options`, or has one too many. */
+/** The option names of a call. The compiler checks that they match the keys of `Options` exactly. */
 export type NamesOf<Options> = { readonly [Name in keyof Options]-?: true };
 
-/** Programs give one object with these to many calls. A call that has no use for them lets them pass. */
+/** Programs often share one object with these options between calls, so every call tolerates them. */
 const SHARED_BY_ALL = ["timeoutMs", "signal", "consistency"];
 
-/** These switches of other calls are off by default. One that is given as `false` asks for what the call does anyway. */
+/** Flags that are off by default. Passing `false` to a call that lacks the flag is harmless, so it is tolerated. */
 const SWITCHES = ["countOnly", "keysOnly", "previous", "noPut", "noDelete", "witness", "learner", "force"];
 
-/** These options are compared with true or false, so a text such as "true" from a variable would count for nothing. */
+/** Options that must be real booleans. A string such as "true" from an environment variable would have no effect. */
 const BOOLEANS = [...SWITCHES, "anyKey", "wait", "sessions"];
 
-/** Names may come from a program's data, so a call remembers only so many as the program's own. */
+/** Bounds the cache of unrelated field names, which may come from a program's data. */
 const OWN_FIELDS_MAX = 100;
 
-/** The fields of a `Range`. */
 export const RANGE_FIELDS = ["prefix", "start", "end"];
 
-/** What a call lets pass beside its own options. */
+/** The arguments that a call tolerates besides its own options. */
 interface Leniency {
-  /** Options of related calls. They may come in a shared object, and nobody can expect them to change this call. */
+  /** Options of related calls, which may arrive in a shared object and clearly do not affect this call. */
   readonly ignores?: readonly string[];
-  /** The call may be handed to `map` or to an event emitter, which put an index or a name in the place of the options. */
+  /** Whether the method may be passed to `map` or an event emitter, which pass an index or a name as the options. */
   readonly mayBeCallback?: boolean;
 }
 
-/** Refuses misspelt options of a call, and warns of other fields. JavaScript has no types to do so, and they would do nothing. */
+/** Rejects misspelled options and warns about unknown ones, which plain JavaScript would otherwise ignore silently. */
 export class OptionNames<Options extends object> {
   readonly names: readonly string[];
-  /** The names that pass, each with whether it is a boolean option of this call. */
+  /** The accepted names, each mapped to whether it is a boolean option of this call. */
   readonly #passing: ReadonlyMap<string, boolean>;
-  /** These fields resemble no option. A program gives them with each call, and the search is too slow for that. */
+  /** Caches field names that resemble no option, because the similarity search is too slow to run on every call. */
   readonly #ownFields = new Set<string>();
   readonly #mayBeCallback: boolean;
 
@@ -47,15 +46,15 @@ export class OptionNames<Options extends object> {
     this.#mayBeCallback = mayBeCallback;
   }
 
-  /** Whether the name is an option of the call, or one that it ignores. */
+  /** Returns whether the name is an option of the call or is deliberately ignored. */
   passes(name: string): boolean {
     return this.#passing.has(name);
   }
 
   /**
-   * @param call names the call in the error.
-   * @param subject is the call's first argument, which may have been taken from the options.
-   * @throws {RaftKvError} INVALID_ARGUMENT, with the nearest right name.
+   * @param call the method name for error messages.
+   * @param subject the call's first argument, which may have been built from the options.
+   * @throws {RaftKvError} INVALID_ARGUMENT, suggesting the closest valid name.
    */
   check(call: string, options: Options, subject?: unknown): void {
     if (options === NO_OPTIONS) return;
@@ -73,11 +72,11 @@ export class OptionNames<Options extends object> {
   }
 
   #checkNonObject(call: string, options: unknown): void {
-    // `isUrgent && { timeoutMs: 100 }` gives a falsy value for no options.
+    // An expression such as `isUrgent && { timeoutMs: 100 }` yields a falsy value that means "no options".
     if (options !== null && (this.#mayBeCallback || !options)) return;
     const kind = options === null ? "null" : `a ${typeof options}`;
     const message = `the options of ${call}() are ${kind}: an object is wanted, with ${this.names.join(", ")}`;
-    // Null has no fields to read, so the call could not go on.
+    // Null is always rejected, because the call would crash on reading its fields.
     if (options === null) throw new RaftKvError("INVALID_ARGUMENT", message);
     refuseOption(message);
   }
@@ -94,7 +93,7 @@ export class OptionNames<Options extends object> {
   }
 
   #isMistake(options: object, name: string): boolean {
-    // Users of etcdctl write `get("user/", { prefix: true })`.
+    // Users who know etcdctl tend to write `get("user/", { prefix: true })`.
     if (name === "prefix") return Reflect.get(options, name) === true;
     if (this.#ownFields.has(name)) return false;
     if (mistakenName(name, this.names) !== null) return misspeltOption(options, name, this.names) !== null;
@@ -103,7 +102,7 @@ export class OptionNames<Options extends object> {
   }
 
   #advice(name: string, options: object): string {
-    // In `put(key, value, lease)` the Lease itself stands in the place of the options.
+    // The caller wrote `put(key, value, lease)`, passing the Lease as the options.
     if ("revoke" in options && this.names.includes("lease")) return 'did you mean "lease"?';
     if (name === "prefix") return "calls that take a range take { prefix } in the place of the key";
     return adviceOn(name, this.names);
@@ -113,7 +112,7 @@ export class OptionNames<Options extends object> {
 function asksForNothing(name: string, value: unknown, subject: unknown): boolean {
   if (value === undefined || value === null || name in Object.prototype) return true;
   if (value === false && SWITCHES.includes(name)) return true;
-  // The range may have been taken from the options: `getRange({ prefix: query.prefix }, query)`.
+  // The range may have been built from the options, as in `getRange({ prefix: query.prefix }, query)`.
   return RANGE_FIELDS.includes(name) && Reflect.get(Object(subject), name) === value;
 }
 

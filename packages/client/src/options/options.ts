@@ -11,70 +11,73 @@ import type { SecureDial, TlsOptions } from "../transport/tls-options.js";
 
 export interface ConnectOptions {
   /**
-   * Client addresses of some nodes, `host:port` or `[ipv6]:port`. The others are found through them. With `https://` in front of one all
-   * nodes are dialled over TLS. An entry may be a whole list, as `--endpoints` and RAFTKV_ENDPOINTS take it.
+   * The client addresses of one or more nodes, as `host:port` or `[ipv6]:port`. The client discovers the other nodes.
+   * An `https://` prefix on any address enables TLS for all nodes. An entry may also be a comma-separated list, as in
+   * `--endpoints` and RAFTKV_ENDPOINTS.
    */
   readonly endpoints: readonly string[];
-  /** All nodes are dialled over TLS, with these certificates. A function is asked for each connection: it can give renewed ones. */
+  /** Enables TLS for all nodes. A function is called for each new connection, which allows rotating certificates. */
   readonly tls?: TlsOptions | (() => TlsOptions);
-  /** Who the client logs in as. It may be given before the cluster has that user, or authentication on. */
+  /** The user to log in as. It may be set before the user exists or authentication is enabled. */
   readonly user?: string;
-  /** That user's password, or a function that gives it. */
+  /** The user's password, or a function that returns it. */
   readonly password?: Password;
-  /** Deadline of the connecting itself, and of every request that names none. 5,000 ms. */
+  /** The timeout of `connect`, and the default timeout of requests. Defaults to 5,000 ms. */
   readonly timeoutMs?: number;
-  /** Refuse nodes of any other cluster. Without it the endpoints must all be of one, which is the client's from then on. */
+  /**
+   * Rejects nodes of any other cluster. If omitted, all endpoints must belong to one cluster, which the client pins.
+   */
   readonly clusterId?: string;
   /**
-   * Called when an endpoint turns out to be of another cluster after `connect` has resolved; once for each, and never with
-   * `clusterId`. The client does not use that endpoint. Without it the process emits a warning.
+   * Called once for each endpoint that turns out to belong to another cluster after `connect` has resolved. The client
+   * does not use that endpoint. It is never called if `clusterId` is set. The default emits a process warning.
    */
   readonly onMixedClusters?: (reason: RaftKvError) => void;
-  /** Ends the connecting. It does not close a client that is connected. */
+  /** Aborts `connect`. It has no effect once the client is connected. */
   readonly signal?: AbortSignal;
-  /** How this client is called in the nodes' logs. */
+  /** The name of this client in the nodes' logs. */
   readonly clientName?: string;
-  /** How long one attempt may take, from dialling to the node's welcome. 2,000 ms. */
+  /** The timeout of one connection attempt, including the handshake. Defaults to 2,000 ms. */
   readonly connectTimeoutMs?: number;
   /**
-   * How long one attempt is left alone before the next endpoint is tried beside it, and how long `connect` waits after
-   * the first welcome for the other endpoints to name their cluster. 150 ms.
+   * How long a connection attempt runs before the next endpoint is tried in parallel. It is also how long `connect`
+   * waits, after the first handshake, for the other endpoints to report their cluster. Defaults to 150 ms.
    */
   readonly headStartMs?: number;
-  /** A connection on which nothing was heard for this long, pings included, is given up. 2,500 ms. */
+  /** Drops a connection that has received nothing, not even a ping reply, for this long. Defaults to 2,500 ms. */
   readonly silenceTimeoutMs?: number;
-  /** Bytes of the largest message taken from a node. 64 MiB. */
+  /** The size of the largest message accepted from a node. Defaults to 64 MiB. */
   readonly maxFrameBytes?: number;
   /**
-   * Bytes that may wait in one socket before further requests wait in the client, unsent; small ones then go before bulk data.
-   * 1 MiB.
+   * The number of bytes that may be buffered in one socket. Further requests queue in the client, where small ones take
+   * priority over bulk data. Defaults to 1 MiB.
    */
   readonly maxBufferedBytes?: number;
   /**
-   * Whether writes go in a session, in which each is carried out once however often it has to be sent (F3). Without, a
-   * write whose answer is lost ends with OUTCOME_UNKNOWN. True.
+   * Sends writes in a session, so that each is applied once however often it is retried (F3). Without a session, a
+   * write whose reply is lost fails with OUTCOME_UNKNOWN. Defaults to true.
    */
   readonly sessions?: boolean;
-  /** How long the cluster remembers a session that it does not hear of. 60,000 ms. */
+  /** How long the cluster keeps an inactive session. Defaults to 60,000 ms. */
   readonly sessionTtlMs?: number;
 }
 
 export interface RequestOptions {
-  /** Milliseconds after which the request ends, whatever came of it. */
+  /** The timeout of the request in milliseconds, including retries. */
   readonly timeoutMs?: number;
-  /** Stops waiting. A write that was already sent may still be carried out: it ends with OUTCOME_UNKNOWN (C1). */
+  /** Aborts the wait. A write that was already sent may still be applied, so it fails with OUTCOME_UNKNOWN (C1). */
   readonly signal?: AbortSignal;
 }
 
 export interface GetOptions extends RequestOptions {
-  /** `linearizable`, the default, sees every write that was acknowledged before; `serializable` may be stale. */
+  /** `linearizable` (the default) sees every write acknowledged before the call. `serializable` may be stale. */
   readonly consistency?: "linearizable" | "serializable";
-  /** The key as it stood at this revision; without it, or with 0, as it stands. */
+  /** Reads at this past revision. If omitted or 0, the latest revision is read. */
   readonly revision?: number;
 }
 
 export interface DeleteOptions extends RequestOptions {
-  /** Whether the result shall have what was deleted. */
+  /** Includes the deleted entries in the result. */
   readonly previous?: boolean;
 }
 
@@ -100,24 +103,24 @@ const CONNECT_OPTIONS = new OptionNames<GivenConnectOptions>({
 export const REQUEST_NAMES: NamesOf<RequestOptions> = { timeoutMs: true, signal: true };
 export const GET_NAMES: NamesOf<GetOptions> = { ...REQUEST_NAMES, consistency: true, revision: true };
 
-/** These options shape the answer of a range, and do not change which keys it has. */
+/** Options that shape the result of a range read without changing which keys match. */
 export const OF_LISTINGS = ["order", "keysOnly", "pageSize"];
 export const OF_WRITES = ["lease", "previous"];
-/** These options take a lease, a lock or a leadership. The same object may be given to the call that ends it. */
+/** Options for acquiring a lease, lock or leadership. The same object may be passed to the call that releases it. */
 export const OF_HOLDING = ["ttlSeconds", "marginPercent", "onLost", "wait"];
 
 export const REQUEST_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES);
-/** For the calls that end or look at something that is held. */
+/** The options of calls that release or inspect a lease, lock or leadership. */
 export const HOLDER_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, {
   ignores: OF_HOLDING,
   mayBeCallback: true,
 });
 
-/** Options as they were checked, with every default filled in. */
+/** The validated options of `connect`, with defaults filled in. */
 export interface Settings {
-  /** Without `https://`, as nodes name each other too. */
+  /** The addresses without `https://`, which is also the form in which nodes report each other. */
   readonly endpoints: readonly string[];
-  /** What the next connection is made with; null: without TLS. */
+  /** Returns the TLS settings for the next connection. It is null if TLS is off. */
   readonly secureDial: (() => SecureDial) | null;
   readonly credentials: Credentials | null;
   readonly timeoutMs: number;
@@ -133,14 +136,14 @@ export interface Settings {
   readonly sessionTtlMs: number;
 }
 
-/** `connect` also takes the endpoints as one string, the way a variable holds them. */
+/** `connect` also accepts the endpoints as a single string, as read from an environment variable. */
 export type GivenConnectOptions = Omit<ConnectOptions, "endpoints"> & {
   readonly endpoints: ConnectOptions["endpoints"] | string;
 };
 
-/** @throws {RaftKvError} INVALID_ARGUMENT, saying what is wrong and what is allowed. */
+/** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toSettings(options: GivenConnectOptions): Settings {
-  // JavaScript can call `connect()`, `connect("host:port")` or `connect([…])`. They get the message about endpoints.
+  // `connect()`, `connect("host:port")` and `connect([…])` skip this check and get the error about endpoints instead.
   if (typeof options === "object" && options !== null && !Array.isArray(options))
     CONNECT_OPTIONS.check("connect", options);
   const given = options as GivenConnectOptions | null | undefined;
@@ -167,7 +170,7 @@ function warn({ code, message }: RaftKvError): void {
   process.emitWarning(message, { type: "RaftKvWarning", code });
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. A timer of 2^31 ms or more would fire at once (J), so it is refused. */
+/** Rejects durations of 2^31 ms or more, because such a timer would fire immediately (J). */
 export function toMilliseconds(name: string, value: number | undefined, otherwise: number): number {
   if (value === undefined) return otherwise;
   if (Number.isFinite(value) && value > 0 && value <= DEADLINE_MS_MAX) return Math.ceil(value);
@@ -175,21 +178,18 @@ export function toMilliseconds(name: string, value: number | undefined, otherwis
   throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${String(value)}: allowed is ${allowed}`);
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toSignal(signal: AbortSignal | null | undefined): AbortSignal | null {
   if (signal === undefined || signal === null) return null;
   if (typeof signal.addEventListener === "function" && typeof signal.aborted === "boolean") return signal;
   throw new RaftKvError("INVALID_ARGUMENT", `signal is ${typeof signal}: an AbortSignal is wanted`);
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toCallback<T>(name: string, callback: T | null | undefined): T | null {
   if (callback === undefined || callback === null) return null;
   if (typeof callback === "function") return callback;
   throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${typeof callback}: a function is wanted`);
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toTtlMs(ttlSeconds: number): number {
   const ttlMs = Math.ceil(ttlSeconds * 1000);
   if (ttlMs >= 1 && ttlMs <= TTL_MS_MAX) return ttlMs;
@@ -197,20 +197,20 @@ export function toTtlMs(ttlSeconds: number): number {
   throw new RaftKvError("INVALID_ARGUMENT", `ttlSeconds is ${String(ttlSeconds)}: allowed is ${allowed}`);
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT, unless it is a whole number from 0 (J). */
+/** Accepts only non-negative safe integers (J). */
 export function toCount(name: string, value: number | undefined, otherwise: number): number {
   if (value === undefined) return otherwise;
   if (Number.isSafeInteger(value) && value >= 0) return value;
   throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${String(value)}: a whole number from 0 is wanted`);
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT, unless it is a text that says something. */
+/** Accepts only non-empty strings. */
 export function toText(name: string, value: string | undefined): string {
   if (typeof value === "string" && value !== "") return value;
   throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${JSON.stringify(value)}: a text is wanted`);
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT: a part of a route is of the wrong kind. The cluster checks its values. */
+/** Checks only the types of the routes' fields. The cluster validates their values. */
 export function toRoutes(routes: readonly RouteChange[]): readonly RouteChange[] {
   if (!Array.isArray(routes)) throw new RaftKvError("INVALID_ARGUMENT", "routes is no array");
   return (routes as readonly (RouteChange | undefined)[]).map((route) => {
@@ -220,13 +220,12 @@ export function toRoutes(routes: readonly RouteChange[]): readonly RouteChange[]
       end: route?.end === null ? null : toBytes("key", route?.end),
       groupId: toCount("groupId", route?.groupId ?? Number.NaN, 0),
     };
-    // A program changes routes that `catalog()` gave it, and those have a version.
+    // Routes that came from `catalog()` also have a `version` field.
     passOverOthers("a route", route ?? {}, [...Object.keys(checked), "version"]);
     return checked;
   });
 }
 
-/** Whether a read is linearizable. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function isLinearizable(consistency: GetOptions["consistency"] = "linearizable"): boolean {
   if (consistency === "linearizable") return true;
   if (consistency === "serializable") return false;

@@ -12,28 +12,30 @@ import { Setbacks } from "../requests/setbacks.js";
 import { whenAborted } from "../requests/when-aborted.js";
 
 const TTL_SECONDS = 10;
-/** A candidate that gives up waits this long for its lease to be revoked. The revoking then goes on in the background. */
+/**
+ * How long a candidate that gives up waits for its lease to be revoked. Revocation then continues in the background.
+ */
 const LEAVE_MS = 500;
 
-/** Describes one attempt to become the first of a queue. */
+/** One attempt to reach the head of a queue. */
 export interface Candidacy {
   readonly queue: Queue;
-  /** The value of the place's key. */
+  /** The value of the candidate's key. */
   readonly value: Bytes;
   readonly ttlSeconds: number | undefined;
   readonly marginPercent: number | undefined;
-  /** The TIMEOUT message begins with this, as in "it was not free". */
+  /** The start of the TIMEOUT message, such as `lock "x" was not free`. */
   readonly late: string;
 }
 
-/** A candidate waits to be the first of a queue. It watches only its predecessor, so that a release wakes one waiter. */
+/** Waits to reach the head of a queue. It watches only its predecessor, so that a release wakes one waiter. */
 class Candidate {
   readonly #client: RecipeClient;
   readonly #candidacy: Candidacy;
   readonly #patience: AbortSignal;
   readonly #setbacks: Setbacks;
   #lease: Lease | null = null;
-  /** The reason why the queue cannot be read; null while it can. */
+  /** The error that currently prevents reading the queue, or null. */
   trouble: RaftKvError | null = null;
 
   constructor(client: RecipeClient, candidacy: Candidacy, patience: AbortSignal) {
@@ -43,9 +45,9 @@ class Candidate {
     this.#setbacks = new Setbacks(client, "a lock or an election");
   }
 
-  /** Takes a place, and waits for all before it to leave. It keeps on while no node serves, and when it loses its place. */
+  /** Joins the queue and waits to reach its head. It retries through outages, and rejoins if it loses its entry. */
   async wait(): Promise<Place> {
-    // A TIMEOUT must not claim that the lock is taken before a holder was seen.
+    // A TIMEOUT must not claim that the lock is held unless a holder was actually seen.
     this.trouble = new RaftKvError("UNAVAILABLE", "the cluster has not told whose turn it is");
     for (let tries = 0; ; tries += 1) {
       try {
@@ -62,9 +64,9 @@ class Candidate {
     }
   }
 
-  /** Null when somebody stands there. */
+  /** Joins the queue only if it is empty, and returns null otherwise. */
   async tryNow(): Promise<Place | null> {
-    // It looks before it takes a place, or candidates that only try would keep each other out.
+    // The queue is checked before joining, or concurrent non-waiting candidates would block each other.
     const { places } = await this.#candidacy.queue.places({ keysOnly: true, signal: this.#patience });
     if (places.length > 0) return null;
     const place = await this.#takePlace();
@@ -74,19 +76,21 @@ class Candidate {
     return null;
   }
 
-  /** Its place goes with its lease, as soon as a node hears of it, or when the lease expires. */
+  /** Leaves the queue by revoking the lease. If no node is reachable, the entry stays until the lease expires. */
   async leave(): Promise<void> {
     if (this.#lease === null) return;
     await Promise.race([revoke(this.#lease, this.#setbacks), delay(LEAVE_MS, { ref: false })]);
   }
 
-  /** A lease that counts as lost may live on in the cluster, as after a time without a leader. It is then reused, with its place. */
+  /**
+   * A lease that counts as lost may survive, for example after a leaderless period. It is then reused with its entry.
+   */
   async #takeLease(): Promise<Lease> {
     const lease = this.#lease;
     if (lease !== null && lease.remainingMs > 0) return lease;
     const options = { signal: this.#patience, marginPercent: this.#candidacy.marginPercent };
     if (lease !== null) {
-      // A late answer to a keep-alive would otherwise keep the old Lease running for ever beside the new one.
+      // Otherwise a late keep-alive reply would keep the old Lease object renewing forever alongside the new one.
       lease.stop();
       try {
         this.#lease = await this.#client.attachLease(lease.id, options);
@@ -102,7 +106,7 @@ class Candidate {
     return this.#lease;
   }
 
-  /** A second call finds the place that the first one took. */
+  /** Creates the queue entry, or returns the existing one if an earlier attempt created it. */
   async #takePlace(): Promise<Place> {
     const { queue, value } = this.#candidacy;
     const lease = await this.#takeLease();
@@ -131,7 +135,7 @@ class Candidate {
     }
   }
 
-  /** Finds the key of the place directly before this one. @throws {RaftKvError} LEASE_NOT_FOUND: the place is lost. */
+  /** Finds the key of the preceding entry. @throws {RaftKvError} LEASE_NOT_FOUND if this candidate's entry is gone. */
   async #look(
     { key, token, lease }: Place,
     signal: AbortSignal,
@@ -139,7 +143,7 @@ class Candidate {
     const query = { keysOnly: true, maxCreateRevision: token, signal };
     const { places, revision } = await this.#candidacy.queue.places(query);
     const at = places.findIndex((place) => place.key === key);
-    // After a stall of the process the answer may come before the lease's timer fires, and others may have had their turn since.
+    // After a process stall, the reply may be handled before the lease's timer, although others have since had a turn.
     if (at < 0 || lease.remainingMs === 0) {
       throw new RaftKvError("LEASE_NOT_FOUND", `the place ${key} is lost`, { lease: lease.id });
     }
@@ -147,7 +151,7 @@ class Candidate {
   }
 }
 
-/** Tries until a node has revoked the lease or the client closes. The lease is no longer renewed, so it ends in any case. */
+/** Retries until the lease is revoked or the client closes. The lease is not renewed, so it expires in any case. */
 async function revoke(lease: Lease, setbacks: Setbacks): Promise<void> {
   for (let tries = 0; ; tries += 1) {
     try {
@@ -162,8 +166,8 @@ async function revoke(lease: Lease, setbacks: Setbacks): Promise<void> {
 }
 
 /**
- * Resolves with a place that nobody stands before. A candidate that gives up leaves no place behind.
- * @throws {RaftKvError} TIMEOUT, with what kept the cluster from answering, if that is why. Or the signal's reason.
+ * Resolves with the candidate's entry once it is at the head of the queue. On failure the entry is removed.
+ * @throws {RaftKvError} TIMEOUT, whose message names the outage if there was one. On abort, the signal's reason.
  */
 export function takeTurn(
   client: RecipeClient,
@@ -173,7 +177,7 @@ export function takeTurn(
   return within(client, candidacy, options, (candidate) => candidate.wait());
 }
 
-/** The same without waiting for anybody: null when somebody stands there. @throws {RaftKvError} as `put`. */
+/** Like `takeTurn`, but returns null instead of waiting if the queue is not empty. Fails like `put`. */
 export function tryTurn(
   client: RecipeClient,
   candidacy: Candidacy,
@@ -190,7 +194,7 @@ async function within<T>(
 ): Promise<T> {
   const signal = toSignal(options.signal);
   const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, 0);
-  // The caller's signal may live as long as the process, and in Node.js 20 `AbortSignal.any` would leak into it.
+  // The caller's signal may live as long as the process, and `AbortSignal.any` would leak memory on it in Node.js 20.
   const patience = new AbortController();
   const onAbort = (): void => patience.abort(signal?.reason);
   const late = new RaftKvError("TIMEOUT", `${timeoutMs} ms have passed`);

@@ -17,7 +17,7 @@ import { Queue, giveUp, mayPass, pause, requestOptionsOf } from "./queue.js";
 import type { Place } from "./queue.js";
 
 export interface ElectionOptions extends MarginOption {
-  /** How long a leader stays that has fallen silent. 10 s. */
+  /** How long an unresponsive leader keeps its leadership. Defaults to 10 seconds. */
   readonly ttlSeconds?: number;
 }
 
@@ -31,19 +31,20 @@ const CAMPAIGN_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, { ignore
 const LEADER_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, { ignores: OF_HOLDING });
 const OBSERVE_OPTIONS = new OptionNames<ObserveOptions>({ signal: true }, { ignores: OF_HOLDING });
 
-/** The proof that a candidate leads. */
+/** The result of winning an election. */
 export interface Leadership {
-  /** The fencing token: each later leader has a larger one. See `Lock`. */
+  /** The fencing token, which is larger for every later leader. See `Lock.token`. */
   readonly token: number;
-  /** The key that stands for it; a transaction that compares its create revision with the token is safe by itself. */
+  /** The leader's key. To fence a transaction, compare this key's create revision with `token`. */
   readonly key: string;
   /** Aborted when the leadership is lost. */
   readonly signal: AbortSignal;
 }
 
 /**
- * An election has one leader at a time, whom everybody can look up. Candidates lead in the order in which they stood, and
- * share their queue with a lock of the same name. The leader's key holds its value, and was created at its token.
+ * An election has at most one leader, which any client can look up. Candidates lead in the order in which they
+ * campaigned, and share their queue with a lock of the same name. The leader's key holds the leader's value, and its
+ * create revision is the fencing token.
  */
 export class Election {
   readonly name: string;
@@ -53,10 +54,10 @@ export class Election {
   readonly #ttlSeconds: number | undefined;
   readonly #marginPercent: number | undefined;
   #isWaiting = false;
-  /** Where this candidate led last. */
+  /** The queue entry of this candidate's latest leadership. */
   #place: Place | null = null;
 
-  /** Use `client.election`. @param closed is aborted when the client is closed. */
+  /** Use `client.election`. @param closed aborts when the client is closed. */
   constructor(
     client: RecipeClient,
     name: string,
@@ -74,8 +75,8 @@ export class Election {
   }
 
   /**
-   * Stands, and resolves as soon as it leads. Without `timeoutMs` it waits as long as it takes.
-   * @throws {RaftKvError} TIMEOUT; INVALID_ARGUMENT: it stands or leads already.
+   * Enters the election and resolves once this candidate is the leader. Without `timeoutMs` it waits indefinitely.
+   * @throws {RaftKvError} TIMEOUT; INVALID_ARGUMENT if this candidate is already campaigning or leading.
    */
   async campaign(value: Bytes = "", options: RequestOptions = NO_OPTIONS): Promise<Leadership> {
     CAMPAIGN_OPTIONS.check("campaign", options, value);
@@ -101,7 +102,7 @@ export class Election {
     }
   }
 
-  /** Changes the leader's value. @throws {RaftKvError} LEASE_NOT_FOUND: this candidate does not lead; as `put`. */
+  /** Changes the leader's value. Fails like `put`, or with LEASE_NOT_FOUND if this candidate is not the leader. */
   async proclaim(value: Bytes, options: RequestOptions = NO_OPTIONS): Promise<void> {
     HOLDER_OPTIONS.check("proclaim", options, value);
     if (this.#place !== null) {
@@ -117,15 +118,15 @@ export class Election {
   }
 
   /**
-   * Lets the next candidate lead. It does nothing while this one does not lead.
-   * @throws {RaftKvError} as `put`; the next one then leads when the lease expires.
+   * Hands leadership to the next candidate. It does nothing if this candidate is not the leader.
+   * @throws {RaftKvError} the errors of `put`. The next candidate then takes over when the lease expires.
    */
   async resign(options: RequestOptions = NO_OPTIONS): Promise<void> {
     HOLDER_OPTIONS.check("resign", options);
     if (this.#place !== null) await giveUp(this.#place.lease, options);
   }
 
-  /** Gives the leader's key and value, or null when nobody leads. @throws {RaftKvError} as `get`. */
+  /** Returns the leader's key and value, or null if there is no leader. Fails like `get`. */
   async leader(options: GetOptions = NO_OPTIONS): Promise<KeyValue<string> | null> {
     LEADER_OPTIONS.check("leader", options);
     const { consistency = "linearizable", revision = 0 } = options;
@@ -134,9 +135,9 @@ export class Election {
   }
 
   /**
-   * Gives the current leader, and then every change of the leader or its value, in order and through outages. It ends
-   * without an error when the client is closed. A loop that falls behind a compaction goes on with whoever leads then.
-   * @throws {RaftKvError} CLOSED: the client was closed before the loop began. Or the signal's reason.
+   * Yields the current leader, then every change of leader or value, in order and across outages. If the loop falls
+   * behind a compaction, it resumes with the current leader. It ends without an error when the client is closed.
+   * @throws {RaftKvError} CLOSED if the client was closed before the loop started. On abort, the signal's reason.
    */
   async *observe(options: ObserveOptions = NO_OPTIONS): AsyncGenerator<KeyValue<string>, void, undefined> {
     OBSERVE_OPTIONS.check("observe", options);
@@ -161,14 +162,14 @@ export class Election {
     }
   }
 
-  /** Gives the current leader, and the leader after each change of the queue. */
+  /** Yields the current leader, and then the leader after each change to the queue. */
   async *#leaders(
     signal: AbortSignal,
     setbacks: Setbacks,
   ): AsyncGenerator<KeyValue<string>, void, undefined> {
     const { places, revision } = await this.#queue.places({ signal });
     setbacks.passed();
-    // A Map keeps the order of insertion when a value changes, and that is the order of the queue.
+    // A Map keeps insertion order when a value is updated, so it matches the order of the queue.
     const queue = new Map(places.map((place) => [place.key, place] as const));
     const [first] = places;
     if (first !== undefined) yield first;
@@ -187,7 +188,7 @@ export class Election {
     return this.#closed?.aborted === true;
   }
 
-  /** One object may serve the election and its campaign. A value that only the campaign is given would do nothing. */
+  /** Warns about election options that are passed only to `campaign`, where they have no effect. */
   #doubtOtherTerms({ marginPercent, ttlSeconds }: ElectionOptions): void {
     const doubt = (name: string): void =>
       doubtOption(`campaign() has no option "${name}": election() takes it`);

@@ -1,28 +1,28 @@
-/** A turn at some keys. It is granted when no earlier turn is in its way. */
+/** A transaction's request for access to some keys. It is granted once no earlier turn conflicts with it. */
 export interface Turn {
-  /** The keys by their names. True marks a key that is written, false one that is only read. */
+  /** Maps each key name to true if the key is written, and to false if it is only read. */
   readonly keys: ReadonlyMap<string, boolean>;
-  /** The number of lines in which an earlier turn is still in its way; 0 once it is granted. */
+  /** The number of keys at which an earlier turn still blocks this one. The turn is granted at 0. */
   blockedIn: number;
-  /** Its holder keeps losing, so transactions without a turn must not write its keys. */
+  /** Whether the holder keeps losing conflicts. If so, transactions without a turn must not write its keys. */
   isUrgent: boolean;
-  /** Its holder may run once before it is granted, to see whether it still needs the turn. It keeps its place. */
+  /** Whether the holder may run once early, without leaving the queue, to see if it still needs the turn. */
   isInvited: boolean;
-  /** Called when it is granted or invited. */
+  /** Called when the turn is granted or invited. */
   wake: (() => void) | null;
 }
 
-/** An unused turn invites this many waiters at a key. Their number then doubles with each run, and needless runs stay few. */
+/** An unused turn invites this many waiters per key. The number of runs then doubles each round, so few are wasted. */
 const INVITED_PER_KEY = 2;
 
-/** The turns at one key. Those in front are either one writer or any number of readers. */
+/** The queue of turns at one key. `front` holds either one writer or any number of readers. */
 class Line {
   readonly front = new Set<Turn>();
-  /** In the order of their arrival. */
+  /** The waiting turns, in arrival order. */
   readonly behind = new Set<Turn>();
   isWriterInFront = false;
 
-  /** Puts the turn in front if nobody there is in its way. */
+  /** Moves the turn to the front unless it conflicts with a turn that is already there. */
   admit(turn: Turn, isWriter: boolean): boolean {
     if (this.front.size > 0 && (isWriter || this.isWriterInFront)) return false;
     this.front.add(turn);
@@ -32,10 +32,10 @@ class Line {
 }
 
 /**
- * Lines in which the transactions of one client wait after a conflict, one line for each key. A turn joins all its lines
- * in one step, so all lines agree on the order of any two turns, and crossing keys cannot deadlock.
+ * Per-key queues in which a client's transactions wait after a conflict. A turn joins all its queues in one step, so
+ * all queues order any two turns the same way and no deadlock is possible.
  *
- * Turns only save work. The compares of the commit keep a transaction correct, with or without a turn.
+ * Turns only avoid wasted work. The compares in the commit keep a transaction correct with or without a turn.
  */
 export class KeyTurns {
   readonly #lines = new Map<string, Line>();
@@ -52,7 +52,7 @@ export class KeyTurns {
     return turn;
   }
 
-  /** Ends a turn, whether it was granted or not. A second call does nothing. */
+  /** Releases a turn, granted or not. It is idempotent. */
   leave(turn: Turn): void {
     for (const name of turn.keys.keys()) {
       const line = this.#lines.get(name);
@@ -68,9 +68,9 @@ export class KeyTurns {
   }
 
   /**
-   * Invites waiters at the keys that `turn` was to write and did not. They have probably lost their reason to write too, as
-   * when a key is created once or a stock is sold out, and would otherwise run one after the other for nothing.
-   * @param used are the keys of the last run, in the form of `Turn.keys`.
+   * Invites the waiters at keys that `turn` planned to write but did not. They probably have no reason to write either,
+   * as when a key already exists or stock has run out, and would otherwise run serially for nothing.
+   * @param used the keys of the last run, in the format of `Turn.keys`.
    */
   inviteBehind(turn: Turn, used: ReadonlyMap<string, boolean>): void {
     for (const [name, isWriter] of turn.keys) {
@@ -90,12 +90,12 @@ export class KeyTurns {
     return this.#lines.get(name)?.front.has(turn) === true;
   }
 
-  /** Gives the turns that are in front in the lines of this one. */
+  /** Returns the turns at the front of each queue that `turn` has joined. */
   inFrontOf(turn: Turn): Turn[] {
     return [...turn.keys.keys()].flatMap((name) => [...(this.#lines.get(name)?.front ?? [])]);
   }
 
-  /** Whether writing these keys would spoil the run of an urgent turn. */
+  /** Returns whether writing these keys would conflict with an urgent turn. */
   isClaimed(keys: ReadonlyMap<string, boolean>): boolean {
     for (const [name, isWriter] of keys) {
       if (!isWriter) continue;

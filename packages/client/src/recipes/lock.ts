@@ -11,18 +11,20 @@ import { Queue, giveUp } from "./queue.js";
 import type { Place } from "./queue.js";
 
 export interface LockOptions extends MarginOption {
-  /** How long the lock outlives its holder when that falls silent. 10 s. */
+  /** How long the lock stays held after its holder becomes unresponsive. Defaults to 10 seconds. */
   readonly ttlSeconds?: number;
-  /** Milliseconds after which waiting for the lock ends with TIMEOUT; without it, never. */
+  /** How long to wait for the lock before failing with TIMEOUT. By default there is no limit. */
   readonly timeoutMs?: number;
-  /** Stops waiting. */
+  /** Aborts the wait for the lock. */
   readonly signal?: AbortSignal;
-  /** Whether to wait for the holder. For false, see `TryLockOptions`. */
+  /** Waits until the lock is free, which is the default. See `TryLockOptions` for `wait: false`. */
   readonly wait?: true;
 }
 
 export interface TryLockOptions extends Omit<LockOptions, "wait"> {
-  /** Gives null when somebody has the lock. Each request has the `timeoutMs` of `connect`; the one given here covers them all. */
+  /**
+   * Returns null if the lock is held. `timeoutMs` covers the whole attempt, and each request has the default timeout.
+   */
   readonly wait: false;
 }
 
@@ -33,16 +35,16 @@ const LOCK_OPTIONS = new OptionNames<LockOptions | TryLockOptions>({
   wait: true,
 });
 
-/** A lock that is held. */
+/** An acquired lock. */
 export class Lock {
   readonly name: string;
   /**
-   * The fencing token: the revision at which its place in the queue was taken, so each later holder has a larger one.
-   * A protected resource should refuse a token below the largest that it has seen. A holder that slept while its lock
+   * The fencing token: the revision at which the holder joined the queue, which is larger for every later holder. A
+   * protected resource should reject any token below the largest it has seen. A holder that was paused while its lock
    * expired can then do no harm.
    */
   readonly token: number;
-  /** The key that stands for it; a transaction that compares its create revision with the token is safe by itself. */
+  /** The holder's key. To fence a transaction, compare this key's create revision with `token`. */
   readonly key: string;
   readonly #place: Place;
 
@@ -54,19 +56,19 @@ export class Lock {
     this.#place = place;
   }
 
-  /** Aborted when the lock is lost, as its lease was. */
+  /** Aborts when the lock is lost because its lease was lost. */
   get signal(): AbortSignal {
     return this.#place.lease.signal;
   }
 
-  /** Milliseconds for which nobody else can have it, if nothing more is heard; 0 when it is lost or released. */
+  /** The time for which the lock is guaranteed to be held without a renewal. It is 0 once lost or released. */
   get remainingMs(): number {
     return this.#place.lease.remainingMs;
   }
 
   /**
-   * Hands the lock to the next waiter. It does nothing for a lost lock.
-   * @throws {RaftKvError} as `put`; the lock is then free when its lease expires.
+   * Releases the lock to the next waiter. It does nothing if the lock was lost.
+   * @throws {RaftKvError} the errors of `put`. The lock is then released when its lease expires.
    */
   async release(options: RequestOptions = NO_OPTIONS): Promise<void> {
     HOLDER_OPTIONS.check("release", options);
@@ -74,7 +76,7 @@ export class Lock {
   }
 }
 
-/** Resolves with null when somebody has the lock and `wait` is false. */
+/** Resolves with null if `wait` is false and the lock is held. */
 export async function acquire(
   client: RecipeClient,
   name: string,
@@ -112,7 +114,7 @@ export async function withLock<T>(
     throw new RaftKvError("INVALID_ARGUMENT", `work is ${typeof work}: a function is wanted`);
   }
   LOCK_OPTIONS.check("withLock", options, name);
-  // JavaScript can pass this although the types forbid it, and the work must not run without the lock.
+  // The types forbid `wait: false`, but JavaScript can pass it, and the work must not run without the lock.
   if (options.wait === false) {
     throw new RaftKvError("INVALID_ARGUMENT", "withLock() waits for the lock: lock() takes `wait: false`");
   }
@@ -120,7 +122,7 @@ export async function withLock<T>(
   try {
     return await work(lock);
   } finally {
-    // A failed release must not hide the outcome of the work. The lock is free when its lease expires.
+    // A failed release must not hide the outcome of the work. The lock is released anyway when its lease expires.
     await lock.release().catch(() => {});
   }
 }

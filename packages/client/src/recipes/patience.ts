@@ -5,8 +5,8 @@ import { toMilliseconds, toSignal } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 
 /**
- * Waits for a promise no longer than the options allow. The work behind the promise goes on in any case.
- * @throws {RaftKvError} TIMEOUT, with `message`; INVALID_ARGUMENT. Or the signal's reason.
+ * Waits for a promise, subject to the timeout and signal in `options`. The underlying work is not canceled.
+ * @throws {RaftKvError} TIMEOUT with `message`, or INVALID_ARGUMENT. On abort, the signal's reason.
  */
 export async function patiently<T>(
   waited: Promise<T>,

@@ -9,34 +9,33 @@ import { toText } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import type { RangeOptions } from "../range-query.js";
 
-/** Hexadecimal digits of a lease in the key of a place: enough for each up to 2^53. */
+/** The number of hex digits of the lease id in an entry's key, which is enough for any id up to 2^53. */
 const PLACE_DIGITS = 14;
 const PLACE = new RegExp(`^[0-9a-f]{${PLACE_DIGITS}}$`);
 
 const AGAIN_MS = { first: 10, last: 500 };
 
-/** These errors concern one lease or one revision. A new try takes a new one of each, so they are no reason to give up. */
+/** These errors concern a particular lease or revision. A retry uses new ones, so it can succeed. */
 const BEGUN_ANEW: ReadonlySet<ErrorCode> = new Set(["LEASE_NOT_FOUND", "COMPACTED", "FUTURE_REVISION"]);
 
-/** A place in a queue. */
+/** A candidate's entry in a queue. */
 export interface Place {
-  /** The key that stands for it, and ends with the lease. */
+  /** The entry's key, which is attached to the lease. */
   readonly key: string;
-  /** The revision that created the key: each place behind it has a larger one, which makes it the fencing token. */
+  /** The key's create revision. It is larger for every later entry, so it serves as the fencing token. */
   readonly token: number;
   readonly lease: Lease;
 }
 
 /**
- * The queue for a lock or a leadership. A place is a key below `name/` with a lease. Places are ordered by the
- * revisions that created them, and the first one holds the lock or leads.
+ * The queue behind a lock or election. Each entry is a key under `name/` that is attached to a lease. Entries are
+ * ordered by create revision, and the first one holds the lock or is the leader.
  */
 export class Queue {
-  /** The keys of all places begin with this. */
   readonly prefix: string;
   readonly #client: RecipeClient;
 
-  /** @param what names the recipe in an error. @throws {RaftKvError} INVALID_ARGUMENT. */
+  /** @param what the kind of recipe, for error messages. @throws {RaftKvError} INVALID_ARGUMENT. */
   constructor(client: RecipeClient, what: "lock" | "election", name: string) {
     this.prefix = `${toText(`the ${what}'s name`, name)}/`;
     this.#client = client;
@@ -46,12 +45,12 @@ export class Queue {
     return `${this.prefix}${id.toString(16).padStart(PLACE_DIGITS, "0")}`;
   }
 
-  /** The places of a queue `name/other` have the same prefix, and must be told apart. */
+  /** Excludes the entries of a queue named `name/other`, which share this queue's prefix. */
   isPlace(key: string): boolean {
     return PLACE.test(key.slice(this.prefix.length));
   }
 
-  /** The keys of all places, the first one first. */
+  /** Returns all entries in queue order. */
   async places(
     options: RangeOptions,
   ): Promise<{ readonly places: readonly KeyValue<string>[]; readonly revision: number }> {
@@ -62,12 +61,12 @@ export class Queue {
   }
 }
 
-/** Takes the options of a request from an object that may hold others, which the next call would refuse. */
+/** Extracts the request options, because the next call would reject any other fields. */
 export function requestOptionsOf({ signal, timeoutMs }: RequestOptions): RequestOptions {
   return { ...(signal === undefined ? {} : { signal }), ...(timeoutMs === undefined ? {} : { timeoutMs }) };
 }
 
-/** Gives a place up by revoking its lease. A lease that is gone already is no error. */
+/** Leaves the queue by revoking the lease. It succeeds if the lease is already gone. */
 export async function giveUp(lease: Lease, options: RequestOptions): Promise<void> {
   try {
     await lease.revoke(options);
@@ -76,18 +75,17 @@ export async function giveUp(lease: Lease, options: RequestOptions): Promise<voi
   }
 }
 
-/** Whether the cluster does not know a lease any more. */
 export function isGone(error: unknown): boolean {
   return error instanceof RaftKvError && error.code === "LEASE_NOT_FOUND";
 }
 
-/** Whether another try is worthwhile. Every request of a queue is safe to repeat, even after an unknown outcome. */
+/** Returns whether to retry. Every queue request is safe to repeat, even after an unknown outcome. */
 export function mayPass(error: unknown): error is RaftKvError {
   if (!(error instanceof RaftKvError)) return false;
   return error.retryable || !error.outcomeKnown || BEGUN_ANEW.has(error.code);
 }
 
-/** Waits for the next try, `tries` after the first one that failed. Throws the signal's reason; without one it does not keep the process alive. */
+/** Backs off before a retry, and throws if the signal aborts. Without a signal, it does not keep the process alive. */
 export async function pause(tries: number, signal: AbortSignal | null): Promise<void> {
   const options = signal === null ? { ref: false } : { signal };
   await delay(backoffMs(tries, AGAIN_MS), options).catch(() => signal?.throwIfAborted());

@@ -8,7 +8,7 @@ import type { LeaseStatus } from "../results.js";
 import type { Txn } from "../txn.js";
 import type { Watch, WatchOptions } from "../watch/watch.js";
 
-/** The calls on which locks, elections, consumers and `stm` are built. All are public calls of `Client`, which describes them. */
+/** The public `Client` methods on which locks, elections, consumers and `stm` are built. */
 export interface RecipeClient {
   get<K extends Bytes>(key: K, options?: GetOptions): Promise<KeyValue<KindOf<K>> | null>;
   getRange<K extends Bytes>(keys: Range<K>, options?: RangeOptions): Promise<RangeResult<KindOf<K>>>;

@@ -20,47 +20,47 @@ const PUT_FIELDS = new OptionNames<StmPutFields>(
   { ignores: ["previous"] },
 );
 
-/** The body of `client.stm` reads and writes through this. */
+/** The transaction through which the body of `client.stm` reads and writes. */
 export interface Stm {
   /**
-   * Gives a key as it stood at the first read. A key that this transaction has put has 0 for its revisions and version.
-   * @throws {RaftKvError} as `client.get`.
+   * Reads a key at the revision of the transaction's first read. A key that this transaction has put is returned with
+   * its new value, and with 0 as its revisions and version. Fails like `client.get`.
    */
   get<K extends Bytes>(key: K): Promise<KeyValue<KindOf<K>> | null>;
-  /** Takes effect at the commit. @throws {RaftKvError} INVALID_ARGUMENT. */
+  /** Sets a key when the transaction commits. @throws {RaftKvError} INVALID_ARGUMENT. */
   put(
     key: Bytes,
     value: Bytes,
     fields?: { readonly lease?: Lease | number; readonly ttlSeconds?: number | undefined },
   ): void;
-  /** Takes effect at the commit. */
+  /** Deletes a key when the transaction commits. */
   delete(key: Bytes): void;
-  /** Appends at the commit. A condition that fails then ends `stm` with APPEND_CONDITION. @throws {RaftKvError} INVALID_ARGUMENT. */
+  /** Appends records when the transaction commits. If a condition fails, `stm` rejects with APPEND_CONDITION. */
   append(stream: Bytes, records: readonly NewRecord[], conditions?: AppendConditions): void;
 }
 
 export type StmBody<Result> = (tx: Stm) => Promise<Result> | Result;
 
-/** The library's own bodies may use all that a run has. */
+/** An internal body, which may use all of `Attempt` and not only `Stm`. */
 export type AttemptBody<Result> = (tx: Attempt) => Promise<Result> | Result;
 
-/** A read gives up when the revision of its transaction was compacted so many times under it. */
+/** A read fails after the transaction's revision has been compacted this many times. */
 const RENEWALS_MAX = 3;
 
-/** One run of a body. */
+/** One run of a transaction's body. */
 export class Attempt implements Stm {
   readonly #client: RecipeClient;
   readonly #options: () => RequestOptions;
-  /** The revision of all reads. The first read fixes it, and it moves on only to one at which all reads are the same. */
+  /** The revision of all reads. The first read sets it, and it advances only if every key read so far is unchanged. */
   #snapshot: Promise<{ readonly revision: number }> | null = null;
-  /** What was read, by the keys' names. Names are copies, since the caller may reuse its arrays before the commit. */
+  /** The read set, by key name. Names are copies, because the caller may reuse its arrays before the commit. */
   readonly #reads = new Map<string, KeyValue | null>();
-  /** These compares stand for "the key is unchanged", by the keys' names. */
+  /** Compares that replace the default "unchanged" check of a key, by key name. */
   readonly #reliedOn = new Map<string, readonly Compare[]>();
-  /** The last write of each key; without a value it is deleted. */
+  /** The last write of each key. `kv` is null for a deletion. */
   readonly #writes = new Map<string, { readonly operation: Operation; readonly kv: KeyValue | null }>();
   readonly #appends: Operation[] = [];
-  /** The error of a failed read. It forbids the commit even if the body catches it, and takes the key for missing. */
+  /** The error of a failed read. It prevents the commit even if the body catches it and treats the key as missing. */
   #failure: Error | null = null;
   #isOver = false;
 
@@ -69,14 +69,14 @@ export class Attempt implements Stm {
     this.#options = options;
   }
 
-  /** Runs the body, and writes nothing yet. Resolves with null when the run must be repeated. */
+  /** Runs the body without committing. Resolves with null if the body must run again. */
   async run<Result>(body: AttemptBody<Result>): Promise<{ readonly result: Awaited<Result> } | null> {
     let result: Awaited<Result>;
     try {
       result = await body(this);
       if (this.#failure !== null) throw this.#failure;
     } catch (error) {
-      // The revision that it reads is gone, and a key has changed since: the next run reads a later one.
+      // The snapshot was compacted and a key has changed since, so the next run reads at a newer revision.
       if (isCompacted(this.#failure)) return null;
       throw error;
     } finally {
@@ -89,23 +89,23 @@ export class Attempt implements Stm {
     return this.#reads.size > 0;
   }
 
-  /** Whether `error` is that of a read, and not the body's own. */
+  /** Returns whether `error` came from a read rather than from the body's own code. */
   hasFailedWith(error: unknown): boolean {
     return this.#failure !== null && this.#failure === error;
   }
 
-  /** Lets a key that was read change before the commit, as long as `compares` hold. */
+  /** Allows a key that was read to change before the commit, as long as `compares` hold. */
   relyOn(key: Bytes, compares: readonly Compare[]): void {
     this.#reliedOn.set(this.#nameOf(key), compares);
   }
 
-  /** Gives the names of all keys that were touched, behind `prefix`, each with whether it is written. */
+  /** Maps the prefixed name of every key that was accessed to whether it is written. */
   keys(prefix: string): Map<string, boolean> {
     const names = [...this.#reads.keys(), ...this.#writes.keys()];
     return new Map(names.map((name) => [prefix + name, this.#writes.has(name)]));
   }
 
-  /** Gives the names of the keys that were both read and written, behind `prefix`. */
+  /** Returns the prefixed names of the keys that were both read and written. */
   updatedKeys(prefix: string): string[] {
     return [...this.#writes.keys()].filter((name) => this.#reads.has(name)).map((name) => prefix + name);
   }
@@ -143,9 +143,9 @@ export class Attempt implements Stm {
     this.#appends.push(append(stream, records, conditions));
   }
 
-  /** Resolves with false when something that was read has changed, and nothing was written. */
+  /** Resolves with false, having written nothing, if a key that was read has changed. */
   async commit(options: RequestOptions): Promise<boolean> {
-    // All reads were of one revision, so without writes there is nothing to check.
+    // All reads came from one revision, so a read-only transaction needs no check.
     if (this.#writes.size === 0 && this.#appends.length === 0) return true;
     const operations = [...this.#writes.values()].map(({ operation }) => operation);
     const txn = this.#client.txn().if(...this.#unchanged());
@@ -178,13 +178,15 @@ export class Attempt implements Stm {
     }
   }
 
-  /** Reads at the transaction's revision. A body that is slower than history is kept would never end without a new one. */
+  /**
+   * Reads at the snapshot, and renews it after a compaction. Otherwise a body slower than compaction could not finish.
+   */
   async #readLater(name: string, from: Promise<{ readonly revision: number }>): Promise<KeyValue | null> {
     for (let snapshot = from, renewals = 0; ; snapshot = this.#snapshot ?? from, renewals += 1) {
       const { revision } = await snapshot;
       try {
         const kv = await this.#client.get(keyOf(name), { ...this.#options(), revision });
-        // Another read has moved the revision meanwhile, without comparing this key.
+        // A concurrent read has advanced the snapshot without comparing this key.
         if (snapshot !== this.#snapshot) continue;
         this.#reads.set(name, kv);
         return kv;
@@ -195,7 +197,7 @@ export class Attempt implements Stm {
     }
   }
 
-  /** Gives the present revision if nothing that was read has changed, and throws `compacted` otherwise. */
+  /** Returns the current revision if every key that was read is unchanged, and throws `compacted` otherwise. */
   async #renew(compacted: RaftKvError): Promise<{ readonly revision: number }> {
     const check = this.#client.txn().if(...this.#unchanged());
     const found = await check.commit(this.#options()).catch(() => null);
@@ -203,7 +205,7 @@ export class Attempt implements Stm {
     return found;
   }
 
-  /** A key has the same name whether it is given as text or as bytes. */
+  /** Returns the same name for a key whether it is given as a string or as bytes. */
   #nameOf(key: Bytes): string {
     this.#refuseIfOver();
     return Buffer.from(toBytes("key", key)).toString("latin1");

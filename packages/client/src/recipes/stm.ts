@@ -8,32 +8,32 @@ import type { RecipeClient } from "./recipe-client.js";
 import { Attempt } from "./stm-attempt.js";
 import type { AttemptBody } from "./stm-attempt.js";
 
-/** A read has this long even when the deadline is nearer, since the deadline interrupts no run. */
+/** The minimum timeout of a read, because the deadline does not interrupt a run in progress. */
 const READ_MS_MIN = 100;
-/** A commit has this long even when the deadline is nearer: one that is cut off has an unknown outcome (C1). */
+/** The minimum timeout of a commit, because a commit that times out has an unknown outcome (C1). */
 const COMMIT_MS_MIN = 1_000;
 /** A body keeps its turn for at least this long. */
 const TURN_MS_MIN = 100;
-/** A body or a commit is overdue when it takes this many times as long as the run before. */
+/** A body or commit is overdue when it takes this many times as long as the previous run. */
 const OVERDUE_FACTOR = 4;
-/** The longest pause, in runs, grows by this factor with each loss. A few losses then spread a hundred clients apart. */
+/** The maximum backoff, measured in runs, grows by this factor per conflict. That quickly spreads out 100 clients. */
 const PAUSE_GROWTH = 4;
 const PAUSE_RUNS_MAX = 64;
-/** Runs in a crowd are slow, and a pause of many of them would outlast the crowd. So no pause is longer than both of these. */
+/** A backoff never exceeds the larger of these. Contended runs are slow, so more would outlast the contention. */
 const LONG_PAUSE = { ms: 1_000, runs: 8 };
-/** No pause and no turn takes more than this share of the time. */
+/** No backoff or turn may take more than this fraction of the transaction's time. */
 const TIME_SHARE_MAX = 1 / 4;
-/** After so many losses a transaction is urgent: others of its client do not overtake it any more. */
+/** After this many conflicts a transaction is urgent, and other transactions of its client stop overtaking it. */
 const URGENT_LOSSES = 2;
-/** After so many losses in one turn, to other clients, a transaction lets those behind it try. */
+/** After this many conflicts with other clients during one turn, a transaction yields to the next waiters. */
 const LOSSES_IN_TURN_MAX = 4;
 
-/** What the transactions of a client have in common. */
+/** The state that a client's transactions share. */
 export interface StmContext {
   readonly client: RecipeClient;
   /** All namespaces of a client share the turns. */
   readonly turns: KeyTurns;
-  /** The namespace's prefix as Latin-1, which tells its keys from those of other namespaces. */
+  /** The namespace prefix as Latin-1, which distinguishes its keys from those of other namespaces. */
   readonly prefix: string;
   /** Aborted when the client is closed. */
   readonly closed: AbortSignal;
@@ -43,19 +43,19 @@ export interface StmContext {
 
 interface Patience {
   readonly timeoutMs: number;
-  /** Each read and the commit have at least this long, however late they begin. */
+  /** The minimum timeout of each read and of the commit, however late they start. */
   readonly requestMsMin: number;
   readonly signal: AbortSignal | null;
 }
 
-/** This TIMEOUT comes from conflicts with other writers, and not from an outage. */
+/** A TIMEOUT that was caused by conflicts with other writers, not by an outage. */
 export class LostTransactionError extends RaftKvError {}
 
 /**
- * Runs `body`, and commits its writes if all that it has read is unchanged. Otherwise it runs it again, until the time is up.
+ * Runs `body` and commits its writes if everything it read is unchanged. Otherwise it retries until the timeout.
  *
- * The first run never waits. A transaction that lost takes turns with the others of its client that want the same keys.
- * Clients cannot see each other's turns, so between them a random pause that grows with each loss does that job.
+ * The first run never waits. After a conflict, a transaction queues with the same client's transactions that use the
+ * same keys. Clients cannot see each other's queues, so between clients a randomized backoff reduces contention.
  */
 export async function transact<Result>(
   context: StmContext,
@@ -68,7 +68,7 @@ export async function transact<Result>(
   return new Contender(context, patience).run(body);
 }
 
-/** One call of `stm`, over all its runs. */
+/** One call of `stm`, including all its retries. */
 class Contender {
   readonly #context: StmContext;
   readonly #timeoutMs: number;
@@ -78,7 +78,7 @@ class Contender {
   #turn: Turn | null = null;
   #losses = 0;
   #lossesInTurn = 0;
-  /** How long the last run took, with its commit. */
+  /** The duration of the last run, including its commit. */
   #runMs = 0;
 
   constructor(context: StmContext, { requestMsMin, signal, timeoutMs }: Patience) {
@@ -118,7 +118,7 @@ class Contender {
     return this.#endMs - performance.now();
   }
 
-  /** The time for waiting. It ends one run before the deadline, so that the last run can end by then. */
+  /** The time available for waiting. It reserves one run's duration, so that a last run can finish by the deadline. */
   get #spareMs(): number {
     return this.#leftMs - this.#runMs;
   }
@@ -128,7 +128,9 @@ class Contender {
     return this.#signal === null ? { timeoutMs } : { timeoutMs, signal: this.#signal };
   }
 
-  /** An overdue body loses its turn and goes on without. It may be waiting for a transaction that stands behind it. */
+  /**
+   * An overdue body continues without its turn, because it may be waiting for a transaction that is queued behind it.
+   */
   async #limitTurn<T>(running: Promise<T>): Promise<T> {
     if (this.#turn === null) return running;
     const overdueMs = Math.max(TURN_MS_MIN, OVERDUE_FACTOR * this.#runMs);
@@ -140,23 +142,23 @@ class Contender {
     }
   }
 
-  /** Resolves with false when nothing was written. An error of the commit passes unchanged, OUTCOME_UNKNOWN above all. */
+  /** Resolves with false if nothing was written. Commit errors, especially OUTCOME_UNKNOWN, propagate unchanged. */
   async #commit(attempt: Attempt): Promise<boolean> {
     const { prefix, requestTimeoutMs, turns } = this.#context;
     const turn = this.#turn;
-    // An invited run must not spoil the runs of those whose turn it is.
+    // An invited run must not cause conflicts for the transactions that hold the turn.
     const isEarly = turn !== null && turn.blockedIn > 0;
     if (isEarly && !attempt.updatedKeys(prefix).every((name) => turns.isInFront(turn, name))) return false;
-    // Otherwise only a first run gives way, and only if it has the time to wait.
+    // Apart from that, only a first run yields to an urgent turn, and only if it has time to wait.
     const mayGiveWay = this.#losses === 0 && attempt.hasRead && this.#leftMs > this.#timeoutMs / 2;
     if (mayGiveWay && turns.isClaimed(attempt.keys(prefix))) return false;
     const overdueMs = Math.max(COMMIT_MS_MIN, OVERDUE_FACTOR * this.#runMs);
     return attempt.commit(this.#requestOptions(Math.min(overdueMs, requestTimeoutMs)));
   }
 
-  /** @throws {RaftKvError} TIMEOUT: no time is left for another run. Every run so far is known to have written nothing. */
+  /** @throws {RaftKvError} TIMEOUT if there is no time for another run. No earlier run has written anything. */
   async #awaitNextRun(keys: ReadonlyMap<string, boolean>): Promise<void> {
-    // An invited run met only the transactions of this client, so it goes back to its place without a pause.
+    // An invited run conflicted only with this client's own transactions, so it resumes waiting without a backoff.
     if (this.#turn?.isInvited === true) this.#turn.isInvited = false;
     else await this.#pause();
     this.#turn ??= this.#context.turns.join(keys);
@@ -171,7 +173,7 @@ class Contender {
   async #pause(): Promise<void> {
     if (this.#turn !== null) {
       this.#lossesInTurn += 1;
-      // Others may write its keys while it pauses.
+      // Other transactions may write these keys during the backoff.
       this.#turn.isUrgent = false;
     }
     if (this.#lossesInTurn >= LOSSES_IN_TURN_MAX) this.#leave();
@@ -184,14 +186,14 @@ class Contender {
     return Math.min(runs * this.#runMs, longMs, this.#spareMs * TIME_SHARE_MAX);
   }
 
-  /** Resolves with false when the time is up first. */
+  /** Resolves with false if the time runs out first. */
   async #awaitTurn(turn: Turn): Promise<boolean> {
     if (turn.blockedIn === 0) return true;
     const { turns } = this.#context;
     const before = new Set(turns.inFrontOf(turn));
     await this.#wait(this.#spareMs / 2, turn);
     if (turn.blockedIn === 0 || turn.isInvited) return true;
-    // The lines stood still for half of the time. Their holders may have far more time than this transaction has.
+    // The queues have not moved for half of the time, and their holders may have far longer timeouts. Stop waiting.
     if (turns.inFrontOf(turn).every((other) => before.has(other))) {
       this.#leave();
       return true;
@@ -200,7 +202,7 @@ class Contender {
     return turn.blockedIn === 0 || turn.isInvited;
   }
 
-  /** Waits for `ms`, or until `turn` is granted or invited. @throws {RaftKvError} CLOSED. Or the signal's reason. */
+  /** Waits for `ms`, or until `turn` is granted or invited. Throws CLOSED or the signal's reason. */
   async #wait(ms: number, turn: Turn | null): Promise<void> {
     const { closed } = this.#context;
     const signals = this.#signal === null ? [closed] : [closed, this.#signal];
@@ -220,7 +222,7 @@ class Contender {
     if (closed.aborted) throw closedError();
   }
 
-  /** @param last is the run that ended the transaction; null if its body threw, and so wrote nothing. */
+  /** @param last the final run, or null if its body threw and therefore wrote nothing. */
   #inviteBehind(last: Attempt | null): void {
     const { prefix, turns } = this.#context;
     if (this.#turn !== null) turns.inviteBehind(this.#turn, last?.keys(prefix) ?? new Map());

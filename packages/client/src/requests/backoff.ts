@@ -1,6 +1,6 @@
 /**
- * Milliseconds to wait before try number `tries` + 1: doubling from `first` to `last`, of which the upper half is
- * random, so that clients that lost the same node do not come back in step.
+ * Returns an exponential backoff in milliseconds, from `first` up to `last`. Half of it is random, so that clients that
+ * lost the same node do not all retry at once.
  */
 export function backoffMs(tries: number, range: { readonly first: number; readonly last: number }): number {
   const full = Math.min(range.last, range.first * 2 ** Math.min(tries, 20));

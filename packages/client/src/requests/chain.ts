@@ -2,21 +2,19 @@ import { RaftKvError } from "@raftkv/protocol";
 import type { PendingRequest } from "./pending-request.js";
 
 /**
- * The order of one appender's batches: each names the one before it, and the cluster carries it out only behind that.
- * Once one has failed nothing that was submitted behind it slips through (F3).
+ * Orders one appender's batches. Each batch names its predecessor, and the cluster applies it only after that one. Once
+ * a batch has failed, no later batch is applied (F3).
  */
 export class Chain {
-  /** What the first one that failed ended with; null while none has. */
+  /** The error of the first batch that failed, or null. */
   failure: RaftKvError | null = null;
-  /** Of the first batch that could not be sent. */
+  /** The error of the first batch that was rejected before it was sent. */
   #fault: RaftKvError | null = null;
-  /** Batches that have not ended. */
+  /** The number of unsettled batches. */
   #open = 0;
   #last: PendingRequest | null = null;
-  /** Those that failed. */
   #failed: PendingRequest[] = [];
 
-  /** Puts a batch behind those there are. */
   add(request: PendingRequest): void {
     request.chain = this;
     request.after = this.#last;
@@ -24,7 +22,7 @@ export class Chain {
     this.#open += 1;
   }
 
-  /** Why the next batch cannot be sent: for a fault of its own, or of one before it, which nothing may follow. Null: it can. */
+  /** Returns the error that prevents sending the next batch: an earlier batch's, its `own`, or null. */
   faultOf(own: RaftKvError | null): RaftKvError | null {
     if (this.#fault !== null) return brokenError(this.#fault);
     this.#fault = own;
@@ -32,9 +30,9 @@ export class Chain {
   }
 
   /**
-   * It has ended. When it failed, its session must go on as if it had not: were its number counted among those that
-   * were answered, the cluster would take its successors that are still under way for being in order.
-   * @returns those that the session may now count as answered.
+   * Records that a batch has settled. A failed batch stays unanswered in its session until all others have settled.
+   * Otherwise the cluster would consider its in-flight successors to be in order, and apply them.
+   * @returns the batches that the session may now count as answered.
    */
   ended(request: PendingRequest, failure: RaftKvError | null): readonly PendingRequest[] {
     this.#open -= 1;
@@ -52,7 +50,7 @@ export class Chain {
   }
 }
 
-/** With what a batch ends that was not carried out because one before it failed, with `cause`. */
+/** Returns the error for a batch that was not applied because an earlier batch failed with `cause`. */
 export function brokenError(cause: RaftKvError): RaftKvError {
   return new RaftKvError("CLOSED", `an earlier batch of the appender failed: ${cause.message}`, { cause });
 }

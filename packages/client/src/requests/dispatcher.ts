@@ -16,7 +16,7 @@ import type { Session, SessionTransport } from "./session.js";
 import { Timed, Timeouts } from "./timeouts.js";
 import { whenAborted } from "./when-aborted.js";
 
-/** A request that waits out a delay before it is sent again. */
+/** A request that is waiting to be retried. */
 class Delay extends Timed {
   readonly request: PendingRequest;
   constructor(request: PendingRequest) {
@@ -25,15 +25,12 @@ class Delay extends Timed {
   }
 }
 
-/**
- * Takes requests from their call to their end: has them sent, matches the replies, retries what may be retried, and ends
- * each one exactly once.
- */
+/** Manages the life of each request: queues it, matches its reply, retries it if safe, and settles it exactly once. */
 export class Dispatcher implements SessionTransport {
   readonly #finder: LeaderFinder;
   readonly #settings: Settings;
   readonly #sessions: SessionKeeper;
-  /** Every request that has not ended. */
+  /** The deadlines of all unsettled requests. */
   readonly #deadlines = new Timeouts<PendingRequest>((request) => this.#expire(request));
   readonly #delays = new Timeouts<Delay>((delay) => this.#queue.add(delay.request));
   readonly #queue: SendQueue;
@@ -51,8 +48,8 @@ export class Dispatcher implements SessionTransport {
   }
 
   /**
-   * Resolves with what the operation gives; rejects with a RaftKvError, or with the signal's reason.
-   * @param chain the appender's, for one of its batches.
+   * Resolves with the call's result. Rejects with a RaftKvError or the signal's reason.
+   * @param chain the appender's chain, if the call is one of its batches.
    */
   submit(
     call: Call,
@@ -73,7 +70,7 @@ export class Dispatcher implements SessionTransport {
     });
   }
 
-  /** @throws {RaftKvError} TOO_LARGE: the cluster would not take it. */
+  /** @throws {RaftKvError} TOO_LARGE if the call exceeds the cluster's limits. */
   check(call: Call): void {
     const fault = this.#fault(call);
     if (fault !== null) throw fault;
@@ -92,7 +89,7 @@ export class Dispatcher implements SessionTransport {
     return request;
   }
 
-  /** Requests that found nobody may find somebody now. */
+  /** Retries sending the queued requests, because a connection may have become available. */
   schedule(): void {
     this.#queue.schedule();
   }
@@ -101,7 +98,7 @@ export class Dispatcher implements SessionTransport {
     this.#queue.schedule();
   }
 
-  /** No write will get a session, so none can be sent. */
+  /** Fails all writes that are waiting for a session, because none can be opened. */
   sessionRefused(error: RaftKvError): void {
     for (const request of this.#queue.withoutSession()) this.#fail(request, error);
   }
@@ -113,7 +110,7 @@ export class Dispatcher implements SessionTransport {
   replied(connection: Connection, replies: readonly Reply[]): void {
     for (const reply of replies) {
       const request = connection.inFlight.get(reply.requestId);
-      if (request === undefined) continue; // it ended before: its deadline passed, or it was aborted
+      if (request === undefined) continue; // the request has already timed out or been aborted
       if (isRefusal(reply)) {
         connection.inFlight.delete(request.id);
         request.connection = null;
@@ -133,7 +130,7 @@ export class Dispatcher implements SessionTransport {
     }
   }
 
-  /** The connection broke. What was in flight there gets no answer any more (C1). */
+  /** Retries or fails the requests that were in flight on a broken connection (C1). */
   lost(connection: Connection, error: RaftKvError): void {
     const requests = connection.inFlight.values();
     connection.inFlight.clear();
@@ -145,24 +142,24 @@ export class Dispatcher implements SessionTransport {
   }
 
   /**
-   * Another node leads now: what this one was asked is asked again there, without waiting for an answer that may never
-   * come. What could do something twice waits for it (C1).
+   * Resends a former leader's in-flight requests to the new leader, since their replies may never come. Requests that
+   * are unsafe to repeat keep waiting on the old connection (C1).
    */
   superseded(connection: Connection): void {
     for (const request of connection.inFlight.values()) {
       if (!request.isRepeatable) continue;
       connection.inFlight.delete(request.id);
       request.connection = null;
-      // The same node may be asked again, and a late answer to this copy is none to the next: a watch would take it
-      // for its beginning, and miss events (F6).
+      // The retry may reach the same node, so a read gets a new id. Otherwise a watch could take a late reply to the
+      // old copy for its starting point, and miss events (F6).
       if (!request.call.isWrite) request.id = 0;
       this.#again(request);
     }
   }
 
   /**
-   * No node of the cluster is left, so everything ends with `error`, or with OUTCOME_UNKNOWN where it may have been carried
-   * out before (C1). Later requests wait for the next try of an endpoint: the cluster may be back by then.
+   * Fails all requests because no node of the cluster is left. Writes that may have been applied get OUTCOME_UNKNOWN
+   * (C1). Later requests wait for the next connection attempt, since the cluster may have returned by then.
    */
   gone(error: RaftKvError): void {
     this.#queue.clear();
@@ -172,7 +169,7 @@ export class Dispatcher implements SessionTransport {
     }
   }
 
-  /** Ends everything: what may have been carried out with OUTCOME_UNKNOWN, the rest with CLOSED (C4). */
+  /** Fails writes that may have been applied with OUTCOME_UNKNOWN, and all other requests with CLOSED (C4). */
   close(): void {
     this.#closed = true;
     this.#queue.clear();
@@ -190,12 +187,11 @@ export class Dispatcher implements SessionTransport {
     return limits === null ? null : call.fault(limits);
   }
 
-  /** A number for a request that is sent past the queue. */
+  /** Returns an id for a request that bypasses the queue. */
   nextRead(): number {
     return this.#queue.nextRead();
   }
 
-  /** Tells the node, if it is still there, that nobody listens any more. */
   cancelWatch(connection: Connection, watchId: number): void {
     connection.cancelWatch(watchId, this.#queue.nextRead());
   }
@@ -238,7 +234,7 @@ export class Dispatcher implements SessionTransport {
         this.#behind(request);
         break;
       case "later":
-        // It may be done, although it may be sent again: its deadline can pass before that (C1).
+        // The write may have been applied, which matters if its deadline passes before the retry is answered (C1).
         request.isOpen ||= call.isWrite && reply.code === "OUTCOME_UNKNOWN";
         if (isWrite && chain === null && !request.isOpen && leaveSession(request)) this.#queue.schedule();
         this.#delays.add(new Delay(request), verdict.delayMs);
@@ -246,7 +242,9 @@ export class Dispatcher implements SessionTransport {
     }
   }
 
-  /** No session records the want of a login, so a write goes again under its number, and in its order (F3). */
+  /**
+   * Sessions do not record authentication failures, so a write is resent with the same id and in the same order (F3).
+   */
   #afterLogin(request: PendingRequest, failure: RaftKvError | null): void {
     if (request.ended) return;
     const delayMs = afterLoginMs(request.refusals);
@@ -256,11 +254,11 @@ export class Dispatcher implements SessionTransport {
     else this.#delays.add(new Delay(request), delayMs);
   }
 
-  /** A batch came to be carried out before the one that must come first. */
+  /** Handles a batch that was rejected because its predecessor had not been applied. */
   #behind(request: PendingRequest): void {
     const { after, chain } = request;
     if (chain !== null && chain.failure !== null) {
-      // Of the one before it more may come yet, and then of the copies of this one, too.
+      // If the predecessor's outcome is unknown, it may still be applied, and so may an earlier copy of this batch.
       const isUnknown = request.isOpen && !chain.failure.outcomeKnown;
       const error = brokenError(chain.failure);
       this.#fail(request, isUnknown ? unknownOutcome("an earlier batch failed", error) : error);
@@ -271,7 +269,6 @@ export class Dispatcher implements SessionTransport {
     }
   }
 
-  /** Its deadline passed, and it has left the deadlines already. */
   #expire(request: PendingRequest): void {
     const opening = this.#queue.wantsSession(request) ? this.#sessions.opening : null;
     this.#fail(request, expired(request, opening, this.#finder));
@@ -285,14 +282,14 @@ export class Dispatcher implements SessionTransport {
   }
 
   #fail(request: PendingRequest, error: unknown): void {
-    // The end of one request may have ended this one: a session that cannot be opened takes its writes with it.
+    // The request may have settled already, because a session that fails to open also fails its writes.
     if (request.ended) return;
     request.connection?.inFlight.delete(request.id);
     this.#end(request, error);
     request.reject(error);
   }
 
-  /** @param failure null when it has its answer. */
+  /** @param failure null if the request succeeded. */
   #end(request: PendingRequest, failure: unknown): void {
     request.ended = true;
     request.connection = null;
@@ -308,7 +305,7 @@ export class Dispatcher implements SessionTransport {
     const cause = failure === null || failure instanceof RaftKvError ? failure : closedError();
     for (const done of chain.ended(request, cause)) done.session?.remove(done);
     request.waiter = null;
-    // With it all that wait behind it: they go out together again, and in their order.
+    // All batches that were waiting behind this one are requeued together, in order.
     for (let next = waiter; next !== null;) {
       const behind: PendingRequest | null = next.waiter;
       next.waiter = null;

@@ -7,7 +7,7 @@ import type { Connection } from "../transport/connection.js";
 import type { Route } from "../transport/leader-finder.js";
 import type { Requests } from "./requests.js";
 
-/** Hands calls on whose keys get a namespace's prefix on their way out, and lose it on their way in. */
+/** Adds a namespace's prefix to the keys of requests, and strips it from the keys of replies. */
 export class NamespacedRequests implements Requests {
   readonly #requests: Requests;
   readonly #namespace: Namespace;
@@ -68,7 +68,7 @@ class NamespacedCall implements Call {
     return this.#call.isBulk === true;
   }
 
-  /** The prefix takes its part of a key, and of a frame. */
+  /** The prefix counts toward the size limits of keys and frames. */
   fault(limits: Limits): RaftKvError | null {
     const keyBytes = Math.max(0, limits.keyBytes - this.#namespace.prefix.length);
     const fault = this.#call.fault({ ...limits, keyBytes });

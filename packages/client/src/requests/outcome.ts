@@ -4,7 +4,7 @@ import type { LeaderFinder } from "../transport/leader-finder.js";
 import { refusalError } from "./pending-request.js";
 import type { PendingRequest } from "./pending-request.js";
 
-/** No node was reached that could serve, with what every endpoint said. */
+/** Returns an UNAVAILABLE error that lists the last response or failure of every endpoint. */
 export function unavailable(finder: LeaderFinder, timeoutMs: number): RaftKvError {
   const endpoints = finder.reports;
   const said = endpoints.map(({ address, said: what }) => `${address}: ${what}`).join("; ");
@@ -18,7 +18,7 @@ export function unknownOutcome(what: string, cause?: unknown): RaftKvError {
   return new RaftKvError("OUTCOME_UNKNOWN", message, { cause });
 }
 
-/** With what a request ends that the node at `address` is too old for. A copy that another node got may still be carried out (C1). */
+/** Returns the error for a request that the node is too old for. A copy sent elsewhere may still be applied (C1). */
 export function notUpgraded({ isOpen }: PendingRequest, address: string): RaftKvError {
   const message = `${address} is too old for streams, counters, times to live and users: upgrade every member`;
   const error = new RaftKvError("NOT_UPGRADED", message);
@@ -29,7 +29,7 @@ export function closedError(): RaftKvError {
   return new RaftKvError("CLOSED", "the client is closed");
 }
 
-/** With what a request ends whose deadline passed. @param opening what it waits for before it can be sent, if so. */
+/** Returns the error for a timed-out request. @param opening the session request it was waiting for, if any. */
 export function expired(
   request: PendingRequest,
   opening: PendingRequest | null,
@@ -54,7 +54,7 @@ export function expired(
   return finder.otherClusters.gone ?? unavailable(finder, timeoutMs);
 }
 
-/** It came to the right node each time, which had no room for it: more is known than that nobody could serve. */
+/** These codes show that the right node was reached but had no capacity, which is more specific than UNAVAILABLE. */
 function isWantOfRoom(code: ErrorCode): boolean {
   return code === "OVERLOADED" || code === "NO_SPACE";
 }

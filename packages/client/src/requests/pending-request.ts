@@ -7,45 +7,41 @@ import type { Session } from "./session.js";
 import { Timed } from "./timeouts.js";
 
 /**
- * The node's last word (`OVERLOADED`: nothing was done) comes at the deadline that it is told. It must be here before the caller's
- * own, or all that can be said is that the outcome is unknown (C1). So the node is told a tenth less, at most this much.
+ * A node that runs out of time replies OVERLOADED, which proves that nothing was applied. That reply must arrive before
+ * the caller's deadline, or the outcome is unknown (C1). So the node gets 10% less time, at most this much less.
  */
 const LAST_WORD_MS = 100;
 
-/**
- * A request from its call to its end. It ends once, by `resolve` or `reject`; the dispatcher alone ends it.
- * As a `Timed` it stands among the deadlines until then.
- */
+/** An unsettled request. Only the dispatcher settles it. Until then it is linked into the list of deadlines. */
 export class PendingRequest extends Timed {
-  /** Given when it is first sent; a write keeps it over whichever connections it goes. 0: the next copy gets a new one. */
+  /** Assigned on the first send. A write keeps its id across connections. If 0, the next send assigns a new id. */
   id = 0;
   readonly call: Call;
   readonly timeoutMs: number;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
-  /** Where it is in flight: handed to that socket, and no definite answer yet. Null while nothing is. */
+  /** The connection on which the request is in flight, or null. */
   connection: Connection | null = null;
-  /** Where it is carried out once at most. Null: nowhere (yet). */
+  /** The session that deduplicates the request, or null if it has none yet. */
   session: Session | null = null;
-  /** The neighbours among the session's writes that have not ended. The session's. */
+  /** The links in the session's list of unsettled writes. `Session` maintains them. */
   earlier: PendingRequest | null = null;
   later: PendingRequest | null = null;
-  /** The order that it keeps to: that of an appender. Null for all others. */
+  /** The appender's chain, or null if the request is not a batch. */
   chain: Chain | null = null;
-  /** The batch that must come before it, until either has ended. */
+  /** The preceding batch. It is cleared when this batch settles. */
   after: PendingRequest | null = null;
-  /** The batch that waits for this one to end. */
+  /** The batch that is waiting for this one to settle. */
   waiter: PendingRequest | null = null;
-  /** The number of the write that must come before it; 0: none. */
+  /** The id of the write that must be applied before this one, or 0. */
   predecessor = 0;
-  /** A copy was sent whose answer is lost: it may have been carried out, or may yet be. */
+  /** Whether the reply to an earlier copy was lost, so that the write may have been applied or may still be. */
   isOpen = false;
-  /** The last refusal, with who gave it. Every refusal that is kept here promised that nothing was done. */
+  /** The latest rejection and the node that sent it. Only rejections that guarantee no effect are kept. */
   refusal: { readonly reply: ErrorReply; readonly address: string } | null = null;
-  /** How often it was refused. */
   refusals = 0;
   ended = false;
-  /** Takes the listener off the caller's signal; null when there is none. */
+  /** Removes the listener from the caller's signal, if there is one. */
   forgetSignal: (() => void) | null = null;
 
   constructor(
@@ -61,25 +57,21 @@ export class PendingRequest extends Timed {
     this.reject = reject;
   }
 
-  /** Whether it may have been carried out, if nothing more is heard of it. */
+  /** Whether the write may have been applied if no further reply arrives. */
   get mayBeDone(): boolean {
     return this.isOpen || (this.connection !== null && this.call.isWrite);
   }
 
-  /** Whether it may be sent again when its answer is lost: it has no effect, or the session sees to it (C1, F3). */
+  /** Whether it is safe to resend after a lost reply: it is a read, is idempotent, or is in a session (C1, F3). */
   get isRepeatable(): boolean {
     return !this.call.isWrite || this.call.isIdempotent || this.session !== null;
   }
 
-  /**
-   * It has ended, or its time is up and it is about to, as when this process stood still: it is not to be sent any more (C1).
-   * @param now `performance.now()`.
-   */
+  /** Returns whether the request has settled or is overdue, for example after a stall, and must not be sent (C1). */
   isOver(now: number): boolean {
     return this.ended || this.dueAt <= now;
   }
 
-  /** @param now `performance.now()`. */
   toWire(now: number): WireRequest {
     const leftMs = this.dueAt - now;
     const deadlineMs = Math.ceil(leftMs - Math.min(LAST_WORD_MS, leftMs / 10));
@@ -87,12 +79,11 @@ export class PendingRequest extends Timed {
   }
 }
 
-/** Whether a reply refuses. Says so to the compiler, too. */
 export function isRefusal(reply: Reply): reply is ErrorReply {
   return reply.op === REPLY_ERROR;
 }
 
-/** A refusal as the caller gets it. */
+/** Converts an error reply into the error that the caller sees. */
 export function refusalError(reply: Omit<ErrorReply, "requestId" | "op">, address: string): RaftKvError {
   const { code, message, ...facts } = reply;
   return new RaftKvError(code, `${message} (said by ${address})`, facts);

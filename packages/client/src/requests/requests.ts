@@ -1,4 +1,4 @@
 import type { Dispatcher } from "./dispatcher.js";
 
-/** Whom calls are handed to: the dispatcher, or a namespace before it. */
+/** The receiver of calls: the dispatcher itself, or a namespace that wraps it. */
 export type Requests = Pick<Dispatcher, "check" | "submit">;

@@ -2,59 +2,58 @@ import type { ErrorReply } from "@raftkv/protocol";
 import { backoffMs } from "./backoff.js";
 import type { PendingRequest } from "./pending-request.js";
 
-/** For refusals that are retryable, but name no time. */
+/** The backoff for retryable errors that do not specify a delay. */
 const RETRY_MS = { first: 10, last: 500 };
 
-/** A node that asks for more than this gets this: it comes from outside, and ends in a timer (C6, J). */
+/** Caps the delay that a node may request, because that value is untrusted and ends up in a timer (C6, J). */
 const WAIT_MS_MAX = 10_000;
 
-/** One after the other, of what may be stale. */
+/** How often a serializable read is rerouted immediately before it backs off. */
 const REROUTES_MAX = 8;
 
-/** Delays are rounded up to this, for the sake of few lists in `Timeouts`. */
+/** Delays are rounded up to a multiple of this, so that `Timeouts` needs few lists. */
 const DELAY_STEP_MS = 8;
 
-/** What a request has behind it, as far as that decides how it goes on. */
+/** The facts about a request that determine whether it is retried. */
 export type Standing = Readonly<Pick<PendingRequest, "isOpen" | "refusals">> & {
   readonly isWrite: boolean;
-  /** It stands in a session: a copy more does nothing (F3). */
+  /** Whether the request is in a session, where a duplicate has no effect (F3). */
   readonly inSession: boolean;
   readonly inChain: boolean;
-  /** Any node may answer it. */
+  /** Whether any node may answer the request. */
   readonly mayBeStale?: boolean;
 };
 
 export type Verdict =
-  /** The caller gets the refusal. */
+  /** Fail with the node's error. */
   | { readonly kind: "give up" }
-  /** The caller gets OUTCOME_UNKNOWN: this copy did nothing, another one may have. */
+  /** Fail with OUTCOME_UNKNOWN. This copy had no effect, but an earlier copy may have. */
   | { readonly kind: "unknown" }
-  /** The node cannot serve, another may: ask whoever is right now, as soon as there is somebody. */
+  /** Resend to another node as soon as a suitable one is connected. */
   | { readonly kind: "reroute" }
-  /** Its session is gone, and nothing was done: as a new request, in another one. */
+  /** Resend as a new request in a new session. The old session expired, and the request had no effect. */
   | { readonly kind: "new session" }
-  /** The one before it was not carried out yet: behind that. */
+  /** Resend after the predecessor, which has not been applied yet. */
   | { readonly kind: "behind" }
   | { readonly kind: "later"; readonly delayMs: number };
 
 /**
- * What becomes of a request that a node refused (C1). A refusal promises that this copy did nothing, so sending the
- * request again is safe, for writes as well; but for OUTCOME_UNKNOWN, which only a read and a write in a session
- * outlive.
+ * Decides how to proceed after an error reply (C1). An error guarantees that this copy had no effect, so even a write
+ * is safe to resend. The exception is OUTCOME_UNKNOWN, after which only reads and session writes are retried.
  */
 export function afterRefusal(reply: ErrorReply, standing: Standing): Verdict {
   const { isWrite, inSession } = standing;
   switch (reply.code) {
     case "NOT_LEADER":
     case "UNAVAILABLE":
-      // At once, and where no node has data that would never end.
+      // Rerouting is immediate, so without the limit it would spin if no node has data.
       return standing.mayBeStale === true && standing.refusals >= REROUTES_MAX
         ? later(reply, standing)
         : { kind: "reroute" };
     case "OUTCOME_UNKNOWN":
-      // With a revision it was carried out, and the answer was too large to be kept.
+      // A revision in the reply means that the write was applied, but its result was too large to be stored.
       if (isWrite && (!inSession || reply.revision !== null)) return { kind: "give up" };
-      // About this request alone: a node says so when its time is up, and serves others.
+      // The error concerns only this request, whose deadline passed on the node. The node is still usable.
       return later(reply, standing);
     case "OUT_OF_ORDER":
     case "PREDECESSOR_FAILED":
@@ -62,20 +61,20 @@ export function afterRefusal(reply: ErrorReply, standing: Standing): Verdict {
     case "SESSION_EXPIRED":
       if (!isWrite || !inSession) return { kind: "give up" };
       if (standing.isOpen) return { kind: "unknown" };
-      // In another session an appender's batch would lose its place.
+      // An appender's batch would lose its ordering in a new session.
       return { kind: standing.inChain ? "give up" : "new session" };
     case "UNAUTHENTICATED":
     case "PERMISSION_DENIED":
     case "INVALID_ARGUMENT":
     case "TOO_LARGE":
-      // Judged by this node before it looked whether the request was carried out, and another may judge otherwise.
+      // A node makes these checks before it looks for a duplicate, and another node may have accepted an earlier copy.
       return { kind: standing.isOpen ? "unknown" : "give up" };
     default:
       return reply.retryable ? later(reply, standing) : { kind: "give up" };
   }
 }
 
-/** The delay before a request goes again behind a login. A node that lags may refuse it several times. */
+/** Returns the delay before a request is resent after a login. A lagging node may reject it several times. */
 export function afterLoginMs(refusals: number): number {
   return refusals <= 1 ? 0 : Math.ceil(backoffMs(refusals - 2, RETRY_MS) / DELAY_STEP_MS) * DELAY_STEP_MS;
 }
@@ -85,10 +84,7 @@ function later(reply: ErrorReply, { refusals }: Standing): Verdict {
   return { kind: "later", delayMs: Math.ceil(delayMs / DELAY_STEP_MS) * DELAY_STEP_MS };
 }
 
-/**
- * The wait that a refusal asks for, and up to as much again, so that those refused together do not come back
- * together. Null when it asks for none.
- */
+/** Returns the delay that the node requested plus up to 100% jitter, or null if it requested none. */
 export function wantedWaitMs(reply: Pick<ErrorReply, "retryAfterMs">): number | null {
   if (reply.retryAfterMs === null) return null;
   return Math.min(reply.retryAfterMs, WAIT_MS_MAX) * (1 + Math.random());

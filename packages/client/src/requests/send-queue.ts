@@ -9,28 +9,23 @@ import type { Session, SessionKeeper } from "./session.js";
 import { Urgency } from "./urgency.js";
 
 /**
- * Holds requests until a socket takes them. The requests of one turn of the event loop go out together. Each gets
- * its connection and its number here, and a write its place in the session (F3). Replies are the business of the
- * dispatcher.
+ * Holds requests until a socket can take them, and sends those of one event-loop turn together. It assigns each request
+ * a connection and an id, and adds writes to the session (F3). The dispatcher handles the replies.
  */
 export class SendQueue {
   readonly #finder: LeaderFinder;
   readonly #sessions: SessionKeeper;
   readonly #usesSessions: boolean;
   readonly #fail: (request: PendingRequest, error: RaftKvError) => void;
-  /** These requests are neither sent nor delayed. One that has ended meanwhile stays until the next flush. */
+  /** The requests that are ready to send. A request that settles meanwhile stays here until the next flush. */
   #waiting: PendingRequest[] = [];
-  /** Orders them when the socket has no room for all. */
   readonly #urgency = new Urgency();
   #flushScheduled = false;
-  // Writes get odd numbers and reads even ones, so that the numbers of a session's writes are dense.
+  // Writes get odd ids and reads even ones, so that the ids of a session's writes are dense.
   #lastWrite = -1;
   #lastRead = 0;
 
-  /**
-   * @param usesSessions whether writes want a session. Those of an appender do in any case.
-   * @param fail ends a request that must not be sent any more.
-   */
+  /** @param usesSessions whether writes use a session. An appender's writes always do. */
   constructor(
     finder: LeaderFinder,
     sessions: SessionKeeper,
@@ -53,17 +48,15 @@ export class SendQueue {
     this.#waiting = [];
   }
 
-  /** Returns the requests that wait for a session. */
   withoutSession(): readonly PendingRequest[] {
     return this.#waiting.filter((request) => this.wantsSession(request));
   }
 
-  /** Sends what waits, at the end of this turn of the event loop. */
+  /** Schedules a flush for the end of this event-loop turn. */
   schedule(): void {
     if (this.#flushScheduled || this.#waiting.length === 0) return;
     this.#flushScheduled = true;
-    // The flush comes last in this turn: the replies of one frame wake many callers, and their next requests share
-    // a frame again.
+    // One frame of replies wakes many callers. Flushing last lets their next requests share a frame again.
     setImmediate(() => this.#flush());
   }
 
@@ -121,7 +114,7 @@ export class SendQueue {
     if (this.#waiting.length > 0) this.#finder.seek();
   }
 
-  /** Gives a request its number, and a write its place in the session. False: it cannot be sent now. */
+  /** Assigns the request's id and adds a write to the session. Returns false if the request cannot be sent now. */
   #number(request: PendingRequest, now: number): boolean {
     if (!request.call.isWrite || request.call.isIdempotent) {
       request.id = this.nextRead();
@@ -145,7 +138,7 @@ export class SendQueue {
     return true;
   }
 
-  /** Whether a batch can follow the one before it in this session; when not, it waits for that, or fails with it. */
+  /** Returns whether a batch can follow its predecessor in this session. If not, the batch waits or fails with it. */
   #isInOrder(request: PendingRequest, session: Session): boolean {
     const { chain, after } = request;
     if (chain !== null && chain.failure !== null) {
@@ -160,18 +153,17 @@ export class SendQueue {
     return true;
   }
 
-  /** The connection for requests of this kind, unless there is none now. */
+  /** Returns a writable connection for the route, or null. */
   #writable(route: Route): Connection | null {
     const connection = this.#finder.connectionFor(route);
     if (connection === null || connection.isWritable) return connection;
-    // The node is closing it, and what is sent now would be lost without a word. Nothing of it was sent, so all of it
-    // may go elsewhere.
+    // The node is closing the connection, so new data would be lost silently. The unsent requests can go elsewhere.
     connection.fail(new RaftKvError("UNAVAILABLE", "the node is closing the connection"));
     return null;
   }
 }
 
-/** Such a node would cut the connection over a request that it does not know, or overlook a part of it. */
+/** An old node would close the connection on an unknown request, or ignore its unknown fields. */
 function isTooOld({ welcome }: Connection): boolean {
   return welcome !== null && welcome.version < VERSION_OF_STREAMS;
 }

@@ -6,20 +6,20 @@ import { sessionKeepAliveCall, sessionOpenCall } from "../calls/rare-calls.js";
 import type { PendingRequest } from "./pending-request.js";
 
 /**
- * How far the numbers of a session's writes may be apart, from the oldest without an answer to the newest. The cluster
- * keeps the answers to 16,384 (the setting `sessionResultsMax`) and refuses what is further ahead.
+ * The maximum distance between the ids of a session's oldest unanswered write and its newest write. The cluster keeps
+ * 16,384 results (`sessionResultsMax`) and rejects ids that are further ahead.
  */
 const NUMBERS_AHEAD_MAX = 16_000;
 
-/** A session as the cluster keeps it: it carries out each of its writes once, however often it is sent (F3). */
+/** The client's view of a session. The cluster applies each of its writes once, however often it is sent (F3). */
 export class Session {
   readonly id: number;
   readonly ttlMs: number;
-  /** The cluster last heard of the session no earlier than this (`performance.now()`). */
+  /** A lower bound, in `performance.now()` time, on when the cluster last saw activity in this session. */
   heardAt: number;
   #first: PendingRequest | null = null;
   #last: PendingRequest | null = null;
-  /** Numbers below it were all answered, as far as the writes tell that were ever here. */
+  /** One more than the id of the newest write that was added. */
   #next = 1;
 
   constructor(id: number, ttlMs: number, heardAt: number) {
@@ -28,7 +28,7 @@ export class Session {
     this.heardAt = heardAt;
   }
 
-  /** The place that a frame with writes of this session carries. It never goes back. */
+  /** The session header of outgoing frames. Its `answeredBelow` never decreases. */
   get place(): SessionPlace {
     return { session: this.id, answeredBelow: this.#first?.id ?? this.#next };
   }
@@ -37,20 +37,17 @@ export class Session {
     return this.#first !== null && this.#next - this.#first.id >= NUMBERS_AHEAD_MAX;
   }
 
-  /** Its time has passed since the cluster heard of it, as far as is known here: it may have expired. */
+  /** Returns whether a full TTL has passed since the last confirmed activity, so that the session may have expired. */
   isDoubtful(now: number): boolean {
     return now - this.heardAt > this.ttlMs;
   }
 
-  /**
-   * Notes an answer. The time of the call counts, because the request may have been carried out then and answered
-   * much later.
-   */
+  /** Records activity as of the request's start, because the cluster may have handled it long before it replied. */
   heard({ dueAt, timeoutMs }: PendingRequest): void {
     this.heardAt = Math.max(this.heardAt, dueAt - timeoutMs);
   }
 
-  /** Takes a write in, whose number is above those of all before. */
+  /** Adds a write, whose id must be higher than all earlier ones. */
   add(request: PendingRequest): void {
     request.session = this;
     request.earlier = this.#last;
@@ -60,7 +57,7 @@ export class Session {
     this.#next = request.id + 1;
   }
 
-  /** The write has its answer, or nobody waits for it any more. */
+  /** Removes a write that was answered or abandoned. */
   remove(request: PendingRequest): void {
     const { earlier, later } = request;
     if (earlier === null) this.#first = later;
@@ -73,8 +70,8 @@ export class Session {
 }
 
 /**
- * Takes a write of which nothing was done out of its session, so that it goes on as a new one and holds up no
- * other. Returns true if others waited for it.
+ * Removes a write that had no effect from its session, so that it is retried as a new write and blocks no others.
+ * Returns true if the session was full.
  */
 export function leaveSession(request: PendingRequest): boolean {
   const { session } = request;
@@ -86,23 +83,22 @@ export function leaveSession(request: PendingRequest): boolean {
   return wasFull;
 }
 
-/** The part of the dispatcher that the keeper needs. */
+/** The part of the dispatcher that `SessionKeeper` needs. */
 export interface SessionTransport {
-  /** Sends a call that may be sent twice. */
+  /** Sends a call that is safe to repeat. */
   start(
     call: ReturnType<typeof sessionOpenCall>,
     session: Session | null,
     resolve: (result: unknown) => void,
     reject: (error: unknown) => void,
   ): PendingRequest;
-  /** There is a session now, or there will be none, for this reason. */
   sessionOpened(): void;
   sessionRefused(error: RaftKvError): void;
-  /** Whether any write waits for a session. */
+  /** Whether any write is waiting for a session. */
   readonly wantsSession: boolean;
 }
 
-/** Opens a client's session with its first write, keeps it alive, and opens another when it was lost. */
+/** Opens a session for the client's first write, keeps it alive, and replaces it if it expires. */
 export class SessionKeeper {
   readonly #transport: SessionTransport;
   readonly #ttlMs: number;
@@ -116,21 +112,20 @@ export class SessionKeeper {
   }
 
   /**
-   * Returns the session for writes; null if there is none, or if it may have expired. A client that stood still or
-   * was cut off for that long may have a dead connection too, and a write sent there could not be repeated in
-   * another session (C1).
-   * @param now `performance.now()`.
+   * Returns the session for new writes, or null if there is none or it may have expired. A client that was stalled or
+   * cut off for that long may also have a dead connection, and a write sent on it could not be retried in another
+   * session (C1).
    */
   currentAt(now: number): Session | null {
     return this.#current === null || this.#current.isDoubtful(now) ? null : this.#current;
   }
 
-  /** The request that `open` has under way; null when there is none. */
+  /** The request that `open` has in flight, or null. */
   get opening(): PendingRequest | null {
     return this.#opening;
   }
 
-  /** Opens a session, or asks whether the doubtful one still lives. Does nothing while either is under way. */
+  /** Opens a session, or checks whether a possibly expired one still exists. It sends one request at a time. */
   open(): void {
     if (this.#opening !== null) return;
     const startedAt = performance.now();
@@ -151,14 +146,14 @@ export class SessionKeeper {
     );
   }
 
-  /** The cluster does not know it any more. */
+  /** Forgets a session that the cluster reported as expired. */
   lost(session: Session): void {
     if (this.#current !== session) return;
     this.#current = null;
     this.#stopTimer();
   }
 
-  /** @returns the session that there was. */
+  /** Returns the session that was open, if any. */
   close(): Session | null {
     const session = this.#current;
     this.#current = null;
@@ -171,14 +166,11 @@ export class SessionKeeper {
     this.#timer = setInterval(() => this.#keepAlive(), Math.max(1, Math.floor(ttlMs / 4)));
   }
 
-  /**
-   * Runs four times within the session's time. It skips a turn just after a write, but never because of its own
-   * last keep-alive.
-   */
+  /** Runs four times per TTL. A recent write makes it skip a round, but its own previous keep-alive never does. */
   #keepAlive(): void {
     const session = this.#current;
     if (session === null || performance.now() - session.heardAt < session.ttlMs / 8) return;
-    // The dispatcher notes the answer, and says when the session is gone; else the next one comes soon.
+    // The dispatcher records the reply and reports an expired session. After other errors, the next round retries.
     const ignore = (): void => {};
     this.#transport.start(sessionKeepAliveCall(), session, ignore, ignore);
   }

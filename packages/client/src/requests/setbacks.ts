@@ -1,23 +1,23 @@
 import type { RaftKvError } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 
-/** An election of a new leader takes less than this, and is no reason for a warning. */
+/** Failures shorter than this, such as during a leader election, cause no warning. */
 export const QUIET_MS = 5_000;
 const WARN_EVERY_MS = 60_000;
 
 type Loop = "a consumer" | "a follower of a stream" | "a watch" | "a lock or an election";
 
-/** An outage hits a thousand watches at once, so the loops of one kind and one owner share their warnings. */
+/** An outage hits many loops at once, so warnings are rate-limited per owner and kind of loop. */
 const warnedAtMs = new WeakMap<object, Partial<Record<Loop, number>>>();
 
-/** Keeps a loop without a deadline from failing in silence: once it has failed for a while, the process gets a warning. */
+/** Emits a process warning when a retry loop without a deadline has been failing for a while. */
 export class Setbacks {
   readonly #owner: object;
   readonly #loop: Loop;
-  /** When the first of the present failures came; null while the loop makes progress. */
+  /** The time at which the current run of failures started, or null while the loop makes progress. */
   #sinceMs: number | null = null;
 
-  /** @param owner is the client, or a part of it. */
+  /** @param owner the client or one of its parts. */
   constructor(owner: object, loop: Loop) {
     this.#owner = owner;
     this.#loop = loop;

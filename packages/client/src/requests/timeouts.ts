@@ -1,22 +1,21 @@
 import { clearImmediate, clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
 import type { Immediate, Timer } from "@raftkv/protocol/timers";
 
-/** An item of `Timeouts`. It carries its own links, so that a timeout costs no further object. */
+/** An item in `Timeouts`. The list is intrusive, so a timeout allocates no extra object. */
 export class Timed {
-  /** `performance.now()` at which it is due. */
+  /** The due time, on the `performance.now()` clock. */
   dueAt = 0;
   previous: Timed | null = null;
   next: Timed | null = null;
 }
 
 /**
- * Many timeouts over one timer. Those of one duration come due in the order in which they were added, so each
- * duration has a list of its own: adding and removing cost the same however many there are. Requests of one client
- * mostly share one duration.
+ * Runs many timeouts on one timer. Timeouts of equal duration expire in insertion order, so each duration has its own
+ * list, and adding and removing take constant time. Most requests of a client share one duration.
  */
 export class Timeouts<T extends Timed> {
   readonly #onDue: (item: T) => void;
-  /** Duration in milliseconds -> the head of a ring. */
+  /** Maps a duration in milliseconds to the head of its circular list. */
   readonly #rings = new Map<number, Timed>();
   #timer: Timer | null = null;
   #immediate: Immediate | null = null;
@@ -26,7 +25,7 @@ export class Timeouts<T extends Timed> {
     this.#onDue = onDue;
   }
 
-  /** @param ms a whole number; a caller whose durations vary rounds them, for the sake of few lists. */
+  /** @param ms an integer. Callers should round varying durations to keep the number of lists small. */
   add(item: T, ms: number): void {
     let head = this.#rings.get(ms);
     if (head === undefined) {
@@ -44,7 +43,7 @@ export class Timeouts<T extends Timed> {
     if (item.dueAt < this.#armedFor) this.#arm(item.dueAt);
   }
 
-  /** Does nothing when it is not in here. */
+  /** Does nothing if the item is not in a list. */
   remove(item: T): void {
     const { previous, next } = item;
     if (previous === null || next === null) return;
@@ -54,7 +53,7 @@ export class Timeouts<T extends Timed> {
     item.next = null;
   }
 
-  /** Empties it, without calling anything due, and returns what was in it. */
+  /** Removes and returns all items without firing them. */
   drain(): T[] {
     const items: T[] = [];
     for (const head of this.#rings.values()) {
@@ -73,8 +72,7 @@ export class Timeouts<T extends Timed> {
     this.#armedFor = dueAt;
     const delayMs = Math.max(1, Math.ceil(dueAt - performance.now()));
     this.#timer = setTimeout(() => {
-      // If this process stood still, the awaited reply may be there unread. The event loop reads it before the
-      // immediate runs.
+      // After a process stall, the reply may be waiting unread. The event loop reads it before the immediate runs.
       const now = performance.now();
       this.#immediate = setImmediate(() => this.#fire(now));
     }, delayMs);
@@ -103,7 +101,7 @@ export class Timeouts<T extends Timed> {
       else earliest = Math.min(earliest, first.dueAt);
     }
     if (earliest < Number.POSITIVE_INFINITY) this.#arm(earliest);
-    // A timer that fires late finds several lists due at once.
+    // If the timer fires late, several lists may be due at once.
     due.sort((left, right) => left.dueAt - right.dueAt);
     // The callbacks come last, because they may add and remove items.
     for (const item of due) this.#onDue(item);

@@ -1,21 +1,21 @@
 import type { PendingRequest } from "./pending-request.js";
 
 /**
- * Who goes first where a socket has not room for all: what reads and keeps alive, then small writes, then bulk data (C5). Those that are alike keep
- * their order, and so do the batches of an appender, whatever their size (F3).
+ * Orders requests when the socket is congested: reads and keep-alives, then small writes, then bulk data (C5). Requests
+ * of equal priority keep their order, and so do an appender's batches, whatever their size (F3).
  */
 export class Urgency {
   #isScarce = false;
-  /** Small writes took all the room that there was last. They may do so again and again: bulk data would never go. */
+  /** Set when small writes filled the socket last time. Bulk data then goes first, so that it does not starve. */
   #isBulksTurn = false;
 
-  /** Puts those that wait into their order, if there was not room for all. */
+  /** Sorts the queue by priority if the last flush ran out of room. */
   sort(waiting: PendingRequest[]): void {
     if (this.#isScarce) waiting.sort((one, other) => this.#rankOf(one) - this.#rankOf(other));
     this.#isScarce = false;
   }
 
-  /** There was no room for a request. @param last what was sent before it in the same turn; null: nothing was. */
+  /** Records that a request did not fit. @param last the last request sent in this flush, or null. */
   lacksRoom(last: PendingRequest | null): void {
     this.#isScarce = true;
     if (last !== null && last.call.isWrite) this.#isBulksTurn = isSmall(last);
@@ -24,7 +24,7 @@ export class Urgency {
   #rankOf(request: PendingRequest): number {
     if (!request.call.isWrite) return 0;
     if (isSmall(request)) return this.#isBulksTurn ? 4 : 1;
-    // What has a number was sent before and goes out again: batches of its appender without one come behind it.
+    // A request with an id is a retry, and must precede the batches of its appender that were never sent.
     return request.id === 0 ? 3 : 2;
   }
 }

@@ -1,4 +1,4 @@
-/** What waits for one signal, and the listener that it has for all of that. */
+/** The callbacks that wait for one signal, and the single event listener that runs them. */
 interface Waiting {
   readonly listeners: Set<() => void>;
   readonly onAbort: () => void;
@@ -7,9 +7,9 @@ interface Waiting {
 const bySignal = new WeakMap<AbortSignal, Waiting>();
 
 /**
- * Calls `listener` when the signal is aborted. A program may have one signal for all that it does: Node.js warns of the eleventh listener, and goes through
- * all there are for each that is added, which takes seconds with ten thousand. So a signal has one of ours.
- * @returns ends that; to be called in any case, also behind the abort.
+ * Calls `listener` when the signal aborts. All callers share one event listener per signal, because Node.js warns at
+ * the eleventh listener and scans the whole list on each addition, which takes seconds for 10,000.
+ * @returns a function that unsubscribes. It must always be called, even after the abort.
  */
 export function whenAborted(signal: AbortSignal, listener: () => void): () => void {
   const { listeners, onAbort } = bySignal.get(signal) ?? begin(signal);

@@ -12,25 +12,25 @@ import type { ReadPlan } from "./read-plan.js";
 import type { StreamContext } from "./stream-context.js";
 
 const AGAIN_MS = { first: 10, last: 500 };
-/** A page is sized by the chunks of the page before. One is in hand and one is read ahead, which bounds the memory. */
+/** Page sizes follow the chunk sizes of the previous page. Only one page is read ahead, which bounds memory use. */
 const PAGE = { bytes: 1024 * 1024, firstChunks: 16, chunksMax: 4096 };
 
-/** A stream as it was at one revision, with the first number of the chunk that was sought. */
+/** A stream's state at one revision. `chunk` is the first sequence number of the chunk that a seek found. */
 export interface View extends Pick<StreamInfoReply, "revision" | "chunk"> {
   readonly stream: StreamInfo;
 }
 
-/** Reads the state and the chunks of one stream for one reading, and sees to it that it stays the same stream (C11). */
+/** Fetches a stream's state and chunks for one read, and detects if the stream is replaced meanwhile (C11). */
 export class ChunkSource {
   readonly context: StreamContext;
   readonly name: Uint8Array;
   readonly plan: ReadPlan;
-  /** Aborted when the reading ends. */
+  /** Aborted when the read ends. */
   readonly signal: AbortSignal;
   readonly setbacks: Setbacks;
   #id: number | null;
   #revision = 0;
-  /** Counts the tries since the last chunk was read, and has the time of the first. */
+  /** The number of retries since the last chunk was read, and the time of the first retry. */
   #stalled: { tries: number; readonly sinceMs: number } | null = null;
 
   constructor(context: StreamContext, name: Uint8Array, plan: ReadPlan, signal: AbortSignal) {
@@ -42,13 +42,13 @@ export class ChunkSource {
     this.#id = plan.id;
   }
 
-  /** As `look`, but a stream that was never seen may be missing. */
+  /** Like `look`, but allows the stream to be missing if this read has never seen it. */
   async peek(seek: StreamSeek | null): Promise<StreamInfoReply> {
     for (;;) {
       const reply = (await this.#submit(
         streamInfoCall(this.name, this.plan.linearizable, seek),
       )) as StreamInfoReply;
-      // A serializable read may come to a node that lags behind the one that was asked before.
+      // A serializable read may reach a node that lags behind the previous one.
       if (reply.revision < this.#revision) {
         await this.pause();
         continue;
@@ -61,7 +61,7 @@ export class ChunkSource {
     }
   }
 
-  /** @throws {RaftKvError} STREAM_NOT_FOUND: there is none, or another one has its name now. */
+  /** @throws {RaftKvError} STREAM_NOT_FOUND if the stream is missing or was replaced by another of the same name. */
   async look(seek: StreamSeek | null): Promise<View> {
     const { chunk, revision, stream } = await this.peek(seek);
     if (stream === null) throw this.#notFound("is not there");
@@ -69,8 +69,8 @@ export class ChunkSource {
   }
 
   /**
-   * Gives the chunks of a view whose first numbers are in [from, to), in the plan's order. No revision is held, so a reading may
-   * take any time. The pages end early at anything that is not of the view, and may lack what was trimmed since.
+   * Yields the view's chunks that start in [from, to), in the plan's order. No revision is pinned, so the read may take
+   * any time. It stops early at data that is not part of the view, and may miss chunks trimmed since.
    */
   async *pages(view: View, from: number, to: number): AsyncGenerator<readonly KeyValue[], void, undefined> {
     if (from >= to) return;
@@ -79,7 +79,7 @@ export class ChunkSource {
     while (ahead !== null) {
       const { entries, more, revision }: FoundPage = await ahead;
       const last = entries.at(-1);
-      // Chunks never change, so a later one under a number of the view is that of a new stream.
+      // Chunks are immutable, so a chunk that is newer than the view belongs to a new stream.
       const isOfView = revision >= view.revision && entries.every((kv) => kv.modRevision <= view.revision);
       if (last === undefined || !isOfView) return;
       range = this.plan.isBackwards
@@ -90,7 +90,7 @@ export class ChunkSource {
     }
   }
 
-  /** @throws {RaftKvError} STREAM_TRIMMED: a reading from the number `at` up to `endSeq` would miss records below `first`. */
+  /** @throws {RaftKvError} STREAM_TRIMMED if a read of [at, endSeq) would miss records below `first`. */
   demandKept(at: number, first: number, endSeq: number): void {
     if (at >= Math.min(first, endSeq) || this.plan.skipTrimmed) return;
     const message = `the records ${at} to ${first - 1} of ${this.shownName} were trimmed before they were read`;
@@ -102,7 +102,7 @@ export class ChunkSource {
     this.#stalled = null;
   }
 
-  /** Waits before another try. @throws {RaftKvError} TIMEOUT: a reading that does not follow has stalled for its time. */
+  /** Backs off before a retry. @throws {RaftKvError} TIMEOUT if a read without `follow` has stalled for `timeoutMs`. */
   async pause(): Promise<void> {
     const { follow, timeoutMs } = this.plan;
     this.#stalled ??= { tries: 0, sinceMs: performance.now() };
@@ -125,7 +125,7 @@ export class ChunkSource {
     const page = this.#submit(
       new RangeCall({ ...EVERYTHING, range, limit, order, linearizable, revision: 0 }, false),
     );
-    // Nobody awaits a page that was read ahead when the reading ends before it.
+    // A prefetched page is never awaited if the read ends early.
     page.catch(() => {});
     return page as Promise<FoundPage>;
   }
@@ -139,7 +139,7 @@ export class ChunkSource {
   }
 }
 
-/** Gives the number of the first record of a chunk, whose key was asked for as bytes. */
+/** Returns the sequence number of a chunk's first record. The key must be a Uint8Array. */
 export function seqOf({ key }: Pick<KeyValue, "key">): number {
   const bytes = key as Uint8Array;
   let seq = 0;

@@ -7,7 +7,7 @@ import type { ItemConsumer } from "../watch/watch-iterator.js";
 import { closedError } from "../requests/outcome.js";
 import type { ChunkSource } from "./chunk-source.js";
 
-/** Watches the chunks of a stream, and gives all events that have arrived at once, which costs one promise for many records. */
+/** Watches a stream's chunks. It returns all queued events at once, so that many records cost one promise. */
 export class ChunkWatch implements ItemConsumer<WatchEvent> {
   readonly #source: ChunkSource;
   readonly #feed: WatchFeed;
@@ -33,8 +33,8 @@ export class ChunkWatch implements ItemConsumer<WatchEvent> {
   }
 
   /**
-   * Waits for events. Resolves with none after `idleMs`, unless that is null.
-   * @throws {RaftKvError} COMPACTED, CLOSED. Or the signal's reason.
+   * Waits for events. Resolves with an empty array after `idleMs`, unless `idleMs` is null.
+   * @throws {RaftKvError} COMPACTED, CLOSED. On abort, the signal's reason.
    */
   async next(idleMs: number | null): Promise<readonly Transaction[]> {
     if (this.#taken === null && this.#ending === null) await this.#arrival(idleMs);

@@ -3,13 +3,13 @@ import type { ChunkSource } from "./chunk-source.js";
 import { recordsOf } from "./records.js";
 import type { StreamRecord } from "./records.js";
 
-/** Reads from the newest record that is wanted down to the oldest that is kept. No page is empty. */
+/** Yields non-empty pages of records, from the newest requested record down to the oldest retained one. */
 export async function* backwardPages(
   source: ChunkSource,
 ): AsyncGenerator<readonly StreamRecord[], void, undefined> {
   const span = await spanOf(source);
   const lowest = Math.max(0, span.from, source.plan.endSeq + 1, span.to - source.plan.limit);
-  /** Every record from this number on was given. */
+  /** All records from this sequence number on have been yielded. */
   let to = span.to;
   for (;;) {
     const view = await source.look({ by: "seq", at: lowest });
@@ -17,7 +17,7 @@ export async function* backwardPages(
     if (to <= from) return;
     for await (const chunks of source.pages(view, view.chunk, to)) {
       const page: StreamRecord[] = [];
-      // Trimming takes chunks from the front only, so these have no gap between them.
+      // Trimming only removes the oldest chunks, so the chunks of a page are contiguous.
       for (const kv of chunks)
         for (const record of recordsOf(seqOf(kv), kv.value).reverse())
           if (record.seq >= from && record.seq < to) page.push(record);
@@ -30,7 +30,7 @@ export async function* backwardPages(
   }
 }
 
-/** Gives the numbers [from, to) that the plan's start leaves. */
+/** Returns the sequence numbers [from, to) that the plan's `from` option selects. */
 async function spanOf(source: ChunkSource): Promise<{ readonly from: number; readonly to: number }> {
   const start = source.plan.from;
   const { chunk, stream } = await source.look(

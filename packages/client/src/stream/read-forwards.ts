@@ -8,27 +8,28 @@ import type { Start } from "./read-plan.js";
 import { recordsOf } from "./records.js";
 import type { StreamRecord } from "./records.js";
 
-/** The deletion of a stream without chunks makes no event, so its followers ask this often. */
+/** Deleting an empty stream produces no event, so its followers poll at this interval. */
 const EMPTY_LOOK_MS = 5_000;
 
-/** The watches of a client share their events, so a chunk is decoded once for all followers. */
+/** A client's watches share their events, so each chunk is decoded once for all followers. */
 const decoded = new WeakMap<KeyValue, readonly StreamRecord[]>();
 
 type Pages = AsyncGenerator<readonly StreamRecord[], void, undefined>;
 
 /**
- * Reads by number up to the tail, and then, to follow, watches from the revision at which that was the tail. Whenever the next
- * chunk is not the one that is due, it looks at the stream again and goes on by number: no gap, and no record twice (C11).
+ * Reads by sequence number up to the tail. To follow, it then watches from the revision at which it saw that tail. If
+ * an unexpected chunk arrives, it rereads the stream's state and resumes by sequence number, so no record is skipped or
+ * repeated (C11).
  */
 export class ForwardReader {
   readonly #source: ChunkSource;
-  /** Where the reading begins. Once a record was given, it is the number of the next one. */
+  /** Where to start or resume. After the first record, it is the next sequence number. */
   #from: Start;
-  /** The first number that is wanted from the present view on. */
+  /** The sequence number of the next record to yield. */
   #wanted = 0;
-  /** The first number of the chunk that is due. */
+  /** The first sequence number of the next expected chunk. */
   #due = 0;
-  /** The first number of the last chunk that was read; -1 before one was. */
+  /** The first sequence number of the last chunk that was read, or -1. */
   #lastChunk = -1;
   #endSeq: number;
 
@@ -38,7 +39,7 @@ export class ForwardReader {
     this.#endSeq = source.plan.endSeq;
   }
 
-  /** No page is empty. */
+  /** Yields only non-empty pages. */
   async *pages(): Pages {
     const source = this.#source;
     const { follow } = source.plan;
@@ -71,7 +72,7 @@ export class ForwardReader {
     if (by === "seq") source.demandKept(at, first, this.#endSeq);
     this.#wanted = Math.max(first, by === "timestampMs" ? view.chunk : at);
     this.#due = view.chunk;
-    // The place is fixed from here on, or an outage would move the start with the tail.
+    // The start is fixed now. Otherwise it would move with the tail during an outage.
     if (by === "last") this.#from = { by: at > first ? "seq" : "first", at };
     return view;
   }
@@ -82,14 +83,14 @@ export class ForwardReader {
       seen.stream === null;
       seen = await this.#source.peek(null)
     ) {
-      // All records of a stream that does not exist yet come after this moment.
+      // The stream does not exist yet, so all its records will be new.
       if (this.#from.by === "last") this.#from = { by: "first", at: 0 };
       const watch = new ChunkWatch(this.#source, seen.revision + 1);
       await watch.next(null).finally(() => watch.close());
     }
   }
 
-  /** Ends early where the chunks are not as the view says. */
+  /** Yields the view's records, and stops early if the chunks do not match the view. */
   async *#ofView(view: View): Pages {
     const to = Math.min(view.stream.next, this.#endSeq, this.#wanted + this.#source.plan.limit);
     for await (const chunks of this.#source.pages(view, this.#due, this.#isAtEnd ? 0 : to)) {
@@ -105,9 +106,9 @@ export class ForwardReader {
   async *#follow({ revision, stream }: View): Pages {
     const watch = new ChunkWatch(this.#source, revision + 1);
     this.#source.setbacks.passed();
-    // Every record that comes from now on is owed to the reader, even if none was given yet.
+    // From now on the reader must get every record, even if it has not received any yet.
     this.#from = { by: "seq", at: this.#wanted };
-    // While the stream has a chunk, that chunk's deletion tells of the stream's. Without one, only asking does.
+    // Deleting a stream deletes its chunks, which the watch sees. An empty stream has none, so it must be polled.
     let mayBeGone = stream.first === stream.next;
     try {
       while (!this.#isAtEnd) {
@@ -124,13 +125,13 @@ export class ForwardReader {
     }
   }
 
-  /** Adds the chunks of events to a page, and tells whether the last chunk was deleted, or the reading must go on by number. */
+  /** Adds the events' chunks to a page. Returns "deletion" if the last chunk was deleted, or "gap" to resynchronize. */
   #addEvents(page: StreamRecord[], transactions: readonly Transaction[]): "deletion" | "gap" | null {
     let isDeleted = false;
     for (const events of transactions) {
       for (const event of events) {
         if (event.kv === null) isDeleted ||= seqOf(event) >= this.#lastChunk;
-        // A chunk behind such a deletion may be that of a new stream, even if it has the number that is due.
+        // After such a deletion, a chunk may belong to a new stream even if it has the expected number.
         else if (isDeleted || !this.#add(page, shared(event.kv))) return "gap";
       }
     }
@@ -143,7 +144,7 @@ export class ForwardReader {
     return stream.first === stream.next;
   }
 
-  /** Adds the wanted records of a chunk to a page. Returns false if the chunk is not the one that is due. */
+  /** Adds a chunk's requested records to a page. Returns false if it is not the expected chunk. */
   #add(page: StreamRecord[], records: readonly StreamRecord[]): boolean {
     const head = records[0];
     if (head?.seq !== this.#due) return false;

@@ -8,35 +8,35 @@ import type { WatchOptions } from "../watch/watch.js";
 import { INFO_NAMES, toSwitch } from "./stream-options.js";
 import type { StreamInfoOptions } from "./stream-options.js";
 
-/** A place in a stream: a record's number, or a time. */
+/** A position in a stream, given as a sequence number or a timestamp. */
 export type StreamPlace = { readonly seq: number } | { readonly timestampMs: number };
-/** `last` chooses the last so many records, and "first" the oldest that is kept. */
+/** Where a read starts. `{ last: n }` selects the last n records, and "first" the oldest retained record. */
 export type StreamStart = StreamPlace | { readonly last: number } | "first";
 
 export interface StreamReadOptions
   extends StreamInfoOptions, Pick<WatchOptions, "maxQueuedBytes" | "onDisconnected" | "onConnected"> {
-  /** Where the reading begins, inclusive. By default at the first record, or backwards at the last. */
+  /** Where to start, inclusive. Defaults to the first record, or to the last one when descending. */
   readonly from?: StreamStart;
-  /** Where it stops, exclusive. */
+  /** Where to stop, exclusive. */
   readonly end?: StreamPlace;
-  /** Most records that are wanted. */
+  /** The maximum number of records. */
   readonly limit?: number;
-  /** Most bytes of bodies that are wanted. The first record is given in any case. */
+  /** The maximum total size of the bodies. The first record is returned even if it is larger. */
   readonly maxBytes?: number;
   readonly order?: "ascending" | "descending";
-  /** Waits for further records, and for the stream itself, through all outages. */
+  /** Keeps waiting for new records, and for the stream to be created, even through outages. */
   readonly follow?: boolean;
-  /** Goes on behind records that were trimmed before they were read, where it would end with STREAM_TRIMMED. */
+  /** Skips records that were trimmed before they could be read, instead of failing with STREAM_TRIMMED. */
   readonly skipTrimmed?: boolean;
 }
 
-/** "first" is the oldest record that is kept from the number `at` on. */
+/** A normalized start. With `by: "first"`, it is the oldest retained record at or after sequence number `at`. */
 export interface Start {
   readonly by: "first" | "seq" | "timestampMs" | "last";
   readonly at: number;
 }
 
-/** The options of a reading as they were checked. A bound that was not given is infinite. */
+/** The validated options of a read. Omitted bounds are infinite. */
 export interface ReadPlan {
   readonly from: Start | null;
   readonly endSeq: number;
@@ -51,7 +51,7 @@ export interface ReadPlan {
   readonly signal: AbortSignal | null;
   readonly queuedBytesMax: number;
   readonly outages: OutageListener;
-  /** The id that the stream must have; null takes the one that is found first. */
+  /** The id that the stream must have, or null to accept whichever stream is found first. */
   readonly id: number | null;
 }
 
@@ -88,7 +88,7 @@ export function toReadPlan(options: StreamReadOptions, timeoutMs: number): ReadP
     isBackwards,
     follow,
     skipTrimmed: toSwitch("skipTrimmed", options.skipTrimmed, false),
-    // A watch needs a leader anyway, and a node that lags would take a new stream for a deleted one.
+    // A watch needs a leader anyway, and a lagging node could make a new stream look deleted.
     linearizable: isLinearizable(options.consistency) || follow,
     timeoutMs: toMilliseconds("timeoutMs", options.timeoutMs, timeoutMs),
     signal: toSignal(options.signal),
@@ -107,7 +107,7 @@ function toStart(from: StreamStart | undefined): Start | null {
 }
 
 function toPlace(name: string, given: object, allowed: readonly Start["by"][]): Start {
-  // JavaScript can pass anything here.
+  // JavaScript callers can pass anything here.
   const fields = Object.entries(Object(given) as Record<string, number | undefined>);
   const [[field, value] = ["", 0], ...others] = fields.filter(([, one]) => one !== undefined);
   const by = allowed.find((one) => one === field);

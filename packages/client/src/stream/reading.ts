@@ -10,10 +10,11 @@ import type { StreamRecord } from "./records.js";
 import type { StreamContext } from "./stream-context.js";
 
 /**
- * Records of one stream in their order, none missing and none twice (C11). To be iterated once, over its records or over its
- * batches; leaving the loop ends it. One that follows ends without an error when the client is closed.
+ * The records of one stream, in order and without gaps or duplicates (C11). Iterate it once, either directly or with
+ * `batches()`. Leaving the loop closes it. With `follow`, the loop ends without an error when the client closes.
  *
- * The loop throws STREAM_NOT_FOUND if the stream is missing or deleted meanwhile, and STREAM_TRIMMED if records that it needs are gone.
+ * The loop throws STREAM_NOT_FOUND if the stream is missing or deleted, and STREAM_TRIMMED if unread records are
+ * trimmed.
  */
 export class StreamReading implements AsyncIterable<StreamRecord> {
   readonly #source: ChunkSource;
@@ -43,7 +44,7 @@ export class StreamReading implements AsyncIterable<StreamRecord> {
     });
   }
 
-  /** Gives the records that arrived together in one array, which is never empty. */
+  /** Yields the records that arrived together as one non-empty array. */
   async *batches(): AsyncGenerator<readonly StreamRecord[], void, undefined> {
     if (this.#isBegun)
       throw new RaftKvError("INVALID_ARGUMENT", "a reading is iterated once: read() gives another");
@@ -51,7 +52,7 @@ export class StreamReading implements AsyncIterable<StreamRecord> {
     const source = this.#source;
     const { context, plan, signal: ending } = source;
     plan.signal?.throwIfAborted();
-    // A program that follows again whenever its loop ends would spin if this one ended quietly too.
+    // Ending quietly here would make a program that restarts its loop spin forever.
     if (context.closed.aborted) throw closedError();
     const listening = [whenAborted(context.closed, () => this.#ending.abort(closedError()))];
     if (plan.signal !== null)
@@ -74,7 +75,7 @@ export class StreamReading implements AsyncIterable<StreamRecord> {
     }
   }
 
-  /** Ends it; a loop over it ends as well, behind the records that it has in hand. */
+  /** Stops reading. A running loop ends after the records that it has already received. */
   close(): void {
     this.#isClosed = true;
     this.#ending.abort(ENDED);
@@ -83,7 +84,7 @@ export class StreamReading implements AsyncIterable<StreamRecord> {
 
 const ENDED = new RaftKvError("CLOSED", "the reading was closed");
 
-/** Cuts a reading off at its count, its bytes or its last time. */
+/** Applies a read's limits on record count, total size and end time. */
 class Bounds {
   readonly #plan: ReadPlan;
   readonly #hasAny: boolean;

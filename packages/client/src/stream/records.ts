@@ -8,15 +8,15 @@ import { toCount } from "../options/options.js";
 
 export type RecordHeaders = Readonly<Record<string, string>>;
 
-/** A record that is to be appended. */
+/** A record to append. */
 export interface NewRecord {
   readonly body: Bytes;
   readonly headers?: RecordHeaders;
-  /** The record's own time. It is capped at the cluster's time, and raised to that of the record before. */
+  /** An explicit timestamp. It is clamped between the previous record's timestamp and the cluster's time. */
   readonly timestampMs?: number;
 }
 
-/** A record as `stream read --json` prints it. A body that is not UTF-8 is null, and stands in `bodyBase64`. */
+/** A record as printed by `stream read --json`. If the body is not UTF-8, `body` is null and `bodyBase64` is set. */
 export interface StreamRecordJson {
   readonly seq: number;
   readonly timestampMs: number;
@@ -25,12 +25,12 @@ export interface StreamRecordJson {
   readonly bodyBase64: string | null;
 }
 
-/** A record of a stream. The followers of one client share it, so it must not be changed. */
+/** A record that was read from a stream. A client's followers share the object, so do not modify it. */
 export class StreamRecord {
   readonly seq: number;
   readonly timestampMs: number;
   readonly headers: RecordHeaders;
-  /** It shares its buffer with the records that were appended with it. */
+  /** The body. It shares its buffer with the other records of the same append. */
   readonly body: Uint8Array;
 
   constructor(seq: number, timestampMs: number, headers: RecordHeaders, body: Uint8Array) {
@@ -40,7 +40,7 @@ export class StreamRecord {
     this.body = body;
   }
 
-  /** The body read as UTF-8; bytes that are none become U+FFFD. */
+  /** Decodes the body as UTF-8. Invalid bytes become U+FFFD. */
   text(): string {
     return textOf(this.body);
   }
@@ -51,27 +51,24 @@ export class StreamRecord {
   }
 }
 
-/** Encoded records that become one chunk. A chunk has one timestamp. */
+/** Encoded records that share a timestamp and are stored as one chunk. */
 export interface Part {
   readonly bytes: Uint8Array;
   readonly count: number;
-  /** The number of headers of the record that has most. */
+  /** The largest number of headers in any one record. */
   readonly headers: number;
   readonly timestampMs: number | null;
 }
 
 const NO_HEADERS: RecordHeaders = Object.freeze({});
 const NO_PAIRS: StreamRecordBytes["headers"] = [];
-/** A record that was read may be appended to another stream as it is. */
+/** `seq` is ignored so that a record that was read can be appended to another stream unchanged. */
 const RECORD_FIELDS = new OptionNames<NewRecord>(
   { body: true, headers: true, timestampMs: true },
   { ignores: ["seq"] },
 );
 
-/**
- * Checks and encodes records. A new part begins wherever their own timestamp changes, so nearly always there is one.
- * @throws {RaftKvError} INVALID_ARGUMENT.
- */
+/** Validates and encodes records. A new part starts wherever the explicit timestamp changes, which is rare. */
 export function toParts(records: readonly NewRecord[]): [Part, ...Part[]] {
   if (!Array.isArray(records) || records.length === 0)
     throw invalid("an append takes an array of at least one record, as in [{ body }]");
@@ -104,7 +101,7 @@ function toRecordBytes(record: NewRecord): StreamRecordBytes {
 }
 
 function toPairs(headers: RecordHeaders): StreamRecordBytes["headers"] {
-  // A Map or an array has no fields that are headers, and they would be lost without a word.
+  // The entries of a Map or an array are not named properties, so they would be dropped silently.
   if (typeof headers !== "object" || headers === null || Symbol.iterator in headers)
     throw invalid('headers are an object of strings, as in { type: "paid" }');
   return Object.entries(headers).map(([name, value]) => {
@@ -114,7 +111,7 @@ function toPairs(headers: RecordHeaders): StreamRecordBytes["headers"] {
   });
 }
 
-/** Decodes the chunk whose first record has the number `seq`. @throws {ProtocolError} the value is no chunk. */
+/** Decodes the chunk that starts at sequence number `seq`. @throws {ProtocolError} if the value is not a chunk. */
 export function recordsOf(seq: number, value: Uint8Array): StreamRecord[] {
   const { records, timestampMs } = decodeChunk(value);
   return records.map(
@@ -127,19 +124,19 @@ function headersOf(pairs: StreamRecordBytes["headers"]): RecordHeaders {
   return Object.fromEntries(pairs.map(([name, value]) => [textOf(name), textOf(value)]));
 }
 
-/** Gives the name of the stream of which a key would be a chunk, or null if the key has another shape. */
+/** Returns the stream name if the key has the form of a chunk key, and null otherwise. */
 export function streamOfKey(key: Bytes): Uint8Array | null {
   return parseChunkKey(toBytes("key", key))?.name ?? null;
 }
 
-/** Gives the records in a key that a range or a watch has shown, or null if it is an ordinary key. */
+/** Decodes the records in an entry from a range or watch. Returns null if the entry is not a stream chunk. */
 export function recordsOfKey(kv: { readonly key: Bytes; readonly value: Uint8Array }): StreamRecord[] | null {
   const parsed = parseChunkKey(toBytes("key", kv.key));
   if (parsed === null) return null;
   try {
     return recordsOf(parsed.seq, kv.value);
   } catch {
-    // Keys from before there were streams may have this shape by chance.
+    // A key that was written before streams existed may have this form by chance.
     return null;
   }
 }

@@ -6,7 +6,7 @@ import type { Requests } from "../requests/requests.js";
 import type { Channel } from "../transport/channel.js";
 import type { WatchSet } from "../watch/watch-set.js";
 
-/** What the streams of a client, or of a namespace, work with. */
+/** The parts of a client or namespace that its streams use. */
 export interface StreamContext {
   readonly requests: Requests;
   readonly watches: WatchSet;
@@ -15,13 +15,12 @@ export interface StreamContext {
   readonly timeoutMs: number;
   /** Aborted when the client is closed. */
   readonly closed: AbortSignal;
-  /** Gives what the cluster takes; null before the first welcome. */
+  /** Returns the cluster's limits, or null before the first handshake. */
   readonly limits: () => Limits | null;
   readonly submit: (call: Call, options: RequestOptions) => Promise<unknown>;
   readonly stm: StmContext;
 }
 
-/** Completes what a client has of its own with what its channel has. */
 export function streamContext(
   { finder, settings, watches }: Channel,
   own: Omit<StreamContext, "watches" | "timeoutMs" | "limits">,

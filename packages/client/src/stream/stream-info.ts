@@ -11,9 +11,9 @@ import type { StreamContext } from "./stream-context.js";
 import { LIST_OPTIONS } from "./stream-options.js";
 import type { StreamListOptions } from "./stream-options.js";
 
-/** What a stream knows of itself. A setting that is 0 sets no limit. */
+/** A stream's state and settings. A setting of 0 means no limit. */
 export interface StreamInfo<K extends Bytes = Bytes> extends Omit<WireInfo, "name" | "fence"> {
-  /** A string or bytes, as the name or the prefix was given. */
+  /** The name, as a string if the request used a string. */
   readonly name: K;
   readonly fence: string | null;
 }
@@ -23,13 +23,13 @@ export function infoFromReply(info: WireInfo, asText: boolean): StreamInfo {
   return { ...info, name: keyFromReply(info.name, asText), fence };
 }
 
-/** Lists streams by their names, a page at a time. Each page shows them as they are then. */
+/** Lists streams in name order. Each page is read separately, so the list is not a snapshot. */
 export async function* listStreams(
   context: StreamContext,
   selection: { readonly prefix: Bytes },
   options: StreamListOptions,
 ): AsyncGenerator<StreamInfo, void, undefined> {
-  // JavaScript can pass anything here.
+  // JavaScript callers can pass anything here.
   const given = selection as Partial<typeof selection> | null;
   if (given?.prefix === undefined)
     throw new RaftKvError("INVALID_ARGUMENT", "streams() takes { prefix }, and its options behind that");

@@ -7,41 +7,41 @@ import type { NamesOf } from "../options/option-names.js";
 import { REQUEST_NAMES, toCount } from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
 
-/** An append that misses one of these is refused with APPEND_CONDITION. */
+/** Conditions for an append. If one is not met, the append fails with APPEND_CONDITION. */
 export interface AppendConditions {
-  /** The number that the first record must get. */
+  /** The sequence number that the first record must get. */
   readonly matchSeq?: number;
-  /** The token that the stream's fence must have, if one is set. */
+  /** The fencing token, which must match the stream's fence if one is set. */
   readonly fence?: string;
 }
 
 export interface StreamAppendOptions extends RequestOptions, AppendConditions {}
 
-/** A setting that is left out stays as it is, and 0 lifts a limit. */
+/** The settings of a stream. An omitted setting is left unchanged, and 0 removes a limit. */
 export interface StreamCreateOptions extends RequestOptions {
-  /** Records that are older are trimmed. */
+  /** Trims records that are older than this. */
   readonly keepMs?: number;
-  /** The oldest appends are trimmed until the records take no more. A text may have a unit: "1GiB". */
+  /** Trims the oldest appends to keep the stream within this size. A string may have a unit, as in "1GiB". */
   readonly keepBytes?: number | string;
   readonly keepRecords?: number;
-  /** The stream deletes itself once it has been empty for this long. Its settings and fence go with it: an append then makes one without any. */
+  /** Deletes the stream once it has been empty this long. A later append recreates it without settings or fence. */
   readonly deleteEmptyMs?: number;
-  /** While a fence is set, appends that carry none are refused too. */
+  /** While a fence is set, also rejects appends that carry no token. */
   readonly requireFence?: boolean;
-  /** The number of the first record, if the stream is new. 0. */
+  /** The sequence number of a new stream's first record. Defaults to 0. */
   readonly startSeq?: number;
-  /** A stream that is there gets the settings ("update", the default), or the call ends with STREAM_EXISTS. */
+  /** If the stream exists, "update" (the default) changes its settings, and "refuse" fails with STREAM_EXISTS. */
   readonly ifExists?: "update" | "refuse";
 }
 
 export interface StreamInfoOptions extends RequestOptions, Pick<GetOptions, "consistency"> {}
 
 export interface StreamListOptions extends StreamInfoOptions {
-  /** Most streams that are wanted; all when it is absent. */
+  /** The maximum number of streams to list. By default there is no limit. */
   readonly limit?: number;
-  /** Most streams that are asked for at once. */
+  /** The maximum number of streams per request. */
   readonly pageSize?: number;
-  /** Only names behind this one are listed. */
+  /** Lists only the names that sort after this one. */
   readonly after?: Bytes;
 }
 
@@ -70,7 +70,7 @@ const CREATE_OPTIONS = new OptionNames<StreamCreateOptions>({
 
 export const NO_FENCE: Uint8Array = new Uint8Array(0);
 
-/** Gives a copy, since a stream keeps its name. @throws {RaftKvError} INVALID_ARGUMENT, TOO_LARGE. */
+/** Returns a copy, because the Stream object retains the name. @throws {RaftKvError} INVALID_ARGUMENT, TOO_LARGE. */
 export function toStreamName(given: Bytes): Uint8Array {
   const name = toBytes("stream's name", given);
   if (name.length === 0 || name.includes(0))
@@ -78,7 +78,7 @@ export function toStreamName(given: Bytes): Uint8Array {
   return Buffer.from(short("the stream's name", name, STREAM_NAME_BYTES_MAX));
 }
 
-/** An empty token would pass as none, and so pass a fence. @throws {RaftKvError} INVALID_ARGUMENT, TOO_LARGE. */
+/** Rejects an empty token, which would count as no token and bypass the fence. */
 export function toFence(token: string | undefined): Uint8Array {
   if (token === undefined) return NO_FENCE;
   if (typeof token !== "string" || token === "")
@@ -88,12 +88,10 @@ export function toFence(token: string | undefined): Uint8Array {
   return short("the fence", toBytes("fence", token), FENCE_BYTES_MAX);
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toMatchSeq(matchSeq: number | undefined): number | null {
   return matchSeq === undefined ? null : toCount("matchSeq", matchSeq, 0);
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toSwitch(name: string, value: boolean | undefined, otherwise: boolean): boolean {
   if (value === undefined) return otherwise;
   if (typeof value === "boolean") return value;
@@ -114,7 +112,7 @@ export function toCreation(options: StreamCreateOptions): StreamChange {
   return { kind: "create", settings, ifExists, startSeq: toCount("startSeq", options.startSeq, 0) };
 }
 
-/** Reads "1GiB" as 2^30 and "1GB" as 10^9. A bare "1G" could be either, and is refused. */
+/** Parses "1GiB" as 2^30 and "1GB" as 10^9. A bare "1G" is ambiguous and is rejected. */
 function toByteCount(given: number | string): number {
   if (typeof given !== "string") return toCount("keepBytes", given, 0);
   const [, digits, scale = "", binary] =

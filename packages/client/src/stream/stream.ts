@@ -33,8 +33,8 @@ import { StreamWriter } from "./writer.js";
 import type { StreamWriterOptions } from "./writer.js";
 
 /**
- * An ordered list of records, numbered without gaps. This object is only its name, and costs nothing to make.
- * Every method may end as `client.put` or `client.get` does, and with NOT_UPGRADED.
+ * A handle to an ordered list of records with consecutive sequence numbers. Creating the handle costs nothing. Every
+ * method can fail like `client.put` or `client.get`, or with NOT_UPGRADED.
  */
 export class Stream<K extends Bytes = Bytes> {
   readonly name: K;
@@ -49,8 +49,8 @@ export class Stream<K extends Bytes = Bytes> {
   }
 
   /**
-   * Creates the stream, or changes the settings that are given.
-   * @throws {RaftKvError} STREAM_EXISTS, with `ifExists: "refuse"`; STREAM_DELETING; RESERVED_KEY.
+   * Creates the stream, or updates the given settings if it exists.
+   * @throws {RaftKvError} STREAM_EXISTS (only with `ifExists: "refuse"`), STREAM_DELETING, RESERVED_KEY.
    */
   async create(
     options: StreamCreateOptions = NO_OPTIONS,
@@ -60,8 +60,8 @@ export class Stream<K extends Bytes = Bytes> {
   }
 
   /**
-   * Appends all records or none, exactly once, and resolves when they are durable. It creates a stream that is not there.
-   * @throws {RaftKvError} APPEND_CONDITION, with `nextSeq` and `fence`; STREAM_DELETING; RESERVED_KEY.
+   * Appends records atomically and exactly once, creating the stream if needed. Resolves when they are durable.
+   * @throws {RaftKvError} APPEND_CONDITION (with `nextSeq` and `fence`), STREAM_DELETING, RESERVED_KEY.
    */
   append(records: readonly NewRecord[], options: StreamAppendOptions = NO_OPTIONS): Promise<AppendResult> {
     let call: Call;
@@ -79,22 +79,24 @@ export class Stream<K extends Bytes = Bytes> {
     return this.#context.submit(call, options) as Promise<AppendResult>;
   }
 
-  /** Gives a writer that appends in order, without waiting for each answer. @throws {RaftKvError} INVALID_ARGUMENT. */
+  /** Returns a writer that pipelines appends and keeps them in order. @throws {RaftKvError} INVALID_ARGUMENT. */
   writer(options: StreamWriterOptions = NO_OPTIONS): StreamWriter {
     return new StreamWriter(this.#context, this.#name, options);
   }
 
-  /** Gives records for a loop, and begins when the loop does. @throws {RaftKvError} INVALID_ARGUMENT; the rest where it is iterated. */
+  /** Returns the records for a `for await` loop. Throws INVALID_ARGUMENT at once; the loop throws all other errors. */
   read(options: StreamReadOptions = NO_OPTIONS): StreamReading {
     return new StreamReading(this.#context, this.#name, toReadPlan(options, this.#context.timeoutMs));
   }
 
   /**
-   * Hands each record to `handler` in an `stm` that also moves the position in the key `position`. What the handler writes
-   * through that transaction is written exactly once for each record, however many consumers run or crash (C12).
-   * Of the consumers with one position, one works and the others stand by.
-   * @throws what the handler throws, with the record's number as `recordSeq`; as `read`; {RaftKvError} NOT_A_NUMBER: the key
-   *   holds no position; TIMEOUT, unless it follows: a record's transaction has lost to other writers.
+   * Calls `handler` for each record, inside an `stm` transaction that also advances the position stored in the key
+   * `position`. The handler's writes through that transaction take effect exactly once per record, however many
+   * consumers run or crash (C12). If several consumers share a position, one works and the others stand by.
+   *
+   * If the handler throws, `consume` rejects with that error and sets its `recordSeq` to the record's sequence number.
+   * @throws {RaftKvError} the errors of `read`; NOT_A_NUMBER if the key holds no position; with `follow: false`,
+   * TIMEOUT if a record's transaction keeps conflicting with other writers.
    */
   consume(
     position: Bytes,
@@ -104,7 +106,7 @@ export class Stream<K extends Bytes = Bytes> {
     return consume({ context: this.#context, name: this.#name }, position, handler, options);
   }
 
-  /** Resolves with null when there is no such stream. */
+  /** Returns the stream's state and settings, or null if the stream does not exist. */
   async info(options: StreamInfoOptions = NO_OPTIONS): Promise<StreamInfo<K> | null> {
     INFO_OPTIONS.check("info", options);
     const call = streamInfoCall(this.#name, isLinearizable(options.consistency), null);
@@ -112,7 +114,7 @@ export class Stream<K extends Bytes = Bytes> {
     return stream === null ? null : (infoFromReply(stream, typeof this.name === "string") as StreamInfo<K>);
   }
 
-  /** Gives the number of the next record and the time of the last. Both are 0 for a stream that is not there. */
+  /** Returns the next sequence number and the last record's timestamp. Both are 0 if the stream does not exist. */
   async tail(
     options: StreamInfoOptions = NO_OPTIONS,
   ): Promise<{ readonly next: number; readonly timestampMs: number }> {
@@ -121,7 +123,7 @@ export class Stream<K extends Bytes = Bytes> {
     return { next: info?.next ?? 0, timestampMs: info?.lastTimestampMs ?? 0 };
   }
 
-  /** Removes the records below `seq`, or all if there are fewer. @throws {RaftKvError} STREAM_NOT_FOUND. */
+  /** Removes all records with a sequence number below `seq`. @throws {RaftKvError} STREAM_NOT_FOUND. */
   async trim(seq: number, options: RequestOptions = NO_OPTIONS): Promise<StreamInfo<K>> {
     REQUEST_OPTIONS.check("trim", options);
     return this.#changed(
@@ -129,15 +131,15 @@ export class Stream<K extends Bytes = Bytes> {
     );
   }
 
-  /** Sets the fence, or clears it with null. Appends that carry another token are refused from then on. */
+  /** Sets the fencing token, or clears it with null. Appends that carry a different token are then rejected. */
   async fence(token: string | null, options: RequestOptions = NO_OPTIONS): Promise<StreamInfo<K>> {
     REQUEST_OPTIONS.check("fence", options);
-    // A token that is undefined by mistake must not clear the fence.
+    // An accidental `undefined` must not clear the fence.
     const fence = token === null ? NO_FENCE : toFence(token ?? "");
     return this.#changed(await this.#change({ kind: "fence", fence }, options));
   }
 
-  /** Deletes the stream with its records. Its name is free again once the leader has removed them. */
+  /** Deletes the stream and its records. The name can be reused once the leader has removed all the records. */
   async delete(options: RequestOptions = NO_OPTIONS): Promise<{ readonly deleted: boolean }> {
     REQUEST_OPTIONS.check("delete", options);
     return { deleted: (await this.#change({ kind: "delete" }, options)).existed };

@@ -1,22 +1,22 @@
 import type { Part } from "./records.js";
 
-/** The records of one call of `append`. They stay together, whatever batch they go in. */
+/** The records of one `append` call. They are never split between batches. */
 export interface Entry<Ticket> {
   readonly parts: readonly [Part, ...Part[]];
   readonly ticket: Ticket;
 }
 
-/** The size of a batch, or the most that one may have. */
+/** The size of a batch, or the limit on it. */
 export interface BatchSize {
   readonly records: number;
   readonly bytes: number;
-  /** A part begins wherever the records' own timestamp changes. */
+  /** A new part starts wherever the records' explicit timestamp changes. */
   readonly parts: number;
 }
 
 export interface Batch<Ticket> {
   readonly parts: readonly [Part, ...Part[]];
-  /** For each append: how many records it has, and the index of the part in which it ends. */
+  /** The appends in the batch, each with its record count and the index of its last part. */
   readonly members: readonly { readonly ticket: Ticket; readonly count: number; readonly lastPart: number }[];
 }
 
@@ -26,7 +26,7 @@ interface Link<Ticket> extends Entry<Ticket> {
   next: Link<Ticket> | null;
 }
 
-/** Queues the appends of a writer, and cuts batches from the front. It is a list, since a program may queue a million. */
+/** A writer's queue of unsent appends. It is a linked list, because a program may queue a million of them. */
 export class Unsent<Ticket> {
   #head: Link<Ticket> | null = null;
   #last: Link<Ticket> | null = null;
@@ -37,7 +37,7 @@ export class Unsent<Ticket> {
     return this.#head === null;
   }
 
-  /** Whether there is enough for a whole batch. */
+  /** Returns whether the queue holds enough for a full batch. */
   fills(max: BatchSize): boolean {
     return this.#records >= max.records || this.#bytes >= max.bytes;
   }
@@ -56,7 +56,7 @@ export class Unsent<Ticket> {
     this.#bytes += bytes;
   }
 
-  /** Takes as many appends as fit, and the first in any case. Null when there is none. */
+  /** Removes as many appends as fit in a batch, and always at least one. Returns null if the queue is empty. */
   cut(max: BatchSize): Batch<Ticket> | null {
     const runs: Part[][] = [];
     const members: Batch<Ticket>["members"][number][] = [];
@@ -81,7 +81,7 @@ export class Unsent<Ticket> {
     return first === undefined ? null : { parts: [first, ...others], members };
   }
 
-  /** Empties the queue, and gives the tickets in their order. */
+  /** Empties the queue and returns the tickets in order. */
   drain(): Ticket[] {
     const tickets: Ticket[] = [];
     for (let link = this.#head; link !== null; link = link.next) tickets.push(link.ticket);

@@ -20,20 +20,22 @@ import type { AppendConditions } from "./stream-options.js";
 import { Unsent } from "./unsent.js";
 import type { Batch, BatchSize } from "./unsent.js";
 
-/** Gets the outcome of an append: either the result or the error is null. What it returns is not awaited. */
+/** Receives the outcome of an append; exactly one of `result` and `error` is null. The return value is not awaited. */
 export type WriterCallback = (result: AppendResult | null, error: RaftKvError | null) => unknown;
 
-/** `matchSeq` is that of the first record. Each later one must follow it directly, so nobody else may append meanwhile. */
+/**
+ * Options for `Stream.writer`. With `matchSeq`, the records must be consecutive from there, so no one else may append.
+ */
 export interface StreamWriterOptions extends AppendConditions {
-  /** Batches that may be under way at the same time. 8; less than 1 is taken for 1, more than 16 for 16. */
+  /** The maximum number of batches in flight, clamped to between 1 and 16. Defaults to 8. */
   readonly pipelineSize?: number;
-  /** How long a batch that is not full waits for more. 0: it leaves at the end of the event loop's turn. */
+  /** How long a partial batch waits for more appends. By default it is sent at the end of the event-loop turn. */
   readonly lingerMs?: number;
-  /** Appends are joined up to so many records. By default as many as the cluster takes in one. */
+  /** The maximum number of records that are combined into a batch. Defaults to the cluster's limit. */
   readonly maxBatchRecords?: number;
-  /** Appends are joined up to so many bytes. 256 KiB. */
+  /** The maximum number of bytes that are combined into a batch. Defaults to 256 KiB. */
   readonly maxBatchBytes?: number;
-  /** How long a batch is tried before its outcome is unknown. 30,000 ms. */
+  /** How long a batch is retried before its outcome counts as unknown. Defaults to 30,000 ms. */
   readonly batchTimeoutMs?: number;
 }
 
@@ -53,7 +55,7 @@ const ACCEPTED = Promise.resolve();
 
 interface Ticket {
   readonly tell: WriterCallback;
-  /** Resolves the promise of an append that found no room. */
+  /** Resolves the promise of an append that had to wait for room. */
   accept: (() => void) | null;
 }
 
@@ -63,9 +65,9 @@ interface SentBatch extends Pick<Batch<Ticket>, "members"> {
 }
 
 /**
- * Appends to one stream in the order of the calls, each append once and whole, over reconnects and changes of the leader.
- * What is appended in one turn of the event loop, or while the pipeline is full, travels as one batch. The first batch that
- * fails ends the writer, and nothing is appended unless all before it was (F3).
+ * Appends to one stream in call order. Each append is atomic and applied exactly once, even across reconnects and
+ * leader changes. Appends made in one event-loop turn, or while the pipeline is full, are sent as one batch. An append
+ * is applied only if all earlier ones were, so the first failed batch ends the writer (F3).
  */
 export class StreamWriter {
   readonly pipelineSize: number;
@@ -75,14 +77,14 @@ export class StreamWriter {
   readonly #batchMax: BatchSize;
   readonly #chain = new Chain();
   readonly #unsent = new Unsent<Ticket>();
-  /** The batches whose appends were not told yet, in their order. */
+  /** The sent batches whose outcomes have not been reported yet, in order. */
   readonly #sent: SentBatch[] = [];
-  /** Each waits until so many appends were told. */
+  /** The pending flushes. Each resolves once `taken` appends have been reported. */
   readonly #flushes: { readonly taken: number; readonly resolve: () => void }[] = [];
   #target: AppendTarget;
   #taken = 0;
   #told = 0;
-  /** The unsent appends have waited long enough, and leave as soon as the pipeline has room. */
+  /** Whether the linger time is over, so that unsent appends go out as soon as the pipeline has room. */
   #isDue = false;
   #isScheduled = false;
   #linger: { readonly timer: Timer; readonly forgetClient: () => void } | null = null;
@@ -107,10 +109,10 @@ export class StreamWriter {
   }
 
   /**
-   * Appends records, which are copied at once. Without a callback it resolves when they are durable. With one it resolves
-   * when the writer has room for more, and the callback is told the outcome. Outcomes are told in the order of the calls.
-   * @throws {RaftKvError} INVALID_ARGUMENT, TOO_LARGE: these records were not taken, and the writer goes on; CLOSED: it was
-   *   closed, or has failed (then with that error as `cause`). Without a callback also as `stream.append`.
+   * Appends records, which are copied immediately. Without a callback, it resolves when they are durable. With one, it
+   * resolves when the writer has room for more, and the callback gets the outcome. Outcomes arrive in call order.
+   * @throws {RaftKvError} INVALID_ARGUMENT or TOO_LARGE, which reject only these records; CLOSED if the writer is
+   * closed or has failed (see `cause`). Without a callback, also the errors of `stream.append`.
    */
   append(records: readonly NewRecord[]): Promise<AppendResult>;
   append(records: readonly NewRecord[], callback: WriterCallback): Promise<void>;
@@ -126,7 +128,7 @@ export class StreamWriter {
     } catch (error) {
       return Promise.reject(error);
     }
-    // A whole batch stays unsent only while the pipeline is full.
+    // A full batch remains unsent only while the pipeline is full.
     if (!this.#unsent.fills(this.#batchMax)) return ACCEPTED;
     return new Promise<void>((resolve) => {
       ticket.accept = resolve;
@@ -134,8 +136,8 @@ export class StreamWriter {
   }
 
   /**
-   * Sends what lingers, and resolves when all earlier appends are durable and were told so.
-   * @throws {RaftKvError} what the first batch that failed ended with; TIMEOUT: there is no answer to everything yet.
+   * Sends any partial batch now, and resolves when all earlier appends are durable and have been reported.
+   * @throws {RaftKvError} the error of the first failed batch, or TIMEOUT if some append is still unanswered.
    */
   async flush(options: RequestOptions = NO_OPTIONS): Promise<void> {
     REQUEST_OPTIONS.check("flush", options);
@@ -144,8 +146,8 @@ export class StreamWriter {
   }
 
   /**
-   * Takes nothing more, and resolves when every append was told its outcome, good or bad.
-   * @throws {RaftKvError} TIMEOUT: it is closed, and there is no answer to everything yet.
+   * Stops accepting appends, and resolves when every append has been reported as a success or a failure.
+   * @throws {RaftKvError} TIMEOUT if some append is still unanswered. The writer is closed anyway.
    */
   async close(options: RequestOptions = NO_OPTIONS): Promise<void> {
     REQUEST_OPTIONS.check("close", options);
@@ -158,7 +160,7 @@ export class StreamWriter {
     if (this.#failure !== null) throw brokenError(this.#failure);
     if (this.#context.closed.aborted) throw closedError();
     const parts = toParts(records);
-    // An append that is too large is refused alone, before it can take a batch of others down with it.
+    // An oversized append is rejected here, so that it cannot fail a batch that contains other appends.
     this.#context.requests.check(appendCall(this.#target, parts));
     const ticket: Ticket = { tell, accept: null };
     this.#unsent.add({ parts, ticket });
@@ -172,7 +174,7 @@ export class StreamWriter {
     if (this.#isDue || this.#isScheduled || this.#linger !== null || this.#unsent.isEmpty) return;
     const due = (): void => this.#sendAll();
     if (this.#lingerMs > 0) {
-      // The timer must not keep a program alive whose client is closed (C4).
+      // The timer must not keep the process alive after the client is closed (C4).
       this.#linger = {
         timer: setTimeout(due, this.#lingerMs),
         forgetClient: whenAborted(this.#context.closed, due),
@@ -226,7 +228,7 @@ export class StreamWriter {
     for (const { ticket } of members) ticket.accept?.();
   }
 
-  /** Tells the appends of all batches at the front that have their outcome (C3). */
+  /** Reports the outcomes of all answered batches at the front of the pipeline, in order (C3). */
   #answered(answered: SentBatch, outcome: AppendResult | RaftKvError): void {
     answered.outcome = outcome;
     for (let batch = this.#sent[0]; batch !== undefined && batch.outcome !== null; batch = this.#sent[0]) {

@@ -10,21 +10,18 @@ import type { Settings } from "../options/options.js";
 import { unavailable } from "../requests/outcome.js";
 import { WatchSet } from "../watch/watch-set.js";
 
-/**
- * A channel holds the connections, requests, watches and leases of one `connect`. A client and all its namespaces
- * share it, and it is closed once.
- */
+/** The connections, requests, watches and leases of one `connect` call, shared by a client and its namespaces. */
 export class Channel {
   readonly settings: Settings;
   readonly finder: LeaderFinder;
   readonly dispatcher: Dispatcher;
   readonly watches: WatchSet;
   readonly leases: LeaseKeeper;
-  /** Null for a client without a user. */
+  /** Null if the client has no user. */
   readonly logins: Logins | null;
   #closing: Promise<void> | null = null;
 
-  /** @param onChange is called whenever requests that found no node may find one. */
+  /** @param onChange called whenever a node may have become available. */
   constructor(settings: Settings, onChange: () => void) {
     const { credentials, timeoutMs } = settings;
     const logins: Logins | null =
@@ -74,11 +71,11 @@ export class Channel {
     this.leases = new LeaseKeeper(dispatcher, timeoutMs, () => finder.limits);
   }
 
-  /** Resolves when the connections are gone (C4). */
+  /** Resolves when all connections are closed (C4). */
   close(): Promise<void> {
     if (this.#closing === null) {
       let gone = (): void => {};
-      // The promise is set first, because a listener that hears of a lost lease may close the client too.
+      // The promise is stored first, because a lease's abort listener may call `close` again.
       this.#closing = new Promise<void>((resolve) => {
         gone = resolve;
       });

@@ -1,4 +1,4 @@
-// A connection has two listeners. It calls neither from within a call into the connection, except `down` from `fail`.
+// The two listeners of a connection. Its methods never call them synchronously, except that `fail` calls `down`.
 import type {
   LeaderHint,
   MemberAddress,
@@ -10,27 +10,27 @@ import type {
 } from "@raftkv/protocol";
 import type { Connection } from "./connection.js";
 
-/** Gets what a node sends in answer to requests and watches. */
+/** Receives a node's replies and watch events. */
 export interface Requester {
   replied(connection: Connection, replies: readonly Reply[]): void;
   watched(connection: Connection, events: WatchEvents): void;
   watchEnded(watchId: number, refusal: Refusal): void;
-  /** Null without a user. A connection opens when this has resolved for it, whatever came of the login. */
+  /** Null if the client has no user. The connection opens once this resolves, even if the login failed. */
   readonly logIn: ((connection: Connection) => Promise<unknown>) | null;
-  /** The ticket for a hello; null if there is none. A connection whose node takes it needs no `logIn`. */
+  /** Returns the ticket to send in the hello, or null. If the node accepts the ticket, `logIn` is skipped. */
   ticket(): string | null;
-  /** A connection that was congested takes requests again. */
+  /** Called when a congested connection can take requests again. */
   roomAgain(): void;
 }
 
-/** Hears which nodes can be reached, and which one leads. */
+/** Receives news about which nodes are reachable and which one is the leader. */
 export interface TopologyListener {
-  /** The node has welcomed the client. This comes first, and once. */
+  /** Called once, before any news, when the handshake completes. */
   opened(connection: Connection, welcome: Welcome): void;
   leaderChanged(connection: Connection, leader: LeaderHint | null): void;
   membersChanged(connection: Connection, members: readonly MemberAddress[]): void;
-  /** The last request in flight has its reply, so the connection may be dropped if it is spare. */
+  /** Called when the last in-flight request is answered, so that a spare connection can be dropped. */
   idle(connection: Connection): void;
-  /** This comes last, and once, even without `opened` before it. It never comes after `close`. */
+  /** Called last and at most once, even if `opened` never was. It is not called after `close`. */
   down(connection: Connection, error: RaftKvError): void;
 }

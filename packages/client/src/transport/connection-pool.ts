@@ -8,37 +8,36 @@ import { Endpoints } from "./endpoints.js";
 import { splitAddress } from "./endpoint-list.js";
 import type { Settings } from "../options/options.js";
 
-/** Begins a connection. Its replies go to the requester, whom the pool does not know. */
+/** Starts a connection. Its replies go directly to the requester and bypass the pool. */
 export type Dial = (address: string, clusterId: string | null, topology: TopologyListener) => Connection;
 
-/** Hears from the pool as well as from its connections. */
+/** Receives events from the pool as well as from its connections. */
 export interface ConnectionPoolOwner extends TopologyListener {
-  /** The connection is being left, with nothing in flight. */
+  /** Called when the pool drops an idle connection. */
   left(connection: Connection): void;
-  /** The time has come at which something can be dialled, or asked again. */
+  /** Called when a backoff ends, so that an endpoint can be dialed or a node can be asked again. */
   due(): void;
 }
 
 /**
- * Keeps the connections that a client needs: one to the leader, and one to another node, which names the next
- * leader even if this one falls silent. It dials what is missing and drops the rest. If only one endpoint was
- * given, it keeps a connection to that too. The pool knows addresses and when each may be dialled; the leader
- * finder knows who leads.
+ * Maintains a connection to the leader and a standby connection to another node, which can report the next leader even
+ * if the current one goes silent. If only one endpoint was given, it stays connected to that too. All other connections
+ * are dropped. The pool tracks addresses and backoffs, and `LeaderFinder` tracks the leader.
  */
 export class ConnectionPool {
   readonly endpoints: Endpoints;
-  /** The endpoint, when the caller gave just one. */
+  /** The caller's endpoint if only one was given, and null otherwise. */
   readonly home: string | null;
-  /** The cluster whose nodes are dialled; null until one has said which that is. */
+  /** The cluster that dialed nodes must belong to, or null until a node has reported it. */
   clusterId: string | null;
   readonly #settings: Settings;
   readonly #owner: ConnectionPoolOwner;
   readonly #connect: Dial;
-  /** Connections by address, those that are still being made included. */
+  /** The connections by address, including those that are still connecting. */
   readonly #connections = new Map<string, Connection>();
-  /** `performance.now()` before which no second endpoint is tried beside the one being dialled. */
+  /** The `performance.now()` time before which no further endpoint is dialed in parallel. */
   #nextDialAt = 0;
-  /** Connections of `dialAll` that have neither answered nor failed. */
+  /** The connections from `dialAll` that have neither completed the handshake nor failed. */
   readonly #unheard = new Set<Connection>();
   #timer: Timer | null = null;
   #closed = false;
@@ -53,26 +52,25 @@ export class ConnectionPool {
     this.clusterId = settings.clusterId;
   }
 
-  /** All connections, including those that are still being made. */
+  /** All connections, including those that are still connecting. */
   get all(): Iterable<Connection> {
     return this.#connections.values();
   }
 
   /**
-   * The connection to the only endpoint. It is null also while that node is a former leader that has not named the
-   * new one.
+   * The open connection to `home`, or null. It is also null while that node is a deposed leader that is unaware of it.
    */
   get openHome(): Connection | null {
     const home = this.home === null ? undefined : this.#connections.get(this.home);
     return home !== undefined && home.isOpen && !home.isSuperseded ? home : null;
   }
 
-  /** Whether every endpoint of `dialAll` has said which cluster it is of, or has failed. */
+  /** Whether every endpoint from `dialAll` has reported its cluster or failed. */
   get hasHeardAll(): boolean {
     return this.#unheard.size === 0;
   }
 
-  /** Whether there is a connection to an address, or one is being made. */
+  /** Returns whether the address is connected or connecting. */
   has(address: string): boolean {
     return this.#connections.has(address);
   }
@@ -85,10 +83,10 @@ export class ConnectionPool {
   }
 
   /**
-   * Dials what is missing. Attempts race: each has a head start over the next, so that an endpoint that does not
-   * answer costs that and not its whole timeout, and one that refuses costs nothing.
-   * @param hint who leads, as far as is known.
-   * @param leader the open connection to it.
+   * Dials the missing connections. Attempts overlap, each with a head start over the next, so a silent endpoint costs
+   * only the head start instead of a full timeout, and one that refuses costs nothing.
+   * @param hint the last known leader.
+   * @param leader the open connection to that leader.
    */
   seek(hint: LeaderHint | null, leader: Connection | null): void {
     if (this.#closed) return;
@@ -108,27 +106,26 @@ export class ConnectionPool {
     this.#wakeUp(leader);
   }
 
-  /** Dials all endpoints at once, to hear which cluster each is of. None of them is dropped before it has said so. */
+  /** Dials all endpoints at once to learn their clusters. None is dropped before it has answered. */
   dialAll(): void {
     for (const { address } of this.endpoints.candidates(performance.now(), this.#isTaken))
       this.#dial(address);
     for (const connection of this.#connections.values()) this.#unheard.add(connection);
   }
 
-  /** A node of the cluster has taken the client. */
+  /** Records that a node of the cluster accepted the client. */
   opened(connection: Connection): void {
     this.#unheard.delete(connection);
     this.endpoints.welcomed(connection.address);
   }
 
-  /** A node has just won an election, so it is alive: whatever came of its address before does not count. */
+  /** Clears the backoff of a node that has just won an election, since it is evidently alive. */
   elected({ address, name }: LeaderHint): void {
     this.endpoints.forgive(address);
     this.endpoints.get(address).nodeName = name;
     this.#nextDialAt = 0;
   }
 
-  /** A connection is down. */
   lost(connection: Connection, error: RaftKvError): void {
     const { address, welcome } = connection;
     this.#remove(connection);
@@ -138,7 +135,7 @@ export class ConnectionPool {
     this.#nextDialAt = 0;
   }
 
-  /** Resolves when all sockets are gone. */
+  /** Resolves when all sockets are closed. */
   async close(): Promise<void> {
     this.#closed = true;
     if (this.#timer !== null) clearTimeout(this.#timer);
@@ -148,10 +145,7 @@ export class ConnectionPool {
     await Promise.all(connections.map((connection) => connection.close()));
   }
 
-  /**
-   * Returns the leader's address if it may be dialled, else the best other one. @param missing a leader without a
-   * connection.
-   */
+  /** Returns the address of the unconnected leader `missing` if it may be dialed, and otherwise the best other one. */
   #nextToDial(missing: LeaderHint | null, now: number): string | null {
     if (missing !== null && this.#mayDial(missing.address, now)) return missing.address;
     return this.endpoints.candidates(now, this.#isTaken)[0]?.address ?? null;
@@ -162,7 +156,7 @@ export class ConnectionPool {
   }
 
   #dial(address: string): void {
-    // An address that a node has named is not checked yet, and the WebSocket would throw on a bad one (C6).
+    // Addresses reported by nodes are unvalidated, and the WebSocket constructor would throw on a bad one (C6).
     if (splitAddress(address) === null) {
       this.endpoints.failed(address, new RaftKvError("UNAVAILABLE", `${address} is no address`));
       return;
@@ -170,7 +164,7 @@ export class ConnectionPool {
     this.#connections.set(address, this.#connect(address, this.clusterId, this.#owner));
   }
 
-  /** The connection besides the leader's that is kept, also one that is still being made; null when there is none. */
+  /** Returns the standby connection, which may still be connecting, or null. */
   #standby(leader: Connection): Connection | null {
     let dialling: Connection | null = null;
     for (const connection of this.#connections.values()) {
@@ -187,13 +181,13 @@ export class ConnectionPool {
     if (address !== undefined) this.#dial(address);
   }
 
-  /** Whether an address is connected, or is the leader's under another name. */
+  /** Returns a test for addresses that are already connected or that lead to the leader too. */
   #isNoStandby(leader: Connection): (address: string) => boolean {
     return (address) =>
       this.#isTaken(address) || this.endpoints.get(address).nodeName === leader.welcome?.nodeName;
   }
 
-  /** Drops all connections but the leader, the standby, the only endpoint, and those that still owe an answer. */
+  /** Drops every connection except the leader, the standby, `home`, and those that are still waiting for a reply. */
   #dropSpare(leader: Connection, standby: Connection | null): void {
     for (const connection of this.#connections.values()) {
       if (connection === leader || connection === standby || connection.address === this.home) continue;
@@ -204,13 +198,13 @@ export class ConnectionPool {
     }
   }
 
-  /** An address whose node has replied starts its backoff anew. */
+  /** Removes a connection, and resets the address's backoff if the node ever replied. */
   #remove({ address, answers }: Connection): void {
     this.#connections.delete(address);
     if (answers > 0) this.endpoints.succeeded(address);
   }
 
-  /** Sets the timer to when something can be dialled or asked again. */
+  /** Sets the timer for the end of the next backoff. */
   #wakeUp(leader: Connection | null): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
@@ -237,7 +231,7 @@ export class ConnectionPool {
     );
   }
 
-  /** Pauses end only here, so that none ends unnoticed and leaves requests waiting. */
+  /** Pauses end only here, so that waiting requests are always woken when one does. */
   #endPauses(): void {
     const now = performance.now();
     for (const connection of this.#connections.values()) {

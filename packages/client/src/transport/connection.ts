@@ -29,51 +29,47 @@ import type { Session } from "../requests/session.js";
 import { SilenceDetector } from "./silence-detector.js";
 import { WebSocket } from "./web-socket.js";
 
-/** How long a node may take to answer a close before the socket is destroyed. */
+/** How long a node may take to acknowledge a close before the socket is destroyed. */
 const CLOSE_GRACE_MS = 500;
 
-/** One connection to one node: its handshake, its frames, and whether anybody is still there. */
+/** A connection to one node. It handles the handshake, framing and liveness checks. */
 export class Connection {
   readonly address: string;
-  /** Requests handed to this socket that have no answer yet, by number. The dispatcher removes them. */
+  /** The unanswered requests on this socket, by id. The dispatcher removes them. */
   readonly inFlight = new ByNumber<PendingRequest>();
-  /** The node's description of itself; null until it has welcomed the client. */
+  /** The node's handshake reply, or null until it arrives. */
   welcome: Welcome | null = null;
-  /** Until then (`performance.now()`) nothing that needs a leader is asked here; 0 when it may be. */
+  /** The `performance.now()` time until which no request that needs a leader is sent here, or 0. */
   askAgainAt = 0;
-  /** Another node was heard to lead since, and this one has said nothing of it: it may never answer. */
+  /** Whether a new leader was reported elsewhere but not by this node, which may therefore never answer. */
   isSuperseded = false;
-  /** It knows of no leader. */
+  /** Whether the node knows of no leader. */
   isLeaderless = false;
-  /** Counts the refusals in a row that caused a pause. Any other answer resets it. */
+  /** The number of consecutive rejections that caused a pause. A successful reply resets it. */
   refusals = 0;
-  /** Replies that came over it. */
+  /** The number of replies received. */
   answers = 0;
-  /** It answered nothing for a while: it takes no ranges off the leader until it does. */
+  /** Whether the node has stopped replying. Range reads are not offloaded to it until it replies again. */
   isSlow = false;
 
   readonly #settings: Settings;
   readonly #topology: TopologyListener;
   readonly #requester: Requester;
   readonly #socket: WebSocket;
-  /** The TCP or TLS socket below the WebSocket; null until the upgrade. */
+  /** The TCP or TLS socket under the WebSocket, or null before the upgrade. */
   #stream: Socket | null = null;
   #ended = false;
   #congested = false;
-  /** The frame that is being put together in this turn. */
+  /** The requests of the frame that is being built. */
   #frame: WireRequest[] = [];
-  /**
-   * The session of that frame. It is undefined while the frame has only reads, which go with any session, and null
-   * for writes without one.
-   */
+  /** The session of that frame: undefined while it holds only reads, which fit any session, and null for no session. */
   #frameSession: Session | null | undefined;
   #frameWeight = 0;
   #frameBytes = 0;
   #lastError: Error | null = null;
   #handshakeTimer: Timer | null;
-  /** Null until the node has welcomed the client. */
   #silence: SilenceDetector | null = null;
-  /** The node's latest news of each kind, held back from its welcome until the first login is through. */
+  /** The node's latest leader and member updates, held back until the first login completes. */
   #held: Map<string, NodeFrame> | null = null;
   #login: { readonly id: number; readonly resolve: (reply: Reply | null) => void } | null = null;
 
@@ -95,9 +91,8 @@ export class Connection {
       perMessageDeflate: false,
       autoPong: false,
       maxPayload: settings.maxFrameBytes,
-      // Masking keeps a script in a browser from choosing the bytes that a proxy on the way sees (RFC 6455, §10.3).
-      // This is no browser: the process chooses its bytes anyway. With a zero mask `ws` skips the masking, and the
-      // node the unmasking.
+      // Masking stops browser scripts from choosing the bytes that a proxy sees (RFC 6455, §10.3), which does not apply
+      // to a Node.js process. With a zero mask, `ws` skips masking and the node skips unmasking.
       generateMask: zeroMask,
     });
     this.#handshakeTimer = setTimeout(() => {
@@ -124,7 +119,7 @@ export class Connection {
     });
     this.#socket.on("message", (data, isBinary) => this.#received(data, isBinary));
     this.#socket.on("ping", (data) => {
-      // A node that pings without end and reads no answer must not fill this process's memory (C7).
+      // A node that keeps pinging without reading the pongs must not exhaust this process's memory (C7).
       if (this.#socket.bufferedAmount < settings.maxBufferedBytes) this.#socket.pong(data);
     });
     this.#socket.on("pong", () => {
@@ -134,7 +129,7 @@ export class Connection {
       request.destroy();
       this.fail(refusedUpgrade(response));
     });
-    // This listener stays as long as the socket lives, because an unheard "error" would end the process.
+    // This listener is never removed, because an unhandled "error" event would crash the process.
     this.#socket.on("error", (error) => {
       this.#lastError = error;
     });
@@ -152,20 +147,19 @@ export class Connection {
     return this.welcome !== null && !this.#ended && this.#held === null;
   }
 
-  /** Whether it may be asked what needs a leader. */
+  /** Whether requests that need a leader may be sent here. */
   get mayAsk(): boolean {
     return this.askAgainAt === 0;
   }
 
-  /** More bytes wait in the socket than they should: send later, after `roomAgain` (J). */
+  /** Whether the socket's buffer is over its limit. Senders must then wait for `roomAgain` (J). */
   get congested(): boolean {
     return this.#congested;
   }
 
   /**
-   * Hands a request over: from here on it is sent. Not while the connection is `congested`. It leaves with the next `flush` at the latest, in as few
-   * frames as the node's limits and the sessions allow.
-   * @param now `performance.now()`.
+   * Queues a request, which counts as sent from now on. It goes out by the next `flush`, in as few frames as the node's
+   * limits and the sessions allow. Do not call this while the connection is `congested`.
    */
   send(request: PendingRequest, now: number): void {
     if (this.welcome === null || this.#ended) return;
@@ -185,11 +179,11 @@ export class Connection {
     this.#frameBytes += bytes;
     request.connection = this;
     this.inFlight.set(request.id, request);
-    // A frame this large may fill the socket by itself, and the caller must see that before it hands over more.
+    // A frame this large may fill the socket, and the caller must see the congestion before it sends more.
     if (this.#frameBytes >= this.#settings.maxBufferedBytes) this.flush();
   }
 
-  /** Sends the frame that was begun, if any. */
+  /** Sends the pending frame, if any. */
   flush(): void {
     const frame = this.#frame;
     if (frame.length === 0) return;
@@ -202,17 +196,16 @@ export class Connection {
     this.#sendFrame(frame, session, bytes);
   }
 
-  /** Tells the node that the session is needed no more. Nobody waits for the answer: it would expire anyway. */
+  /** Closes the session without waiting for the reply, because the session would expire anyway. */
   leaveSession(session: Session, requestId: number): void {
     if (this.isWritable) this.#sendFrame([sessionCloseRequest(requestId, 0)], session);
   }
 
-  /** Tells the node that nobody listens to a watch any more. */
   cancelWatch(watchId: number, requestId: number): void {
     if (this.isWritable) this.#sendFrame([watchCancelRequest(requestId, 0, watchId)], null);
   }
 
-  /** Sends a login, also before the connection is open. Resolves with the reply; with null if the connection ends. */
+  /** Sends a login, even before the connection is open. Resolves with the reply, or null if the connection closes. */
   logIn(id: number, request: WireRequest): Promise<Reply | null> {
     if (this.#ended || !this.knowsLogins) return Promise.resolve(null);
     return new Promise((resolve) => {
@@ -221,17 +214,17 @@ export class Connection {
     });
   }
 
-  /** An older node would cut the connection over a login. It has no users either. */
+  /** Whether the node supports logins. An older node has no users, and would close the connection on a login. */
   get knowsLogins(): boolean {
     return this.welcome !== null && this.welcome.version >= VERSION_OF_STREAMS;
   }
 
-  /** Whether the socket still takes frames. One that the node is closing does not, and would drop them silently. */
+  /** Whether the socket still accepts frames. A closing socket would drop them silently. */
   get isWritable(): boolean {
     return this.isOpen && this.#socket.readyState === WebSocket.OPEN;
   }
 
-  /** Cuts the connection for `error`, and reports it as `down`. */
+  /** Terminates the connection and reports `error` through `down`. */
   fail(error: RaftKvError): void {
     if (this.#ended) return;
     this.#end();
@@ -239,7 +232,7 @@ export class Connection {
     this.#topology.down(this, error);
   }
 
-  /** Closes in good order, and reports nothing. Resolves when the socket is gone. */
+  /** Closes gracefully without calling `down`. Resolves when the socket is closed. */
   close(): Promise<void> {
     this.#end();
     const socket = this.#socket;
@@ -272,10 +265,10 @@ export class Connection {
     const socket = this.#socket;
     const { maxBufferedBytes } = this.#settings;
     const bytes = encodeRequests(frame, session === null ? null : session.place, expectedBytes);
-    // A socket that the node is closing takes nothing. The requester hears soon that it is down.
+    // A closing socket accepts no data. The requester is notified shortly, when the connection goes down.
     if (socket.readyState !== WebSocket.OPEN) return;
     keepSocketsGoing();
-    // Head and frame are written in one piece; `ws` would write them as two.
+    // The WebSocket header and the payload go out in one write, where `ws` would use two.
     this.#stream?.write(withHead(bytes, true), () => {
       if (!this.#congested || this.#ended || socket.bufferedAmount >= maxBufferedBytes) return;
       this.#congested = false;
@@ -342,7 +335,7 @@ export class Connection {
     if (this.inFlight.size === 0) this.#topology.idle(this);
   }
 
-  /** Null when the node broke the protocol; the connection is down then. */
+  /** Fails the connection and returns null if the node violated the protocol. */
   #decode<T>(decode: (bytes: Buffer) => T, data: Buffer): T | null {
     try {
       return decode(data);

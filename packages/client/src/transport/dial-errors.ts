@@ -4,24 +4,24 @@ import type { TlsFault } from "@raftkv/protocol";
 
 type HttpAnswer = Pick<IncomingMessage, "statusCode" | "statusMessage">;
 
-/** The code of a WebSocket that ended without a closing frame (RFC 6455, §7.4.1). */
+/** The close code of a WebSocket that ended without a close frame (RFC 6455, §7.4.1). */
 const CLOSE_ABNORMAL = 1006;
 
-/** The node has said that it has too many clients. */
+/** The node reported that it has too many clients. */
 export class NoRoomError extends RaftKvError {
   constructor() {
     super("UNAVAILABLE", "the node has as many clients as it takes (--max-connections)");
   }
 }
 
-/** The node ended the connection and did not say why. */
+/** The node closed the connection without giving a reason. */
 export class HangUpError extends RaftKvError {
   constructor(message: string, cause?: unknown) {
     super("UNAVAILABLE", message, { cause });
   }
 }
 
-/** Says what is wrong and what helps, in terms of the options of `connect`. */
+/** Describes a TLS failure and its fix in terms of the options of `connect`. */
 function inWords({ kind, why }: TlsFault): string {
   switch (kind) {
     case "untrusted":
@@ -33,14 +33,14 @@ function inWords({ kind, why }: TlsFault): string {
   }
 }
 
-/** Node.js tries each address of a name such as `localhost`. If all fail, the reasons are inside an AggregateError with no message. */
+/** If every address of a host name fails, Node.js wraps the reasons in an AggregateError that has no message. */
 function reasonOf(error: Error): string {
   const { errors, code } = error as { readonly errors?: unknown; readonly code?: string };
   const inner = Array.isArray(errors) ? (errors as readonly Error[]).map(reasonOf) : [];
   return [error.message, ...inner].filter((reason) => reason !== "").join(", ") || (code ?? error.name);
 }
 
-/** The runtime does not hand over the socket of an upgraded HTTP request, so no try will ever succeed. */
+/** Returns the permanent error for a runtime that does not expose the socket of an upgraded HTTP request. */
 export function unfitRuntime(): RaftKvError {
   const { bun } = process.versions;
   const runtime = bun === undefined ? "this runtime" : `Bun ${bun}`;
@@ -50,14 +50,14 @@ export function unfitRuntime(): RaftKvError {
   return new RaftKvError("UNSUPPORTED_VERSION", message);
 }
 
-/** Turns a socket's error into the client's. @param isSecure it was dialled over TLS. */
+/** Converts a socket error into a client error. @param isSecure whether the connection uses TLS. */
 export function dialErrorOf(error: Error, isSecure: boolean): RaftKvError {
   const fault = tlsFaultOf(error);
   if (fault !== null) return tlsError(fault, error);
   const { code } = error as NodeJS.ErrnoException;
   if (code !== "ECONNRESET" && code !== "EPIPE" && !isHangUp(error))
     return new RaftKvError("UNAVAILABLE", reasonOf(error), { cause: error });
-  // Node.js blames TLS for a connection that ends during its handshake, but a node that refuses TLS says why.
+  // Node.js blames TLS for any disconnect during the handshake, but a node that rejects TLS would give a reason.
   if (isSecure)
     return new HangUpError(
       `the node hung up (${code}): it may have too many clients, or be going down`,
@@ -69,23 +69,23 @@ export function dialErrorOf(error: Error, isSecure: boolean): RaftKvError {
   return new HangUpError(`${reasonOf(error)}${hint}`, error);
 }
 
-/** Turns the node's closing of a WebSocket into the client's error. */
+/** Converts a WebSocket close code and reason into a client error. */
 export function closeErrorOf(code: number, reason: string): RaftKvError {
   if (code === CLOSE_TRY_LATER && reason.includes("too many clients")) return new NoRoomError();
   const message = `the connection was closed with ${code}${reason === "" ? "" : `: ${reason}`}`;
   return code === CLOSE_ABNORMAL ? new HangUpError(message) : new RaftKvError("UNAVAILABLE", message);
 }
 
-/** Turns an HTTP answer about TLS into an error; returns null for any other answer. */
+/** Converts an HTTP response about TLS into an error. Returns null for any other response. */
 export function tlsErrorOfAnswer({ statusCode = 0, statusMessage = "" }: HttpAnswer): RaftKvError | null {
   const fault = tlsFaultOfAnswer(statusCode, statusMessage);
   return fault === null ? null : tlsError(fault);
 }
 
-/** The server did not upgrade: it does not speak the client protocol, or not with this client. */
+/** Returns the error for a server that declined the WebSocket upgrade. */
 export function refusedUpgrade(answer: HttpAnswer): RaftKvError {
   const { statusCode = 0 } = answer;
-  // The node agreed to the upgrade, and the runtime took that for an ordinary response.
+  // The node accepted the upgrade, but the runtime treated that as an ordinary response.
   if (statusCode === 101 && process.versions["bun"] !== undefined) return unfitRuntime();
   if (statusCode === 503) return new NoRoomError();
   const why =

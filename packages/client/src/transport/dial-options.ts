@@ -3,10 +3,7 @@ import { parseEndpointList } from "./endpoint-list.js";
 import { toSecureDial } from "./tls-options.js";
 import type { SecureDial, TlsOptions } from "./tls-options.js";
 
-/**
- * Checks the options `endpoints` and `tls` of `connect`. They are judged together, because a scheme speaks of TLS too.
- * @throws {RaftKvError} INVALID_ARGUMENT.
- */
+/** Validates the `endpoints` and `tls` options together, because an endpoint's scheme can also turn TLS on or off. */
 export function toDialSettings(
   endpoints: unknown,
   tls: TlsOptions | (() => TlsOptions) | null,
@@ -17,7 +14,7 @@ export function toDialSettings(
       ? [endpoints]
       : [];
   for (const entry of entries) if (typeof entry !== "string") throw noEndpoint(entry);
-  // The other refusals repeat the endpoint, and this one may hold a password.
+  // This check comes first because the other errors quote the endpoint, which may contain a password.
   if (entries.join().includes("@"))
     throw invalid("an endpoint has an @: a login goes into user and password");
   const { addresses, wrong, saysTls, saysPlain } = parseEndpointList(entries.join(","));

@@ -1,36 +1,36 @@
-// The one parser of endpoints, for `connect`, `--endpoints` and RAFTKV_ENDPOINTS. It imports nothing, so the command can
-// judge its arguments without loading the client.
+// The endpoint parser for `connect`, `--endpoints` and RAFTKV_ENDPOINTS. It has no imports, so the CLI can validate its
+// arguments without loading the client.
 
 export interface AddressParts {
-  /** An IPv6 address has no brackets here. */
+  /** The host, without the brackets of an IPv6 address. */
   readonly host: string;
   readonly port: number;
 }
 
-/** What a text of endpoints says. The caller refuses what is wrong, in the words that suit its user. */
+/** A parsed list of endpoints. The caller reports errors itself, in terms that suit its users. */
 export interface EndpointList {
-  /** Each address once, in the form of `normalAddress`, without its scheme. */
+  /** The distinct addresses, normalized by `normalAddress` and without a scheme. */
   readonly addresses: readonly string[];
-  /** The first entry that is no address; null if all are. */
+  /** The first invalid entry, or null. */
   readonly wrong: string | null;
-  /** An entry begins with https:// or wss://. That asks for TLS to all nodes. */
+  /** Whether an entry starts with https:// or wss://, which enables TLS for all nodes. */
   readonly saysTls: boolean;
-  /** An entry begins with http:// or ws://. That rules TLS out. */
+  /** Whether an entry starts with http:// or ws://, which rules out TLS. */
   readonly saysPlain: boolean;
 }
 
-/** A node speaks HTTP and WebSocket on the same port, so people name it either way. */
+/** A node serves HTTP and WebSocket on the same port, so both schemes are accepted. */
 const SCHEME = /^(?:http|ws)(s?):\/\//i;
 
-/** Takes `host:port` or `[ipv6]:port` apart. Returns null for anything else, and for a port outside 1 to 65535. */
+/** Parses `host:port` or `[ipv6]:port`. Returns null for anything else, or if the port is not in 1 to 65535. */
 export function splitAddress(text: string): AddressParts | null {
-  // The URL parser also refuses what only looks like a name, such as `10.0.0.256`.
+  // The URL parser also rejects malformed hosts such as `10.0.0.256`.
   if (!/^[^/?#@\\\s]+:\d{1,5}$/.test(text) || !URL.canParse(`http://${text}`)) return null;
   const port = Number(text.slice(text.lastIndexOf(":") + 1));
   return port < 1 ? null : { host: new URL(`http://${text}`).hostname.replaceAll(/^\[|\]$/g, ""), port };
 }
 
-/** Returns the address as it is compared and shown, or null if it is none. */
+/** Returns the canonical form of an address, or null if it is invalid. */
 export function normalAddress(text: string): string | null {
   const parts = splitAddress(text);
   if (parts === null) return null;
@@ -38,8 +38,8 @@ export function normalAddress(text: string): string | null {
 }
 
 /**
- * Reads entries that commas or white space separate. Each may have a scheme in any case, a trailing slash, and the quotes
- * that an env file leaves on. Empty entries are skipped.
+ * Parses entries separated by commas or white space, skipping empty ones. An entry may have a scheme in upper or lower
+ * case, a trailing slash, and quotes left over from an env file.
  */
 export function parseEndpointList(text: string): EndpointList {
   const addresses = new Set<string>();

@@ -5,33 +5,33 @@ import { HangUpError, NoRoomError } from "./dial-errors.js";
 
 const REDIAL_MS = { first: 50, last: 1_000 };
 
-/** Learned addresses that are remembered; nodes come and go over a client's life. */
+/** The maximum number of discovered addresses to keep, since nodes come and go during a client's life. */
 const LEARNED_MAX = 64;
 
-/** Another try will not change these refusals. */
+/** Errors that a retry will not fix. */
 const FOR_GOOD: ReadonlySet<ErrorCode> = new Set(["WRONG_CLUSTER", "UNSUPPORTED_VERSION", "TLS_FAILED"]);
 
-/** One address that may be dialled. */
+/** An address that the client can dial. */
 export interface Endpoint {
   readonly address: string;
-  /** It was given by the caller. The others were learned from nodes. */
+  /** Whether the caller supplied the address. Otherwise it was discovered from a node. */
   readonly given: boolean;
-  /** The name of the node that was last seen there; null if none was. */
+  /** The name of the node that was last seen at this address, or null. */
   nodeName: string | null;
   failures: number;
-  /** `performance.now()` before which it is not dialled again. */
+  /** The `performance.now()` time before which the address is not dialed again. */
   retryAt: number;
-  /** The result of the last try, for error messages. */
+  /** The result of the last attempt, for error messages. */
   said: string;
-  /** The refusal that another try will not change: of another cluster, with no version in common, or for want of TLS or trust. */
+  /** The error of the last attempt if it is permanent: wrong cluster, no common version, or a TLS failure. */
   refusal: RaftKvError | null;
-  /** Its last word was that it has too many clients. */
+  /** Whether the node last reported that it has too many clients. */
   isFull: boolean;
-  /** A try has failed since the client last lost a node of its cluster. Older failures say nothing about now. */
+  /** Whether an attempt has failed since the client last lost a connection to its cluster. Older failures are stale. */
   isMissed: boolean;
 }
 
-/** The addresses known, and how they did. */
+/** The known addresses and the results of dialing them. */
 export class Endpoints {
   readonly #byAddress = new Map<string, Endpoint>();
 
@@ -44,8 +44,8 @@ export class Endpoints {
   }
 
   /**
-   * Learns the addresses of the members from a node. If the list is the leader's (`isWhole`), learned addresses
-   * that it lacks are forgotten. Given ones always stay.
+   * Adds the member addresses that a node reported. If the list comes from the leader (`isWhole`), discovered addresses
+   * that are not on it are removed. The caller's own addresses are always kept.
    */
   learn(members: readonly MemberAddress[], isWhole: boolean): void {
     for (const { client, name } of members) this.get(client).nodeName ??= name;
@@ -56,12 +56,12 @@ export class Endpoints {
     }
   }
 
-  /** A connection to it failed, or was lost. */
+  /** Records a failed or lost connection. */
   failed(address: string, error: RaftKvError): void {
     const endpoint = this.get(address);
     endpoint.retryAt = performance.now() + backoffMs(endpoint.failures, REDIAL_MS);
     endpoint.failures += 1;
-    // A node that is overrun cuts some connections before it can answer them: what it said before is the reason.
+    // An overloaded node drops some connections without a reply, so its earlier explanation is kept.
     if (!endpoint.isFull || !(error instanceof HangUpError)) {
       endpoint.said = error.message;
       endpoint.isFull = error instanceof NoRoomError;
@@ -70,34 +70,30 @@ export class Endpoints {
     endpoint.isMissed = true;
   }
 
-  /** A node of the cluster was there until now, so each address has to be tried again before the cluster counts as gone. */
+  /** Called when a working connection is lost. Every address must then fail again before the cluster counts as gone. */
   forgetMisses(): void {
     for (const endpoint of this.#byAddress.values()) endpoint.isMissed = false;
   }
 
-  /** A node of the cluster has taken the client there. */
+  /** Records that a node of the cluster accepted the client at this address. */
   welcomed(address: string): void {
     const endpoint = this.get(address);
     endpoint.refusal = null;
     endpoint.isFull = false;
   }
 
-  /** It answered as a node should. */
   succeeded(address: string): void {
     this.get(address).failures = 0;
   }
 
-  /** A node was just seen to be alive there: whatever came of it before does not count. */
+  /** Clears the backoff of an address whose node is known to be alive. */
   forgive(address: string): void {
     const endpoint = this.get(address);
     endpoint.failures = 0;
     endpoint.retryAt = 0;
   }
 
-  /**
-   * Returns the endpoints that may be dialled, the most promising first. Equals come in random order, so that
-   * clients spread.
-   */
+  /** Returns the dialable endpoints, fewest failures first. Ties are shuffled to spread clients over the nodes. */
   candidates(now: number, isTaken: (address: string) => boolean): readonly Endpoint[] {
     const free: { endpoint: Endpoint; draw: number }[] = [];
     for (const endpoint of this.#byAddress.values()) {
@@ -107,7 +103,7 @@ export class Endpoints {
     return free.map(({ endpoint }) => endpoint);
   }
 
-  /** Returns when the next endpoint that is not taken may be dialled; infinity if there is none. */
+  /** Returns the earliest time at which an unconnected endpoint may be dialed, or infinity if there is none. */
   nextRetryAt(isTaken: (address: string) => boolean): number {
     let earliest = Number.POSITIVE_INFINITY;
     for (const endpoint of this.#byAddress.values()) {
@@ -116,7 +112,7 @@ export class Endpoints {
     return earliest;
   }
 
-  /** The refusal of the first given endpoint, if every one of them refused for good; else null. */
+  /** Returns the first endpoint's error if all the caller's endpoints failed permanently, and null otherwise. */
   refusalOfAll(): RaftKvError | null {
     let first: RaftKvError | null = null;
     for (const { given, refusal } of this.#byAddress.values()) {
@@ -127,15 +123,15 @@ export class Endpoints {
     return first;
   }
 
-  /** The given endpoints at which a node of another cluster was found. */
+  /** Returns the caller's endpoints that belong to another cluster. */
   strangers(): readonly Endpoint[] {
     return [...this.#byAddress.values()].filter(isStranger);
   }
 
   /**
-   * Whether every given endpoint is of another cluster, and no address that was learned leads to ours. A given one that
-   * is down, or whose certificate is refused, may be ours still. One that was learned need only fail: the members that
-   * `force-new-cluster` leaves out never come back.
+   * Returns whether all the caller's endpoints belong to another cluster and all discovered addresses have failed. A
+   * caller's endpoint that is down or fails TLS may still be ours. For a discovered address any failure is enough,
+   * because the members that `force-new-cluster` drops never return.
    */
   areAllStrangers(): boolean {
     return [...this.#byAddress.values()].every((one) => one.isMissed && (!one.given || isStranger(one)));

@@ -1,16 +1,16 @@
 import type { RaftKvError } from "@raftkv/protocol";
 import type { Connection } from "./connection.js";
 
-/** Hears from the leader finder when requests and watches must go elsewhere, or can go at last. */
+/** The callbacks through which `LeaderFinder` reroutes requests and watches. */
 export interface LeaderFinderOwner {
-  /** Requests that found no node may find one now. */
+  /** Called when a node may have become available for waiting requests. */
   tryAgain(): void;
-  /** The connection broke. Its requests stay in `connection.inFlight`, and will get no reply. */
+  /** Called when a connection breaks. Its requests are still in `connection.inFlight` and will get no reply. */
   lost(connection: Connection, error: RaftKvError): void;
-  /** No address leads to the cluster any more. */
+  /** Called when no known address leads to the cluster anymore. */
   gone(error: RaftKvError): void;
-  /** Another node leads. This one may learn that late or never, so its requests may never be answered. */
+  /** Called when a node may never answer its requests, for example because it does not know of the new leader. */
   superseded(connection: Connection): void;
-  /** The pool drops the connection, which has nothing in flight. */
+  /** Called when the pool drops an idle connection. */
   left(connection: Connection): void;
 }

@@ -18,28 +18,25 @@ import type { Settings } from "../options/options.js";
 import { OtherClusters } from "./other-clusters.js";
 import { wantedWaitMs } from "../requests/retry.js";
 
-/** A helper that has answered nothing for so long is passed over. */
+/** A follower that helps with range reads is skipped if it has not replied for this long. */
 const HELPER_MS = 250;
-/** A node that cannot serve now is left alone for this long, unless it names a time itself. */
+/** The backoff for a node that cannot serve right now, unless it specifies a delay itself. */
 const ASK_AGAIN_MS = { first: 20, last: 400 };
 
 /**
- * A route says which nodes can serve a request. Only the leader serves writes. Any node that has a leader to ask
- * serves linearizable gets, and ranges of the latest revision, which two nodes share. Any node serves serializable
- * gets.
+ * Determines which nodes can serve a request. "write" needs the leader, "linearizable" needs a node that can reach the
+ * leader, and "serializable" can use any node. "range" is a linearizable range read at the latest revision; those are
+ * spread over two nodes.
  */
 export type Route = "write" | "linearizable" | "range" | "serializable";
 
-/**
- * Learns from the nodes who leads, and chooses a connection of its pool for each route. If only one endpoint was
- * given, gets are served there.
- */
+/** Tracks the leader and picks a pooled connection for each route. If only one endpoint was given, gets go there. */
 export class LeaderFinder implements ConnectionPoolOwner {
   readonly otherClusters: OtherClusters;
   readonly #owner: LeaderFinderOwner;
   readonly #pool: ConnectionPool;
   #leader: LeaderHint | null = null;
-  /** The highest term in which a leader was named. Hints of older terms are stale. */
+  /** The highest term for which a leader was reported. Hints from older terms are stale. */
   #leaderTerm = 0;
   #limits: Limits | null = null;
   #helperTimer: Timer | null = null;
@@ -50,35 +47,34 @@ export class LeaderFinder implements ConnectionPoolOwner {
     this.otherClusters = new OtherClusters(this.#pool, settings);
   }
 
-  /** The limits in the latest welcome; null before the first. */
+  /** The limits from the latest handshake, or null before the first. */
   get limits(): Limits | null {
     return this.#limits;
   }
 
-  /** The last word of every endpoint. */
+  /** The last response or failure of every endpoint. */
   get reports(): readonly EndpointReport[] {
     return this.#pool.endpoints.reports();
   }
 
-  /** Not null if every given endpoint has refused the client for good. */
+  /** The error to report if all the caller's endpoints failed permanently, and null otherwise. */
   get refusalOfAll(): RaftKvError | null {
     return this.#pool.endpoints.refusalOfAll();
   }
 
-  /** Whether every endpoint of `askAll` has answered, or failed. */
+  /** Whether every endpoint from `askAll` has answered or failed. */
   get hasHeardAll(): boolean {
     return this.#pool.hasHeardAll;
   }
 
-  /** Asks all endpoints at once which cluster they are of. */
+  /** Dials all endpoints at once to learn which cluster each belongs to. */
   askAll(): void {
     this.#pool.dialAll();
   }
 
   /**
-   * Chooses the node for a range. A range takes as long as a hundred puts, so another node helps `leader` when
-   * several are under way.
-   * @param ranges counts the ranges that a connection has still to answer.
+   * Picks the node for a range read. One costs as much as a hundred puts, so a follower helps if several are running.
+   * @param ranges returns the number of range reads in flight on a connection.
    */
   lessBusy(leader: Connection | null, ranges: (one: Connection) => number): Connection | null {
     if (leader === null || this.#pool.home !== null || leader !== this.#leaderConnection()) return leader;
@@ -91,10 +87,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     return helper;
   }
 
-  /**
-   * A helper that answers nothing for a while is frozen or far behind. The leader is asked instead until it
-   * answers again.
-   */
+  /** A helper that stops replying is frozen or far behind. Its reads then go to the leader until it replies again. */
   #watchHelper(helper: Connection): void {
     if (this.#helperTimer !== null) return;
     const { answers: answered } = helper;
@@ -109,7 +102,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     }, HELPER_MS);
   }
 
-  /** Returns the connection for a route, or null if no node can be asked now. */
+  /** Returns the connection for a route, or null if no suitable node is available. */
   connectionFor(route: Route): Connection | null {
     const home = route === "write" ? null : this.#pool.openHome;
     if (route === "serializable") {
@@ -117,24 +110,24 @@ export class LeaderFinder implements ConnectionPoolOwner {
         this.#leaderConnection() ?? this.#pool.firstOpen((one) => !one.isSuperseded && one.mayAsk);
       return (home !== null && home.mayAsk ? home : other) ?? this.#pool.firstOpen(() => true);
     }
-    // If the only endpoint cannot serve now, as just after its start, requests go to the leader.
+    // If the only endpoint cannot serve, for example just after it started, requests go to the leader.
     const leader = this.#leaderConnection();
     if (home !== null && home.mayAsk && (leader === null || !home.isLeaderless)) return home;
     if (leader !== null) return leader.mayAsk ? leader : null;
-    if (this.#leader !== null && this.#pool.has(this.#leader.address)) return null; // being dialled
-    // No reachable leader is known. Any other node refuses with a hint, which costs one round trip.
+    if (this.#leader !== null && this.#pool.has(this.#leader.address)) return null; // still connecting
+    // No reachable leader is known. Any other node will reply with a leader hint, at the cost of one round trip.
     const current = this.#pool.firstOpen((connection) => connection.mayAsk && !connection.isSuperseded);
     return current ?? (this.#leader === null ? this.#pool.firstOpen((one) => one.mayAsk) : null);
   }
 
-  /** Dials what is needed to have a node to ask. */
+  /** Dials whichever connections are missing. */
   seek(): void {
     this.#pool.seek(this.#leader, this.#leaderConnection());
   }
 
   /**
-   * A node has refused because of its own state, not because of the request. Its hint is taken, and it is left
-   * alone for a moment. The caller still has the request to send, and so will call `seek`.
+   * Handles a rejection caused by the node's own state: adopts its leader hint and pauses requests to it. The caller
+   * requeues the request, which leads to a call of `seek`.
    */
   refused(connection: Connection, reply: ErrorReply): void {
     const now = performance.now();
@@ -155,7 +148,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
       connection.fail(new RaftKvError("WRONG_CLUSTER", message));
       return;
     }
-    // A node whose cluster has not formed is of none yet, and says nothing about which one it will be.
+    // A node reports an empty cluster id until its cluster has formed.
     if (welcome.clusterId !== "") this.#pool.clusterId = welcome.clusterId;
     this.#pool.opened(connection);
     this.#limits = welcome.limits;
@@ -181,7 +174,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
 
   leaderChanged(connection: Connection, leader: LeaderHint | null): void {
     connection.isLeaderless = leader === null;
-    // It stepped down. A follower that has lost its leader says nothing about where the leader is.
+    // The leader has stepped down. A follower that reports no leader proves nothing about the leader.
     if (leader === null && this.#leaderConnection() === connection) this.#leader = null;
     this.#learn(leader, connection);
     this.#leaveLeaderless();
@@ -210,22 +203,23 @@ export class LeaderFinder implements ConnectionPoolOwner {
     this.#owner.tryAgain();
   }
 
-  /** Resolves when all sockets are gone. */
+  /** Resolves when all sockets are closed. */
   close(): Promise<void> {
     if (this.#helperTimer !== null) clearTimeout(this.#helperTimer);
     return this.#pool.close();
   }
 
   /**
-   * The node's cluster has formed since its welcome, and only a welcome says which one it is. A client that never learned
-   * that would go on in whichever cluster comes to these addresses next. No write is made unknown for it (C1).
+   * Reconnects to a node whose cluster has just formed, because only the handshake carries the cluster id. Without that
+   * id, the client would accept any later cluster at these addresses. It is skipped if it would make the outcome of a
+   * write unknown (C1).
    */
   #greetAgain(connection: Connection): void {
     if (connection.inFlight.values().some((request) => !request.isRepeatable)) return;
     connection.fail(new RaftKvError("UNAVAILABLE", "its cluster has just formed"));
   }
 
-  /** Takes a hint over, unless it is stale. */
+  /** Adopts a leader hint unless it is stale. */
   #learn(hint: LeaderHint | null, teller: Connection): void {
     if (hint === null || hint.term < this.#leaderTerm) return;
     teller.isSuperseded = false;
@@ -234,7 +228,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     this.#leader = hint;
     this.#leaderTerm = hint.term;
     if (!isNews) return;
-    // The new leader may take now what it refused before.
+    // The new leader may now accept requests that it rejected earlier.
     this.#pool.elected(hint);
     const leader = this.#leaderConnection() ?? this.#pool.firstOpen((one) => this.#isLeader(one, hint));
     if (leader !== null) {
@@ -243,17 +237,14 @@ export class LeaderFinder implements ConnectionPoolOwner {
     }
     for (const connection of this.#pool.all) {
       if (connection === leader || connection === teller || !connection.isOpen) continue;
-      // The only endpoint goes on serving gets, unless it led: then it may stand still, with all that it was asked.
+      // The only endpoint keeps serving gets, unless it was the leader, in which case it may be frozen.
       if (connection.address === this.#pool.home && connection !== before) continue;
       connection.isSuperseded = true;
       this.#owner.superseded(connection);
     }
   }
 
-  /**
-   * A node that knows of no leader may be cut off for long, and sees no changes. Its requests and watches move to
-   * the leader.
-   */
+  /** Moves requests and watches off nodes that know of no leader, since those may be partitioned and see no changes. */
   #leaveLeaderless(): void {
     const leader = this.#leaderConnection();
     if (leader === null) return;
@@ -261,15 +252,14 @@ export class LeaderFinder implements ConnectionPoolOwner {
   }
 
   #isLeader(connection: Connection, leader: LeaderHint): boolean {
-    // The name counts too, because one node can have several addresses and needs no second connection.
+    // Names are compared too, because a node can have several addresses and needs only one connection.
     return connection.address === leader.address || connection.welcome?.nodeName === leader.name;
   }
 
   #leaderConnection(): Connection | null {
     const leader = this.#leader;
     if (leader === null) return null;
-    // A former member with the leader's name may still be connected and serve nothing. Then the leader is dialled
-    // at its own address.
+    // The address takes precedence, because a removed member with the leader's name may still be connected.
     return (
       this.#pool.firstOpen(({ address }) => address === leader.address) ??
       this.#pool.firstOpen((connection) => this.#isLeader(connection, leader) && connection.mayAsk)

@@ -6,13 +6,13 @@ import { callListener } from "../watch/listener.js";
 import type { Settings } from "../options/options.js";
 
 /**
- * Says what it means that endpoints lead to nodes of other clusters (R25). When some do, the list is wrong. When all do,
- * the client's cluster was restored or made anew, and nothing that waits for it will get an answer.
+ * Handles endpoints that belong to other clusters (R25). If only some do, the endpoint list is wrong. If all do, the
+ * client's cluster was restored or recreated, and pending requests will never be answered.
  */
 export class OtherClusters {
   readonly #pool: ConnectionPool;
   readonly #settings: Settings;
-  /** Addresses of which the application was told; null while `connect` can still refuse. */
+  /** The addresses already reported to the application. It is null until `connect` has resolved. */
   #told: Set<string> | null = null;
 
   constructor(pool: ConnectionPool, settings: Settings) {
@@ -20,7 +20,7 @@ export class OtherClusters {
     this.#settings = settings;
   }
 
-  /** WRONG_CLUSTER while no address leads to the client's cluster any more; else null. */
+  /** A WRONG_CLUSTER error if no address leads to the client's cluster anymore, and null otherwise. */
   get gone(): RaftKvError | null {
     const pool = this.#pool;
     if (!pool.endpoints.areAllStrangers() || pool.firstOpen(() => true) !== null) return null;
@@ -29,17 +29,17 @@ export class OtherClusters {
     return new RaftKvError("WRONG_CLUSTER", message, { endpoints: pool.endpoints.reports() });
   }
 
-  /** MIXED_CLUSTERS when the endpoints are of several clusters, and the caller has not said which is meant; else null. */
+  /** A MIXED_CLUSTERS error if the endpoints span several clusters and `clusterId` is not set, and null otherwise. */
   get mixture(): RaftKvError | null {
     return this.#mixtureOf(this.#pool.endpoints.strangers());
   }
 
-  /** From now on a mixture is told: it is too late to refuse it. */
+  /** Called when `connect` resolves. From then on, mixed clusters are reported through `onMixedClusters`. */
   connected(): void {
     this.#told = new Set();
   }
 
-  /** Tells the application of endpoints that turned out to be of another cluster, of each one once. */
+  /** Reports each endpoint of another cluster to the application once. */
   tell(): void {
     const told = this.#told;
     if (told === null) return;

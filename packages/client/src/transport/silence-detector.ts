@@ -3,17 +3,15 @@ import { LinkProgress } from "@raftkv/protocol";
 import { clearInterval, performance, setInterval } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 
-/** The other end of a connection, as the detector needs it. */
 export interface SilentPeer {
-  /** Asks it for a sign of life. */
   readonly ping: () => void;
-  /** It gave none in time. Nothing more is looked at after `stop`. */
+  /** Called when the peer has been silent for the whole timeout. Checks continue until `stop` is called. */
   readonly gone: (silentMs: number) => void;
 }
 
 /**
- * Detects a peer that has vanished without closing its connection (power, cable, SIGSTOP). It pings after half of
- * the timeout, and gives up at its end. It looks only at times and counts of bytes, never at frames.
+ * Detects a peer that vanished without closing the connection (power loss, network failure, SIGSTOP). It pings after
+ * half of the timeout and gives up after all of it. It uses only times and byte counts, never frames.
  */
 export class SilenceDetector {
   readonly #stream: Socket | null;
@@ -26,7 +24,6 @@ export class SilenceDetector {
   #lookedAt = this.#heardAt;
   #bytesRead = 0;
 
-  /** @param stream what the connection goes over. */
   constructor(stream: Socket | null, timeoutMs: number, peer: SilentPeer) {
     this.#stream = stream;
     this.#timeoutMs = timeoutMs;
@@ -35,7 +32,7 @@ export class SilenceDetector {
     this.#timer = setInterval(() => this.#look(), this.#everyMs);
   }
 
-  /** @param atMs `performance.now()` at which there was a sign of life, or until which none is wanted. */
+  /** @param atMs the `performance.now()` time of a sign of life. A future time extends the timeout. */
   heard(atMs: number): void {
     this.#heardAt = Math.max(this.#heardAt, atMs);
   }
@@ -48,7 +45,7 @@ export class SilenceDetector {
     const now = performance.now();
     const late = now - this.#lookedAt - this.#everyMs;
     this.#lookedAt = now;
-    // This process stood still and has not read what came meanwhile, so the peer is not to blame.
+    // This process was stalled and has not read its socket, so the silence is not the peer's fault.
     if (late > this.#everyMs) this.heard(now);
     this.#lookAtStream(now);
     const silentMs = now - this.#heardAt;
@@ -56,7 +53,7 @@ export class SilenceDetector {
     else if (silentMs * 2 >= this.#timeoutMs) this.#peer.ping();
   }
 
-  /** On a slow link pings and pongs wait behind the data. The peer counts as alive as long as bytes move. */
+  /** On a slow link, pings and pongs queue behind data, so any moving bytes count as a sign of life. */
   #lookAtStream(now: number): void {
     if (this.#stream === null) return;
     const { bytesRead } = this.#stream;

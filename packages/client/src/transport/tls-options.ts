@@ -7,20 +7,20 @@ import { wholeCertificates } from "@raftkv/protocol/pem";
 import type { Bytes } from "../bytes.js";
 import { passOverOthers } from "../options/refusal.js";
 
-/** The certificates with which a client talks to the nodes, each as PEM. */
+/** The TLS settings of a client. Certificates and keys are PEM contents, not file names. */
 export interface TlsOptions {
-  /** The CA that must have signed the nodes' certificates. By default any CA that Node.js trusts. */
+  /** The CA that signed the nodes' certificates. Defaults to the CAs that Node.js trusts. */
   readonly ca?: Bytes;
-  /** The client's certificate, for nodes that ask for one (`--client-cert-auth`). It needs `key`. */
+  /** The client's certificate, for nodes that run with `--client-cert-auth`. It requires `key`. */
   readonly cert?: Bytes;
   readonly key?: Bytes;
-  /** The name that a node's certificate must have, instead of the address at which it is dialled. */
+  /** The host name to verify in a node's certificate. Defaults to the dialed address. */
   readonly serverName?: string;
-  /** False takes any certificate of a node: whoever is on the way can read and change everything then. True. */
+  /** Verifies the nodes' certificates. Defaults to true. If false, an attacker can read and modify all traffic. */
   readonly rejectUnauthorized?: boolean;
 }
 
-/** The TLS options of one connection, under the names that `tls.connect` has for them. */
+/** The TLS options of one connection, named as in `tls.connect`. */
 export interface SecureDial {
   readonly secureContext: SecureContext;
   readonly rejectUnauthorized: boolean;
@@ -28,10 +28,10 @@ export interface SecureDial {
 }
 
 /**
- * Returns the source of TLS options for each connection. A function is called each time, so that it can give
- * renewed certificates. If it throws or gives unusable ones, as in the middle of a renewal, the previous ones
- * stay, and the process gets one warning for each reason.
- * @throws {RaftKvError} INVALID_ARGUMENT: the first certificates cannot be used.
+ * Returns a function that supplies the TLS options for each new connection. If `tls` is a function, it is called each
+ * time, so that certificates can be rotated. If it throws or returns unusable certificates, as may happen during a
+ * rotation, the previous ones stay in use and the process gets one warning per reason.
+ * @throws {RaftKvError} INVALID_ARGUMENT if the initial certificates are unusable.
  */
 export function toSecureDial(tls: TlsOptions | (() => TlsOptions)): () => SecureDial {
   if (typeof tls !== "function") {
@@ -46,7 +46,7 @@ export function toSecureDial(tls: TlsOptions | (() => TlsOptions)): () => Secure
       told = null;
     } catch (error) {
       const why = (error as Partial<Error> | null | undefined)?.message ?? String(error);
-      // No call fails of it, so a warning is the only way to tell before the old certificates end.
+      // No request fails because of this, so a warning is the only notice before the old certificates expire.
       if (why !== told)
         process.emitWarning(`certificates are not renewed, the old ones stay: ${why}`, {
           code: "RAFTKV_TLS_NOT_RENEWED",
@@ -70,13 +70,13 @@ function readTls(tls: TlsOptions): SecureDial {
     throw invalid(`serverName is ${JSON.stringify(serverName)}: a host's name is wanted`);
   return {
     secureContext: contextOf(ca, cert, key),
-    // This is always set, so that NODE_TLS_REJECT_UNAUTHORIZED cannot decide it.
+    // This is always set, so that NODE_TLS_REJECT_UNAUTHORIZED cannot override it.
     rejectUnauthorized: rejectUnauthorized ?? true,
     ...(serverName === undefined ? {} : { servername: serverName }),
   };
 }
 
-/** Addresses are no names in TLS (RFC 6066, 3). */
+/** An IP address is not a valid TLS server name (RFC 6066, §3). */
 function isHostName(name: unknown): boolean {
   return typeof name === "string" && name !== "" && isIP(name) === 0;
 }

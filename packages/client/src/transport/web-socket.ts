@@ -1,8 +1,8 @@
 import { WebSocket as Imported } from "ws";
 
 /**
- * Bun answers `import "ws"` with a class of its own. That class hides the socket, to which a connection writes its frames, and
- * takes other TLS options. The real package is still there under its path, and Bun has `require` in ES modules too.
+ * Loads the real `ws` package under Bun. Bun replaces `import "ws"` with its own class, which hides the underlying
+ * socket and takes different TLS options. The package can still be loaded by path, and Bun has `require` in ES modules.
  */
 function fromPackage(): typeof Imported {
   try {
@@ -10,11 +10,11 @@ function fromPackage(): typeof Imported {
       require.resolve("ws/package.json").replace(/package\.json$/, "index.js"),
     ) as typeof Imported;
   } catch {
-    // A bundle has no such path. The first connection then reports that it gets no socket.
+    // A bundle has no such path. The first connection then reports that it cannot access the socket.
     return Imported;
   }
 }
 
-/** The class of the package `ws`, in every runtime that can load it. */
+/** The WebSocket class of the `ws` package, in every runtime that can load it. */
 export const WebSocket = process.versions["bun"] === undefined ? Imported : fromPackage();
 export type WebSocket = Imported;

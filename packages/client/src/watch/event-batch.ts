@@ -2,14 +2,14 @@ import type { WatchEvent as WireEvent, KeyValue as WireKeyValue, WatchEvents } f
 import type { Bytes } from "../bytes.js";
 import { KeyValue, keyFromReply } from "../key-value.js";
 
-/** One change of one key. */
+/** A change to one key. */
 export type WatchEvent<K extends Bytes = Bytes> =
   | {
       readonly kind: "put";
       readonly revision: number;
       readonly key: K;
       readonly kv: KeyValue<K>;
-      /** What was there before, if it was asked for. */
+      /** The previous entry. It is null if the key was new or the `previous` option is off. */
       readonly previous: KeyValue<K> | null;
     }
   | {
@@ -20,20 +20,20 @@ export type WatchEvent<K extends Bytes = Bytes> =
       readonly previous: KeyValue<K> | null;
     };
 
-/** The changes of one revision that a watch is to see. It is never empty. */
+/** A watch's events of one revision. The array is never empty. */
 export type Transaction = readonly WatchEvent[];
 
-/** Says how a watch shows keys. */
+/** The form in which a watch returns keys. */
 export interface KeyNaming {
-  /** Keys are strings, not bytes. */
+  /** Whether keys are strings rather than bytes. */
   readonly asText: boolean;
-  /** The length of the namespace's prefix, which is left out. It may end in the middle of a character. */
+  /** The length of the namespace prefix to strip. The prefix may end in the middle of a character. */
   readonly prefixBytes: number;
 }
 
-/** The events of one frame. They are decoded once for all watches that show keys in the same way. */
+/** The events of one frame. They are decoded once for all watches that use the same key form. */
 export class EventBatch {
-  /** All events up to this revision have come, unless `moreOfRevision` is true. */
+  /** All events up to this revision have arrived, unless `moreOfRevision` is true. */
   readonly revision: number;
   readonly moreOfRevision: boolean;
   readonly #events: readonly WireEvent[];
@@ -68,7 +68,7 @@ function transactionsOf(events: readonly WireEvent[], naming: KeyNaming): readon
 function eventFromWire(event: WireEvent, { asText, prefixBytes }: KeyNaming): WatchEvent {
   const revision = event.modRevision;
   const key = keyFromReply(event.key.subarray(prefixBytes), asText);
-  // The value is copied: what the caller keeps must not keep the whole frame alive (J).
+  // The value is copied so that a retained event does not keep the whole frame in memory (J).
   const shown = (kv: WireKeyValue): KeyValue => new KeyValue(key, new Uint8Array(kv.value), kv);
   const previous = event.previous === null ? null : shown(event.previous);
   if (event.kind === "delete") return { kind: "delete", revision, key, kv: null, previous };

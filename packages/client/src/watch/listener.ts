@@ -1,8 +1,7 @@
 import { queueMicrotask } from "@raftkv/protocol/timers";
 
 /**
- * Calls a listener of the application. An error that it throws becomes an uncaught exception, as from any
- * listener, and the caller goes on (J).
+ * Calls an application callback. If it throws, the error becomes an uncaught exception and the caller continues (J).
  */
 export function callListener(listener: () => void): void {
   try {

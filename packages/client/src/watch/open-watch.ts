@@ -10,7 +10,7 @@ import type { WatchOptions } from "./watch.js";
 
 export const DEFAULT_QUEUED_BYTES = 16 * 1024 * 1024;
 
-/** Checks the arguments of `client.watch`, and begins the watch. @throws {RaftKvError} INVALID_ARGUMENT. */
+/** Validates the arguments of `client.watch` and starts the watch. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function openWatch<K extends Bytes>(
   watches: WatchSet,
   namespace: Namespace | null,

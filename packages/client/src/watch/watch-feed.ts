@@ -10,24 +10,24 @@ export interface WatchQuery {
   readonly noDelete: boolean;
 }
 
-/** An event takes this much memory beside its key and value. */
+/** The memory that an event uses in addition to its key and value. */
 const EVENT_OVERHEAD_BYTES = 200;
 
 /**
- * Holds the events of one watch until they are consumed: whole transactions, ordered by revision, each once (F6),
- * however often the watch moves to another node.
+ * Buffers a watch's events until they are consumed. It delivers whole transactions, in revision order and exactly once
+ * (F6), however often the watch moves to another node.
  */
 export class WatchFeed {
   readonly query: WatchQuery;
   readonly #naming: KeyNaming;
   readonly #queuedBytesMax: number;
-  /** The first revision that a node has still to send; 0: what comes from now on. */
+  /** The next revision to request from a node, or 0 to start after the current revision. */
   nextRevision: number;
   #queue: { readonly events: Transaction; readonly bytes: number }[] = [];
   #queuedBytes = 0;
-  /** The revision of what the consumer took, until it has been given all of it; 0: none. */
+  /** The revision that the consumer is partway through, or 0. */
   #inHand = 0;
-  /** The first events of a transaction whose other events are still to come. */
+  /** The events received so far of an incomplete transaction. */
   #partial: Transaction = [];
   #ending: { readonly error: unknown } | null = null;
   #consumer: ItemConsumer<WatchEvent> | null = null;
@@ -46,7 +46,7 @@ export class WatchFeed {
     return this.#ending !== null;
   }
 
-  /** The first revision that the consumer was not given whole. A watch that begins there misses nothing (F6). */
+  /** The first revision that was not fully delivered. A new watch that starts there misses nothing (F6). */
   get firstNotGiven(): number {
     return this.#inHand > 0 ? this.#inHand : this.#firstWaiting;
   }
@@ -56,22 +56,22 @@ export class WatchFeed {
     return next === undefined ? this.nextRevision : revisionOf(next.events);
   }
 
-  /** More waits for the consumer than should: the node is to send no more. */
+  /** Whether the buffer is over its limit, so that the node must stop sending. */
   get isFull(): boolean {
     return this.#queuedBytes > this.#queuedBytesMax;
   }
 
-  /** Enough was consumed to take more. */
+  /** Whether the buffer has drained enough to resume. */
   get hasRoom(): boolean {
     return this.#queuedBytes <= this.#queuedBytesMax / 2;
   }
 
-  /** Another node is asked to go on with it: a transaction that was cut off comes again, whole. */
+  /** Drops an incomplete transaction before the watch is registered again. The node will resend all of it. */
   restart(): void {
     this.#partial = [];
   }
 
-  /** @param revision the store's revision when the node took the watch. */
+  /** @param revision the store revision at which the node registered the watch. */
   placed(revision: number): void {
     if (this.nextRevision === 0) this.nextRevision = revision + 1;
   }
@@ -92,7 +92,7 @@ export class WatchFeed {
     this.nextRevision = Math.max(this.nextRevision, batch.revision + 1);
   }
 
-  /** Gives the next transaction, or what the watch ended with, once all before was consumed. One consumer at a time. */
+  /** Delivers the next transaction, or the end of the watch once the buffer is empty. Only one consumer may wait. */
   take(consumer: ItemConsumer<WatchEvent>): void {
     const next = this.#queue.shift();
     if (next !== undefined) {
@@ -102,7 +102,7 @@ export class WatchFeed {
     else tellEnd(consumer, this.#ending.error);
   }
 
-  /** Gives all transactions that wait, at once. */
+  /** Removes and returns all buffered transactions. */
   takeWaiting(): readonly Transaction[] {
     const waiting = this.#queue.map(({ events }) => events);
     this.#queue = [];
@@ -110,18 +110,18 @@ export class WatchFeed {
     return waiting;
   }
 
-  /** The consumer was given all that it took. */
+  /** Records that the last transaction was fully delivered to the application. */
   gave(): void {
     this.#inHand = 0;
   }
 
-  /** Drops what waits, because the consumer wants no more. */
+  /** Drops the buffered events because the consumer has stopped. */
   discard(): void {
     this.nextRevision = this.#firstWaiting;
     this.#queue = [];
   }
 
-  /** The consumer still gets what waits, and then the end. @param error null for an end without an error. */
+  /** Ends the feed after the buffered events. @param error null for a normal end. */
   end(error: unknown): void {
     if (this.#ending !== null) return;
     this.#ending = { error };
@@ -148,7 +148,7 @@ export class WatchFeed {
   }
 
   #give(consumer: ItemConsumer<WatchEvent>, events: Transaction): void {
-    // The consumer may say within the call that it has given them on.
+    // This is set first, because `took` may call `gave` synchronously.
     this.#inHand = revisionOf(events);
     consumer.took(events);
   }

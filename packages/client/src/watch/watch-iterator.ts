@@ -1,15 +1,14 @@
-/** Who asked a source for items. One of both is called, once, maybe within the asking. */
+/** Receives the answer to one `take`. Exactly one method is called, once, and possibly synchronously. */
 export interface ItemConsumer<Item> {
-  /** At least one item; null at the end. */
+  /** Receives at least one item, or null at the end. */
   took(items: readonly Item[] | null): void;
   failed(error: unknown): void;
 }
 
-/** Where an iterator gets its items from. */
 export interface ItemSource<Item> {
-  /** Gives the next ones. Asked for again once they are there. */
+  /** Requests the next items. It is not called again until they have arrived. */
   readonly take: (consumer: ItemConsumer<Item>) => void;
-  /** All that was taken last has been given on. */
+  /** Reports that all items of the last `take` have been passed on. */
   readonly gave: () => void;
   readonly close: () => void;
 }
@@ -20,17 +19,17 @@ interface Waiting<Item> {
 }
 
 /**
- * What comes several at a time, one by one. It does what an async generator over another one would, which makes a dozen promises for each item, where this makes
- * one: with a thousand watches in a process that took more than everything else.
+ * Flattens batches into single items. It creates one promise per item, where nested async generators create a dozen.
+ * With a thousand watches in a process, those promises would be the largest cost.
  */
 export class EventIterator<Item> implements AsyncIterableIterator<Item, void, undefined>, ItemConsumer<Item> {
   readonly #source: ItemSource<Item>;
   #items: readonly Item[] = [];
   #at = 0;
   #hasEnded = false;
-  /** Who asked and has no answer yet, in their order. While there is somebody, items are being taken. */
+  /** The pending `next` calls, in order. */
   readonly #waiting: Waiting<Item>[] = [];
-  /** The source was asked, and has not answered. */
+  /** Whether a `take` is waiting for its answer. */
   #hasAsked = false;
   #isAsking = false;
 
@@ -56,7 +55,6 @@ export class EventIterator<Item> implements AsyncIterableIterator<Item, void, un
     return Promise.resolve({ done: true, value: undefined });
   }
 
-  /** The source's to call. */
   took(items: readonly Item[] | null): void {
     this.#hasAsked = false;
     if (items === null) this.#end();
@@ -68,14 +66,13 @@ export class EventIterator<Item> implements AsyncIterableIterator<Item, void, un
     this.#ask();
   }
 
-  /** The source's to call. */
   failed(error: unknown): void {
     this.#hasAsked = false;
     this.#waiting.shift()?.reject(error);
     this.#end();
   }
 
-  /** As long as somebody waits. A loop: an answer that comes within the asking asks for no more itself. */
+  /** Requests items while a `next` is pending. It loops so that synchronous answers do not cause recursion. */
   #ask(): void {
     if (this.#isAsking) return;
     this.#isAsking = true;

@@ -2,20 +2,18 @@ import type { RaftKvError } from "@raftkv/protocol";
 import { clearInterval, setInterval } from "@raftkv/protocol/timers";
 import { callListener } from "./listener.js";
 
-/** The callbacks by which a program hears that its watch is cut off, and served again. */
+/** The callbacks that notify a program when its watch is disconnected and reconnected. */
 export interface OutageListener {
   readonly onDisconnected: ((reason: RaftKvError) => void) | null;
   readonly onConnected: (() => void) | null;
 }
 
-/** A watch is checked this often. */
+/** The interval between checks of a watch. */
 const LOOK_MS = 100;
 
 /**
- * Reports when a watch was not served for `limitMs`, and when it is served again. A timely move to another node is
- * not reported. It counts checks rather than time, because a process that stood still was not cut off for that
- * long.
- * @returns a function that stops it.
+ * Reports when no node has served a watch for `limitMs`, and when one serves it again. It counts checks instead of
+ * elapsed time, so that a stall of this process is not mistaken for an outage. Returns a function that stops it.
  */
 export function listenForOutages(
   { onConnected, onDisconnected }: OutageListener,
@@ -25,7 +23,7 @@ export function listenForOutages(
 ): () => void {
   if (onConnected === null && onDisconnected === null) return () => {};
   const limit = Math.ceil(limitMs / LOOK_MS);
-  /** Counts the checks in a row at which no node served the watch. */
+  /** The number of consecutive checks at which no node served the watch. */
   let missed = 0;
   const timer = setInterval(() => {
     if (!isServed()) {

@@ -18,16 +18,16 @@ import type { OutageListener } from "./watch-outage.js";
 
 const PLACE_AGAIN_MS = { first: 10, last: 1_000 };
 
-/** The node that serves a watch, and the state of its placing. */
+/** The registration of a watch on a node. */
 interface Place {
   readonly feed: WatchFeed;
-  /** The id in its events. It changes at each placing, so that no late event is taken for a new one. */
+  /** The id in the watch's events. Each registration gets a new one, so that late events can be recognized. */
   watchId: number;
-  /** Null while no node serves it. */
+  /** The connection that serves the watch, or null. */
   connection: Connection | null;
-  /** It was taken from its node, until its consumer has caught up. */
+  /** Whether the watch is unregistered until its consumer catches up. */
   isPaused: boolean;
-  /** Counts the tries in a row at which no node took it. */
+  /** The number of consecutive failed registrations. */
   failures: number;
   readonly setbacks: Setbacks;
   timer: Timer | null;
@@ -35,18 +35,18 @@ interface Place {
   readonly stopListening: () => void;
 }
 
-/** Hears from the set what becomes of a watch. */
+/** Receives the lifecycle events of a watch. */
 export interface WatchOwner {
   readonly outages: OutageListener;
-  /** Called each time that a node takes the watch. */
+  /** Called each time a node registers the watch. */
   placed(revision: number): void;
   /** Called once. The error is null if the program closed the watch or the client. */
   ended(error: unknown): void;
 }
 
 /**
- * A client's watches. Each is on one node, and moves to another when that one is lost, or leads no more; it goes on
- * behind the last whole revision that it saw (F6).
+ * A client's watches. Each is registered on one node, and moves if that node is lost or stops being the leader. It then
+ * resumes after the last complete revision that it received (F6).
  */
 export class WatchSet implements WatchPlaces {
   readonly #dispatcher: Dispatcher;
@@ -57,7 +57,7 @@ export class WatchSet implements WatchPlaces {
   #lastWatchId = 0;
   #closed = false;
 
-  /** `unavailable`: why no node serves, with what every endpoint said. */
+  /** @param unavailable returns the error that explains why no node is available. */
   constructor(dispatcher: Dispatcher, timeoutMs: number, unavailable: () => RaftKvError) {
     this.#dispatcher = dispatcher;
     this.#timeoutMs = timeoutMs;
@@ -86,12 +86,12 @@ export class WatchSet implements WatchPlaces {
       ),
     };
     this.#places.set(feed, place);
-    // A program that watches again whenever its loop ends would spin if this one ended quietly too.
+    // Ending quietly here would make a program that restarts its watch loop spin forever.
     if (this.#closed) this.end(feed, closedError());
     else this.#place(place);
   }
 
-  /** The consumer took something. */
+  /** Resumes a paused watch once its consumer has made enough room. */
   consumed(feed: WatchFeed): void {
     const place = this.#places.get(feed);
     if (place === undefined || !place.isPaused || !feed.hasRoom) return;
@@ -99,7 +99,7 @@ export class WatchSet implements WatchPlaces {
     this.#place(place);
   }
 
-  /** Ends a watch with `error`, or without one if that is null. */
+  /** Ends a watch with `error`, or normally if `error` is null. */
   end(feed: WatchFeed, error: unknown): void {
     const place = this.#places.get(feed);
     if (place === undefined) return;
@@ -114,7 +114,7 @@ export class WatchSet implements WatchPlaces {
   sending(feed: WatchFeed): number {
     const place = this.#places.get(feed);
     this.#lastWatchId += 1;
-    if (place === undefined) return this.#lastWatchId; // it ended meanwhile, and is cancelled once it is placed
+    if (place === undefined) return this.#lastWatchId; // it has ended, so `placed` will cancel it
     this.#byWatchId.delete(place.watchId);
     place.watchId = this.#lastWatchId;
     this.#byWatchId.set(place.watchId, place);
@@ -135,7 +135,7 @@ export class WatchSet implements WatchPlaces {
     place.owner.placed(placed.revision);
   }
 
-  /** Nothing more comes over this connection, or nothing that one should wait for: go on elsewhere. */
+  /** Moves the watches of a lost or superseded connection to another node. */
   left(connection: Connection): void {
     for (const place of this.#places.values()) {
       if (place.connection !== connection) continue;
@@ -152,7 +152,7 @@ export class WatchSet implements WatchPlaces {
   #watched(connection: Connection, watchId: number, events: EventBatch): void {
     const place = this.#byWatchId.get(watchId);
     if (place === undefined) {
-      // The watch has left this node, which may not know that yet.
+      // The watch has moved or ended, and this node may not know that yet.
       this.#dispatcher.cancelWatch(connection, watchId);
       return;
     }
@@ -166,14 +166,14 @@ export class WatchSet implements WatchPlaces {
     const place = this.#byWatchId.get(watchId);
     if (place === undefined) return;
     const address = place.connection?.address ?? "the node";
-    place.connection = null; // nothing is left there to cancel
+    place.connection = null; // the node has already dropped the watch
     this.#takeAway(place);
-    // Placing it again logs in, or ends it if that cannot be done.
+    // Registering again triggers a login, and ends the watch if the login fails.
     if (refusal.code === "UNAUTHENTICATED") this.#place(place);
     else this.#refused(place, refusalError(refusal, address));
   }
 
-  /** Ends all watches without an error, since the program has asked for it (C4). */
+  /** Ends all watches without an error, because the program closed the client (C4). */
   close(): void {
     this.#closed = true;
     for (const feed of this.#places.keys()) this.end(feed, null);
@@ -185,11 +185,11 @@ export class WatchSet implements WatchPlaces {
       .catch((error: unknown) => this.#refused(place, error));
   }
 
-  /** No node serves the watch now. It is placed again in a moment, unless that cannot help. */
+  /** Retries the registration after a backoff, or ends the watch if the error is permanent. */
   #refused(place: Place, error: unknown): void {
     if (!this.#places.has(place.feed)) return;
     const ours = error instanceof RaftKvError ? error : null;
-    // A node that is behind has not seen the revision yet.
+    // FUTURE_REVISION is retried, because a lagging node may not have reached the revision yet.
     if (ours === null || !(ours.retryable || ours.code === "FUTURE_REVISION")) {
       this.end(place.feed, error);
       return;
@@ -203,7 +203,7 @@ export class WatchSet implements WatchPlaces {
     }, delayMs);
   }
 
-  /** Takes a watch off its node, if it has one. */
+  /** Unregisters a watch from its node, if it has one. */
   #takeAway(place: Place): void {
     this.#byWatchId.delete(place.watchId);
     if (place.connection !== null) this.#dispatcher.cancelWatch(place.connection, place.watchId);
@@ -212,7 +212,7 @@ export class WatchSet implements WatchPlaces {
   }
 }
 
-/** A paused watch counts as served. A node that has lost the leader keeps its watches, but sees no changes. */
+/** A paused watch counts as served. A watch on a leaderless node does not, because that node sees no changes. */
 function isServed({ connection, isPaused }: Place): boolean {
   return isPaused || (connection !== null && !connection.isLeaderless);
 }

@@ -11,37 +11,37 @@ import { closedError } from "../requests/outcome.js";
 import { whenAborted } from "../requests/when-aborted.js";
 
 export interface WatchOptions {
-  /** The first revision whose events are wanted; without it, or with 0, what comes from now on. */
+  /** The first revision to report. If omitted or 0, the watch reports only future changes. */
   readonly fromRevision?: number;
-  /** Each event also carries the version that was there before. */
+  /** Includes the key's previous entry in each event. */
   readonly previous?: boolean;
-  /** These two leave out puts or deletes. */
+  /** `noPut` omits put events, and `noDelete` omits delete events. */
   readonly noPut?: boolean;
   readonly noDelete?: boolean;
   readonly signal?: AbortSignal;
-  /** Bytes of events that may wait to be consumed, before the node is asked to hold on. 16 MiB. */
+  /** The size of unconsumed events at which the watch pauses until the loop catches up. Defaults to 16 MiB. */
   readonly maxQueuedBytes?: number;
   /**
-   * Called when for `timeoutMs` of `connect` no node that hears of changes has served the watch, with what each endpoint said. It goes on
-   * looking for one, and misses nothing.
+   * Called when no up-to-date node has served the watch for the client's `timeoutMs`. The reason lists the state of
+   * each endpoint. The watch keeps reconnecting and misses no events.
    */
   readonly onDisconnected?: (reason: RaftKvError) => void;
-  /** Called after that, when a node serves it again. */
+  /** Called when the watch has reconnected after `onDisconnected`. */
   readonly onConnected?: () => void;
 }
 
-/** The program closed the watch or left its loop, closed the client, or aborted the signal; or the watch met an error. */
+/** Why a watch ended. "closed" means that the program called `close` or left the loop. */
 export type WatchEndReason = "closed" | "clientClosed" | "aborted" | "failed";
 
 /**
- * The changes in a range of keys, in their order, none missing and none twice (F6), over reconnects and changes of the
- * leader. To be iterated once, over its events or over its transactions; leaving the loop ends it.
+ * The changes to a range of keys, in order and without gaps or duplicates (F6), even across reconnects and leader
+ * changes. Iterate it once, either directly or with `transactions()`. Leaving the loop closes the watch.
  *
- * When the client is closed, the loop gets the events that have arrived and then ends without an error: see `endReason`. It throws
- * COMPACTED, with the floor, if its consumer was so slow or away so long that events it has not seen were compacted.
+ * When the client is closed, the loop receives the buffered events and ends without an error (see `endReason`). The
+ * loop throws COMPACTED, with `floor`, if events were compacted before it could receive them.
  */
 export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<K>> {
-  /** Resolves with the store's revision as the watch began; rejects with what it ended with before. */
+  /** Resolves with the store revision at which the watch started. Rejects if the watch ends before it starts. */
   readonly started: Promise<number>;
   readonly #feed: WatchFeed;
   readonly #set: WatchSet;
@@ -78,20 +78,22 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
         },
       });
     });
-    // A program that only iterates gets the error from its loop.
+    // A program that never awaits `started` gets the error from its loop instead.
     this.started.catch(() => {});
     if (signal?.aborted === true) onAbort();
   }
 
   /**
-   * The first revision that its consumer was not given whole, also when the loop is over: as `fromRevision` of another watch it misses nothing.
-   * 0: it has not begun.
+   * The first revision that was not fully delivered, or 0 if the watch has not started. It stays valid after the loop
+   * ends. Pass it as `fromRevision` to resume without missing events.
    */
   get nextRevision(): number {
     return this.#feed.firstNotGiven;
   }
 
-  /** Why the watch has ended; null while it goes on. Code behind a loop asks this, since a loop ends quietly at a shutdown too. */
+  /**
+   * Why the watch ended, or null while it runs. Check it after a loop, which also ends quietly if the client closes.
+   */
   get endReason(): WatchEndReason | null {
     return this.#endReason;
   }
@@ -104,7 +106,7 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
     });
   }
 
-  /** Gives the events of each revision in one piece. */
+  /** Yields the events of each revision as one array. */
   async *transactions(): AsyncGenerator<readonly WatchEvent<K>[], void, undefined> {
     try {
       for (;;) {
@@ -120,7 +122,7 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
     }
   }
 
-  /** Ends it; a loop over it ends as well. */
+  /** Closes the watch and ends any loop over it. */
   close(): void {
     this.#feed.discard();
     this.#set.end(this.#feed, null);

@@ -2,7 +2,7 @@ function final<const Wire extends number | null>(wire: Wire, meaning: string) {
   return { wire, retryable: false, outcomeKnown: true, exitCode: 5, fact: null, meaning } as const;
 }
 
-/** The error codes of authentication. The first two reach clients of every version, so they travel as marked codes. */
+/** Authentication errors. The first two can reach clients of any version, so they are sent as marked codes. */
 export const AUTH_ERRORS = {
   UNAUTHENTICATED: final(
     null,

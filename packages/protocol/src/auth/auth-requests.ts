@@ -1,4 +1,4 @@
-// Requests about logins, users and roles, in both directions. Each has one field: an array that begins with its kind.
+// Encodes and decodes the requests about logins, users and roles. Each has one field, an array that starts with a kind.
 import { rangeToWire } from "../key-range.js";
 import type { Limits } from "../limits.js";
 import { Op } from "../op.js";
@@ -9,7 +9,7 @@ import { describe } from "../wire/values.js";
 import { ACCESSES, AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "./auth.js";
 import type { AuthChange, AuthQuery, LoginProof } from "./auth.js";
 
-/** The number of a kind is its place, from 1. */
+/** A kind's wire number is its 1-based position in these lists. */
 const PROOFS = ["password", "ticket", "connection"] as const;
 const QUERIES = ["status", "users", "roles", "user", "role"] as const;
 const CHANGES = [
@@ -133,7 +133,7 @@ function wantKind<Kind>(kinds: readonly Kind[], value: unknown, name: string): K
   throw new RequestFault(`the kind of ${name} is none of 1 to ${kinds.length}`);
 }
 
-/** An empty name is taken here, so that a question about it finds nothing, as in etcd. */
+/** An empty name is allowed here, so that a query for it finds nothing, as in etcd. */
 function wantName(value: unknown): string {
   if (typeof value !== "string") throw new RequestFault(`the name is ${describe(value)}: text is wanted`);
   const limit = AUTH_NAME_BYTES_MAX;
@@ -141,7 +141,7 @@ function wantName(value: unknown): string {
   throw new RequestFault(`the name has more than ${limit} bytes`, { limit });
 }
 
-/** The message never shows what came. */
+/** The error message never includes the secret. */
 function wantSecret(value: unknown, what: "password" | "ticket"): Buffer {
   if (!Buffer.isBuffer(value)) throw new RequestFault(`the ${what} must be sent as bytes`);
   const limit = PASSWORD_BYTES_MAX;

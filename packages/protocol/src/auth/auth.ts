@@ -1,39 +1,39 @@
-// What clients ask and are told about logins, users and roles.
+// The request and reply types for logins, users and roles.
 import type { KeyRange, Permission } from "../model.js";
 import type { Op } from "../op.js";
 
-/** The name of a user or a role, in UTF-8. */
+/** The maximum length of a user or role name in UTF-8. */
 export const AUTH_NAME_BYTES_MAX = 256;
 export const PASSWORD_BYTES_MAX = 1024;
 
-/** Passwords travel as bytes, which no message about a bad frame shows. */
+/** Passwords are sent as bytes, because errors about malformed frames never quote bytes. */
 export type LoginProof =
   | { readonly kind: "password"; readonly name: string; readonly password: Uint8Array }
   | { readonly kind: "ticket"; readonly ticket: string }
-  /** Asks whose the connection is, and for a new ticket. */
+  /** Requests the connection's current user and a new ticket. */
   | { readonly kind: "connection" };
 
 export interface LoginResult {
-  /** Whether authentication is on. While it is off no login fails. */
+  /** Whether authentication is enabled. While it is disabled, logins never fail. */
   readonly enabled: boolean;
-  /** Null: the connection is nobody's. */
+  /** The connection's user, or null if it is unauthenticated. */
   readonly user: string | null;
-  /** Every member takes it instead of the password, for `ttlMs`. A certificate earns none. */
+  /** A token that every member accepts instead of the password for `ttlMs`. Certificate logins get none. */
   readonly ticket: string | null;
   readonly ttlMs: number;
 }
 
 export type AuthChange =
-  /** `force` overrides the demand for TLS between the members. */
+  /** `force` waives the requirement for TLS between the members. */
   | { readonly kind: "enable"; readonly force: boolean }
   | { readonly kind: "disable" }
-  /** A user without a password comes by certificate only. */
+  /** A user without a password can log in only by certificate. */
   | { readonly kind: "userAdd" | "userPassword"; readonly name: string; readonly password: Uint8Array | null }
   | { readonly kind: "userDelete" | "roleAdd" | "roleDelete"; readonly name: string }
   | { readonly kind: "userGrant" | "userRevoke"; readonly name: string; readonly role: string }
-  /** It replaces the role's permission for the same range. */
+  /** Replaces the role's permission for the same range. */
   | { readonly kind: "roleAllow"; readonly name: string; readonly permission: Permission }
-  /** It takes the permission for exactly this range away. */
+  /** Removes the role's permission for exactly this range. */
   | { readonly kind: "roleDeny"; readonly name: string; readonly range: KeyRange };
 
 export type AuthQuery =
@@ -51,10 +51,10 @@ export interface RoleInfo {
   readonly permissions: readonly Permission[];
 }
 
-/** It has only the users and roles that were asked for, by ascending name. */
+/** The users and roles that a query requested, sorted by name. */
 export interface AuthView {
   readonly enabled: boolean;
-  /** Counts the changes from 1, as in etcd. */
+  /** Starts at 1 and increases with every change, as in etcd. */
   readonly authRevision: number;
   readonly users: readonly UserInfo[];
   readonly roles: readonly RoleInfo[];
@@ -93,5 +93,5 @@ export interface AuthQueryReply extends AuthView {
 }
 export type AuthReply = LoginReply | AuthChangeReply | AuthQueryReply;
 
-/** Their numbers on the wire are their places, from 1. */
+/** An access type's wire number is its 1-based position in this list. */
 export const ACCESSES = ["read", "write", "readwrite"] as const satisfies readonly Permission["access"][];

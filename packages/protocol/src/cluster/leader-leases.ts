@@ -5,23 +5,23 @@ import type { WireReply } from "../reply/reply-encode.js";
 import type { WireRequest } from "../request/request-encode.js";
 import { wantCount } from "../request/request-fault.js";
 
-/** The margin of leases that are switched on without one, in percent. Two clocks that run apart by a tenth are covered. */
+/** The default safety margin of leader leases. It covers clock rates that differ by 10%. */
 export const LEASE_MARGIN_PERCENT = 20;
-/** Beyond it hardly anything would be left of a lease. */
+/** A larger margin would leave almost nothing of a lease. */
 export const LEASE_MARGIN_PERCENT_MAX = 90;
 
-/** Whether the leader answers reads by leases, without asking a majority, and how long they last (R19). */
+/** The state of leader leases, which let the leader serve reads without contacting a majority (R19). */
 export interface LeaderLeases {
-  /** Null: leases are not used. */
+  /** The settings, or null if leases are off. */
   readonly settings: LeaderLeaseSettings | null;
-  /** How long the lease lasts that the leader has now, in milliseconds; 0: it has none at this moment. */
+  /** The time left on the leader's current lease, or 0 if it holds none right now. */
   readonly remainingMs: number;
 }
 
 export interface LeaderLeaseSettings {
-  /** For so long a member that heard its leader keeps it, in milliseconds. */
+  /** How long a member stays loyal to a leader after hearing from it. */
   readonly electionTimeoutMs: number;
-  /** The part of that time by which a lease ends earlier, in percent: for clocks that drift. */
+  /** The percentage of that time by which a lease is shortened, to allow for clock drift. */
   readonly marginPercent: number;
 }
 
@@ -29,7 +29,7 @@ export function leaderLeasesShowRequest(id: number, deadlineMs: number): WireReq
   return [id, Op.leaderLeasesShow, deadlineMs];
 }
 
-/** @param marginPercent 1 to LEASE_MARGIN_PERCENT_MAX switches leases on, null off. */
+/** @param marginPercent 1 to LEASE_MARGIN_PERCENT_MAX turns leases on, and null turns them off. */
 export function leaderLeasesSetRequest(
   id: number,
   deadlineMs: number,
@@ -48,12 +48,12 @@ export function leaderLeasesShowReply(requestId: number, leases: LeaderLeases): 
   return [requestId, Op.leaderLeasesShow, ...toWire(leases)];
 }
 
-/** @param leases as they are behind the change. */
+/** @param leases the state after the change. */
 export function leaderLeasesSetReply(requestId: number, leases: LeaderLeases): WireReply {
   return [requestId, Op.leaderLeasesSet, ...toWire(leases)];
 }
 
-/** @throws {ProtocolError} it tells of no leases. */
+/** @throws {ProtocolError} if the reply is malformed. */
 export function leaderLeasesFromWire(reply: readonly unknown[]): LeaderLeases {
   const [, , electionTimeoutMs, marginPercent, remainingMs] = tuple(reply, 5, "the leader's leases");
   const margin = count(marginPercent, "the margin");

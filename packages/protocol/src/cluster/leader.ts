@@ -8,7 +8,7 @@ export function leaderToWire(leader: LeaderHint | null): WireLeader {
   return leader === null ? null : [leader.name, leader.address, leader.term];
 }
 
-/** @throws {ProtocolError} it is neither nil nor a name, an address and a term. */
+/** @throws {ProtocolError} if the value is malformed. */
 export function leaderFromWire(value: unknown): LeaderHint | null {
   if (value === null) return null;
   const fields = tuple(value, 3, "the leader");

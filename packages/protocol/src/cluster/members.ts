@@ -10,41 +10,40 @@ import type { WireRequest } from "../request/request-encode.js";
 import { RequestFault, wantCount } from "../request/request-fault.js";
 
 /**
- * - `voter`: votes, and counts for the majority.
- * - `learner`: gets the log and has no vote.
- * - `unstarted`: added, and not met yet: it is no member of the group before it was.
+ * - `voter`: votes and counts toward the majority.
+ * - `learner`: receives the log but does not vote.
+ * - `unstarted`: has been added but has never connected, so it is not in the Raft group yet.
  */
 export const MEMBER_ROLES = ["voter", "learner", "unstarted"] as const;
 export type MemberRole = (typeof MEMBER_ROLES)[number];
 
-/** A member as a node knows it. */
+/** A member of the cluster, as seen by one node. */
 export interface MemberInfo {
   readonly name: string;
-  /** Null for one that is unstarted. */
+  /** The server id, or null if the member is unstarted. */
   readonly serverId: string | null;
-  /** Where the other members reach it. */
+  /** The address at which the other members reach this member. */
   readonly peer: string;
-  /** Where clients reach it; null when that is not known yet. */
+  /** The address at which clients reach this member, or null if it is not known yet. */
   readonly client: string | null;
   readonly role: MemberRole;
-  /** It stores the log, and has no data (R24). */
+  /** Whether the member is a witness, which stores the log but no data (R24). */
   readonly witness: boolean;
-  /** A learner, or one that is unstarted, that gets a vote by itself once it is nearly caught up (R22). */
+  /** Whether this learner or unstarted member becomes a voter automatically once it has nearly caught up (R22). */
   readonly willVote: boolean;
   readonly leader: boolean;
-  /** Whether the leader heard it within an election timeout; null at others than the leader. */
+  /** Whether the leader heard from the member within an election timeout. Null unless the leader answered. */
   readonly alive: boolean | null;
-  /** Entries that it lacks, as the leader knows; null at others than the leader. */
+  /** The number of log entries that the member is missing. Null unless the leader answered. */
   readonly lag: number | null;
 }
 
 /**
- * A change of the members. Each may be sent again: what is as it should be already is done.
- * - `add`: as a learner; unless `learnerOnly`, it gets a vote by itself once it is nearly caught up.
- * - `promote`: a learner gets a vote; refused while it lags (R22).
- * - `update`: where the other members reach it from now on.
- * - `remove`: `serverId` says which of those that had the name, so that a late copy does not take a new one away.
- * `force` does what would leave no majority of members that are alive.
+ * A membership change. All kinds are idempotent. `force` permits a change that leaves no live majority.
+ * - `add`: adds a learner, which becomes a voter once it has nearly caught up, unless `learnerOnly` is set.
+ * - `promote`: makes a learner a voter. It is rejected while the learner lags (R22).
+ * - `update`: changes the member's peer address.
+ * - `remove`: removes a member. `serverId` keeps a delayed request from removing a later member of the same name.
  */
 export type MembersChange =
   | {
@@ -97,15 +96,15 @@ export function memberChangeRequest(id: number, deadlineMs: number, change: Memb
   ];
 }
 
-/** @param to the name of the member that is to lead; null leaves the choice to the leader. */
+/** @param to the name of the new leader, or null to let the current leader choose. */
 export function leaderTransferRequest(id: number, deadlineMs: number, to: string | null): WireRequest {
   return [id, Op.leaderTransfer, deadlineMs, to];
 }
 
-/** Flags that a kind of change can have. */
+/** The flags that each kind of change allows. */
 const FLAGS_OF = { add: WITNESS + LEARNER_ONLY, promote: FORCE, update: 0, remove: FORCE } as const;
 
-/** Reads what is behind the first three fields. @throws {RequestFault} */
+/** Decodes the fields after the request header. @throws {RequestFault} */
 export function membersChangeOf(fields: readonly unknown[]): MembersChange {
   const kind = CHANGES[wantCount(fields[3], "the kind of change", CHANGES.length) - 1];
   if (kind === undefined) throw new RequestFault(`the kind of change is 0: 1 to ${CHANGES.length} are known`);
@@ -140,7 +139,7 @@ export function memberListReply(requestId: number, members: readonly MemberInfo[
   return [requestId, Op.memberList, members.map(memberToWire)];
 }
 
-/** @param members as they are behind the change. */
+/** @param members the members after the change. */
 export function memberChangeReply(requestId: number, members: readonly MemberInfo[]): WireReply {
   return [requestId, Op.memberChange, members.map(memberToWire)];
 }
@@ -149,19 +148,19 @@ export function leaderTransferReply(requestId: number, leader: LeaderHint): Wire
   return [requestId, Op.leaderTransfer, leaderToWire(leader)];
 }
 
-/** @throws {ProtocolError} it is no list of members. */
+/** @throws {ProtocolError} if the value is malformed. */
 export function membersFromWire(value: unknown): readonly MemberInfo[] {
   return list(value, "the members").map(memberFromWire);
 }
 
-/** @throws {ProtocolError} it names no leader. */
+/** @throws {ProtocolError} if the value is nil or malformed. */
 export function newLeaderFromWire(value: unknown): LeaderHint {
   const leader = leaderFromWire(value);
   if (leader === null) throw new ProtocolError("the reply to a transfer names the new leader, this is nil");
   return leader;
 }
 
-/** Where the clients of a member connect. */
+/** The client address of a member. */
 export interface MemberAddress {
   readonly name: string;
   readonly client: string;
@@ -171,7 +170,7 @@ export function addressesToWire(addresses: readonly MemberAddress[]): readonly u
   return addresses.map(({ name, client }) => [name, client]);
 }
 
-/** @throws {ProtocolError} these are no names with addresses. */
+/** @throws {ProtocolError} if the value is malformed. */
 export function addressesFromWire(value: unknown): readonly MemberAddress[] {
   return list(value, "the members' addresses").map((item) => {
     const [name, client] = tuple(item, 2, "a member's address");
@@ -223,7 +222,7 @@ function wantName(value: unknown): string {
 
 function wantAddress(value: unknown): string {
   const port = typeof value === "string" ? Number(ADDRESS.exec(value)?.[1] ?? 0) : 0;
-  // `10.0.0.256:7501` looks like an address: it would stand in the log, and no member could dial it.
+  // `10.0.0.256:7501` matches the pattern, but would put an address in the log that no member can dial.
   const isAddress = typeof value === "string" && value.length <= 300 && URL.canParse(`ws://${value}`);
   if (isAddress && port >= 1 && port <= 65_535) return value;
   throw new RequestFault(`the peer address is ${describe(value)}: host:port or [ipv6]:port is wanted`);

@@ -1,4 +1,4 @@
-/** Names that other libraries use, in lower case, and the options that mean the same here. */
+/** Maps the lower-cased option names of other libraries to their equivalents here. */
 const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ["ttl", "ttlSeconds"],
   ["ttlms", "ttlSeconds"],
@@ -17,13 +17,15 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ["rangeend", "end"],
 ]);
 
-/** A shorter name is the beginning or the end of too many others. */
+/** Shorter names would match as a prefix or suffix of too many options. */
 const PART_LENGTH_MIN = 3;
-/** One slip turns a shorter name into another word, as `end` into `env`. */
+/**
+ * The name lengths from which one or two typos are recognized. In short names a typo makes a new word (`end`, `env`).
+ */
 const ONE_SLIP_LENGTH = 5;
 const TWO_SLIPS_LENGTH = 10;
 
-/** Finds the name of which `wrong` is plainly a synonym or a misspelling; null when there is none. */
+/** Returns the name of which `wrong` is clearly a synonym or misspelling, or null. */
 export function mistakenName(wrong: string, names: readonly string[]): string | null {
   const given = plain(wrong);
   const synonym = SYNONYMS.get(given);
@@ -33,7 +35,7 @@ export function mistakenName(wrong: string, names: readonly string[]): string | 
   );
 }
 
-/** As `mistakenName`, but it also takes a name that `wrong` abbreviates or extends. */
+/** Like `mistakenName`, but also matches a name that `wrong` abbreviates or extends. */
 export function nearestName(wrong: string, names: readonly string[]): string | null {
   const given = plain(wrong);
   const overlaps = (name: string): boolean =>
@@ -49,12 +51,12 @@ function plain(name: string): string {
 function isSlipOf(given: string, name: string): boolean {
   const letters = (text: string): string => text.split("").toSorted().join("");
   if (letters(given) === letters(name)) return isWithin(given, name, 1);
-  // Another first letter or a plural makes a word of its own: `border` and `orders` are no slips of `order`.
+  // A different first letter or a plural makes a distinct word: `border` and `orders` are not typos of `order`.
   if (given[0] !== name[0] || given === `${name}s` || name.length < ONE_SLIP_LENGTH) return false;
   return isWithin(given, name, given.length < TWO_SLIPS_LENGTH ? 1 : 2);
 }
 
-/** Whether so many slips turn one text into the other. A slip adds, drops or changes a letter, or swaps two neighbours. */
+/** Returns whether the edit distance is at most `slips`, counting a swap of adjacent letters as one edit. */
 function isWithin(left: string, right: string, slips: number): boolean {
   if (left === right) return true;
   if (slips === 0) return false;

@@ -11,12 +11,12 @@ import type {
 import { ProtocolError } from "../errors.js";
 import { count, describe, text, tuple } from "../wire/values.js";
 
-/** The base under a log as it travels: `[index, term, configuration]`, the last as the JSON that a log entry holds. */
+/** Encodes a log's base as `[index, term, configuration]`. The configuration is the same JSON as in a log entry. */
 export function baseToWire(base: LogBase): readonly unknown[] {
   return [base.index, base.term, JSON.stringify(base.configuration)];
 }
 
-/** @throws {ProtocolError} it is no base (C6). */
+/** @throws {ProtocolError} if the value is malformed (C6). */
 export function baseFromWire(value: unknown): LogBase {
   const fields = tuple(value, 3, "a log's base");
   return {

@@ -3,17 +3,17 @@ import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
 import { count, tuple } from "../wire/values.js";
 
-/** The leader asks the members for their wall clocks (F11). `sentMs` is of its own monotonic clock, and comes back with the answer. */
+/** The leader's poll of the members' wall clocks (F11). `sentMs` is the leader's monotonic time, and is echoed back. */
 export type ClockMessage = { readonly group: GroupId; readonly sentMs: number } & (
   | { readonly kind: "clockRequest" }
   | { readonly kind: "clockResponse"; readonly wallMs: number }
 );
 
-/** They share a lane, and so the numbering, with the messages about snapshots. */
+/** These messages use the snapshot lane, so they share its code space. */
 const REQUEST_CODE = 9;
 const RESPONSE_CODE = 10;
 
-/** On the wire `[group, 9, sentMs]` and `[group, 10, sentMs, wallMs]`. */
+/** The wire forms are `[group, 9, sentMs]` and `[group, 10, sentMs, wallMs]`. */
 export function encodeClockMessage(message: ClockMessage): PackedFrame {
   const { group, sentMs } = message;
   return message.kind === "clockRequest"
@@ -21,10 +21,7 @@ export function encodeClockMessage(message: ClockMessage): PackedFrame {
     : pack([group, RESPONSE_CODE, sentMs, message.wallMs]);
 }
 
-/**
- * Returns null for the code of another message.
- * @throws {ProtocolError} the connection must be cut (C6).
- */
+/** Returns null if the code belongs to another message. @throws {ProtocolError} if the message is malformed (C6). */
 export function clockFrom(fields: readonly unknown[]): ClockMessage | null {
   if (fields[1] !== REQUEST_CODE && fields[1] !== RESPONSE_CODE) return null;
   const isRequest = fields[1] === REQUEST_CODE;

@@ -1,10 +1,10 @@
 import { ProtocolError } from "../errors.js";
 import { count, describe, text, tuple } from "../wire/values.js";
 
-/** Two unsigned numbers of 64 bits, big-endian. */
+/** Two unsigned 64-bit integers, big-endian. */
 const PING_BYTES = 16;
 
-/** A term and an index that a server has synced, and that it never goes below (R27). */
+/** A watermark: a term and index that a server has synced and must never fall below (R27). */
 export interface LogFloor {
   readonly serverId: string;
   readonly term: number;
@@ -15,7 +15,7 @@ export function floorsToWire(floors: readonly LogFloor[]): readonly unknown[] {
   return floors.map(({ index, serverId, term }) => [serverId, term, index]);
 }
 
-/** @throws {ProtocolError} they are none (C6). */
+/** @throws {ProtocolError} if the value is malformed (C6). */
 export function floorsFromWire(value: unknown): LogFloor[] {
   if (!Array.isArray(value)) throw new ProtocolError(`the floors are ${describe(value)}: an array is wanted`);
   return (value as readonly unknown[]).map((floor) => {
@@ -28,7 +28,7 @@ export function floorsFromWire(value: unknown): LogFloor[] {
   });
 }
 
-/** Between handshakes a server's own floor travels as the data of a ping, which members of all versions answer. */
+/** Between handshakes, a server sends its watermark as the payload of a ping, which members of every version accept. */
 export function encodeFloorPing({ index, term }: LogFloor): Buffer {
   const bytes = Buffer.alloc(PING_BYTES);
   bytes.writeBigUInt64BE(BigInt(term), 0);
@@ -36,7 +36,7 @@ export function encodeFloorPing({ index, term }: LogFloor): Buffer {
   return bytes;
 }
 
-/** Null for a ping that carries none. */
+/** Returns null if the ping carries no watermark. */
 export function decodeFloorPing(serverId: string, bytes: Buffer): LogFloor | null {
   if (bytes.length !== PING_BYTES) return null;
   const [term, index] = [Number(bytes.readBigUInt64BE(0)), Number(bytes.readBigUInt64BE(8))];

@@ -8,28 +8,30 @@ import { count, describe, packedBytesMax, tuple } from "../wire/values.js";
 const CALLS = 1;
 const ANSWERS = 2;
 
-/** What a member passes to the leader in one turn, over the lane `forward`. */
+/** The calls that a member forwards to the leader in one event-loop turn, on the `forward` lane. */
 export interface ForwardCalls {
-  /** Whether a client that stays within its share has asked, so that heavy ones at the leader give way (C5). */
+  /** Whether a client within its fair share is active, in which case the leader holds back heavy clients (C5). */
   readonly hasLightClients: boolean;
-  /** The member's session, 0 for none, and the number below which it waits for no write of it any more (F3). */
+  /** The member's session or 0. All its writes with a sequence number below `answeredBelow` are settled (F3). */
   readonly session: number;
   readonly answeredBelow: number;
-  /** For each write, as varints: its id, its number in the session or 0, the milliseconds left, and the length of the command that follows. */
+  /**
+   * Per write, four varints (id, session sequence number or 0, milliseconds left, command length), then the command.
+   */
   readonly writes: Buffer;
-  /** Frames of the client protocol, with requests about leases and members. */
+  /** Client-protocol frames with lease and membership requests. */
   readonly requests: readonly Buffer[];
-  /** The number of the user behind each of these frames; 0 for none. */
+  /** The user id for each frame in `requests`, or 0. */
   readonly users: readonly number[];
 }
 
-/** What the leader answers in one turn. */
+/** The leader's answers from one event-loop turn. */
 export interface ForwardAnswers {
-  /** As in `ForwardCalls`, of all clients that the leader knows of. */
+  /** As in `ForwardCalls`, but covering all clients that the leader knows of. */
   readonly hasLightClients: boolean;
-  /** For each write that was applied: its id and its index as varints, and the state machine's result. */
+  /** Per applied write, its id and log index as varints, then the state machine's result. */
   readonly results: Buffer;
-  /** Frames of the client protocol, with replies to requests and refusals of writes. */
+  /** Client-protocol frames with the replies to `requests` and the errors of rejected writes. */
   readonly replies: readonly Buffer[];
 }
 
@@ -39,7 +41,7 @@ export function encodeForwardCalls(calls: ForwardCalls): PackedFrame {
   return pack(fields, packedBytesMax(fields));
 }
 
-/** @throws {ProtocolError} it is no such frame (C6). */
+/** @throws {ProtocolError} if the frame is malformed (C6). */
 export function decodeForwardCalls(bytes: Buffer): ForwardCalls {
   const fields = fieldsOf(bytes, CALLS, 7);
   return {
@@ -57,7 +59,7 @@ export function encodeForwardAnswers({ hasLightClients, replies, results }: Forw
   return pack(fields, packedBytesMax(fields));
 }
 
-/** @throws {ProtocolError} it is no such frame (C6). */
+/** @throws {ProtocolError} if the frame is malformed (C6). */
 export function decodeForwardAnswers(bytes: Buffer): ForwardAnswers {
   const fields = fieldsOf(bytes, ANSWERS, 4);
   return {

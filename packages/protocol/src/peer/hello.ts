@@ -9,40 +9,40 @@ import type { LogFloor } from "./floor.js";
 /** Path of the WebSocket upgrade on a node's peer address. */
 export const PEER_PATH = "/v1/peer";
 
-/** Of the upgrade request: the name of the node that dials, for logs and for what is between the nodes. The hello is what counts. */
+/** An upgrade header with the dialing node's name, for logs and proxies. Only the hello is authoritative. */
 export const PEER_NAME_HEADER = "x-raftkv-member";
 
 export const PEER_VERSION_MIN = 1;
 export const PEER_VERSION_MAX = 2;
-/** From this version on a member takes the lane `forward`. */
+/** The first version that supports the `forward` lane. */
 export const PEER_VERSION_OF_FORWARD = 2;
 
-/** Ample for one that names all members there can be. */
+/** This is ample for a hello that lists the maximum number of members. */
 export const PEER_HELLO_BYTES_MAX = 64 * 1024;
 
 const MAGIC = "raftkv-peer";
-/** Of a node whose version says nothing of it. */
+/** The log format assumed for an old node that does not report one. */
 const LOG_FORMAT_UNSAID = 1;
 
-/** Heartbeats and votes have a connection of their own, so that they never queue behind entries; snapshots as well (C5). */
+/** Each lane is a separate connection, so that heartbeats and votes never queue behind entries or snapshots (C5). */
 export const LANES = ["control", "bulk", "snapshot"] as const;
 export type Lane = (typeof LANES)[number];
 
-/** The lane `forward` is dialled only when there is something to pass to the leader, and the answers come back over it. */
+/** The `forward` lane is dialed only when there is something to forward to the leader. It also carries the answers. */
 const ALL_LANES = [...LANES, "forward"] as const;
 export type AnyLane = (typeof ALL_LANES)[number];
 
-/** A member as the sender has it on disk. */
+/** A member as recorded on the sender's disk. */
 export interface PeerMember {
   readonly name: string;
-  /** Null until it was met (R25). */
+  /** Null until the member has connected for the first time (R25). */
   readonly serverId: string | null;
   readonly peer: string;
   readonly client: string | null;
   readonly witness: boolean;
 }
 
-/** What a node says of itself to another one. */
+/** A node's description of itself in the peer handshake. */
 export interface PeerIdentity {
   /** Null until the cluster has formed. */
   readonly clusterId: string | null;
@@ -50,23 +50,23 @@ export interface PeerIdentity {
   readonly serverId: string;
   readonly advertisePeer: string;
   readonly advertiseClient: string;
-  /** The members as this node has them on disk, itself among them. */
+  /** The members as recorded on this node's disk, including the node itself. */
   readonly members: readonly PeerMember[];
-  /** Where the configuration stands in the log that says so, which is committed; 0 for those that formed the cluster. */
+  /** The log index of the committed configuration that lists `members`, or 0 for the founding members. */
   readonly membersIndex: number;
-  /** What its new cluster begins with: names a restored snapshot; null for nothing (R23). */
+  /** Identifies the snapshot from which the cluster was restored, or null if it started empty (R23). */
   readonly restored: string | null;
-  /** The newest format of the log's commands that it understands. */
+  /** The newest log command format that the node understands. */
   readonly logFormat: number;
-  /** Its own floor and those that it remembers of the others (R27); absent from a version that keeps none. */
+  /** The node's own watermark and those it remembers for other members (R27). Older versions omit this. */
   readonly floors?: readonly LogFloor[];
 }
 
-/** The first message of the node that dials. */
+/** The first message of the dialing node. */
 export interface PeerHello extends PeerIdentity {
   readonly versionMin: number;
   readonly versionMax: number;
-  /** Whom it means to reach. */
+  /** The name of the node that the sender intends to reach. */
   readonly to: string;
   readonly lane: AnyLane;
 }
@@ -86,7 +86,7 @@ export interface PeerAcceptance extends PeerIdentity {
   readonly version: number;
 }
 
-/** The answer: the other's own identity, or why it will not talk. */
+/** The answer to a hello: either the receiver's identity or the reason for its refusal. */
 export type PeerWelcome =
   | PeerAcceptance
   | { readonly accepted: false; readonly code: string; readonly message: string };
@@ -95,7 +95,7 @@ export function encodePeerHello(hello: PeerHello): PackedFrame {
   return pack([MAGIC, hello.versionMin, hello.versionMax, hello.to, hello.lane, ...identityToWire(hello)]);
 }
 
-/** @throws {ProtocolError} it is no hello of a peer (C6). */
+/** @throws {ProtocolError} if the message is malformed (C6). */
 export function decodePeerHello(bytes: Buffer): PeerHello {
   const fields = afterMagic(bytes, 12);
   const lane = ALL_LANES.find((known) => known === fields[4]);
@@ -118,7 +118,7 @@ export function encodePeerRefusal(code: PeerRefusalCode, message: string): Packe
   return pack([MAGIC, false, code, message]);
 }
 
-/** @throws {ProtocolError} it is no answer to a hello (C6). */
+/** @throws {ProtocolError} if the message is malformed (C6). */
 export function decodePeerWelcome(bytes: Buffer): PeerWelcome {
   const fields = afterMagic(bytes, 4);
   if (fields[1] === false) {

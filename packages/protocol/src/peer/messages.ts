@@ -6,7 +6,7 @@ import { unpackArray } from "../wire/frame-reader.js";
 import { count, describe, isByteArray, tuple } from "../wire/values.js";
 import { baseFromWire, baseToWire } from "./base.js";
 
-/** As it travels: the entries of an append are the frames themselves, one behind the other (W2). */
+/** A Raft message as sent between nodes. The entries of an append are their concatenated log frames (W2). */
 export type PeerMessage = Exclude<Message, AppendRequest> | PeerAppendRequest;
 export type PeerAppendRequest = Omit<AppendRequest, "entries"> & { readonly entries: Buffer };
 
@@ -24,8 +24,8 @@ type LayoutOf<M extends PeerMessage> = {
 };
 
 /**
- * Every message on the wire is `[code, term, field…]` in this order; sender and receiver are known from the handshake.
- * A code is never given to another message.
+ * Every message is encoded as `[code, term, field…]`, with its fields in the order given here. The sender and receiver
+ * are known from the handshake. Codes are never reused.
  */
 const LAYOUTS: { readonly [K in MessageKind]: LayoutOf<Extract<PeerMessage, { readonly kind: K }>> } = {
   preVoteRequest: {
@@ -120,10 +120,9 @@ for (const [kind, { code, fields }] of Object.entries(LAYOUTS) as [MessageKind, 
   BY_CODE.set(code, layout);
 }
 
-/** What a message takes beside entries: heads, and up to seven numbers. */
+/** The maximum size of a message without its entries: headers and up to seven numbers. */
 const MESSAGE_BYTES_MAX = 80;
 
-/** A message in the form that travels. */
 export type WirePeerMessage = readonly unknown[];
 
 export function peerMessageToWire(message: PeerMessage): WirePeerMessage {
@@ -140,7 +139,7 @@ export function peerMessageToWire(message: PeerMessage): WirePeerMessage {
 export function encodePeerFrame(group: GroupId, messages: readonly WirePeerMessage[]): PackedFrame {
   let bytes = MESSAGE_BYTES_MAX;
   for (const message of messages) {
-    // Entries come last.
+    // The entries, if any, are the last field.
     const last = message.at(-1);
     bytes += MESSAGE_BYTES_MAX + (isByteArray(last) ? last.length : 0);
   }
@@ -148,8 +147,8 @@ export function encodePeerFrame(group: GroupId, messages: readonly WirePeerMessa
 }
 
 /**
- * Byte strings in the result are views of `bytes` (J): who keeps one copies it.
- * @throws {ProtocolError} the frame cannot be trusted; the connection must be cut (C6).
+ * Decodes a frame. Byte strings in the result are views into `bytes`, so copy any that you retain (J).
+ * @throws {ProtocolError} if the frame is malformed. The connection must then be closed (C6).
  */
 export function decodePeerFrame(
   bytes: Buffer,

@@ -13,16 +13,16 @@ import { surveyFrom } from "./survey.js";
 import type { SurveyMessage } from "./survey.js";
 
 /**
- * What two shells say to each other about the data of a snapshot, on a lane of its own (C5). All name the leader's term
- * (R23) and the transfer: a number that the leader gives to each stream that it opens; 0 while the follower knows none.
- * - `fetch`: the follower wants the stream, from the chunk `next` on; of another transfer than the one that is open, a new one.
- * - `begin`: the leader opened the stream; `base` is what it covers.
- * - `chunk`: the bytes of one chunk, as the store made it, and its number.
- * - `ack`: the follower has taken in everything before the chunk `next`.
- * - `done`: it has installed the snapshot.
+ * The messages of a snapshot transfer, which has its own lane (C5). Each carries the leader's term (R23) and a transfer
+ * id. The leader assigns an id to each stream that it opens, and the follower sends 0 until it knows one.
+ * - `fetch`: the follower requests the chunks from `next` on. If the id is not the open transfer's, a new one starts.
+ * - `begin`: the leader has opened the stream, which covers the log up to `base`.
+ * - `chunk`: one numbered chunk, as the store produced it.
+ * - `ack`: the follower has received all chunks before `next`.
+ * - `done`: the follower has installed the snapshot.
  *
- * A member whose store is damaged asks any other member, with the term 0 (R26). Its `fetch` of transfer 0 has in `next` the
- * least index that the snapshot must cover, and a `done` of transfer 0 is the other's refusal.
+ * A member with a damaged store may fetch from any other member, using term 0 (R26). In its `fetch` with transfer 0,
+ * `next` is the lowest index that the snapshot must cover. The other member declines by sending `done` with transfer 0.
  */
 export type SnapshotMessage = {
   readonly group: GroupId;
@@ -37,12 +37,12 @@ export type SnapshotBody =
   | { readonly kind: "ack"; readonly next: number }
   | { readonly kind: "done" };
 
-/** What comes over the lane for snapshots. */
+/** Any message on the snapshot lane. */
 export type DataMessage = SnapshotMessage | StateHashMessage | SurveyMessage | ClockMessage;
 
 const CODES = { fetch: 1, begin: 2, chunk: 3, ack: 4, done: 5 } as const;
 
-/** On the wire `[group, code, term, transfer, field…]`. */
+/** The wire form is `[group, code, term, transfer, field…]`. */
 export function encodeSnapshotMessage(message: SnapshotMessage): PackedFrame {
   return pack([message.group, CODES[message.kind], message.term, message.transfer, ...fieldsOf(message)]);
 }
@@ -61,17 +61,14 @@ function fieldsOf(message: SnapshotMessage): readonly unknown[] {
   }
 }
 
-/**
- * The bytes of a chunk are a view of `bytes` (J).
- * @throws {ProtocolError} the connection must be cut (C6).
- */
+/** The bytes of a chunk are a view into `bytes` (J). @throws {ProtocolError} if the message is malformed (C6). */
 export function decodeDataMessage(bytes: Buffer): DataMessage {
   const fields = unpackArray(bytes);
   if (fields[1] === STATE_HASH_CODE) return stateHashFrom(fields);
   return surveyFrom(fields) ?? clockFrom(fields) ?? snapshotFrom(fields);
 }
 
-/** @throws {ProtocolError} it is none. */
+/** @throws {ProtocolError} if the message is malformed. */
 export function decodeSnapshotMessage(bytes: Buffer): SnapshotMessage {
   return snapshotFrom(unpackArray(bytes));
 }

@@ -5,8 +5,8 @@ import type { PackedFrame } from "../wire/frame-writer.js";
 import { count, describe, tuple } from "../wire/values.js";
 
 /**
- * A member with data tells what it is, as a hash of all that it holds at an applied index at which the log wants replicas to be equal. With `asks` it
- * wants to be told the same.
+ * A member's hash of its whole state, taken at a log index where replicas are to be compared. With `asks`, the sender
+ * requests the receiver's hash in return.
  */
 export interface StateHashMessage {
   readonly kind: "stateHash";
@@ -15,23 +15,23 @@ export interface StateHashMessage {
   /** 64 hex digits. */
   readonly hash: string;
   readonly asks: boolean;
-  /** Of the member's program: another one may write the same state in other bytes, and so hash it to something else. */
+  /** The sender's software version. Other versions may encode the same state differently and get a different hash. */
   readonly version: string;
 }
 
-/** Among the codes of the messages about snapshots, with which it shares a lane. */
+/** This message uses the snapshot lane, so it shares its code space. */
 export const STATE_HASH_CODE = 6;
 
 const HASH_BYTES = 32;
 const VERSION_LENGTH_MAX = 256;
 
-/** On the wire `[group, 6, index, hash, asks, version]`. */
+/** The wire form is `[group, 6, index, hash, asks, version]`. */
 export function encodeStateHash(message: Omit<StateHashMessage, "kind">): PackedFrame {
   const { asks, group, hash, index, version } = message;
   return pack([group, STATE_HASH_CODE, index, Buffer.from(hash, "hex"), asks, version]);
 }
 
-/** @throws {ProtocolError} the connection must be cut (C6). */
+/** @throws {ProtocolError} if the message is malformed (C6). */
 export function stateHashFrom(fields: readonly unknown[]): StateHashMessage {
   const [group, , index, hash, asks, version] = tuple(fields, 6, "a hash of the state");
   if (!Buffer.isBuffer(hash) || hash.length !== HASH_BYTES)

@@ -3,7 +3,7 @@ import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
 import { count, tuple } from "../wire/values.js";
 
-/** A member asks the others how far they have applied the log, and each answers with the question's `round` (R29). */
+/** A member asks the others how far they have applied the log. Each response echoes the request's `round` (R29). */
 export type SurveyMessage = SurveyRequest | SurveyResponse;
 
 export interface SurveyRequest {
@@ -21,11 +21,11 @@ export interface SurveyResponse {
   readonly index: LogIndex;
 }
 
-/** They share a lane, and so the numbering, with the messages about snapshots. */
+/** These messages use the snapshot lane, so they share its code space. */
 const REQUEST_CODE = 7;
 const RESPONSE_CODE = 8;
 
-/** On the wire `[group, 7, round]` and `[group, 8, round, term, index]`. */
+/** The wire forms are `[group, 7, round]` and `[group, 8, round, term, index]`. */
 export function encodeSurveyMessage(message: SurveyMessage): PackedFrame {
   const { group, round } = message;
   return message.kind === "surveyRequest"
@@ -33,10 +33,7 @@ export function encodeSurveyMessage(message: SurveyMessage): PackedFrame {
     : pack([group, RESPONSE_CODE, round, message.term, message.index]);
 }
 
-/**
- * Returns null for the code of another message.
- * @throws {ProtocolError} the connection must be cut (C6).
- */
+/** Returns null if the code belongs to another message. @throws {ProtocolError} if the message is malformed (C6). */
 export function surveyFrom(fields: readonly unknown[]): SurveyMessage | null {
   if (fields[1] !== REQUEST_CODE && fields[1] !== RESPONSE_CODE) return null;
   const isRequest = fields[1] === REQUEST_CODE;

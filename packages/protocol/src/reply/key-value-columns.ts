@@ -1,23 +1,23 @@
 import type { KeyValue } from "./key-value.js";
 
-/** What is known of an entry beside its bytes, and what stands around them, takes at most so much in a frame. */
+/** The maximum encoded size of an entry without its key and value bytes. */
 const ENTRY_OVERHEAD_BYTES = 1 + 2 * 5 + 4 * 9;
-/** Of each entry in `numbers`. */
+/** The number of elements per entry in `numbers`. */
 export const COLUMNS = 8;
 
-/** Keys with their values where they lie, without an object for each. */
+/** Entries in columnar form, which point into existing buffers and need no object per entry. */
 export interface KeyValueColumns {
   readonly length: number;
-  /** Of each entry what has its key, and what has its value. */
+  /** Two buffers per entry: the one that contains its key and the one that contains its value. */
   readonly sources: readonly Buffer[];
-  /** Of each entry where its key begins and ends, where its value does, createRevision, modRevision, version, lease. */
+  /** Per entry: key start, key end, value start, value end, createRevision, modRevision, version, lease. */
   readonly numbers: Float64Array;
 }
 
-/** Marks them for the writer of frames. */
+/** Wraps columns so that the frame writer can recognize them. */
 export class WireKeyValues {
   readonly columns: KeyValueColumns;
-  /** An upper bound of what they take in a frame. */
+  /** An upper bound on the encoded size. */
   readonly bytesMax: number;
 
   constructor(columns: KeyValueColumns) {
@@ -34,11 +34,11 @@ export class WireKeyValues {
   }
 }
 
-/** The same in a frame that came: all of them lie in it. Who keeps any bytes copies them. */
+/** Columnar entries that all point into one received frame. Copy any bytes that you retain. */
 export class FrameKeyValues {
   readonly length: number;
   readonly frame: Buffer;
-  /** As in KeyValueColumns. */
+  /** The layout is that of `KeyValueColumns.numbers`. */
   readonly numbers: Float64Array;
 
   constructor(frame: Buffer, length: number) {
@@ -51,7 +51,7 @@ export class FrameKeyValues {
     for (let index = 0; index < this.length; index += 1) yield this.at(index);
   }
 
-  /** An entry as an object, its bytes as views. */
+  /** Returns an entry as an object whose key and value are views into the frame. */
   at(index: number): KeyValue {
     const { frame, numbers } = this;
     const [keyFrom, keyTo, valueFrom, valueTo, createRevision = 0, modRevision = 0, version = 0, lease = 0] =

@@ -3,18 +3,20 @@ import { count, describe, tuple } from "../wire/values.js";
 import { shownLease } from "../lease-numbers.js";
 import { ENTRY_FIELDS } from "../op.js";
 
-/** A key with its value as they stood at one revision. Decoded ones are views of the frame: who keeps them copies. */
+/**
+ * A key and its value at one revision. After decoding, the bytes are views into the frame, so copy any that you retain.
+ */
 export interface KeyValue {
   readonly key: Uint8Array;
-  /** Empty when only keys were asked for. */
+  /** Empty if only keys were requested. */
   readonly value: Uint8Array;
   /** The revision that created the key. */
   readonly createRevision: number;
-  /** The revision of its last change. */
+  /** The revision that last modified the key. */
   readonly modRevision: number;
-  /** Puts since it was created, from 1. */
+  /** The number of puts since the key was created, starting at 1. */
   readonly version: number;
-  /** The lease that it ends with; 0: none. */
+  /** The lease that the key is attached to, or 0. */
   readonly lease: number;
 }
 
@@ -25,7 +27,7 @@ export function keyValueToWire(kv: KeyValue): WireKeyValue {
   return [kv.key, kv.value, kv.createRevision, kv.modRevision, kv.version, shownLease(kv.lease)];
 }
 
-/** @throws {ProtocolError} it is none. */
+/** @throws {ProtocolError} if the value is malformed. */
 export function keyValueFromWire(value: unknown): KeyValue {
   const fields = tuple(value, ENTRY_FIELDS, "a key with its value");
   return {
@@ -38,23 +40,19 @@ export function keyValueFromWire(value: unknown): KeyValue {
   };
 }
 
-/** Null for nil. */
 export function previousFromWire(value: unknown): KeyValue | null {
   return value === null ? null : keyValueFromWire(value);
 }
 
-/** @throws {ProtocolError} it is no array of key-values. */
 export function keyValuesFromWire(value: unknown): readonly KeyValue[] {
   return list(value, "the keys with their values").map(keyValueFromWire);
 }
 
-/** @throws {ProtocolError} these are no bytes. */
 export function bytes(value: unknown, name: string): Buffer {
   if (Buffer.isBuffer(value)) return value;
   throw new ProtocolError(`${name} is ${describe(value)}: bytes are wanted`);
 }
 
-/** @throws {ProtocolError} it is no array. */
 export function list(value: unknown, name: string): readonly unknown[] {
   if (Array.isArray(value)) return value as readonly unknown[];
   throw new ProtocolError(`${name} are ${describe(value)}: an array is wanted`);

@@ -4,19 +4,19 @@ import type { FrameReader } from "../wire/frame-reader.js";
 import { count, describe } from "../wire/values.js";
 import { COLUMNS, FrameKeyValues } from "./key-value-columns.js";
 
-/** The heads of an entry, its key and its value, and four small numbers. */
+/** The smallest encoded entry: the headers of the entry, key and value, and four one-byte numbers. */
 const ENTRY_BYTES_MIN = 9;
-/** Four numbers of 32 bits take this much, and no head before a key or value takes more. */
+/** The encoded size of four 32-bit numbers, which also covers the header of any key or value. */
 const HEADS_BYTES_MAX = 20;
 
 /**
- * Reads the entries of a range, which stand within `depth` arrays, without an object or a view for each.
- * @throws {ProtocolError} they are no array of key-values.
+ * Reads the entries of a range at nesting level `depth`, without allocating an object or view per entry.
+ * @throws {ProtocolError} if the entries are malformed.
  */
 export function readColumns(reader: FrameReader, depth: number): FrameKeyValues {
   const length = reader.arrayHead();
   if (length < 0) throw wanted("the keys with their values are", reader.value(depth), "an array is");
-  // Nothing is reserved for entries that the frame has no bytes for (C6).
+  // Check the claimed length against the frame's size before allocating for it (C6).
   if (length * ENTRY_BYTES_MIN > reader.frame.length - reader.at)
     throw new ProtocolError(`the frame is cut short: it cannot hold ${length} keys with their values`);
   const entries = new FrameKeyValues(reader.frame, length);
@@ -31,8 +31,8 @@ export function readColumns(reader: FrameReader, depth: number): FrameKeyValues 
 }
 
 /**
- * Reads the entry at `from` and returns its end, in a third of the time that `readEntry` takes. Returns -1 for what is left to that: faults,
- * numbers beyond 32 bits, and the last bytes of the frame.
+ * The fast path, three times faster than `readEntry`. Reads the entry at `from` and returns its end. Returns -1 to fall
+ * back to `readEntry` for malformed data, numbers above 32 bits, and the last bytes of the frame.
  */
 function readUsualEntry(view: DataView, from: number, numbers: Float64Array, column: number): number {
   const last = view.byteLength - HEADS_BYTES_MAX;

@@ -38,9 +38,9 @@ const RANGE_REPLY_FIELDS = 6;
 
 export type NodeFrame =
   | { readonly kind: "replies"; readonly replies: readonly Reply[] }
-  /** Who leads has changed, as this node sees it; null when it knows of no leader now. */
+  /** The node's view of the leader has changed. `leader` is null if it knows of none. */
   | { readonly kind: "leader"; readonly leader: LeaderHint | null }
-  /** Where the members are that serve clients, whenever that changes. */
+  /** The members' client addresses have changed. */
   | { readonly kind: "members"; readonly members: readonly MemberAddress[] }
   | ({ readonly kind: "events" } & WatchEvents)
   | { readonly kind: "warning"; readonly code: string; readonly message: string }
@@ -48,8 +48,8 @@ export type NodeFrame =
   | { readonly kind: "watchEnd"; readonly watchId: number; readonly refusal: Refusal };
 
 /**
- * Decodes one frame from a node (C6). Bytes in it are views of `frameBytes`.
- * @throws {ProtocolError} it is none: the connection must be cut.
+ * Decodes one frame from a node (C6). Byte strings in the result are views into `frameBytes`.
+ * @throws {ProtocolError} if the frame is malformed. The connection must then be closed.
  */
 export function decodeNodeFrame(frameBytes: Buffer): NodeFrame {
   const reader = new FrameReader(frameBytes);
@@ -63,7 +63,7 @@ export function decodeNodeFrame(frameBytes: Buffer): NodeFrame {
   return frame;
 }
 
-/** What a node says without being asked. */
+/** Decodes a frame that is not a reply to a request. */
 function toNotice(frame: readonly unknown[]): NodeFrame {
   switch (frame[0]) {
     case NODE_FRAME_LEADER:
@@ -100,7 +100,7 @@ function readReply(reader: FrameReader): Reply {
   const length = reader.arrayHead();
   if (length < 0) throw new ProtocolError(`a reply is ${describe(reader.value(2))}: an array is wanted`);
   if (length !== RANGE_REPLY_FIELDS) return toReply(reader.values(length, 3));
-  // The entries of a range stand last. There may be thousands, so they stay in the frame.
+  // The last field of a range reply may hold thousands of entries, so they are left in the frame.
   const fields = reader.values(length - 1, 3);
   if (fields[1] !== Op.range) return toReply([...fields, reader.value(3)]);
   return {
@@ -169,7 +169,7 @@ function toReply(fields: readonly unknown[]): Reply {
   }
 }
 
-/** Replies that are not about keys. */
+/** Decodes the replies that are off the hot path. */
 function toRareReply(requestId: number, fields: readonly unknown[]): Reply {
   const op = fields[1];
   switch (op) {
@@ -286,7 +286,7 @@ function toGetReply(requestId: number, fields: readonly unknown[]): GetReply {
   };
 }
 
-/** Reads `more`, the count and the entries, which stand from `at` on. */
+/** Decodes `more`, the count and the entries, starting at field `at`. */
 function toFound(fields: readonly unknown[], at: number): RangeFound {
   const total = fields[at + 1];
   return {
@@ -296,7 +296,7 @@ function toFound(fields: readonly unknown[], at: number): RangeFound {
   };
 }
 
-/** Reads whether it succeeded, and the results, which stand from `at` on. The frame's depth bounds the nesting. */
+/** Decodes `succeeded` and the results, starting at field `at`. The frame's depth limit bounds the recursion. */
 function toTxnResult(fields: readonly unknown[], at: number): TxnResult {
   const results = list(fields[at + 1], "the results").map(toOpResult);
   return { succeeded: boolean(fields[at], "whether it succeeded"), results };
@@ -337,7 +337,7 @@ function toErrorReply(requestId: number, fields: readonly unknown[]): ErrorReply
   return { requestId, op: REPLY_ERROR, ...toRefusal(fields, 2) };
 }
 
-/** Reads the seven fields of a refusal, which stand from `at` on. */
+/** Decodes the seven fields of a refusal, starting at field `at`. */
 function toRefusal(fields: readonly unknown[], at: number): Refusal {
   const wire = fields[at];
   const code = isCount(wire) ? errorCodeOfWire(wire) : null;

@@ -23,16 +23,16 @@ import {
 } from "../op.js";
 import type { ExpiringKey, LeaseInfo, RangeFound, Route, TxnOpResult, TxnResult } from "./reply.js";
 
-/** A reply in the form that travels. Its fields are those of the interfaces in reply.ts, in docs/internals/protocol.md's order. */
+/** A reply in wire form. It has the fields of the types in reply.ts, ordered as in docs/internals/protocol.md. */
 export type WireReply = readonly [requestId: number, op: number, ...fields: unknown[]];
 
-/** @param previous what was there before, null for nothing; left out when it was not asked for. */
+/** @param previous the previous entry, null if there was none, or undefined if it was not requested. */
 export function putReply(requestId: number, revision: number, previous?: KeyValue | null): WireReply {
   if (previous === undefined) return [requestId, Op.put, revision];
   return [requestId, Op.put, revision, previousToWire(previous)];
 }
 
-/** `revision` is the store's, at which was read; `entry` is null when there is no such key. */
+/** `revision` is the store revision of the read. `entry` is null if the key does not exist. */
 export function getReply(
   requestId: number,
   revision: number,
@@ -90,7 +90,7 @@ export function leaseRevokeReply(requestId: number, revision: number, deleted: n
   return [requestId, Op.leaseRevoke, revision, deleted];
 }
 
-/** @param ttlsMs one for each lease of the request, in its order; 0 for those that are not there. */
+/** @param ttlsMs the TTL of each lease in the request, in order, or 0 if the lease does not exist. */
 export function leaseKeepAliveReply(requestId: number, ttlsMs: readonly number[]): WireReply {
   return [requestId, Op.leaseKeepAlive, ttlsMs];
 }
@@ -141,7 +141,7 @@ export function watchCancelReply(requestId: number): WireReply {
   return [requestId, Op.watchCancel];
 }
 
-/** Facts of a refusal. What is not given is nil on the wire. */
+/** The details of a refusal. Omitted fields are encoded as nil. */
 export interface ReplyFacts extends Readonly<Partial<Record<ErrorFact, number | null>>> {
   readonly leader?: LeaderHint | null;
   readonly retryAfterMs?: number | null;
@@ -150,7 +150,6 @@ export interface ReplyFacts extends Readonly<Partial<Record<ErrorFact, number | 
   readonly fence?: string | null;
 }
 
-/** What is refused with. */
 export interface WireRefusal {
   readonly code: WireErrorCode;
   readonly message: string;
@@ -188,7 +187,7 @@ function factToWire(code: WireErrorCode, facts: ReplyFacts): unknown {
   return fact === null ? null : (facts[fact] ?? null);
 }
 
-/** Encodes replies into as few frames of at most `frameBytes` as it takes, in order; usually one. */
+/** Encodes replies in order into as few frames of at most `frameBytes` as possible, usually one. */
 export function encodeReplies(replies: readonly WireReply[], frameBytes: number): readonly PackedFrame[] {
   let bytes = 0;
   for (const reply of replies) bytes += replyBytes(reply);
@@ -210,12 +209,12 @@ export function encodeReplies(replies: readonly WireReply[], frameBytes: number)
   return frames;
 }
 
-/** `bytes` as `replyBytes` has them, of which small replies take but a part. */
+/** `bytes` is the sum of `replyBytes`. That overestimates small replies, so the size hint drops their overhead. */
 function packReplies(replies: readonly WireReply[], bytes: number): PackedFrame {
   return pack([NODE_FRAME_REPLIES, replies], bytes - (replies.length - 1) * REQUEST_OVERHEAD_BYTES);
 }
 
-/** An upper bound of what a reply takes in a frame, in bytes. */
+/** Returns an upper bound on a reply's encoded size. */
 export function replyBytes(reply: WireReply): number {
   if (reply[1] === Op.put && reply.length === 3) return REQUEST_OVERHEAD_BYTES;
   if (reply[1] === Op.append || reply[1] === Op.increment) return REQUEST_OVERHEAD_BYTES;
@@ -227,17 +226,17 @@ export function replyBytes(reply: WireReply): number {
   return packedBytesMax(reply) + REQUEST_OVERHEAD_BYTES;
 }
 
-/** Tells a client who leads now, unasked: sent on every connection when the node's view changes. */
+/** Encodes the notice that a node sends on every connection when its view of the leader changes. */
 export function encodeLeaderNotice(leader: LeaderHint | null): PackedFrame {
   return pack([NODE_FRAME_LEADER, leaderToWire(leader)]);
 }
 
-/** Tells a client that a request which was carried out probably does not do what was meant. */
+/** Encodes a warning that a successful request probably did not do what the client intended. */
 export function encodeWarning(code: string, message: string): PackedFrame {
   return pack([NODE_FRAME_WARNING, code, message]);
 }
 
-/** Tells a client where the members are that serve clients: sent on every connection when that changes. */
+/** Encodes the notice that a node sends on every connection when the members' client addresses change. */
 export function encodeMembersNotice(members: readonly MemberAddress[]): PackedFrame {
   return pack([NODE_FRAME_MEMBERS, addressesToWire(members)]);
 }

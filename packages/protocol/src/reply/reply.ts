@@ -12,18 +12,18 @@ interface ReplyFields {
   readonly requestId: number;
 }
 
-/** Bytes in decoded replies are views of the frame (J). */
+/** Byte strings in all decoded replies are views into the frame (J). */
 export interface PutReply extends ReplyFields {
   readonly op: typeof Op.put;
   readonly revision: number;
-  /** What was there before; null when there was nothing, or when it was not asked for. */
+  /** The previous entry, or null if there was none or it was not requested. */
   readonly previous: KeyValue | null;
 }
 export interface GetReply extends ReplyFields {
   readonly op: typeof Op.get;
-  /** The store's revision that was read. */
+  /** The store revision of the read. */
   readonly revision: number;
-  /** Null when there is no such key, and the four counters are 0. */
+  /** Null if the key does not exist, in which case the four numbers below are 0. */
   readonly value: Buffer | null;
   readonly createRevision: number;
   readonly modRevision: number;
@@ -32,30 +32,30 @@ export interface GetReply extends ReplyFields {
 }
 export interface DeleteReply extends ReplyFields {
   readonly op: typeof Op.delete;
-  /** The store's revision behind the deletion; the one before it when there was nothing to delete. */
+  /** The store revision after the deletion. It is unchanged if nothing was deleted. */
   readonly revision: number;
-  /** Keys that were deleted. */
+  /** The number of deleted keys. */
   readonly deleted: number;
-  /** What was deleted, if it was asked for. */
+  /** The deleted entries, if they were requested. */
   readonly previous: readonly KeyValue[];
 }
-/** What a range found. */
+/** The result of a range read. */
 export interface RangeFound {
-  /** In the order that was asked for; none when only the number was asked for. */
+  /** The entries in the requested order. The array is empty for a count-only read. */
   readonly entries: readonly KeyValue[];
-  /** Whether keys of the range are left out, because of the limit or of the reply's size. */
+  /** Whether keys were omitted because of the limit or the reply size. */
   readonly more: boolean;
-  /** All keys of the range that match; null when the node did not count them. */
+  /** The total number of matching keys, or null if the node did not count them. */
   readonly count: number | null;
 }
 export interface RangeReply extends ReplyFields, Omit<RangeFound, "entries"> {
   readonly op: typeof Op.range;
   readonly entries: FrameKeyValues;
-  /** The revision that was read: pages that follow ask for it. */
+  /** The revision of the read, which the client requests for later pages. */
   readonly revision: number;
 }
 
-/** What became of one operation of the branch that was carried out. */
+/** The result of one operation in the branch that ran. */
 export type TxnOpResult =
   | { readonly kind: "put"; readonly previous: KeyValue | null }
   | { readonly kind: "delete"; readonly deleted: number; readonly previous: readonly KeyValue[] }
@@ -65,14 +65,14 @@ export type TxnOpResult =
   | ({ readonly kind: "txn" } & TxnResult);
 
 export interface TxnResult {
-  /** Whether all compares held, and so `then` was carried out. */
+  /** Whether all compares held, so that the `then` branch ran. */
   readonly succeeded: boolean;
-  /** One for each operation of that branch, in its order. */
+  /** One result for each operation of the branch that ran, in order. */
   readonly results: readonly TxnOpResult[];
 }
 export interface TxnReply extends ReplyFields, TxnResult {
   readonly op: typeof Op.txn;
-  /** The store's revision behind it; it counts one up when anything was changed. */
+  /** The store revision after the transaction. It increases by one if anything changed. */
   readonly revision: number;
 }
 export interface LeaseGrantReply extends ReplyFields {
@@ -82,21 +82,21 @@ export interface LeaseGrantReply extends ReplyFields {
 }
 export interface LeaseRevokeReply extends ReplyFields {
   readonly op: typeof Op.leaseRevoke;
-  /** The store's revision behind the deletion of its keys. */
+  /** The store revision after the lease's keys were deleted. */
   readonly revision: number;
-  /** Keys that were attached to it. */
+  /** The number of keys that were attached to the lease. */
   readonly deleted: number;
 }
 export interface LeaseKeepAliveReply extends ReplyFields {
   readonly op: typeof Op.leaseKeepAlive;
-  /** For each lease of the request the time that it has again, in milliseconds; 0 when there is no such lease. */
+  /** The renewed TTL of each lease in the request, or 0 if the lease does not exist. */
   readonly ttlsMs: readonly number[];
 }
 export interface LeaseTimeToLiveReply extends ReplyFields {
   readonly op: typeof Op.leaseTimeToLive;
   readonly ttlMs: number;
   readonly remainingMs: number;
-  /** The keys that are attached to it; none when they were not asked for. */
+  /** The attached keys. The array is empty if they were not requested. */
   readonly keys: readonly Uint8Array[];
 }
 export interface LeaseInfo {
@@ -122,12 +122,12 @@ export interface SessionKeepAliveReply extends ReplyFields {
 }
 export interface CompactReply extends ReplyFields {
   readonly op: typeof Op.compact;
-  /** The floor from now on: the oldest revision that can be read. */
+  /** The oldest revision that can still be read. */
   readonly floor: number;
 }
 /** A range of keys and the group that holds it. */
 export interface Route extends RouteChange {
-  /** Counts the changes of this route, from 1. */
+  /** Starts at 1 and increases with every change to this route. */
   readonly version: number;
 }
 export interface CatalogReply extends ReplyFields {
@@ -137,12 +137,12 @@ export interface CatalogReply extends ReplyFields {
 }
 export interface CatalogChangeReply extends ReplyFields {
   readonly op: typeof Op.catalogChange;
-  /** The catalog's version from now on. */
+  /** The catalog's new version. */
   readonly version: number;
 }
 export interface WatchReply extends ReplyFields {
   readonly op: typeof Op.watch;
-  /** The store's revision as the watch began: a watch from now on sees what comes after it. */
+  /** The store revision at which the watch started. Without `fromRevision`, the watch reports later revisions. */
   readonly revision: number;
 }
 export interface WatchCancelReply extends ReplyFields {
@@ -154,16 +154,16 @@ export interface MemberListReply extends ReplyFields {
 }
 export interface MemberChangeReply extends ReplyFields {
   readonly op: typeof Op.memberChange;
-  /** As they are behind the change. */
+  /** The members after the change. */
   readonly members: readonly MemberInfo[];
 }
 export interface LeaderTransferReply extends ReplyFields {
   readonly op: typeof Op.leaderTransfer;
-  /** Who leads from now on. */
+  /** The new leader. */
   readonly leader: LeaderHint;
 }
 export interface LeaderLeasesReply extends ReplyFields {
-  /** To a change: as they are behind it. */
+  /** The reply to `leaderLeasesSet` describes the state after the change. */
   readonly op: typeof Op.leaderLeasesShow | typeof Op.leaderLeasesSet;
   readonly leases: LeaderLeases;
 }
@@ -173,7 +173,7 @@ export interface IncrementReply extends ReplyFields {
   readonly revision: number;
   readonly value: number;
 }
-/** The records got the numbers in [first, next). */
+/** The appended records have the sequence numbers in [first, next). */
 export interface Appended {
   readonly first: number;
   readonly next: number;
@@ -186,24 +186,24 @@ export interface AppendReply extends ReplyFields, Appended {
 export interface StreamChangeReply extends ReplyFields {
   readonly op: typeof Op.streamChange;
   readonly revision: number;
-  /** Whether the stream was there before the change. */
+  /** Whether the stream existed before the change. */
   readonly existed: boolean;
-  /** As it is behind the change; null after a deletion. */
+  /** The stream after the change, or null after a deletion. */
   readonly stream: StreamInfo | null;
 }
 export interface StreamInfoReply extends ReplyFields {
   readonly op: typeof Op.streamInfo;
-  /** At this revision the chunks are as `stream` says. */
+  /** The revision at which the stream's chunks match `stream`. */
   readonly revision: number;
   readonly stream: StreamInfo | null;
-  /** The first number of the chunk that was sought; the stream's next number if there is no such chunk. */
+  /** The first sequence number of the chunk that the seek found, or the stream's `next` if it found none. */
   readonly chunk: number;
 }
 export interface StreamListReply extends ReplyFields {
   readonly op: typeof Op.streamList;
   readonly revision: number;
   readonly more: boolean;
-  /** By ascending name. */
+  /** The streams, sorted by name. */
   readonly streams: readonly StreamInfo[];
 }
 export interface RevisionRaiseReply extends ReplyFields {
@@ -212,18 +212,18 @@ export interface RevisionRaiseReply extends ReplyFields {
 }
 export interface ExpiringKey {
   readonly key: Uint8Array;
-  /** In log time; 0 if it is due and about to be deleted. */
+  /** The remaining log time, or 0 if the key's deletion is already due. */
   readonly remainingMs: number;
 }
 export interface ExpiryListReply extends ReplyFields {
   readonly op: typeof Op.expiryList;
-  /** In the order in which they fall due. */
+  /** The keys, soonest to expire first. */
   readonly keys: readonly ExpiringKey[];
-  /** Names the next page; null after the last. */
+  /** The cursor of the next page, or null on the last page. */
   readonly next: Uint8Array | null;
 }
 
-/** What a node says instead of an answer, to a request or at the end of a watch. */
+/** An error that a node sends in reply to a request or to end a watch. */
 export interface Refusal extends Readonly<Record<ErrorFact, number | null>> {
   readonly code: ErrorCode;
   readonly retryable: boolean;
@@ -231,7 +231,7 @@ export interface Refusal extends Readonly<Record<ErrorFact, number | null>> {
   readonly leader: LeaderHint | null;
   readonly retryAfterMs: number | null;
   readonly limit: number | null;
-  /** Only with APPEND_CONDITION: the stream's next number, and its fence. */
+  /** Set only for APPEND_CONDITION: the stream's next sequence number and its fence. */
   readonly nextSeq?: number;
   readonly fence?: string | null;
 }

@@ -9,44 +9,43 @@ import { EVENTS_MORE_OF_REVISION, EVENTS_PROGRESS, NODE_FRAME_EVENTS, NODE_FRAME
 import { refusalToWire } from "./reply-encode.js";
 import type { ReplyFacts, WireRefusal } from "./reply-encode.js";
 
-/** One change of one key. Decoded ones are views of the frame (J). */
+/** A change to one key. After decoding, its bytes are views into the frame (J). */
 export type WatchEvent =
   | ({ readonly kind: "put"; readonly previous: KeyValue | null } & KeyValue)
   | {
       readonly kind: "delete";
       readonly key: Uint8Array;
-      /** The revision that deleted it. */
+      /** The revision that deleted the key. */
       readonly modRevision: number;
-      /** What was deleted, if it was asked for. */
+      /** The deleted entry, if it was requested. */
       readonly previous: KeyValue | null;
     };
 
-/** What a node tells a watch. Revisions never go back, and none comes twice (F6). */
+/** A frame of watch events. A watch receives revisions in increasing order and without duplicates (F6). */
 export interface WatchEvents {
-  /** Which watches of the connection they are for: those that are told the same at one time get one frame. */
+  /** The addressed watches. Watches on one connection that get the same events at the same time share a frame. */
   readonly watchIds: readonly number[];
-  /** The revision of the last event; in a progress mark, the one at or below which nothing will follow. */
+  /** The revision of the last event. In a progress notification, no further events at or below it will follow. */
   readonly revision: number;
-  /** Ordered by revision, and within it by the order of the changes. None in a progress mark. */
+  /** The events, by revision and then in the order of the changes. A progress notification has none. */
   readonly events: readonly WatchEvent[];
-  /** More events of `revision` follow in the next frame of this watch: only then the transaction is whole. */
+  /** Whether the transaction at `revision` continues in this watch's next frame. */
   readonly moreOfRevision: boolean;
 }
 
 const PUT = 1;
 const DELETE = 2;
 
-/** Beside the events and the watches. */
+/** The size of a frame without its events and watch ids. */
 const FRAME_OVERHEAD_BYTES = 64;
-/** What one watch more takes. */
 export const WATCH_ID_BYTES = 9;
 
-/** What a frame of events takes, at most. */
+/** Returns an upper bound on the size of a frame of events. */
 export function eventsFrameBytes(watches: number, eventBytes: number): number {
   return FRAME_OVERHEAD_BYTES + watches * WATCH_ID_BYTES + eventBytes;
 }
 
-/** An event as it travels, encoded once for all who watch its key. */
+/** An event that is encoded once and shared by all watches of its key. */
 export class EncodedEvent {
   readonly modRevision: number;
   readonly wire: Packed;
@@ -58,9 +57,9 @@ export class EncodedEvent {
 }
 
 /**
- * Encodes events that all of `watchIds` are told, ordered by revision and whole transactions, into as few frames of at most
- * `frameBytes` as it takes. An event that is larger by itself goes out alone. With `moreOfRevision`, the last transaction
- * goes on in the next call. More than one watch only to clients that speak VERSION_OF_SHARED_EVENTS.
+ * Encodes events for all of `watchIds` into as few frames of at most `frameBytes` as possible. A larger event gets its
+ * own frame. The events must be whole transactions in revision order, except that `moreOfRevision` continues the last
+ * one in the next call. Several watch ids require a client with VERSION_OF_SHARED_EVENTS.
  */
 export function encodeWatchEvents(
   watchIds: readonly number[],
@@ -93,12 +92,11 @@ export function encodeWatchEvents(
   return frames;
 }
 
-/** Promises that nothing at or below `revision` will follow (F6). */
+/** Encodes a guarantee that no further events at or below `revision` will follow (F6). */
 export function encodeWatchProgress(watchId: number, revision: number): PackedFrame {
   return pack([NODE_FRAME_EVENTS, watchId, revision, [], EVENTS_PROGRESS]);
 }
 
-/** Ends a watch for a reason. */
 export function encodeWatchEnd(watchId: number, refusal: WireRefusal, facts: ReplyFacts = {}): PackedFrame {
   return pack([NODE_FRAME_WATCH_END, watchId, refusalToWire(refusal, facts)]);
 }
@@ -110,7 +108,7 @@ function eventToWire(event: WatchEvent): readonly unknown[] {
   return [PUT, key, value, createRevision, modRevision, version, shownLease(lease), previous];
 }
 
-/** @throws {ProtocolError} `frame` is none of events. */
+/** @throws {ProtocolError} if the frame is malformed. */
 export function watchEventsFromWire(frame: readonly unknown[]): WatchEvents {
   tuple(frame, 5, "a frame of events");
   const revision = count(frame[2], "the revision");

@@ -3,23 +3,23 @@ import { ENTRY_FIELDS } from "../op.js";
 import { COLUMNS } from "./key-value-columns.js";
 import type { KeyValueColumns } from "./key-value-columns.js";
 
-/** The values of so many entries are fetched from memory together. */
+/** The number of entries whose values are prefetched together. */
 const AHEAD = 32;
 const CACHE_LINE_BYTES = 64;
-/** The processor fetches the rest of a longer value by itself, while it is copied. */
+/** The CPU prefetches the rest of a longer value by itself during the copy. */
 const PREFETCHED_BYTES_MAX = 512;
-/** Longer byte strings are copied by the engine, shorter ones in a loop. */
+/** Longer byte strings are copied with a native call, and shorter ones in a loop. */
 const LOOP_BYTES_MAX = 40;
-/** Larger entries are copied faster by the engine. */
+/** For larger entries, a native copy is faster than `writeRun`. */
 const RUN_ENTRY_BYTES_MAX = 512;
-/** V8 would drop the loads of `prefetch` if their results went nowhere. */
+/** A sink for the loads in `prefetch`, which V8 would otherwise optimize away. */
 const PREFETCHED = new Int32Array(1);
-/** `Buffer` is a getter of the global object, which V8 calls each time. */
+/** This is cached because `Buffer` is a getter on the global object, which V8 would call on every access. */
 const { copy } = Buffer.prototype;
 
 /**
- * Writes the entries of a range one behind the other at `from`, each as `keyValueToWire` has it, and returns their end.
- * `target` has room for `WireKeyValues.bytesMax`.
+ * Encodes a range's entries at offset `from`, in the format of `keyValueToWire`, and returns the end offset. `target`
+ * must have room for `WireKeyValues.bytesMax`.
  */
 export function writeColumns(columns: KeyValueColumns, target: Buffer, from: number): number {
   const view = viewOf(target);
@@ -39,7 +39,9 @@ function viewOf(bytes: Buffer): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** The one buffer in which these entries lie, if they are small and do, as those that were read from a table together. */
+/**
+ * Returns the buffer if these entries are small and all in one, as after a read from a table. Otherwise returns null.
+ */
 function commonSource({ numbers, sources }: KeyValueColumns, first: number, end: number): Buffer | null {
   const source = sources[2 * first] as Buffer;
   for (let at = 2 * first + 1; at < 2 * end; at += 1) if (sources[at] !== source) return null;
@@ -47,7 +49,7 @@ function commonSource({ numbers, sources }: KeyValueColumns, first: number, end:
   return spanBytes <= (end - first) * RUN_ENTRY_BYTES_MAX ? source : null;
 }
 
-/** Writes entries that lie in `source`, word by word. A call of the engine's copy would take as long as 500 bytes do here. */
+/** Copies entries from one source word by word, because a native copy call costs as much as copying 500 bytes here. */
 function writeRun(
   numbers: Float64Array,
   first: number,
@@ -69,7 +71,10 @@ function writeRun(
   return at;
 }
 
-/** Copies source[from, to) to `start`, and returns the end of the copy. Floats are the widest words that V8 moves without an object. */
+/**
+ * Copies source[from, to) to `start` and returns the end. Doubles are the widest words that V8 moves without
+ * allocating.
+ */
 function copyWords(source: DataView, from: number, to: number, view: DataView, start: number): number {
   let next = from;
   let at = start;
@@ -78,7 +83,7 @@ function copyWords(source: DataView, from: number, to: number, view: DataView, s
     const b = source.getFloat64(next + 8, true);
     const c = source.getFloat64(next + 16, true);
     const d = source.getFloat64(next + 24, true);
-    // Only a NaN may lose its bits, and it makes the sum one.
+    // Copying as a double can alter only a NaN's bits, and any NaN makes the sum NaN.
     if (Number.isNaN(a + b + (c + d))) {
       for (let i = 0; i < 32; i += 4) view.setInt32(at + i, source.getInt32(next + i, true), true);
       continue;
@@ -93,7 +98,7 @@ function copyWords(source: DataView, from: number, to: number, view: DataView, s
   return at;
 }
 
-/** Values lie where they were written, far apart. The processor waits for these loads all at once, which halves the time of the copies. */
+/** Touches the scattered values so that their cache misses overlap, which halves the time of the copies. */
 function prefetch({ numbers, sources }: KeyValueColumns, first: number, end: number): void {
   let seen = 0;
   for (let entry = first; entry < end; entry += 1) {
@@ -134,7 +139,7 @@ function writeFacts(numbers: Float64Array, column: number, view: DataView, from:
   return writeNumber(view, at, shownLease(numbers[column + 7] as number));
 }
 
-/** What comes out of a `Float64Array` is a floating-point number to V8, and so would be every offset that is computed from it. */
+/** Converts to an integer. V8 would otherwise use floating point for every offset derived from a Float64Array. */
 function placeIn(numbers: Float64Array, column: number): number {
   return (numbers[column] as number) | 0;
 }
@@ -155,7 +160,7 @@ function writeNumber(view: DataView, at: number, value: number): number {
   return at + 1;
 }
 
-/** Writes a number in 1, 2 or 4 bytes, behind `token` or one of the two that follow it. */
+/** Writes `token`, `token + 1` or `token + 2`, followed by the value in 1, 2 or 4 bytes respectively. */
 function writeSized(view: DataView, at: number, token: number, value: number): number {
   if (value < 0x1_00) {
     view.setUint16(at, (token << 8) | value);

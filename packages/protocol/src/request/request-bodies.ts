@@ -33,9 +33,9 @@ import {
   wantRange,
 } from "../transaction/transaction-decode.js";
 
-/** How many fields a request with an operation has, number, operation and deadline included. By operation. */
+/** The number of fields in a request, including id, operation and deadline. The index is the operation code. */
 export const FIELDS: readonly (number | undefined)[] = [
-  undefined, // no operation is 0
+  undefined, // 0 is not an operation
   7, // put
   6, // get
   6, // delete
@@ -71,12 +71,12 @@ export const FIELDS: readonly (number | undefined)[] = [
   4, // authQuery
 ];
 
-/** These may have one more field than FIELDS says. */
+/** These operations may have one more field than FIELDS specifies. */
 export function takesExtra(op: unknown): boolean {
   return op === Op.put || op === Op.leaseGrant;
 }
 
-/** So many revisions are left above it that they stay safe integers. */
+/** This leaves enough room for later revisions to remain safe integers. */
 const RAISED_REVISION_MAX = 2 ** 52;
 const LEASE_BYTES = 8;
 
@@ -86,10 +86,7 @@ interface Head {
   readonly deadlineMs: number;
 }
 
-/**
- * Reads what is behind the first three fields. `fields` are as many as FIELDS says.
- * @throws {RequestFault}
- */
+/** Decodes the fields after the request header. The caller has checked their number. @throws {RequestFault} */
 export function toBody(
   { requestId, op, deadlineMs }: Head,
   fields: readonly unknown[],
@@ -254,7 +251,7 @@ function wantConsistency(value: unknown): boolean {
   throw new RequestFault(`the consistency is ${describe(value)}: 0 (linearizable) or 1 (serializable)`);
 }
 
-/** A list whose elements count as operations. */
+/** Decodes a list whose elements count toward the frame's operation limit. */
 function countedList(
   value: unknown,
   name: "leases" | "routes",

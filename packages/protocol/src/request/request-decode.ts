@@ -9,21 +9,21 @@ import { FIELDS, takesExtra, toBody } from "./request-bodies.js";
 import { RequestFault } from "./request-fault.js";
 import type { ClientFrame, ClientRequest, RefusedRequest, SessionPlace } from "./request.js";
 
-/** The three of the frame, and the two of a session's place. */
+/** A frame has three fields, and its session header has two. */
 const FRAME_VALUES = 5;
-/** Of a request, or of an operation in one: itself, and its fields. */
+/** The maximum number of values per request or nested operation: the array itself plus its fields. */
 const OPERATION_VALUES_MAX = 1 + Math.max(...FIELDS.map((fields) => fields ?? 0));
 
 /**
- * Decodes and judges one frame from a client (C6, C7). What is wrong with one request alone comes back in
- * `refused`, to be answered; the others stand.
- * @throws {ProtocolError} the frame itself cannot be trusted: the connection must be cut with CLOSE_PROTOCOL_ERROR.
+ * Decodes and validates one frame from a client (C6, C7). An invalid request is returned in `refused` so that it can be
+ * answered, and does not affect the other requests.
+ * @throws {ProtocolError} if the frame itself is malformed. Close the connection with CLOSE_PROTOCOL_ERROR.
  */
 export function decodeClientFrame(bytes: Buffer, limits: Limits): ClientFrame {
   if (bytes.length > limits.frameBytes) {
     throw new ProtocolError(`a frame of ${bytes.length} bytes: ${limits.frameBytes} are allowed`);
   }
-  // So that one small frame cannot ask for more work than its requests would (C5).
+  // Nested operations count too, so that a small frame cannot demand unbounded work (C5).
   const operations = { left: Math.max(limits.frameRequests, limits.operationsInTxn + 1) };
   const frame = unpackArray(bytes, FRAME_VALUES + operations.left * OPERATION_VALUES_MAX);
   if (frame.length !== 3 || frame[0] !== CLIENT_FRAME_REQUESTS) {
@@ -44,7 +44,7 @@ export function decodeClientFrame(bytes: Buffer, limits: Limits): ClientFrame {
     if (!Array.isArray(item)) throw new ProtocolError(`a request is ${describe(item)}: an array is wanted`);
     const fields = item as readonly unknown[];
     const requestId = fields[0];
-    // Without a number there is nobody to answer, so the whole connection has to go.
+    // A request without an id cannot be answered, so the connection must be closed.
     if (!isCount(requestId) || requestId === 0) {
       throw new ProtocolError(
         `a request's number is ${describe(requestId)}: a whole number from 1 is wanted`,

@@ -23,7 +23,7 @@ import {
   txnToWire,
 } from "../transaction/transaction-encode.js";
 
-/** A request in the form that travels: its number, its operation, its deadline, and what the operation needs. */
+/** A request in wire form. */
 export type WireRequest = [id: number, op: Op, deadlineMs: number, ...fields: unknown[]];
 
 export function putRequest(
@@ -40,7 +40,7 @@ export function putRequest(
   return [id, Op.put, deadlineMs, key, value, lease, flags, putExtraToWire(extra)];
 }
 
-/** @param ttlMs counts only if the increment creates the key; 0: none. */
+/** @param ttlMs the TTL to use if the increment creates the key, or 0. */
 export function incrementRequest(
   id: number,
   deadlineMs: number,
@@ -118,7 +118,7 @@ export function rangeRequest(
   ];
 }
 
-/** @param predecessor the number of the write in this session that must come before; 0: none. */
+/** @param predecessor the id of the session's write that must be applied first, or 0. */
 export function txnRequest(id: number, deadlineMs: number, txn: Txn, predecessor = 0): WireRequest {
   return [id, Op.txn, deadlineMs, predecessor, ...txnToWire(txn)];
 }
@@ -164,7 +164,7 @@ export function sessionOpenRequest(id: number, deadlineMs: number, ttlMs: number
   return [id, Op.sessionOpen, deadlineMs, ttlMs];
 }
 
-/** Of the frame's session, as `sessionKeepAliveRequest`. */
+/** Closes the session that the enclosing frame names. */
 export function sessionCloseRequest(id: number, deadlineMs: number): WireRequest {
   return [id, Op.sessionClose, deadlineMs];
 }
@@ -209,7 +209,7 @@ export function watchCancelRequest(id: number, deadlineMs: number, watchId: numb
   return [id, Op.watchCancel, deadlineMs, watchId];
 }
 
-/** Whether a node must speak VERSION_OF_STREAMS to understand a request. */
+/** Returns whether the request needs a node with VERSION_OF_STREAMS or later. */
 export function needsVersion3(request: WireRequest): boolean {
   const op = request[1];
   if (op === Op.put) return request.length > 7;
@@ -217,20 +217,20 @@ export function needsVersion3(request: WireRequest): boolean {
   return op === Op.leaseGrant ? request.length > 4 : op >= Op.increment;
 }
 
-/** Of the overhead that `requestBytes` counts a request seldom takes these. */
+/** The part of the overhead in `requestBytes` that a request rarely uses. */
 const SPARE_BYTES = REQUEST_OVERHEAD_BYTES - 32;
 
-/** An upper bound of what a request takes in a frame, in bytes. */
+/** Returns an upper bound on a request's encoded size. */
 export function requestBytes(request: WireRequest): number {
   const key = request[3];
-  // An append without a fence has its name and its records where a put has key and value.
+  // An append without a fence has its name and records in the same fields as a put's key and value.
   if (request[1] === Op.put || (request[1] === Op.append && request[6] === null))
     return (key as Uint8Array).length + (request[4] as Uint8Array).length + REQUEST_OVERHEAD_BYTES;
   if (request[1] === Op.get) return (key as Uint8Array).length + REQUEST_OVERHEAD_BYTES;
   return packedBytesMax(request) + REQUEST_OVERHEAD_BYTES;
 }
 
-/** What a request counts for in the limit `frameRequests`: itself, and the operations in it. */
+/** Returns how much a request counts toward `frameRequests`: one for itself plus its operations. */
 export function requestWeight(request: WireRequest): number {
   switch (request[1]) {
     case Op.txn:
@@ -244,7 +244,7 @@ export function requestWeight(request: WireRequest): number {
   }
 }
 
-/** Encodes one frame. Writes in it belong to `session`, or to none. `expectedBytes`: of them all, see `requestBytes`. */
+/** Encodes one frame, whose writes belong to `session` if set. `expectedBytes` is the sum of `requestBytes`. */
 export function encodeRequests(
   requests: readonly WireRequest[],
   session: SessionPlace | null = null,

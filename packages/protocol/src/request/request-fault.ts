@@ -1,13 +1,13 @@
 import { describe, isCount } from "../wire/values.js";
 
-/** One request is wrong, and is to be refused by itself. Thrown and caught within the decoder. */
+/** Rejects one invalid request without failing its frame. It is thrown and caught inside the decoder. */
 export class RequestFault extends Error {
   override readonly name = "RequestFault";
   readonly code: "INVALID_ARGUMENT" | "TOO_LARGE";
   readonly limit: number | null;
 
   constructor(message: string, tooLarge: { readonly limit: number } | null = null) {
-    // Nobody is told where it was thrown, and to find that out takes three times as long as all the rest (C5).
+    // The stack trace is never used, and capturing it would take three times as long as everything else (C5).
     const { stackTraceLimit } = Error;
     Error.stackTraceLimit = 0;
     super(message);
@@ -17,7 +17,7 @@ export class RequestFault extends Error {
   }
 }
 
-/** One sentence for both sides, with the knob of the nodes: a client refuses with it before it sends. */
+/** The client and the node use this same message, which names the node's flag. */
 export function tooLargeMessage(what: "key" | "value", bytes: number, limit: number): string {
   return `the ${what} has ${bytes} bytes, the cluster takes ${limit} (--max-${what}-bytes)`;
 }
@@ -34,7 +34,7 @@ export function wantCount(value: unknown, name: string, max = Number.MAX_SAFE_IN
   throw new RequestFault(`${name} is ${describe(value)}: a whole number from 0 to ${upTo} is wanted`);
 }
 
-/** A number that names something, so never 0. */
+/** Like `wantCount`, but rejects 0, which is never a valid id. */
 export function wantId(value: unknown, name: string, max = Number.MAX_SAFE_INTEGER): number {
   if (value !== 0) return wantCount(value, name, max);
   throw new RequestFault(`${name} is 0: a whole number from 1 is wanted`);

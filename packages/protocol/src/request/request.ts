@@ -15,20 +15,20 @@ import type { Op } from "../op.js";
 
 interface RequestFields {
   /**
-   * From 1, counting up, never used twice in a client's life: a request that is sent again, over whichever
-   * connection, keeps it. Within a session it names a write for good (F3). The reply carries it back.
+   * An increasing id, starting at 1, that a client never reuses for another request. A resent write keeps its id on any
+   * connection, and the session deduplicates by it (F3). The reply echoes the id.
    */
   readonly requestId: number;
-  /** Milliseconds that the client will still wait, counted from the arrival; 0 when it did not say. */
+  /** How long the client will wait, counted from the request's arrival, or 0 if unspecified. */
   readonly deadlineMs: number;
 }
 
-/** Bytes in requests are views of the frame. Who keeps them copies them (J). */
+/** Byte strings in all decoded requests are views into the frame, so copy any that you retain (J). */
 export interface PutRequest extends RequestFields {
   readonly op: typeof Op.put;
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** 0: none. */
+  /** The lease to attach the key to, or 0. */
   readonly lease: number;
   readonly wantPrevious: boolean;
   readonly extra?: PutExtra;
@@ -36,9 +36,9 @@ export interface PutRequest extends RequestFields {
 export interface GetRequest extends RequestFields {
   readonly op: typeof Op.get;
   readonly key: Uint8Array;
-  /** False asks for the node's own state, which may be stale. */
+  /** If false, the node answers from its local state, which may be stale. */
   readonly linearizable: boolean;
-  /** 0: the latest. */
+  /** The revision to read, or 0 for the latest. */
   readonly revision: number;
 }
 export interface DeleteRequest extends RequestFields {
@@ -49,17 +49,17 @@ export interface DeleteRequest extends RequestFields {
 export interface RangeRequest extends RequestFields, RangeSelection {
   readonly op: typeof Op.range;
   readonly linearizable: boolean;
-  /** 0: the latest. */
+  /** The revision to read, or 0 for the latest. */
   readonly revision: number;
 }
 export interface TxnRequest extends RequestFields, Txn {
   readonly op: typeof Op.txn;
-  /** The number of the write in this session that must be carried out before; 0: none. */
+  /** The id of the session's write that must be applied first, or 0. */
   readonly predecessor: number;
 }
 export interface LeaseGrantRequest extends RequestFields {
   readonly op: typeof Op.leaseGrant;
-  /** The id that the client chose, of 64 bits with a sign, and not 0. */
+  /** A client-chosen lease id, which is a non-zero signed 64-bit integer. */
   readonly id?: bigint;
   readonly ttlMs: number;
 }
@@ -83,7 +83,7 @@ export interface SessionOpenRequest extends RequestFields {
   readonly op: typeof Op.sessionOpen;
   readonly ttlMs: number;
 }
-/** Of the frame's session, as the next. */
+/** This request and `SessionKeepAliveRequest` apply to the session that their frame names. */
 export interface SessionCloseRequest extends RequestFields {
   readonly op: typeof Op.sessionClose;
 }
@@ -92,7 +92,7 @@ export interface SessionKeepAliveRequest extends RequestFields {
 }
 export interface CompactRequest extends RequestFields {
   readonly op: typeof Op.compact;
-  /** The oldest revision that is to stay readable. */
+  /** The oldest revision that must stay readable. */
   readonly revision: number;
 }
 export interface CatalogRequest extends RequestFields {
@@ -106,15 +106,15 @@ export interface CatalogChangeRequest extends RequestFields {
 }
 export interface WatchRequest extends RequestFields {
   readonly op: typeof Op.watch;
-  /** Chosen by the client; names the watch on this connection. */
+  /** A client-chosen id that identifies the watch on this connection. */
   readonly watchId: number;
   readonly range: KeyRange;
-  /** The first revision whose events are wanted; 0: what comes from now on. */
+  /** The first revision to report, or 0 for future changes only. */
   readonly fromRevision: number;
   readonly wantPrevious: boolean;
   readonly noPut: boolean;
   readonly noDelete: boolean;
-  /** Whether progress marks are wanted. */
+  /** Whether to send progress notifications. */
   readonly progress: boolean;
 }
 export interface WatchCancelRequest extends RequestFields {
@@ -124,7 +124,7 @@ export interface WatchCancelRequest extends RequestFields {
 
 export interface MemberListRequest extends RequestFields {
   readonly op: typeof Op.memberList;
-  /** False asks for what the node knows by itself, which may be stale. */
+  /** If false, the node answers from its local state, which may be stale. */
   readonly linearizable: boolean;
 }
 export interface MemberChangeRequest extends RequestFields {
@@ -133,7 +133,7 @@ export interface MemberChangeRequest extends RequestFields {
 }
 export interface LeaderTransferRequest extends RequestFields {
   readonly op: typeof Op.leaderTransfer;
-  /** The name of the member that is to lead; null leaves the choice to the leader. */
+  /** The name of the new leader, or null to let the current leader choose. */
   readonly to: string | null;
 }
 export interface LeaderLeasesShowRequest extends RequestFields {
@@ -141,7 +141,7 @@ export interface LeaderLeasesShowRequest extends RequestFields {
 }
 export interface LeaderLeasesSetRequest extends RequestFields {
   readonly op: typeof Op.leaderLeasesSet;
-  /** Null switches leases off. */
+  /** Null turns leases off. */
   readonly marginPercent: number | null;
 }
 
@@ -152,7 +152,7 @@ export interface IncrementRequest extends RequestFields {
 export interface AppendRequest extends RequestFields {
   readonly op: typeof Op.append;
   readonly append: TxnAppend;
-  /** As that of a transaction. */
+  /** See `TxnRequest.predecessor`. */
   readonly predecessor: number;
 }
 export interface StreamChangeRequest extends RequestFields {
@@ -169,22 +169,22 @@ export interface StreamInfoRequest extends RequestFields {
 export interface StreamListRequest extends RequestFields {
   readonly op: typeof Op.streamList;
   readonly prefix: Uint8Array;
-  /** The last name of the page before. */
+  /** The last name of the previous page. */
   readonly after: Uint8Array | null;
-  /** 0: as many as a reply takes. */
+  /** The maximum number of streams, or 0 for as many as fit in a reply. */
   readonly limit: number;
   readonly linearizable: boolean;
 }
 export interface RevisionRaiseRequest extends RequestFields {
   readonly op: typeof Op.revisionRaise;
-  /** The revision is at least this afterwards. */
+  /** The minimum revision that the store has afterwards. */
   readonly revision: number;
-  /** Whether everything below it counts as compacted. */
+  /** Whether to compact all earlier revisions. */
   readonly compact: boolean;
 }
 export interface ExpiryListRequest extends RequestFields {
   readonly op: typeof Op.expiryList;
-  /** What the page before gave as `next`. */
+  /** The `next` cursor of the previous page. */
   readonly after: Uint8Array | null;
 }
 
@@ -221,24 +221,24 @@ export type ClientRequest =
   | LeaderLeasesShowRequest
   | LeaderLeasesSetRequest;
 
-/** One request that the node must refuse, while the rest of its frame stands. */
+/** An invalid request that the node must reject. The rest of its frame is unaffected. */
 export interface RefusedRequest {
   readonly requestId: number;
   readonly code: "INVALID_ARGUMENT" | "TOO_LARGE";
   readonly message: string;
-  /** With TOO_LARGE: the limit, in bytes or operations as the message says. */
+  /** For TOO_LARGE, the limit, in the unit that the message names. */
   readonly limit: number | null;
 }
 
-/** Where the writes of a frame belong. */
+/** The session header of a frame. */
 export interface SessionPlace {
   readonly session: number;
-  /** Every write of the session with a lower number was answered: their results may be forgotten (F3). */
+  /** All the session's writes with a lower id have been answered, so their results may be discarded (F3). */
   readonly answeredBelow: number;
 }
 
 export interface ClientFrame {
-  /** Null: the requests belong to no session, and their writes are not deduplicated. */
+  /** If null, the requests have no session and their writes are not deduplicated. */
   readonly session: SessionPlace | null;
   readonly requests: readonly ClientRequest[];
   readonly refused: readonly RefusedRequest[];

@@ -1,12 +1,12 @@
-// The records of one append are one value, a chunk; docs/internals/command-format.md has its bytes.
+// The records of one append are stored as one value, called a chunk. docs/internals/command-format.md has the layout.
 import { ProtocolError } from "../errors.js";
 import type { KeyRange } from "../model.js";
 
-/** Format, count, timestamp, and the stream's bytes and chunks before this one. The records follow. */
+/** The header holds the format, record count, timestamp, and the stream's byte and chunk totals before this chunk. */
 export const CHUNK_HEAD_BYTES = 23;
 const CHUNK_FORMAT = 1;
 const SEQ_DIGITS = 16;
-/** What a chunk's key has beside the stream's name. */
+/** The length of a chunk key's suffix after the stream name. */
 export const CHUNK_KEY_BYTES = 1 + SEQ_DIGITS;
 
 export interface StreamRecordBytes {
@@ -16,11 +16,11 @@ export interface StreamRecordBytes {
 
 export interface ChunkHead {
   readonly count: number;
-  /** Of all its records. */
+  /** The timestamp that all records in the chunk share. */
   readonly timestampMs: number;
 }
 
-/** The key of the chunk whose first record has the number `seq`. */
+/** Returns the key of the chunk that starts at sequence number `seq`. */
 export function chunkKey(name: Uint8Array, seq: number): Buffer {
   const key = Buffer.allocUnsafe(name.length + CHUNK_KEY_BYTES);
   key.set(name);
@@ -34,7 +34,7 @@ export function chunkRange(name: Uint8Array): KeyRange {
   return { start: Buffer.concat([name, Uint8Array.of(0)]), end: Buffer.concat([name, Uint8Array.of(1)]) };
 }
 
-/** Null if the key has not the shape of a chunk's. The name is a view. */
+/** Returns null if the key is not in the form of a chunk key. The returned name is a view into `key`. */
 export function parseChunkKey(key: Uint8Array): { readonly name: Uint8Array; readonly seq: number } | null {
   const nameBytes = key.length - CHUNK_KEY_BYTES;
   if (nameBytes < 1 || key[nameBytes] !== 0 || key.indexOf(0) !== nameBytes) return null;
@@ -47,14 +47,14 @@ export function parseChunkKey(key: Uint8Array): { readonly name: Uint8Array; rea
   return { name: key.subarray(0, nameBytes), seq };
 }
 
-/** What a record takes when it is encoded. */
+/** Returns a record's encoded size. */
 export function recordBytes({ body, headers }: StreamRecordBytes): number {
   let bytes = varintBytes(headers.length) + blobBytes(body);
   for (const [name, value] of headers) bytes += blobBytes(name) + blobBytes(value);
   return bytes;
 }
 
-/** Records stand end to end, so two results may be joined. */
+/** Encodes records back to back, so the results of two calls can be concatenated. */
 export function encodeRecords(records: readonly StreamRecordBytes[]): Buffer {
   let size = 0;
   for (const record of records) size += recordBytes(record);
@@ -68,17 +68,14 @@ export function encodeRecords(records: readonly StreamRecordBytes[]): Buffer {
   return bytes;
 }
 
-/** @throws {ProtocolError} the value is no chunk. */
+/** @throws {ProtocolError} if the value is not a chunk. */
 export function chunkHead(value: Uint8Array): ChunkHead {
   if (value.length < CHUNK_HEAD_BYTES || value[0] !== CHUNK_FORMAT)
     throw new ProtocolError(`a value of ${value.length} bytes is no chunk of format ${CHUNK_FORMAT}`);
   return { count: littleEndian(value, 1, 4), timestampMs: littleEndian(value, 5, 6) };
 }
 
-/**
- * Bodies and headers are views of `value`.
- * @throws {ProtocolError} the value is no chunk.
- */
+/** The returned bodies and headers are views into `value`. @throws {ProtocolError} if the value is not a chunk. */
 export function decodeChunk(value: Uint8Array): {
   readonly timestampMs: number;
   readonly records: StreamRecordBytes[];
@@ -98,7 +95,7 @@ export function decodeChunk(value: Uint8Array): {
   return { timestampMs, records };
 }
 
-/** Counts encoded records, and the headers of the one that has most; null if the last record is cut short. */
+/** Returns the record count and the largest header count of any record, or null if the last record is truncated. */
 export function measureRecords(
   bytes: Uint8Array,
 ): { readonly count: number; readonly headers: number } | null {
@@ -114,7 +111,7 @@ export function measureRecords(
   return reader.at === bytes.length ? { count, headers } : null;
 }
 
-/** After anything that is cut short or too long for a length, `at` stands behind the end. */
+/** On truncated data or an overlong varint, the reader does not throw but moves `at` past the end. */
 class RecordReader {
   readonly #bytes: Uint8Array;
   at: number;

@@ -1,4 +1,4 @@
-// Replies about streams, in both directions.
+// Encodes and decodes the replies about streams.
 import type { StreamInfo } from "../model.js";
 import { Op } from "../op.js";
 import { bytes, list } from "../reply/key-value.js";
@@ -6,7 +6,7 @@ import type { Appended, Reply } from "../reply/reply.js";
 import type { WireReply } from "../reply/reply-encode.js";
 import { boolean, count, tuple } from "../wire/values.js";
 
-/** They follow name, fence and requireFence. */
+/** The numeric fields of a stream in wire order. They follow name, fence and requireFence. */
 const NUMBERS = [
   "id",
   "first",
@@ -48,7 +48,7 @@ export function streamListReply(
   return [requestId, Op.streamList, revision, more, streams.map(infoToWire)];
 }
 
-/** Reads the three fields from `at` on. */
+/** Decodes three fields, starting at field `at`. */
 export function appendedFromWire(fields: readonly unknown[], at: number): Appended {
   return {
     first: count(fields[at], "the first number"),

@@ -1,4 +1,4 @@
-// Requests about streams, in both directions.
+// Encodes and decodes the requests about streams.
 import { measureRecords } from "./chunk.js";
 import { FENCE_BYTES_MAX, STREAM_NAME_BYTES_MAX, appendLimitsOf } from "../limits.js";
 import type { Limits } from "../limits.js";
@@ -11,10 +11,10 @@ import { describe } from "../wire/values.js";
 
 const CHANGES = { create: 1, fence: 2, trim: 3, delete: 4 } as const;
 const LIMIT_SETTINGS = ["keepMs", "keepBytes", "keepRecords", "deleteEmptyMs"] as const;
-/** Numbers have 16 digits in keys and stay safe integers, however long the stream is written. */
+/** This keeps sequence numbers within 16 digits and the safe integers, however long the stream grows. */
 const START_SEQ_MAX = 2 ** 52;
 
-/** @param predecessor the number of the write in this session that must come before; 0: none. */
+/** @param predecessor the id of the session's write that must be applied first, or 0. */
 export function appendRequest(
   id: number,
   deadlineMs: number,
@@ -76,8 +76,7 @@ export function streamListRequest(
 const NO_FENCE = Buffer.alloc(0);
 
 /**
- * Reads the five fields from `at` on. This is the one place at which a node looks at each record.
- * @throws {RequestFault}
+ * Decodes five fields, starting at `at`. Nowhere else does a node scan the individual records. @throws {RequestFault}
  */
 export function wantAppend(fields: readonly unknown[], at: number, limits: Limits): TxnAppend {
   const matchSeq = fields[at + 2];

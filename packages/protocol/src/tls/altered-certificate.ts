@@ -1,13 +1,13 @@
 import { X509Certificate } from "node:crypto";
 
-/** The object identifiers of MD2, MD5 and SHA-1 with RSA. Old roots have them, and some builds of OpenSSL verify none. */
+/** The OIDs of MD2, MD5 and SHA-1 with RSA. Old roots use them, and some OpenSSL builds cannot verify them. */
 const OLD_SIGNATURES = ["02", "04", "05"].map((last) => Buffer.from(`06092a864886f70d0101${last}`, "hex"));
-/** The tag of a certificate's version, which the first version leaves out (RFC 5280, 4.1). */
+/** The tag of the version field, which version 1 certificates omit (RFC 5280, §4.1). */
 const VERSION_TAG = 0xa0;
 
 /**
- * A CA with a changed letter may still be read, and vouches for nobody. Its signature tells, where it is a root or its issuer is
- * among `all`. False where nothing can be proved.
+ * Detects a corrupted CA certificate, which may still parse but would verify nothing. The signature reveals this if the
+ * certificate is a root or its issuer is in `all`. Returns false if corruption cannot be proved.
  */
 export function isAltered(certificate: X509Certificate, all: readonly X509Certificate[]): boolean {
   if (!certificate.ca || OLD_SIGNATURES.some((old) => certificate.raw.includes(old))) return false;
@@ -16,7 +16,7 @@ export function isAltered(certificate: X509Certificate, all: readonly X509Certif
   return !issuers.some((issuer) => certificate.verify(issuer.publicKey));
 }
 
-/** A root has its name twice. With one of them changed it looks like another CA's, but its own key signed it as it was. */
+/** Detects a root whose issuer or subject is corrupted: its signature verifies once the two names are equal again. */
 function wasRoot({ publicKey, raw }: X509Certificate): boolean {
   const [signed = raw] = partsOf(raw);
   const fields = partsOf(signed);
@@ -29,7 +29,7 @@ function wasRoot({ publicKey, raw }: X509Certificate): boolean {
   });
 }
 
-/** The values in a sequence of DER that OpenSSL has read already, each with its tag and length. */
+/** Splits a DER sequence that OpenSSL has already validated. Each part includes its tag and length. */
 function partsOf(sequence: Buffer): readonly Buffer[] {
   const parts: Buffer[] = [];
   for (let at = extentOf(sequence, 0).content; at < sequence.length;) {
@@ -40,7 +40,7 @@ function partsOf(sequence: Buffer): readonly Buffer[] {
   return parts;
 }
 
-/** A length below 128 is one byte; else that byte says how many follow. */
+/** In DER, a length below 128 takes one byte. Otherwise that byte gives the number of length bytes that follow. */
 function extentOf(der: Buffer, at: number): { readonly content: number; readonly end: number } {
   const first = der[at + 1] ?? 0;
   const content = at + 2 + (first < 0x80 ? 0 : first - 0x80);

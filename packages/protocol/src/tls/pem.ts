@@ -2,27 +2,27 @@ import { X509Certificate } from "node:crypto";
 import { isAltered } from "./altered-certificate.js";
 
 const MARK = /^-----(BEGIN|END) ([A-Z0-9][A-Z0-9 #.]*)-----$/;
-/** What is left of a mark that was joined to another line, cut, or given other dashes by a word processor. */
+/** Matches a BEGIN or END marker that was joined to another line, truncated, or given different dashes by an editor. */
 const DAMAGED_MARK = /-----(?:BEGIN|END)|(?:BEGIN|END) (?:[A-Z0-9]+ )?CERTIFICATE/;
 const JOINED_MARK = /-----END [A-Z0-9 ]+-----.*-----BEGIN /;
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
-/** A whole line of a certificate. A fingerprint in hex is as long, and is a comment. */
+/** A full line of a certificate's base64. A hex fingerprint has the same length, but counts as a comment. */
 const LINE_OF_BODY = /^(?![0-9A-Fa-f]+$)[A-Za-z0-9+/]{64}$/;
-/** The names under which OpenSSL reads a certificate. */
+/** The PEM labels that OpenSSL reads as certificates. */
 const CERTIFICATE_LABELS = new Set(["CERTIFICATE", "X509 CERTIFICATE", "TRUSTED CERTIFICATE"]);
-/** These hold certificates in a form that TLS does not read. */
+/** The labels of containers that hold certificates in a form that TLS cannot use. */
 const CONTAINER_LABELS = new Set(["PKCS7", "PKCS #7 SIGNED DATA", "CMS"]);
 
-/** Certificates in PEM cannot be used as a whole. The message names the line, where there is one to name. */
+/** A PEM file is damaged or unusable. The message names the line if possible. */
 export class PemError extends Error {
   override readonly name = "PemError";
   readonly code = "BAD_PEM";
 }
 
-/** What stands between two marks. */
+/** The text between a BEGIN and an END marker. */
 interface Block {
   readonly label: string;
-  /** The line of its first mark, counted from 1. */
+  /** The 1-based line number of the BEGIN marker. */
   readonly line: number;
   readonly body: string[];
 }
@@ -34,14 +34,13 @@ interface Found {
 }
 
 /**
- * Reads a file of CAs or a certificate with its chain. Node.js stops at the first certificate that it cannot read, passes over one
- * whose mark is not alone on its line, and tells of neither. So each is read here, and TLS is given what was read.
- * Comments, keys, indentation, byte-order marks and any kind of line end do not count.
- * @returns the certificates in their order, as plain PEM.
- * @throws {PemError} one of them is damaged, or there is none.
+ * Validates a CA bundle or certificate chain, and returns its certificates in order as clean PEM. Node.js silently
+ * stops at the first unreadable certificate, and skips one whose marker is not alone on its line, so each is parsed
+ * here first. Comments, keys, indentation, byte-order marks and the style of line endings are ignored.
+ * @throws {PemError} if a certificate is damaged or there is none.
  */
 export function wholeCertificates(file: Uint8Array): Buffer {
-  // A program that writes a C string whole leaves a NUL behind the last certificate.
+  // A program that writes out a whole C string leaves a NUL after the last certificate.
   const text = Buffer.from(file)
     .toString("utf8")
     .replace(/(?<=-----\s*)\0$/, "");
@@ -63,7 +62,7 @@ function damaged(line: number, what: string): PemError {
 function blocksOf(text: string): readonly Block[] {
   const blocks: Block[] = [];
   let open: Block | null = null;
-  // `trim` takes a byte-order mark too, which `cat` leaves in the middle of a file.
+  // `trim` also removes a byte-order mark, which `cat` can leave in the middle of a file.
   const lines = text.split(/\r*\n|\r/).map((line) => line.trim());
   for (const [index, content] of lines.entries()) {
     const line = index + 1;
@@ -97,7 +96,7 @@ function faultInside(content: string, { label }: Block): string | null {
   return faultOfMark(content) ?? (isSound ? null : "is in a certificate, and is no base64");
 }
 
-/** Any text may stand between certificates (RFC 7468, 2), but for what is left of one. */
+/** Any text is allowed between certificates (RFC 7468, §2), except the remains of a damaged certificate. */
 function faultBetween(content: string, isLast: boolean): string | null {
   if (content.includes("\0")) return "is no text: a certificate in DER or UTF-16 must be made PEM first";
   if (content.startsWith("#")) return null;
@@ -112,12 +111,12 @@ function certificateOf({ body, label, line }: Block): Found {
   let certificate: X509Certificate;
   try {
     certificate = new X509Certificate(pem);
-    // The key is decoded only when it is asked for.
+    // The key is decoded lazily, so it must be accessed to be checked.
     void certificate.publicKey;
   } catch {
     throw damaged(line, "begins a certificate that cannot be read: a part of it is missing or changed");
   }
-  // A trusted certificate has its uses behind it.
+  // A TRUSTED CERTIFICATE has trust settings after the certificate itself.
   const hasMore = Buffer.byteLength(base64, "base64") > certificate.raw.length;
   if (!BASE64.test(base64) || (hasMore && label !== "TRUSTED CERTIFICATE"))
     throw damaged(line, "begins a certificate behind which there is more before its END");

@@ -1,26 +1,23 @@
-/** How the reason phrase of the 403 begins that those get who have shown no certificate of the CA; behind it stands why. */
+/** The prefix of the 403 reason phrase for a client without a valid certificate. The explanation follows it. */
 export const CERTIFICATE_REFUSED = "Certificate Refused: ";
 
-/** Why TLS with another process does not come about, as far as the one that dials can know. */
+/** The reason why a TLS connection failed, as seen by the dialing side. */
 export interface TlsFault {
-  /**
-   * `untrusted`: the other one's certificate is not taken here; `refused`: this one's is not taken there; `plain`: the other one speaks
-   * no TLS.
-   */
+  /** `untrusted`: we reject the peer's certificate. `refused`: the peer rejects ours. `plain`: the peer has no TLS. */
   readonly kind: "untrusted" | "refused" | "plain";
-  /** What is wrong with the certificate; empty where it is not about one. */
+  /** The problem with the certificate, or an empty string for `plain`. */
   readonly why: string;
 }
 
-/** Codes of Node.js for a certificate that does not hold, by OpenSSL's word or for its names. */
+/** The Node.js error codes for a certificate that fails OpenSSL's verification or the host name check. */
 const UNTRUSTED =
   /^(?:UNABLE_TO_|CERT_|CRL_|SELF_SIGNED_|DEPTH_ZERO_|INVALID_(?:CA|PURPOSE)$|PATH_LENGTH_|ERR_TLS_CERT_)/;
-/** The other end's word: `tlsv13 alert certificate required`, `tlsv1 alert unknown ca`, `sslv3 alert bad certificate`. */
+/** The peer's alerts: `tlsv13 alert certificate required`, `tlsv1 alert unknown ca`, `sslv3 alert bad certificate`. */
 const REFUSED = / alert ((?:[a-z]+ )*(?:certificate|unknown ca)(?: [a-z]+)*)/i;
-/** What OpenSSL makes of bytes that are no TLS. The code is that of the write which found out (EPROTO), or a name for this. */
+/** OpenSSL's messages for data that is not TLS. The error code varies (it may be just EPROTO), so it is not used. */
 const PLAIN = /wrong version number|packet length too long/i;
 
-/** Null when the error is about something else. */
+/** Classifies a socket error. Returns null if it is unrelated to TLS. */
 export function tlsFaultOf(error: Error): TlsFault | null {
   const { code } = error as { readonly code?: unknown };
   if (typeof code === "string" && UNTRUSTED.test(code))
@@ -30,15 +27,15 @@ export function tlsFaultOf(error: Error): TlsFault | null {
   return PLAIN.test(error.message) ? { kind: "plain", why: "" } : null;
 }
 
-/** The same of what was answered over HTTP; null when the answer is about something else. */
+/** Classifies an HTTP response. Returns null if it is unrelated to TLS. */
 export function tlsFaultOfAnswer(status: number, reason: string): TlsFault | null {
   const isRefusal = status === 403 && reason.startsWith(CERTIFICATE_REFUSED);
   return isRefusal ? { kind: "refused", why: reason.slice(CERTIFICATE_REFUSED.length) } : null;
 }
 
 /**
- * Whether the other end closed the connection without an answer to what it was asked over HTTP. One that speaks TLS only does so to whoever does
- * not; but so does one that goes down in that moment.
+ * Returns whether the peer closed the connection without answering an HTTP request. A TLS-only server does this to a
+ * plaintext client, but so does a server that is shutting down.
  */
 export function isHangUp(error: Error): boolean {
   return error.message === "socket hang up";

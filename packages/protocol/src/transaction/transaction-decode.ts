@@ -15,8 +15,8 @@ export function wantKey(value: unknown, limits: Limits): Buffer {
 }
 
 /**
- * Reads a range from its two fields: nil for the one key, true for no upper bound, else the exclusive end. What follows the longest key at once is one byte
- * longer, and a range may begin or end there: so does the next page of one.
+ * Decodes a range. `end` is nil for a single key, true for no upper bound, or the exclusive end. A bound may be one
+ * byte longer than the longest key, because the next page of a range starts at the last key plus a zero byte.
  */
 export function wantRange(start: unknown, end: unknown, limits: Limits): KeyRange {
   if (end === null) return singleKey(wantKey(start, limits));
@@ -31,7 +31,7 @@ export function wantRange(start: unknown, end: unknown, limits: Limits): KeyRang
   return { start: from, end: to };
 }
 
-/** Reads limit, order, flags and the four bounds, which stand from `at` on. */
+/** Decodes the limit, order, flags and four revision bounds, starting at field `at`. */
 export function selectionFromWire(range: KeyRange, fields: readonly unknown[], at: number): RangeSelection {
   const flags = wantCount(fields[at + 2], "the flags", RANGE_KEYS_ONLY + RANGE_COUNT_ONLY);
   return {
@@ -47,7 +47,7 @@ export function selectionFromWire(range: KeyRange, fields: readonly unknown[], a
   };
 }
 
-/** Reads key, amount and time to live, which stand from `at` on. */
+/** Decodes the key, amount and TTL, starting at field `at`. */
 export function wantIncrement(fields: readonly unknown[], at: number, limits: Limits): TxnIncrement {
   const by = fields[at + 1];
   if (typeof by !== "number" || !Number.isSafeInteger(by))
@@ -56,10 +56,10 @@ export function wantIncrement(fields: readonly unknown[], at: number, limits: Li
   return { kind: "increment", key: wantKey(fields[at], limits), by, ttlMs };
 }
 
-/** Reads one transaction and those in it, and counts their operations (C7). */
+/** Decodes a transaction and its nested transactions, and counts their operations (C7). */
 export class TxnReader {
   readonly #limits: Limits;
-  /** What the frame has left. */
+  /** The frame's remaining operation budget. */
   readonly #frame: { left: number };
   #operations = 0;
 
@@ -68,7 +68,7 @@ export class TxnReader {
     this.#frame = frame;
   }
 
-  /** Compares and the two branches stand from `at` on. */
+  /** Decodes the compares and the two branches, starting at field `at`. */
   read(fields: readonly unknown[], at: number): Txn {
     const txn = this.#txn(fields, at, 1);
     refuseDoubleWrites(txn);

@@ -53,7 +53,7 @@ export function selectionFlags({ keysOnly, countOnly }: RangeSelection): number 
   return (keysOnly ? RANGE_KEYS_ONLY : 0) + (countOnly ? RANGE_COUNT_ONLY : 0);
 }
 
-/** Compares and operations of `[compares, then, else]`, nested ones counted. */
+/** Counts the compares and operations of `[compares, then, else]`, including nested ones. */
 export function txnOperations([compares, then, otherwise]: readonly unknown[]): number {
   let operations = (compares as readonly unknown[]).length;
   for (const branch of [then, otherwise] as readonly (readonly (readonly unknown[])[])[]) {
@@ -63,7 +63,7 @@ export function txnOperations([compares, then, otherwise]: readonly unknown[]): 
   return operations;
 }
 
-/** Whether an operation as it travels, or one within it, is unknown to version 2 of the protocol. */
+/** Returns whether an encoded operation, or one nested in it, needs protocol version 3. */
 export function isOfVersion3(op: readonly unknown[]): boolean {
   if (op[0] === Op.txn)
     return (op.slice(2) as (readonly unknown[])[][]).some((ops) => ops.some(isOfVersion3));

@@ -1,31 +1,30 @@
 import { RequestFault } from "../request/request-fault.js";
 import type { Txn, TxnOp } from "../model.js";
 
-/** A put or a delete. Keys are strings of one character a byte, which compare as bytes. */
+/** A put or a delete. Keys are Latin-1 strings, so they compare in byte order. */
 interface Write {
   readonly isPut: boolean;
   readonly start: string;
-  /** Of a delete the first key behind it; null: there is none. */
+  /** The exclusive end of a delete, or null if it has no upper bound. */
   readonly end: string | null;
-  /** Where the operation stands, in the list that is looked at, that it is or is in. */
+  /** The index, in the list being checked, of the operation that is or contains this write. */
   operation: number;
 }
 
 /**
- * Refuses a transaction one of whose paths puts a key twice, or puts a key and deletes it, as etcd does: all changes
- * of a transaction have one revision, and a key has one version in it. Branches of which only one can be carried out
- * do not disturb each other.
+ * Rejects a transaction that can put a key twice, or both put and delete it, as etcd does. All its changes share one
+ * revision, and a key has only one version per revision. Mutually exclusive branches do not conflict.
  * @throws {RequestFault}
  */
 export function refuseDoubleWrites(txn: Txn): void {
-  // Almost every transaction has no more than one write in a branch.
+  // Almost all transactions have at most one write per branch.
   if (txn.then.length > 1) writesOf(txn.then);
   else for (const op of txn.then) if (op.kind === "txn") refuseDoubleWrites(op);
   if (txn.else.length > 1) writesOf(txn.else);
   else for (const op of txn.else) if (op.kind === "txn") refuseDoubleWrites(op);
 }
 
-/** Whether `refuseDoubleWrites` would refuse the transaction. */
+/** Returns whether `refuseDoubleWrites` would reject the transaction. */
 export function writesTwice(txn: Txn): boolean {
   try {
     refuseDoubleWrites(txn);
@@ -36,7 +35,7 @@ export function writesTwice(txn: Txn): boolean {
   }
 }
 
-/** Whether no path through a transaction writes: it is a read then, and can be answered without the log. */
+/** Returns whether no branch of the transaction writes, so that it can be served as a read, without the log. */
 export function isReadOnly(txn: Txn): boolean {
   return txn.then.every(onlyReads) && txn.else.every(onlyReads);
 }
@@ -60,7 +59,7 @@ function writesOf(ops: readonly TxnOp[]): Write[] {
 
 function writesOfOp(op: TxnOp): Write[] {
   switch (op.kind) {
-    // Each append writes a key of its own, which nothing else may write.
+    // Each append writes a new chunk key, which no other operation may write.
     case "append":
     case "get":
       return [];
@@ -72,19 +71,19 @@ function writesOfOp(op: TxnOp): Write[] {
       return [{ isPut: false, start: toText(start), end: end === null ? null : toText(end), operation: 0 }];
     }
     case "txn":
-      // Of the two branches one is carried out.
+      // Only one of the two branches runs.
       return [...writesOf(op.then), ...writesOf(op.else)];
   }
 }
 
 /**
- * Whether a key is put by one operation, and put or deleted by another. In one pass in the order of the keys: each put compared with each delete takes
- * seconds where a transaction may have some ten thousand (C5).
+ * Returns whether one operation puts a key that another puts or deletes. It makes one pass in key order, because
+ * comparing every put with every delete would take seconds for tens of thousands of operations (C5).
  */
 function meet(writes: Write[]): boolean {
   writes.sort(inOrder);
   let put: Write | null = null;
-  /** The delete so far that reaches furthest, and the one that does among those of other operations. */
+  /** `far` is the delete that reaches furthest so far, and `other` is the furthest one from a different operation. */
   let far: Write | null = null;
   let other: Write | null = null;
   for (const write of writes) {
@@ -102,7 +101,7 @@ function meet(writes: Write[]): boolean {
   return false;
 }
 
-/** Deletes before the puts of the key with which they begin. */
+/** Sorts by key, with deletes before puts of the same key. */
 function inOrder(one: Write, two: Write): number {
   if (one.start !== two.start) return one.start < two.start ? -1 : 1;
   return Number(one.isPut) - Number(two.isPut);

@@ -1,6 +1,6 @@
 import type { CompareRelation, CompareTarget, RangeSelection } from "../model.js";
 
-/** Numbers on the wire. */
+/** The index in each of these lists is the number on the wire. */
 export const COMPARE_TARGETS: readonly (CompareTarget | null)[] = [
   null,
   "value",
@@ -11,7 +11,7 @@ export const COMPARE_TARGETS: readonly (CompareTarget | null)[] = [
 ];
 export const COMPARE_RELATIONS: readonly (CompareRelation | null)[] = [null, "=", "!=", "<", ">"];
 
-/** What a `get` in a transaction or a range asks for when nothing else is said. */
+/** The default selection of a range read. */
 export const EVERYTHING: Omit<RangeSelection, "range"> = {
   limit: 0,
   order: "ascending",

@@ -1,21 +1,21 @@
-// The one decoder of frames (C6). Only a small part of MessagePack travels: nil, booleans, whole numbers, float 64, str,
-// bin, and arrays of these. So no frame can define records (which msgpackr compiles into functions), build maps or
-// extension types, nest until the stack is full, or claim an array that is larger than itself.
+// The frame decoder (C6). It accepts only a subset of MessagePack: nil, booleans, integers, float 64, str, bin and
+// arrays. A frame therefore cannot define records (which msgpackr compiles into functions), build maps or extension
+// types, overflow the stack by nesting, or claim an array larger than itself.
 import { Unpackr } from "msgpackr";
 import { ProtocolError } from "../errors.js";
 import { describe } from "./values.js";
 
-/** What TXN_DEPTH_MAX transactions in each other take, and a little more, so that one that is too deep can be refused by itself. */
+/** Slightly more than TXN_DEPTH_MAX nested transactions need, so that one level too many fails only that request. */
 const DEPTH_MAX = 16;
-/** Memory for a longer array is taken as its elements come, so that claiming one costs nothing. */
+/** Longer arrays grow as their elements are read, so a false length claim allocates nothing. */
 const RESERVED_ELEMENTS_MAX = 16;
 
-/** It gets one text or number at a time. 64-bit integers are numbers, because every index and revision is exact below 2^53. */
+/** Decodes single strings and numbers. 64-bit integers become numbers, since indexes and revisions stay below 2^53. */
 const unpackr = new Unpackr({ useRecords: false, int64AsType: "number" });
 
 /**
- * Decodes one frame, an array. Byte strings in it are views of `bytes`, not copies (J): who keeps one copies it.
- * @throws {ProtocolError} `bytes` is anything else, or has more than `valuesMax` values in it.
+ * Decodes a frame, which must be an array. Byte strings are views into `bytes`, so copy any that you retain (J).
+ * @throws {ProtocolError} if the frame is malformed or contains more than `valuesMax` values.
  */
 export function unpackArray(bytes: Buffer, valuesMax = Infinity): readonly unknown[] {
   const reader = new FrameReader(bytes, valuesMax);
@@ -24,14 +24,14 @@ export function unpackArray(bytes: Buffer, valuesMax = Infinity): readonly unkno
   return frame;
 }
 
-/** Reads a frame from front to back, in one pass. Every method throws a `ProtocolError` at what does not travel. */
+/** Reads a frame in a single pass. Every method throws a `ProtocolError` on malformed or unsupported data. */
 export class FrameReader {
   readonly frame: Buffer;
   #at = 0;
   #values = 0;
   readonly #valuesMax: number;
 
-  /** @param valuesMax in all arrays together: each becomes an object, which takes longer than to read its one byte (C5). */
+  /** @param valuesMax limits the values in all arrays together, since a one-byte value can cost an allocation (C5). */
   constructor(frame: Buffer, valuesMax = Infinity) {
     this.frame = frame;
     this.#valuesMax = valuesMax;
@@ -42,14 +42,14 @@ export class FrameReader {
     return this.#at;
   }
 
-  /** Reads the head of the array that a frame is, and returns its length. */
+  /** Reads the header of the frame's outer array and returns its length. */
   frameHead(): number {
     const length = this.arrayHead();
     if (length >= 0) return length;
     throw new ProtocolError(`a frame is an array, this is ${describe(this.value(0))}`);
   }
 
-  /** Reads the head of an array and returns its length; -1, and nothing is read, when something else stands here. */
+  /** Reads an array header and returns its length. Returns -1, consuming nothing, if the next value is not an array. */
   arrayHead(): number {
     const token = this.frame[this.#at] ?? 0;
     if ((token < 0x90 || token >= 0xa0) && token !== 0xdc && token !== 0xdd) return -1;
@@ -63,7 +63,7 @@ export class FrameReader {
     return length;
   }
 
-  /** Passes over a byte string without making a view of it, and returns where its bytes begin; -1 as `arrayHead` does. */
+  /** Skips a byte string and returns the offset of its contents, or -1 if the next value is not a byte string. */
   passBytes(): number {
     const token = this.frame[this.#at] ?? 0;
     if (token < 0xc4 || token > 0xc6) return -1;
@@ -71,12 +71,12 @@ export class FrameReader {
     return this.#pass(this.#unsigned(1 << (token - 0xc4)));
   }
 
-  /** Goes on at `offset`, up to which the caller has read the frame by itself. */
+  /** Skips to `offset` after the caller has decoded that part of the frame itself. */
   passTo(offset: number): void {
     this.#pass(offset - this.#at);
   }
 
-  /** The next `length` values, which stand within `depth` arrays. */
+  /** Reads the next `length` values at nesting level `depth`. */
   values(length: number, depth: number): unknown[] {
     // oxlint-disable-next-line unicorn/no-new-array -- the first push would reserve 17 places, for each request and reply
     const items = length <= RESERVED_ELEMENTS_MAX ? new Array<unknown>(length) : [];
@@ -84,11 +84,11 @@ export class FrameReader {
     return items;
   }
 
-  /** The next value, which stands within `depth` arrays. */
+  /** Reads the next value at nesting level `depth`. */
   value(depth: number): unknown {
     const token = this.frame[this.#at];
     if (token === undefined) throw cutShort();
-    // Most values are whole numbers. They are read here, where the engine can inline it.
+    // Most values are integers. They are handled here so that V8 can inline this path.
     if (token < 0x80) {
       this.#at += 1;
       return token;
@@ -98,7 +98,7 @@ export class FrameReader {
     return this.#unsigned(1 << (token - 0xcc)); // uint 8 to 32
   }
 
-  /** Nothing may stand behind what was read. */
+  /** Throws if any bytes are left unread. */
   end(): void {
     const left = this.frame.length - this.#at;
     if (left > 0) throw new ProtocolError(`${left} bytes are left behind the frame's end`);
@@ -131,7 +131,7 @@ export class FrameReader {
     }
   }
 
-  /** Text and the forms of numbers that no put or get has are left to msgpackr, once their extent is known. */
+  /** Returns the size of a string or rare number format, which msgpackr then decodes. Puts and gets use neither. */
   #bytesOfRareScalar(token: number): number {
     if (token >= 0xe0) return 0; // small negative numbers
     if (token >= 0xa0 && token < 0xc0) return token - 0xa0; // short str
@@ -143,7 +143,7 @@ export class FrameReader {
     );
   }
 
-  /** A big-endian number of 1, 2 or 4 bytes. */
+  /** Reads a big-endian integer of 1, 2 or 4 bytes. */
   #unsigned(size: number): number {
     const { frame } = this;
     const at = this.#pass(size);
@@ -155,7 +155,7 @@ export class FrameReader {
       : high * 0x10000 + (((frame[at + 2] as number) << 8) | (frame[at + 3] as number));
   }
 
-  /** Returns where the `size` bytes begin. */
+  /** Skips `size` bytes and returns their starting offset. */
   #pass(size: number): number {
     const from = this.#at;
     if (from + size > this.frame.length) throw cutShort();

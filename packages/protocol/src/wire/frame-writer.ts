@@ -3,26 +3,26 @@ import { writeColumns } from "../reply/write-columns.js";
 import { isByteArray } from "./values.js";
 
 /**
- * Writes the small part of MessagePack that travels (docs/internals/protocol.md). A general encoder takes two to four times as long, and the
- * frames of a put and of its reply are written for every single one. Frames are cut from slabs, with room in front for the
- * head that WebSocket wants, so that head and frame leave in one piece.
+ * Encodes the protocol's subset of MessagePack (docs/internals/protocol.md). A general encoder is two to four times
+ * slower, and every put and reply passes through here. Frames are allocated from slabs with room in front for the
+ * WebSocket header, so that header and frame go out in one write.
  */
 const SLAB_BYTES = 64 * 1024;
-/** A frame that is expected to be larger has memory for itself: what is left of a slab would seldom do. */
+/** A frame that is expected to be larger gets its own buffer, because it would rarely fit in the rest of a slab. */
 const SHARED_BYTES_MAX = 8 * 1024;
-/** The longest head of a WebSocket frame (RFC 6455, 5.2): kind, length, mask. */
+/** The longest WebSocket frame header (RFC 6455, §5.2): opcode, length and mask. */
 export const HEAD_BYTES_MAX = 14;
-/** Longer byte strings are copied by the engine, shorter ones in a loop. */
+/** Longer byte strings are copied with a native call, and shorter ones in a loop. */
 const LOOP_BYTES_MAX = 24;
-/** What a number, or the head of anything else, takes at most. */
+/** The maximum encoded size of a number, or of any other value's header. */
 const HEAD_OF_VALUE_BYTES = 9;
 
 declare const roomInFront: unique symbol;
 
-/** One frame, encoded, with HEAD_BYTES_MAX bytes in front of it that nobody else uses. */
+/** An encoded frame, preceded in its buffer by HEAD_BYTES_MAX reserved bytes. */
 export type PackedFrame = Buffer & { readonly [roomInFront]: true };
 
-/** A value that was encoded before, to be written as it is. */
+/** A pre-encoded value that is copied into a frame verbatim. */
 export class Packed {
   readonly bytes: Buffer;
 
@@ -31,18 +31,18 @@ export class Packed {
   }
 }
 
-/** One frame at a time, and it never yields, so one slab is enough. */
+/** Encoding is synchronous and handles one frame at a time, so one slab is enough. */
 let slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
-/** Where the frame begins that is being written, and where its next byte goes. */
+/** The start of the current frame, and the offset of its next byte. */
 let start = 0;
 let at = 0;
-/** A large frame has a slab for itself: meanwhile this is the one that the others are cut from, and where it is free. */
+/** The shared slab and its first free offset. It differs from `slab` while a large frame uses its own buffer. */
 let shared = slab;
 let sharedAt = 0;
 
 /**
- * Encodes plain arrays, numbers, strings, booleans, nulls and bytes. The result is the caller's to keep. It takes up to `expectedBytes`: a large frame
- * would be moved while it grows, and take twice the memory.
+ * Encodes arrays, numbers, strings, booleans, nulls and bytes. The caller may retain the result.
+ * @param expectedBytes a size hint. Without it, a large frame is copied as it grows and uses twice the memory.
  */
 export function pack(value: readonly unknown[], expectedBytes = 0): PackedFrame {
   slab = shared;
@@ -63,8 +63,8 @@ export function pack(value: readonly unknown[], expectedBytes = 0): PackedFrame 
 }
 
 /**
- * The frame with the head of a WebSocket message in front of it, binary and whole. A client's is masked, with zeros, which leave
- * the bytes as they are.
+ * Prepends the header of an unfragmented binary WebSocket message. A client's frames get a zero mask, which leaves the
+ * payload unchanged.
  */
 export function withHead(frame: PackedFrame, masked: boolean): Buffer {
   const { length } = frame;
@@ -99,7 +99,7 @@ function write(value: unknown): void {
   else throw new TypeError(`nothing of type ${typeof value} travels`);
 }
 
-/** An array of arrays, as `keyValueToWire` has them. */
+/** Writes an array of entries in the format of `keyValueToWire`. */
 function writeKeyValues({ bytesMax, columns }: WireKeyValues): void {
   writeArrayHead(columns.length);
   if (at + bytesMax > slab.length) grow(bytesMax);
@@ -181,7 +181,7 @@ function writeByte(byte: number): void {
   slab[at++] = byte;
 }
 
-/** Returns where what belongs to it begins. */
+/** Writes a type byte and returns the offset of its payload. */
 function writeToken(token: number): number {
   slab[at] = token;
   return at + 1;
@@ -191,7 +191,7 @@ function makeRoom(bytes: number): void {
   if (at + HEAD_OF_VALUE_BYTES + bytes > slab.length) grow(HEAD_OF_VALUE_BYTES + bytes);
 }
 
-/** What there is of this frame moves to a slab with room for `bytes` more. */
+/** Moves the partial frame to a slab with room for `bytes` more. */
 function grow(bytes: number): void {
   const used = at - start;
   const needed = HEAD_BYTES_MAX + used + bytes;

@@ -1,6 +1,6 @@
 /**
- * Returns the same bytes in memory that keeps little else alive (J). A view that fills most of its buffer is returned as it is.
- * @param isBrief they are soon let go of, so they may share a block of Node's pool, which is much cheaper.
+ * Copies a view so that it does not keep a much larger buffer alive (J). A view of at least half its buffer is kept.
+ * @param isBrief whether the copy is short-lived, in which case it may use Node's much cheaper buffer pool.
  */
 export function ownBytes(bytes: Buffer, isBrief: boolean): Buffer {
   if (2 * bytes.length >= bytes.buffer.byteLength) return bytes;

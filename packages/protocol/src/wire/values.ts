@@ -1,14 +1,14 @@
-// What is asked of the values in a frame: their size before they are encoded, their type after they are decoded.
+// Size estimates for values before encoding, and type checks after decoding. A failed check throws a ProtocolError.
 import { types } from "node:util";
 import { ProtocolError } from "../errors.js";
 import { WireKeyValues } from "../reply/key-value-columns.js";
 
-/** Under Jest the global Uint8Array may be that of another vm context, of which no Buffer is an instance. */
+/** Under Jest, the global Uint8Array may belong to another vm context, so `instanceof` can fail for a Buffer. */
 export function isByteArray(value: unknown): value is Uint8Array {
   return value instanceof Uint8Array || (ArrayBuffer.isView(value) && types.isUint8Array(value));
 }
 
-/** An upper bound of the bytes that `value` takes when it is encoded. */
+/** Returns an upper bound on the encoded size of `value`. */
 export function packedBytesMax(value: unknown): number {
   if (isByteArray(value)) return value.length + 5;
   if (typeof value === "string") return value.length * 3 + 5;
@@ -19,7 +19,7 @@ export function packedBytesMax(value: unknown): number {
   return size;
 }
 
-/** A value as an error message shows it: short, and without its bytes. */
+/** Describes a value briefly for an error message. The contents of byte strings are never shown. */
 export function describe(value: unknown): string {
   if (value === null) return "nil";
   if (value === undefined) return "nothing";
@@ -30,36 +30,31 @@ export function describe(value: unknown): string {
   return `a value of type ${typeof value}`;
 }
 
-/** A whole number in [0, 2^53). */
+/** Returns whether the value is an integer in [0, 2^53). */
 export function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
-/** @throws {ProtocolError} it is no whole number in [0, 2^53). */
 export function count(value: unknown, name: string): number {
   if (isCount(value)) return value;
   throw new ProtocolError(`${name} is ${describe(value)}: a whole number from 0 to 2^53 - 1 is wanted`);
 }
 
-/** @throws {ProtocolError} it is no string. */
 export function text(value: unknown, name: string): string {
   if (typeof value === "string") return value;
   throw new ProtocolError(`${name} is ${describe(value)}: a string is wanted`);
 }
 
-/** @throws {ProtocolError} it is no array of exactly `length` elements. */
 export function tuple(value: unknown, length: number, name: string): readonly unknown[] {
   if (Array.isArray(value) && value.length === length) return value as readonly unknown[];
   throw new ProtocolError(`${name} is ${describe(value)}: an array of ${length} is wanted`);
 }
 
-/** @throws {ProtocolError} it is no boolean. */
 export function boolean(value: unknown, name: string): boolean {
   if (typeof value === "boolean") return value;
   throw new ProtocolError(`${name} is ${describe(value)}: a boolean is wanted`);
 }
 
-/** @throws {ProtocolError} it is no safe integer. */
 export function integer(value: unknown, name: string): number {
   if (Number.isSafeInteger(value)) return value as number;
   throw new ProtocolError(`${name} is ${describe(value)}: a safe integer is wanted`);
