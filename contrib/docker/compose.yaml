@@ -1,15 +1,16 @@
-# Three nodes on one machine, each in a container of its own: docker compose --file contrib/docker/compose.yaml up --build
-# Nothing is encrypted here, so the nodes talk in a network of their own, and clients come in over loopback. With certificates: docs/operating.md.
+# Runs three nodes on one machine: docker compose --file contrib/docker/compose.yaml up --build
+# Nothing is encrypted, so the nodes use a private network and the client ports are published on loopback only.
+# For TLS, see docs/deploy.md.
 x-node: &node
   build:
     context: ../..
     dockerfile: contrib/docker/Dockerfile
   image: raftkv
-  # Not on-failure: who is stopped cleanly when the machine is rebooted would stay down.
+  # With on-failure, a node that was stopped cleanly for a reboot would stay down.
   restart: unless-stopped
   stop_grace_period: 30s
 
-# RAFTKV_INIT is for the first start. Take it out once the cluster serves: nodes that have lost their volumes would begin an empty cluster.
+# Remove RAFTKV_INIT once the cluster is healthy. Otherwise nodes that lose their volumes would form a new, empty cluster.
 x-settings: &settings
   RAFTKV_INIT: "true"
   RAFTKV_INSECURE: "true"
