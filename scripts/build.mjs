@@ -8,23 +8,23 @@ import { withProgress } from "./progress.mjs";
 
 export const TSC = join("node_modules", "typescript", "bin", "tsc");
 
-/** Where a package's sources are, and where what is compiled from them goes. */
+/** Pairs of a source folder and its output folder. */
 const OUTPUTS = [
   ["src", "dist"],
   ["test", "dist-test"],
 ];
 const COMPILED = /\.(?:js|d\.ts)(?:\.map)?$/;
-/** The compiler's own record of a project, in the folder that it compiles to. */
+/** The compiler's incremental state, which it keeps in the output folder. */
 const BUILD_INFO = ".tsbuildinfo";
-/** For each compiled folder: the hash of its build info, and the inventory that belongs to that. */
+/** This file maps each output folder to the hash of its build info and to its inventory. */
 const RECORD = join(STATE, "build.json");
 
 const projectFolders = () => [...packageFolders(), "examples"];
 const productFolders = () => packageFolders().filter((folder) => dirname(folder) === "packages");
 
 /**
- * Takes away compiled files whose source is gone: `tsc -b` leaves them, so a deleted test would go on passing, and an
- * import of a deleted module would go on compiling. Returns what was removed.
+ * Removes compiled files whose source is gone, and returns their paths. `tsc -b` leaves such files behind, so a deleted
+ * test would keep passing and an import of a deleted module would keep compiling.
  */
 export function pruneOutputs(folder) {
   const removed = [];
@@ -43,7 +43,7 @@ export function pruneOutputs(folder) {
   return removed;
 }
 
-/** Without its records the compiler writes every file of the folder anew. */
+/** Removes the build info, so that the compiler rewrites every file in the folder. */
 export function forgetBuild(out) {
   for (const name of readdirSync(out, { recursive: true })) {
     if (name.endsWith(BUILD_INFO)) rmSync(join(out, name));
@@ -55,7 +55,7 @@ function buildInfoHash(out) {
   return existsSync(path) ? createHash("sha256").update(readFileSync(path)).digest("hex") : null;
 }
 
-/** A folder whose build info has changed was compiled to its end since the record was made, so its inventory says nothing. */
+/** A folder whose build info has changed was recompiled since it was recorded, so its inventory is ignored. */
 function forgetDamagedBuilds() {
   for (const [out, { hash, files }] of Object.entries(readRecord(RECORD) ?? {})) {
     const damaged = firstDamaged(files);
@@ -75,7 +75,7 @@ function recordBuild() {
   writeRecord(RECORD, record);
 }
 
-/** Whether the packages are as a finished build left them. Their sources may have changed since. */
+/** Returns whether the packages' output is intact. It may still be older than the sources. */
 export function isProductBuilt() {
   const record = readRecord(RECORD) ?? {};
   return productFolders()

@@ -7,17 +7,17 @@ export function signalGroup(pid, signal) {
   try {
     process.kill(-pid, signal);
   } catch {
-    // The group has ended by itself.
+    // The group has already exited.
   }
 }
 
 /**
- * Runs a program in the foreground and resolves with its exit code (128 + n when signal n ended it).
- * - With `onOutput`, all that it prints goes there and not to our own output; with `onStderr`, its standard error does.
- * - With `onGroup`, it leads a process group of its own, whose id is passed there. Signals then reach its children too.
+ * Runs a program in the foreground and resolves with its exit code, or with 128 + n if signal n killed it.
+ * - `onOutput` captures all of the program's output, and `onStderr` only its standard error.
+ * - With `onGroup`, the program leads a new process group, whose id is passed to the callback.
  *
- * Signals go through, each once: on a terminal, Ctrl-C reaches a child of our own process group directly, so an interrupt
- * is passed on to it only where there is none.
+ * Signals are forwarded once. On a terminal, Ctrl-C already reaches a child in our own process group, so SIGINT is not
+ * forwarded to such a child.
  */
 export function run(program, args, options = {}) {
   const { env = process.env, onOutput = null, onStderr = onOutput, onGroup = null } = options;
@@ -30,7 +30,7 @@ export function run(program, args, options = {}) {
     const child = spawn(program, args, { env, stdio, detached: onGroup !== null });
     child.stdout?.on("data", onOutput);
     child.stderr?.on("data", onStderr);
-    // npm and the compiler catch an interrupt, and end with a code that does not tell of it.
+    // npm and the compiler catch SIGINT and exit with a code that hides it.
     let interruptedCode = null;
     const forward = (signal) => {
       if (onGroup !== null) {
@@ -47,7 +47,7 @@ export function run(program, args, options = {}) {
       console.error(`error: cannot run ${program}: ${error.message}`);
       finish(127);
     });
-    // The native compiler outlives the script that started it, and would hold up the next command.
+    // The native compiler outlives the script that started it, and would block the next command.
     child.once("exit", () => interruptedCode !== null && signalGroup(child.pid, "SIGKILL"));
     child.once("close", (code, signal) => finish(interruptedCode ?? code ?? 128 + constants.signals[signal]));
     if (child.pid !== undefined) onGroup?.(child.pid);

@@ -1,5 +1,5 @@
-// .ci/run calls this to run the documented commands, one after the other. The last line is `N passed, N failed`, whatever came before it.
-// A command that counts its own checks adds those. Any other is one check.
+// .ci/run calls this file to run the documented commands in order. The last line is always `N passed, N failed`.
+// A command that counts its own checks adds them to the totals. Any other command counts as one check.
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { FORWARDED, run } from "./child.mjs";
@@ -7,14 +7,14 @@ import { TEST_COMMAND } from "./readme/readme.mjs";
 import { sumUp } from "./test.mjs";
 
 const COUNTING = [TEST_COMMAND, "npm run test:tools", "npm run check readme"];
-/** Debian's package of each program without which a check skips itself. */
+/** The Debian packages of the programs that some checks need. */
 const PACKAGES = { strace: "strace", etcdctl: "etcd-client" };
 const SUMMARY = /(?:^(?<skipped>\d+) skipped\n)?^(?<passed>\d+) passed, (?<failed>\d+) failed\n*$(?![^])/m;
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 const totals = { passed: 0, skipped: 0, failed: [] };
 let isInterrupted = false;
-// `run` passes the signal on to the command, whose exit code need not tell of it.
+// `run` forwards the signal to the command, whose exit code may not show the interruption.
 for (const signal of FORWARDED) process.on(signal, () => (isInterrupted = true));
 
 async function installPrograms() {
@@ -31,7 +31,7 @@ async function installPrograms() {
   console.error(`not installed: ${missing.join(", ")}; the checks that need them are skipped`);
 }
 
-/** Runs a command in front of the user, and adds its result to the totals. */
+/** Runs a command with its output visible, and adds its result to the totals. */
 async function check(command) {
   console.log(`\n$ ${command}`);
   const chunks = [];
@@ -44,7 +44,7 @@ async function check(command) {
   totals.passed += Number(passed);
   totals.skipped += Number(skipped);
   if (Number(failed) > 0) {
-    // The command has listed its failures right above its summary, and they are repeated at our own end.
+    // The command lists its failures just above its summary. They are repeated at the end of this run.
     const reports = output
       .slice(0, summary.index)
       .split(/^failed: /m)
@@ -62,7 +62,7 @@ async function check(command) {
 try {
   await import("./node-version.mjs");
   await installPrograms();
-  // Lint also runs when the tests have failed. Only an interrupt ends the round early.
+  // Lint runs even if the tests have failed. Only a signal stops the run early.
   for (const command of [...COUNTING, "npm run lint"]) if (!isInterrupted) await check(command);
   if (isInterrupted) totals.failed.push({ title: ".ci/run", error: "a signal has ended it" });
 } catch (error) {

@@ -6,27 +6,26 @@ import { firstDamaged, inventoryOf, readRecord, writeRecord } from "./checkout/i
 import { STATE, runUnderLock } from "./checkout/lock.mjs";
 import { withProgress } from "./progress.mjs";
 
-/** The fingerprint and the inventory of the last install. It is there only if that install came to its end. */
+/** This file holds the fingerprint and the inventory of the last install. It exists only if that install finished. */
 const RECORD = join("node_modules", ".raftkv-install");
-/** Caches and pnpm's notes about itself change without harm. */
+/** Caches and pnpm's own metadata may change freely. */
 const NOT_RECORDED = /node_modules\/\.(?!pnpm(?:\/|$)|bin(?:\/|$))[^/]*$/;
-/** What npm and yarn leave in a modules folder that they have changed. */
+/** npm and yarn leave these files in a node_modules that they have changed. */
 const FOREIGN_MARKS = [".package-lock.json", ".yarn-integrity"].map((name) => join("node_modules", name));
-/** Folders whose children are packages, and folders that are one (pnpm-workspace.yaml says the same to pnpm). */
+/** The parent folders of packages, and the other packages. These must match pnpm-workspace.yaml. */
 const PACKAGE_PARENTS = ["packages", "tests"];
 const PACKAGES = [".", "bench"];
 
-/** No warnings about settings of the user's own, and no minute of waiting for a registry that cannot be reached. */
+/** These settings silence warnings about the user's configuration, and fail fast if the registry is unreachable. */
 const NPM_SETTINGS = {
   npm_config_loglevel: "error",
   npm_config_update_notifier: "false",
   npm_config_fetch_retry_mintimeout: "1000",
   npm_config_fetch_retry_maxtimeout: "5000",
 };
-/** The flags of the user's own command, as in `npm pack --dry-run`, reach us as variables, and are not meant for an install. */
+/** Flags of the user's command, as in `npm pack --dry-run`, arrive as variables and must not affect the install. */
 const USER_FLAGS = /^npm_config_(?:dry_run|global|json|location|omit|production)$/;
 
-/** Every folder of the workspace that holds a package. */
 export function packageFolders() {
   const found = [...PACKAGES];
   for (const parent of PACKAGE_PARENTS) {
@@ -39,7 +38,7 @@ export function manifestOf(folder) {
   return JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
 }
 
-/** Changes exactly when an install could give something else than what is there. */
+/** Returns a hash of the files that determine the result of an install. */
 function fingerprint() {
   const hash = createHash("sha256");
   const files = ["pnpm-lock.yaml", "pnpm-workspace.yaml"];
@@ -48,7 +47,6 @@ function fingerprint() {
   return hash.digest("hex");
 }
 
-/** The version that package.json pins; null when it pins none. */
 function pinnedPnpm() {
   return /^pnpm@([^+]+)/.exec(manifestOf(".").packageManager ?? "")?.[1] ?? null;
 }
@@ -69,8 +67,8 @@ async function runInstaller(program, args) {
 }
 
 /**
- * Resolves with the pinned pnpm as `program`, and an exit code. One that is not on the PATH is fetched into the checkout:
- * npx would keep a download that was cut short for ever.
+ * Resolves with the path of the pinned pnpm and an exit code. If that version is not on the PATH, it is installed into
+ * the checkout. npx is not used, because it would cache a truncated download forever.
  */
 export async function findPnpm() {
   const version = pinnedPnpm();
@@ -97,7 +95,7 @@ export async function findPnpm() {
   return { program: fetched, code: await runInstaller("npm", args) };
 }
 
-/** pnpm links the commands of dependencies only, and `raftkv` is the root's own. */
+/** pnpm links only the commands of dependencies, and `raftkv` belongs to the root package itself. */
 function linkCommand() {
   const link = join("node_modules", ".bin", "raftkv");
   mkdirSync(join(link, ".."), { recursive: true });
@@ -105,7 +103,7 @@ function linkCommand() {
   symlinkSync(join("..", "..", manifestOf(".").bin.raftkv), link);
 }
 
-/** Says why the installed modules cannot be trusted, or returns null. */
+/** Returns the reason why the installed modules cannot be trusted, or null. */
 function damageOf(record) {
   // Another package manager puts its own versions over pnpm's links, and pnpm does not notice.
   if (FOREIGN_MARKS.some((mark) => existsSync(mark)))
@@ -115,12 +113,12 @@ function damageOf(record) {
   return damaged === null ? null : `${damaged} is not as the last install left it`;
 }
 
-/** Whether the modules are as a finished install left them. The lockfile may have changed since. */
+/** Returns whether the installed modules are intact. They may still be older than the lockfile. */
 export function isInstallWhole() {
   return damageOf(readRecord(RECORD)) === null;
 }
 
-/** Resolves with an exit code: 0 when everything that the lockfile names is there. The caller has the lock. */
+/** Installs the lockfile's packages if necessary, and resolves with an exit code. The caller holds the lock. */
 export async function install() {
   const record = readRecord(RECORD);
   const damage = damageOf(record);
@@ -136,9 +134,9 @@ export async function install() {
     const modules = packageFolders().map((folder) => join(folder, "node_modules"));
     for (const path of damage === null ? [RECORD] : [RECORD, ...modules])
       rmSync(path, { recursive: true, force: true });
-    // A modules folder that another pnpm or another setting made is replaced without a question that nobody answers.
+    // Otherwise pnpm would prompt before it replaces a node_modules from another version or configuration.
     const args = ["install", "--frozen-lockfile", "--config.confirmModulesPurge=false"];
-    // The root's `prepare` is for those who install raftkv from git; here the build follows anyway.
+    // The root's `prepare` script is only for installs from git. Here the build follows anyway.
     const code = await runInstaller(pnpm.program, [...args, "--ignore-scripts"]);
     if (code !== 0) return code;
     linkCommand();

@@ -1,9 +1,9 @@
-// Tests wait, draw seeds and start clusters in one way, that of tests/kit. A repair that is made beside it mends one test only.
+// Tests must use tests/kit to wait, draw seeds and start clusters, so that one fix to the kit helps every test.
 
 const PRODUCT = /^packages\/[^/]+\/(?:src|bin)\//;
-/** The kit is the one exception, and the rules' own test spells out what they refuse. */
+/** The kit itself is exempt, and so are these rules and their test, which quote the forbidden code. */
 const EXEMPT = /^(?:tests\/kit\/|scripts\/kit-rules\.)/;
-/** These test the clusters that the product offers to its users. */
+/** These folders test the cluster helpers that the product offers to its users. */
 const OF_PRODUCT_CLUSTERS =
   /\/test\/testing\/|^(?:examples|scripts\/package|tests\/jepsen-lite\/src\/released)\//;
 
@@ -31,7 +31,7 @@ const PRODUCT_RULES = [
   { refused: /["']@raftkv\/kit|\/tests\/kit\//, says: "imports the tests' kit into the product" },
 ];
 
-/** Gives a line for each place of a file that goes round the kit. */
+/** Returns a message for each line of the file that bypasses the kit. */
 export function kitProblems(path, lines, isTest) {
   if (EXEMPT.test(path)) return [];
   const rules = PRODUCT.test(path) ? PRODUCT_RULES : isTest ? TEST_RULES : [];

@@ -16,7 +16,7 @@ function relativeLinks(text) {
     .filter((target) => !/^[a-z][a-z\d+.-]*:/i.test(target));
 }
 
-/** The anchors that GitHub gives to headings. A repeated one gets -1, -2 and so on. */
+/** Returns the anchors that GitHub generates for the headings. Repeated headings get -1, -2 and so on. */
 function anchors(text) {
   const found = new Set();
   for (const [, heading] of withoutCodeBlocks(text).matchAll(/^#{1,6} +(.+)$/gm)) {
@@ -32,7 +32,7 @@ function anchors(text) {
   return found;
 }
 
-/** One line for each link that leads nowhere. Only `files` count: a file that git ignores is missing in a clone. */
+/** Returns a message for each broken link. Only `files` count as targets, since a clone lacks ignored files. */
 function brokenLinks(files, read) {
   const exists = (path) => path === "." || files.some((file) => `${file}/`.startsWith(`${path}/`));
   const leadsSomewhere = (page, link) => {
@@ -56,7 +56,7 @@ describe("relative links in Markdown", () => {
       console.log("skipped: this is no git checkout, so the tracked files are unknown");
       this.skip();
     }
-    // The checkout may belong to another user than the one who runs the tests.
+    // The checkout may belong to a different user than the one running the tests.
     const listed = execFileSync("git", ["-c", "safe.directory=*", "ls-files", "-z"], { cwd: ROOT });
     const files = String(listed)
       .split("\0")

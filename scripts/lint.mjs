@@ -4,7 +4,7 @@ import { styleProblems } from "./style.mjs";
 
 const binary = (name) => join("node_modules", ".bin", name);
 
-/** Lint with types, then the formatter's check, then the rules of our own. Runs all three; 0 when all pass. */
+/** Runs the linter, the format check and the style rules. Resolves with 0 if all three pass. */
 export async function lint() {
   const linted = await run(binary("oxlint"), ["--type-aware", "--deny-warnings"]);
   const formatted = await run(binary("oxfmt"), ["--check"]);

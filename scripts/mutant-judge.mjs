@@ -1,4 +1,4 @@
-// Breaks a package on purpose, in a copy of it, and looks which of its tests notices.
+// Applies mutants to a copy of a package, and finds out which test catches each one.
 import { execFile } from "node:child_process";
 import {
   cpSync,
@@ -22,15 +22,15 @@ const MINUTES_MAX = 15;
 const FIRST_FAILURE =
   /"failures": \[\s*\{\s*"title": ("(?:[^"\\]|\\.)*"),\s*"fullTitle": "(?:[^"\\]|\\.)*"(?:,\s*"file": ("(?:[^"\\]|\\.)*"))?/u;
 
-/** A mutant that does not apply or does not compile: the table is out of step with the source. */
+/** A mutant does not apply or does not compile, because the source has changed. */
 export class MutantError extends Error {
   name = "MutantError";
 }
 
 /**
- * How each package's tests are run for a mutant that names none and survives its known killer. Mocha stops at the first failure, so the files in `first`
- * come before the others, and before those the tests in the folder that is named like the broken file's. `histories` is a
- * program that is run beside the tests, and exits with another code than 0 when it notices.
+ * The order of each package's tests, for a mutant that names none and survives its known killer. Mocha stops at the
+ * first failure, so the tests in the mutated file's folder run first, followed by `first`, the rest, and `last`.
+ * `histories` is an extra program that exits with a non-zero code if it catches the mutant.
  */
 export const SUITES = {
   store: {
@@ -43,7 +43,7 @@ export const SUITES = {
     first: [],
     last: [],
     leftOut: ["histories"],
-    // With a seed, so that a mutant's verdict is the same every time.
+    // The fixed seed makes a mutant's verdict repeatable.
     histories: ["dist-test/histories/main.js", "--runs", "150", "--seed", "5", "--no-shrink"],
   },
   node: { first: [], last: [], leftOut: [], histories: null },
@@ -51,10 +51,7 @@ export const SUITES = {
   client: { first: [], last: [], leftOut: [], histories: null },
 };
 
-/**
- * The mutants of a package: `{ rule, says, file, original, replacement, tests? }`. The original stands in the file exactly
- * once. Where `tests` names test files, as in `["group/pending"]`, only those are run.
- */
+/** Returns a package's mutants. The type is `Mutant` in tests/kit. */
 export async function mutantsOf(name) {
   const table = new URL(`../packages/${name}/dist-test/mutants/table.js`, import.meta.url);
   return (await import(table.href)).MUTANTS;
@@ -63,14 +60,16 @@ export async function mutantsOf(name) {
 const killersPath = (name) => join(ROOT, "packages", name, "test/mutants/killers.json");
 
 /**
- * For each mutant, by what it says, the name of the test file that killed it last, without its folder. That file is tried
- * first. A missing or outdated entry costs time only, since the other files follow.
+ * Returns a map from each mutant's description to the base name of the test file that last killed it. That file is
+ * tried first. A missing or outdated entry only costs time, since the other files still run.
  */
 export function killersOf(name) {
   return existsSync(killersPath(name)) ? JSON.parse(readFileSync(killersPath(name), "utf8")) : {};
 }
 
-/** Updates the killers by these verdicts. Mutants that were not killed keep theirs; those that name their tests need none. */
+/**
+ * Merges the verdicts into the known killers. A surviving mutant keeps its entry; one that names its tests has none.
+ */
 export function withKillers(known, mutants, verdicts) {
   const found = new Map(verdicts.map(({ mutant, killer }) => [mutant.says, killer]));
   const pairs = mutants
@@ -103,9 +102,10 @@ export function missingTests(name, mutants) {
 }
 
 /**
- * Tries mutants, `jobs` at a time. Resolves with the verdicts in their order: `{ mutant, test, killer, histories }`. `test` is the first
- * that fails, or null, and `killer` the name of its file, if known. `histories` says whether those notice; they are asked where no test did, or with `allHistories`, else it is null.
- * @throws {MutantError} also when tests that a mutant names fail without it: they would seem to kill everything.
+ * Tries the mutants, `jobs` at a time, and resolves with their verdicts `{ mutant, test, killer, histories }` in order.
+ * `test` is the first failing test or null, and `killer` is the name of its file, if known. `histories` is whether the
+ * histories caught the mutant, or null if they did not run. They run if no test failed, or with `allHistories`.
+ * @throws {MutantError} a mutant does not apply or compile, or the tests that it names also fail without it.
  */
 export async function judge(name, mutants, { jobs, allHistories = false, onVerdict = () => undefined }) {
   await demandSoundTests(name, mutants);
@@ -155,10 +155,10 @@ async function inCopy(name, mutant, use) {
   }
 }
 
-/** All else of the checkout is linked around the copy, since tests read docs, certificates and other packages by relative paths. */
+/** The rest of the checkout is symlinked around the copy, since tests read other files by relative paths. */
 function copyPackage(name, top) {
   const folder = join(top, "packages", name);
-  // The links in node_modules are relative, so the copy of the kit starts the copy of the package, as the tests must.
+  // The links in node_modules are relative, so the copied kit starts the copied package.
   const copied = ["src", "dist-test", "package.json", "node_modules"].map((part) =>
     join("packages", name, part),
   );
@@ -179,7 +179,7 @@ function breakSource(folder, mutant) {
   const misfit = misfitOf(mutant, file);
   if (misfit !== null) throw new MutantError(misfit);
   const text = readFileSync(file, "utf8");
-  // A function, so that "$" in the replacement means itself.
+  // The callback keeps "$" in the replacement literal.
   writeFileSync(
     file,
     text.replace(mutant.original, () => mutant.replacement),
@@ -194,7 +194,7 @@ async function compile(folder, mutant) {
     declaration: false,
     declarationMap: false,
     types: ["node"],
-    // What a replacement leaves unused is not what is wrong with it.
+    // A replacement may leave variables unused.
     noUnusedLocals: false,
     noUnusedParameters: false,
     allowUnreachableCode: true,
@@ -212,12 +212,12 @@ function testFilesIn(folder) {
   );
 }
 
-/** The names of a package's tests, such as `tables/parts`. They lack marks such as `.nodes`, so files may share one. */
+/** Returns test names such as `tables/parts`. A name omits marks such as `.nodes`, so several files may share it. */
 function testsIn(folder) {
   return [...new Set(testFilesIn(folder).map((file) => marksOf(file).name))];
 }
 
-/** The lists of test files that a mutant meets until one fails: its known killer alone, then all others in `there`. */
+/** Returns the rounds of tests to run until one fails: first the known killer, then the other tests in `there`. */
 export function roundsOf(mutant, suite, there, killers) {
   if (mutant.tests !== undefined) return [mutant.tests];
   const all = orderedTests(suite, there, dirname(mutant.file));

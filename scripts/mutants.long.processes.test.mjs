@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { judge, misfits, mutantsOf, roundsOf, withKillers } from "./mutant-judge.mjs";
 import { allMisfits } from "./mutants-fit.mjs";
 
-/** All of them: npm run mutants fsm */
+/** `npm run mutants fsm` tries the whole list. */
 const SHORT_LIST = ["a batch is carried out behind one that failed"];
 
 describe("The mutants", () => {

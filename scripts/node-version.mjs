@@ -1,4 +1,4 @@
-// Imported before anything else, so that an old Node.js is named and not some syntax error further on.
+// This file is imported first, so that an old Node.js gets a clear message instead of a syntax error.
 const [major, minor] = process.versions.node.split(".").map(Number);
 const supported = (major === 20 && minor >= 19) || (major === 22 && minor >= 12) || major >= 23;
 if (!supported) {

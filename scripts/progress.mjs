@@ -1,12 +1,9 @@
-// A step that takes long and prints nothing looks like one that hangs.
-
 const TERMINAL_EVERY_MS = 3000;
-/** A log is read later, and needs fewer lines. */
 const LOG_EVERY_MS = 10_000;
 
 /**
- * Resolves as `work` does, and says meanwhile that it goes on, with the seconds so far. A short step says nothing.
- * The lines are whole ones, since the step may print to the same terminal.
+ * Resolves as `work` does, and prints the elapsed time periodically so that a long step does not seem to hang. It
+ * prints whole lines, because the step may write to the same terminal.
  */
 export async function withProgress(what, work, { stream = process.stderr, everyMs } = {}) {
   const startMs = performance.now();

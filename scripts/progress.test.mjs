@@ -10,7 +10,7 @@ describe("a step of the install or the build", () => {
       const work = new Promise((resolve) => (saidTwice = resolve));
       const stream = { write: (line) => lines.push(line) === 2 && saidTwice() };
       await withProgress("installing", () => work.then(end), { stream, everyMs: 1 }).catch(() => null);
-      // A timer that was left would be due before this one.
+      // A leftover timer would fire before this one.
       await delay(5);
       expect(lines.join("")).to.match(/^(?: {2}still installing, \d+ s\n){2}$/);
     }

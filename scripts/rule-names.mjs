@@ -1,11 +1,11 @@
-// Comments, titles of tests and docs cite rules by name, such as R9. Every such name must lead the reader to a definition.
+// Comments, test titles and docs cite rules by name, such as R9. Every cited rule must be defined.
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 
 const PAGE = "docs/internals/rules.md";
-/** Rules count from 1. Behind % or # the same letters are hex digits. */
+/** Rule numbers start at 1. After % or #, the same characters are hex digits. */
 const CITED = /(?<![\w%#])[RWSFCJ][1-9]\d?\b/g;
-/** A row of the page's tables: the name, what must hold, and why. */
+/** Matches a table row with the rule's name, its statement and its reason. */
 const DEFINED = /^\| ([RWSFCJ][1-9]\d?) \| [^|\s].* \| [^|\s].* \|\s*$/;
 
 const FOLDERS = ["packages", "tests", "scripts", "bench", "examples", "docs", "contrib"];
@@ -16,7 +16,7 @@ function* textFiles(root, folder) {
   for (const entry of readdirSync(join(root, folder), { withFileTypes: true })) {
     const path = join(folder, entry.name);
     if (entry.isFile() && TEXT_FILE.test(entry.name)) yield path;
-    // At the root only the project's own folders count: runs of tools leave others there.
+    // At the root only the project's own folders are read, because tools leave their output in others.
     const wanted = folder === "." ? FOLDERS.includes(entry.name) : !SKIPPED.has(entry.name);
     if (entry.isDirectory() && wanted) yield* textFiles(root, path);
   }
@@ -24,7 +24,7 @@ function* textFiles(root, folder) {
 
 const linesOf = (root, path) => readFileSync(join(root, path), "utf8").split("\n");
 
-/** Every citation of a rule that the page does not define, and every rule that it defines twice; one line each. */
+/** Returns a message for each citation of an undefined rule, and for each rule that is defined twice. */
 export function ruleProblems(root) {
   if (!existsSync(join(root, PAGE))) return [`${PAGE} is missing`];
   const problems = [];

@@ -130,7 +130,7 @@ describe("the style check", () => {
   });
 
   describe("of rules that are cited", () => {
-    // These names are put together, or this file would cite them itself.
+    // The names are assembled here so that this file does not cite them itself.
     const [raft, log, store, machine, client, runtime] = "RWSFCJ".split("").map((letter) => `${letter}97`);
     const undefinedAt = (where, name) =>
       `${where} cites ${name}, which docs/internals/rules.md does not define`;

@@ -1,4 +1,4 @@
-// `npm test`. Without arguments the files run side by side, in several processes; with arguments, in one mocha.
+// `npm test` runs the files in several parallel processes, or in a single mocha if it is given arguments.
 import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { run } from "./child.mjs";
@@ -18,20 +18,20 @@ import { runPool } from "./suite/pool.mjs";
 
 /** Half of the tests wait for nodes and timers, so a processor has room for more than one process. */
 const WORKERS_PER_PROCESSOR = 2;
-/** Each process, and some that it starts, takes one of the 24 blocks of ports that `freePorts` has. */
+/** Each worker, and some of its children, takes one of the 24 port blocks of `freePorts`. */
 const WORKERS_MAX = 8;
-/** This is above the longest time that mocha gives one of our tests. */
+/** This exceeds the longest mocha timeout of any test. */
 const SILENCE_SECONDS = 660;
 
-/** Options of mocha behind which a value stands as an argument of its own: that is no file of ours. */
+/** These mocha options take their value as a separate argument, which must not be mistaken for a file. */
 const TAKES_VALUE =
   /^(?:-[gfrRtusjnO]|--(?!.*=)(?:f?grep|require|reporter|reporter-options?|timeout|ui|slow|retries|jobs|config|ignore|exclude|import|extension|package|node-option))$/;
 const LOOKS_LIKE_PATH = /\/|\.[cm]?[jt]s$/;
 const IS_PATTERN = /[*?{[]/;
 
 /**
- * What mocha is to be given: all tests, or those that the arguments name.
- * @throws {Error} an argument looks like a path, and nothing is there: all tests would run, and hide the mistake.
+ * Returns mocha's arguments, with the named test files or otherwise with all of them.
+ * @throws {Error} an argument names no file. Running all tests instead would hide the mistake.
  */
 export function mochaArguments(args) {
   const isPath = (argument, index) =>
@@ -53,7 +53,6 @@ export function mochaArguments(args) {
   return args.some(isPath) ? given : [...given, ...testFiles()];
 }
 
-/** @throws {Error} the variable is set, and no whole number from 1. */
 function wholeNumber(env, name, otherwise) {
   const text = env[name]?.trim() ?? "";
   if (text === "") return otherwise;
@@ -61,7 +60,7 @@ function wholeNumber(env, name, otherwise) {
   return Number(text);
 }
 
-/** How all tests are run, by the variables that docs/internals/testing.md lists. */
+/** Reads the variables that docs/internals/testing.md lists. */
 export function poolSettings(env) {
   const usual = Math.min(WORKERS_MAX, availableParallelism() * WORKERS_PER_PROCESSOR);
   const workers = wholeNumber(env, "RAFTKV_TEST_WORKERS", usual);
@@ -72,14 +71,13 @@ export function poolSettings(env) {
   };
 }
 
-/** Runs test files side by side, and resolves with the totals of `runPool`. */
 async function runFiles(files, settings, isQuick) {
   console.log(`${files.length} test files, in ${settings.workers} processes at a time`);
   const totals = await runPool(batchesOf(files, recordedTimes()), {
     ...settings,
     nodeArgs: engineFlags(),
     args: ["--forbid-only"],
-    // Node.js 20 reads that file at each start, for 0.1 s, and no test goes to a registry.
+    // Node.js 20 spends 0.1 s reading the extra certificates at each start, and no test needs them.
     env: { ...process.env, NODE_EXTRA_CA_CERTS: "", RAFTKV_TEST_QUICK: isQuick ? "1" : "" },
     say: console.log,
   });
@@ -88,12 +86,14 @@ async function runFiles(files, settings, isQuick) {
   return totals;
 }
 
-/** A file that runs in both tiers keeps its quick time, since people wait for that one. */
+/** A file that runs in both tiers keeps its time from the quick tier, which is the one that people wait for. */
 function onlyLong(secondsByFile) {
   return Object.fromEntries(Object.entries(secondsByFile).filter(([file]) => marksOf(file).isLong));
 }
 
-/** What failed stands at the end once more, since some logs keep only the last lines. Returns the exit code. */
+/**
+ * Prints the totals and returns the exit code. Failures are repeated here, since some logs keep only the last lines.
+ */
 export function sumUp({ passed, skipped, failed }) {
   for (const { title, error } of failed) console.log(`\nfailed: ${title}\n${error}\n`);
   if (skipped > 0) console.log(`${skipped} skipped`);
@@ -102,8 +102,8 @@ export function sumUp({ passed, skipped, failed }) {
 }
 
 /**
- * Runs the everyday tests, or those that the arguments choose of all: test files (source or compiled), mocha's own options.
- * Resolves with 0 when all passed, and with 2 when an argument or a variable is wrong.
+ * Runs the quick tier, or the tests of either tier that the arguments select. Arguments are test files (source or
+ * compiled) and mocha options. Resolves with 0 if all passed, and with 2 for a wrong argument or variable.
  */
 export async function test(args, files = everydayFiles(), isQuick = true) {
   let given, settings;
@@ -119,7 +119,6 @@ export async function test(args, files = everydayFiles(), isQuick = true) {
     : run(process.execPath, [MOCHA, ...given]);
 }
 
-/** `npm run test:tools`. */
 export function testTools(args) {
   return test(args, longFiles(), false);
 }

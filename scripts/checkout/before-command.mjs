@@ -1,4 +1,4 @@
-// The command `raftkv` of a checkout runs this before it loads. It compiles no changed sources, which would slow every call.
+// In a checkout, `raftkv` runs this file first. Changed sources are not recompiled, since that would slow every call.
 import { accessSync, constants } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { isProductBuilt } from "../build.mjs";
@@ -10,7 +10,7 @@ process.chdir(fileURLToPath(new URL("../..", import.meta.url)));
 try {
   accessSync(".", constants.W_OK);
 } catch {
-  // This user can neither install nor build here, as after root has run `npm link`.
+  // The checkout is read-only for this user, for example after root has run `npm link`.
   process.exit(0);
 }
 await waitForOthers(["start", "lock", "group"]);

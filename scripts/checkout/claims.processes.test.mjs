@@ -10,7 +10,7 @@ import { write } from "./tiny-checkout.mjs";
 const CLAIMS = ".checkout/claims";
 const NOBODY = 65_534;
 
-/** Runs `code`, which has the module as `lock`, and resolves with the claims that are left. */
+/** Runs `code` with lock.mjs imported as `lock`, and resolves with the remaining claims. */
 async function claimsAfter(code, cwd) {
   const program = `import * as lock from "${new URL("lock.mjs", import.meta.url).href}"; ${code}`;
   await step([process.execPath, "--input-type=module", "--eval", program], { cwd });
@@ -42,7 +42,7 @@ describe("the command of a checkout that the user cannot write to", () => {
   it("tries no install", () =>
     inTemporaryFolder((folder) => {
       for (const path of ["scripts", "package.json"]) cpSync(path, join(folder, path), { recursive: true });
-      // Root may write anywhere, so it loads Node.js and then becomes another user.
+      // Root can write anywhere, so the program switches to another user once Node.js has loaded.
       const program = `if (process.getuid() === 0) process.setuid(${NOBODY}); import("./scripts/checkout/before-command.mjs");`;
       chmodSync(folder, 0o555);
       const result = spawnSync(process.execPath, ["--eval", program], { cwd: folder, encoding: "utf8" });

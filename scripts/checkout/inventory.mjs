@@ -1,5 +1,5 @@
-// Lists what an install or a build has left, so that a later command notices what is gone or cut short.
-// Neither pnpm nor the compiler does: both trust their own records.
+// Records the files of an install or a build, so that a later command notices missing or truncated ones.
+// pnpm and the compiler would not notice, because both trust their own records.
 import { lstatSync, mkdirSync, readFileSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { ifWritable } from "./lock.mjs";
@@ -25,7 +25,7 @@ function sizeOf(path) {
   }
 }
 
-/** Returns the first path that is missing or has another size, or null. */
+/** Returns the first path that is missing or has changed its size, or null. */
 export function firstDamaged(inventory) {
   return Object.keys(inventory).find((path) => sizeOf(path) !== inventory[path]) ?? null;
 }

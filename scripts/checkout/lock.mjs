@@ -1,7 +1,7 @@
-// Lets the commands of one checkout wait for each other. Node.js has no flock, and no library is installed yet.
+// Makes the commands of one checkout wait for each other. Node.js has no flock, and no library is installed yet.
 //
-// A claim is a file that is named after its process, and says what the user typed. It counts for as long as that process runs, so
-// a killed command blocks nobody. A command has the lock when it has written its claim and then finds no other.
+// A claim is a file named after its process that holds the command line. It is valid only while that process runs, so a
+// killed command blocks nothing. A command holds the lock if it finds no other claim after writing its own.
 import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { uptime } from "node:os";
 import { basename, join } from "node:path";
@@ -10,21 +10,23 @@ import { run } from "../child.mjs";
 import { withProgress } from "../progress.mjs";
 import { identityOf, isRunning } from "./processes.mjs";
 
-/** The scripts keep here what they know about this checkout. */
+/** The folder in which the scripts keep their state. */
 export const STATE = ".checkout";
 const CLAIMS = join(STATE, "claims");
 const POLL_MS = 100;
-/** A wait for a command that has nothing to build is over by then, and is not worth a line. */
+/** Shorter waits are not reported. A command with nothing to build finishes within this time. */
 const QUIET_MS = 1000;
-/** The children of a killed install or build have ended by then. */
+/** The children of a killed install or build are assumed to exit within this time. */
 const ORPHANS_MS_MAX = 10 * 60_000;
 
-/** @typedef {"lock" | "group" | "start"} Kind A `group` is a program that the lock's holder started; `start` is a cluster that is coming up. */
+/**
+ * @typedef {"lock" | "group" | "start"} Kind A `group` is a child of the lock holder; `start` is a starting cluster.
+ */
 const DOING = { lock: "installs or builds", group: "installs or builds", start: "starts the cluster" };
 
 const pathOf = (kind, pid) => join(CLAIMS, `${kind}.${identityOf(pid)}`);
 
-/** Runs `change`, unless the user may not write to this checkout. Such a user cannot disturb a build either. */
+/** Runs `change`, and ignores a read-only checkout. A user who cannot write cannot disturb a build either. */
 export function ifWritable(change) {
   try {
     change();
@@ -55,13 +57,13 @@ function unlessMissing(read, otherwise) {
   }
 }
 
-/** A group without its leader is known only by its number, which a later group may have. So only a recent claim of this boot counts. */
+/** A process group whose leader has exited is known only by its id, which can be reused. Its claim must be recent. */
 function isRecent(path) {
   const ageMs = Date.now() - unlessMissing(() => statSync(path).mtimeMs, 0);
   return Math.abs(ageMs) < Math.min(ORPHANS_MS_MAX, uptime() * 1000);
 }
 
-/** Describes a claim of one of `kinds` by another running process than `pid`, or returns null. Removes the claims of the dead. */
+/** Describes a live claim of one of `kinds` by a process other than `pid`, or returns null. Removes stale claims. */
 function rivalOf(kinds, pid) {
   const own = basename(pathOf("lock", pid));
   for (const name of unlessMissing(() => readdirSync(CLAIMS), [])
@@ -79,7 +81,7 @@ function rivalOf(kinds, pid) {
   return null;
 }
 
-/** Calls `obstacle` until it returns null, and tells the user what it returned before. */
+/** Polls `obstacle` until it returns null. After a second, prints the obstacle to the user. */
 function waitOut(obstacle) {
   const startMs = performance.now();
   return withProgress("waiting", async () => {
@@ -89,7 +91,7 @@ function waitOut(obstacle) {
         console.error(`waiting for ${found} …`);
         hasTold = true;
       }
-      // Two that stepped back for each other must not come again at the same moment.
+      // The jitter keeps two commands that backed off together from colliding again.
       await sleep(POLL_MS * (0.5 + Math.random()));
     }
   });
@@ -100,7 +102,7 @@ export function waitForOthers(kinds) {
   return waitOut(() => rivalOf(kinds, process.pid));
 }
 
-/** Resolves once the process `pid` has the lock, which it keeps until `release("lock", pid)` or its end. */
+/** Resolves once process `pid` holds the lock. It keeps the lock until `release("lock", pid)` or until it exits. */
 export function acquire(command, pid = process.pid) {
   const rival = () => rivalOf(["lock", "group"], pid);
   return waitOut(() => {
@@ -123,13 +125,13 @@ export async function withLock(command, work) {
 }
 
 /**
- * Runs a program that changes the checkout, as `run` does. The program and its children keep other commands waiting even if
- * this process is killed, since they would go on writing.
+ * Runs a program that changes the checkout, as `run` does. The program and its children block other commands even if
+ * this process is killed, because they would keep writing.
  */
 export async function runUnderLock(program, args, options = {}) {
   const onGroup = (pid) => claim("group", "a program of an earlier command", pid);
   const code = await run(program, args, { ...options, onGroup });
-  // This removes the claim, unless the program was killed and its children still write.
+  // This call removes the claim, unless the program was killed and its children are still running.
   rivalOf(["group"], process.pid);
   return code;
 }

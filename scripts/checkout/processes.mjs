@@ -1,4 +1,4 @@
-// Tells whether a process still runs. A pid alone cannot: it is given out again, and a killed process that nobody has reaped keeps it.
+// Checks whether a process is still running. A pid is not enough, since pids are reused and zombies keep theirs.
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 
@@ -10,7 +10,7 @@ function fromProc(pid) {
   return pids.flatMap((each) => {
     try {
       const stat = readFileSync(`/proc/${each}/stat`, "utf8");
-      // The fields of proc(5) are counted from the third, since the name before it may contain anything.
+      // Parsing starts at the third field of proc(5), because the command name before it may contain anything.
       const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
       return {
         pid: Number(each),
@@ -44,12 +44,12 @@ export function fromPs(pid) {
 /** Lists the process `pid`, or all processes for null. */
 const listed = existsSync("/proc/self/stat") ? fromProc : fromPs;
 
-/** Returns a name that no later process with this pid will have. */
+/** Returns an identifier that differs for any later process with the same pid. */
 export function identityOf(pid) {
   return `${pid}-${listed(pid)[0]?.started ?? ""}`;
 }
 
-/** With `asGroup`, a process counts as running for as long as any member of the group that it leads does. */
+/** With `asGroup`, a process counts as running while any member of its process group is running. */
 export function isRunning(identity, { asGroup }) {
   const [pid, started] = identity.split("-");
   const [found] = listed(Number(pid));

@@ -1,4 +1,3 @@
-// Makes a checkout ready for a command, and lets a command that is typed too early wait for `npm start`.
 import { build } from "../build.mjs";
 import { run } from "../child.mjs";
 import { install } from "../install.mjs";
@@ -6,18 +5,18 @@ import { claim, release, withLock } from "./lock.mjs";
 
 const CLUSTER_IS_UP = "The cluster is up";
 
-/** Installs and builds what is missing or damaged, and resolves with an exit code. The caller has the lock. */
+/** Installs and builds whatever is missing or damaged, and resolves with an exit code. The caller holds the lock. */
 export async function makeReady(options) {
   return (await install()) || (await build(options));
 }
 
-/** `npm start`. Other commands wait from its first moment until its nodes serve. Resolves with an exit code. */
+/** Runs `npm start`, and resolves with an exit code. Other commands wait until the cluster is up. */
 export async function start(args) {
   claim("start", "`npm start`");
   try {
     const code = await withLock("`npm start`", () => makeReady({ productOnly: true }));
     if (code !== 0) return code;
-    // The nodes must still be stopped in order when the terminal has gone.
+    // The nodes must still shut down cleanly after the terminal has closed.
     process.stderr.on("error", () => undefined);
     let recent = "";
     const onStderr = (chunk) => {

@@ -1,4 +1,5 @@
-// For tests: a checkout with our scripts and our root package.json, two tiny packages, and a stand-in for pnpm that needs no registry.
+// A test fixture with the real scripts and root package.json, two tiny packages, and a fake pnpm that needs no
+// registry.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, cpSync, mkdirSync, realpathSync, writeFileSync } from "node:fs";
@@ -9,7 +10,7 @@ import { inTemporaryFolder, userEnvironment } from "../package/steps.mjs";
 
 const { name, version, type, bin, files, scripts, packageManager } = manifestOf(".");
 
-/** It notes each install in `installs`. While there is a file `hold` it stays in the middle, in a child that ignores Ctrl-C. */
+/** The fake logs each install to `installs`. While a file `hold` exists, it hangs in a child that ignores Ctrl-C. */
 const PNPM = `#!/bin/sh
 [ "$1" = --version ] && exec echo ${packageManager.split("@")[1]}
 if [ "$1" != install ]; then
@@ -27,7 +28,7 @@ ln -s "${realpathSync("node_modules/typescript")}" node_modules/typescript
 ln -s ../../../a packages/cli/node_modules/@raftkv/a
 `;
 
-/** As a cluster it is up once there is no file `slow`. Any other command prints whether it was. */
+/** The fake `cluster` command comes up once no file `slow` exists. Other commands print whether it was up. */
 const MAIN = `import { a } from "@raftkv/a";
 const { existsSync, writeFileSync } = (globalThis as any).process.getBuiltinModule("node:fs");
 if ((globalThis as any).process.argv[2] === "cluster") {
@@ -83,8 +84,8 @@ export function writeTinyCheckout(root) {
 }
 
 /**
- * Calls `use` with the `shell` of a new tiny checkout, and with `type(line)`, which starts a command as a terminal of its own would.
- * What still runs afterwards is killed.
+ * Calls `use` with the `shell` of a new tiny checkout and with `type(line)`, which starts a command as if in its own
+ * terminal. Commands that are still running afterwards are killed.
  */
 export function inTinyCheckout(use) {
   return inTemporaryFolder(async (folder) => {

@@ -1,4 +1,4 @@
-// `npm run check packages -- [WAY…]`: installs raftkv in every way that the docs promise, each in an empty folder, and uses it.
+// `npm run check packages -- [WAY…]` installs raftkv into an empty folder in each documented way, and uses it.
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { manifestOf } from "../install.mjs";
@@ -28,7 +28,7 @@ async function globally(shell, specs) {
 
 const globallyFromGit = async (shell, { url }) => tryCommand(shell, await globally(shell, [url]));
 
-/** `tool` is the package manager to fetch; without one it is the npm of this machine. */
+/** `tool` is the package manager to fetch. The default is this machine's npm. */
 const WAYS = {
   npm: {
     title: "the tarball by npm; the examples, as TypeScript for Node.js and for a bundler",
@@ -59,7 +59,7 @@ const WAYS = {
     title: "the tarball by yarn 1",
     tool: "yarn@1",
     async check(shell, { tarballs }) {
-      // yarn has a registry of its own, and its cache would keep this tarball for ever.
+      // yarn defaults to its own registry, and its cache would keep this tarball forever.
       const registry = (await step(["npm", "config", "get", "registry"], shell)).trim();
       const env = { ...shell.env, YARN_REGISTRY: registry, YARN_CACHE_FOLDER: `${shell.cwd}-cache` };
       await installStep(["yarn", "add", tarballs[0]], { ...shell, env });
@@ -83,7 +83,7 @@ const WAYS = {
   global: {
     title: "all tarballs by npm install --global: raftkv added to @raftkv/*, then all once more",
     async check(shell, { tarballs }) {
-      // Two of them have the command, and `npm install --global DIR/*.tgz` is how a machine is upgraded.
+      // Two of the tarballs provide the command, and `npm install --global DIR/*.tgz` is how a machine is upgraded.
       await globally(shell, tarballs.slice(1));
       await globally(shell, tarballs);
       await tryCommand(shell, await globally(shell, tarballs));
@@ -97,7 +97,7 @@ const WAYS = {
     title: "the git URL by npx",
     tool: "npm@11",
     async check(shell, { url }) {
-      // npx keeps what it installs in npm's cache, so this one gets a cache that is thrown away.
+      // npx keeps its installs in npm's cache, so this check uses a temporary cache.
       const own = { ...shell, env: { ...shell.env, npm_config_cache: `${shell.cwd}-cache` } };
       const expected = new RegExp(`^${manifestOf(".").version}$`, "m");
       await installStep(["npx", "--yes", url, "--version"], { ...own, expected });
@@ -106,7 +106,7 @@ const WAYS = {
   },
 };
 
-/** Resolves with 0, with 1 when something is wrong, with 2 for an unknown way, with 77 when the registry cannot be reached. */
+/** Resolves with 0 on success, 1 on failure, 2 for an unknown way, or 77 if the registry is unreachable. */
 export async function checkPackages(args) {
   const unknown = args.find((name) => !Object.hasOwn(WAYS, name));
   if (unknown !== undefined) {

@@ -1,4 +1,4 @@
-// Compiles a clone that has no pnpm, and makes the package `raftkv` of it.
+// Compiles a clone without pnpm, and turns it into the package `raftkv`.
 import { existsSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { TSC, forgetBuild, pruneOutputs } from "../build.mjs";
@@ -6,12 +6,12 @@ import { runUnderLock, withLock } from "../checkout/lock.mjs";
 import { withProgress } from "../progress.mjs";
 import { makeImportsRelative, partsIn } from "./parts.mjs";
 
-/** Set for the npm that this script starts. */
+/** This variable is set for the npm that this script starts. */
 const NESTED = "RAFTKV_PREPARING";
 
 /**
- * `npm install --global` prepares a clone without installing its dependencies there (see global-link.mjs), so they are fetched here.
- * That npm runs no scripts, and the variable stops a version that would: this script must never start itself.
+ * `npm install --global` prepares a clone without installing its dependencies (see global-link.mjs), so they are
+ * fetched here. The nested npm is told to run no scripts. If it runs them anyway, `NESTED` prevents a recursion.
  */
 function fetchCompiler() {
   const args = ["install", "--ignore-scripts", "--global=false", "--location=project", "--prefix=."];
@@ -28,7 +28,9 @@ function fetchCompiler() {
   );
 }
 
-/** The links that let the parts find each other exist only while they are compiled: they would open every boundary. */
+/**
+ * The links between the packages exist only during compilation, because they would let any package import any other.
+ */
 async function compile(parts) {
   const links = [];
   try {
@@ -40,7 +42,7 @@ async function compile(parts) {
       symlinkSync(resolve(folder), link);
       links.push(link);
     }
-    // npm does not read the lockfile, and a newer library's types are no reason to refuse an install.
+    // npm ignores the lockfile, and type errors from a newer library must not fail an install.
     const args = [TSC, "-b", "--noCheck", ...parts.map(({ folder }) => folder)];
     return await withProgress("compiling", () => runUnderLock(process.execPath, args));
   } finally {
@@ -48,7 +50,7 @@ async function compile(parts) {
   }
 }
 
-/** Resolves with an exit code. npm calls `prepare` more than once, so a clone that is compiled is left alone. */
+/** Resolves with an exit code. npm calls `prepare` more than once, so a compiled clone is left alone. */
 export async function prepareClone() {
   if (process.env[NESTED] !== undefined) return 0;
   return withLock("npm's `prepare`", async () => {

@@ -1,4 +1,4 @@
-// The checks begin with a fresh clone, the tarballs, and a machine on which no cluster runs.
+// The starting points of the install checks: a fresh clone, the tarballs, and free ports.
 import { once } from "node:events";
 import { cpSync, existsSync } from "node:fs";
 import { createServer } from "node:net";
@@ -7,7 +7,7 @@ import { Failure, step, userEnvironment } from "./steps.mjs";
 
 const README_PORTS = [7401, 7402, 7403, 7501, 7502, 7503];
 
-/** @throws {Failure} a port of the README is taken: its commands would write to whatever cluster has it. */
+/** @throws {Failure} a port of the README is in use, so its commands would write to an unrelated cluster. */
 export async function refuseBusyPorts() {
   for (const port of README_PORTS) {
     const server = createServer().listen(port, "127.0.0.1");
@@ -20,14 +20,14 @@ export async function refuseBusyPorts() {
   }
 }
 
-/** Copies the files that a clone would have, with the changes that are not committed. Resolves with `to`. */
+/** Copies the files that a clone would have, including uncommitted changes. Resolves with `to`. */
 export async function copyCheckout(to) {
   const listed = await step(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
   for (const file of listed.split("\0").filter(existsSync)) cpSync(file, join(to, file));
   return to;
 }
 
-/** Makes a repository of such a copy. Resolves with `cwd`. */
+/** Copies the checkout to `cwd` and commits it to a new repository. Resolves with `cwd`. */
 export async function repositoryIn(cwd) {
   await copyCheckout(cwd);
   const git = ["git", "-c", "user.name=check", "-c", "user.email=check@localhost"];
@@ -37,7 +37,7 @@ export async function repositoryIn(cwd) {
   return cwd;
 }
 
-/** Runs `npm run pack`, and resolves with the paths that it prints, that of `raftkv` first. */
+/** Runs `npm run pack`, and resolves with the paths of the tarballs. The tarball of `raftkv` is first. */
 export async function packInto(folder) {
   const printed = await step(["npm", "run", "pack", "--", folder], { env: userEnvironment() });
   return printed.match(/^\/.*\.tgz$/gm);

@@ -1,5 +1,5 @@
-// `prepack` and `postpack` of the root. A plain `npm pack` takes the files from where they lie, so their imports are relative while it runs.
-// They work in the checkout like that too. If npm is killed meanwhile, the next build notices the changed files and compiles them anew.
+// The root's `prepack` and `postpack`. A plain `npm pack` packs files in place, so their imports are made relative
+// while it runs. The checkout still works in that state. If npm is killed, the next build recompiles the changed files.
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -7,9 +7,9 @@ import { STATE, acquire, release } from "../checkout/lock.mjs";
 import { makeReady } from "../checkout/ready.mjs";
 import { makeImportsRelative } from "./parts.mjs";
 
-/** The files wait here as the compiler wrote them, each under its encoded path. */
+/** The compiler's original output is kept here meanwhile, under URL-encoded paths. */
 const ORIGINALS = join(STATE, "originals");
-/** npm is the parent of both scripts, and holds the lock from the first to the second. */
+/** npm is the parent of both scripts, so the lock is held in its name. */
 const NPM_PID = process.ppid;
 
 async function begin() {
@@ -33,7 +33,7 @@ function end() {
   return 0;
 }
 
-// npm also runs both around `npm run pack`, for their names.
+// npm also runs both scripts around `npm run pack`, because of their pre- and post- names.
 if (["pack", "publish"].includes(process.env.npm_command)) {
   process.chdir(fileURLToPath(new URL("../..", import.meta.url)));
   process.exitCode = process.argv[2] === "begin" ? await begin() : end();

@@ -1,5 +1,6 @@
-// `npm run check node-versions -- [VERSION…]`: installs and uses the tarball of `raftkv` with each Node.js, which comes from the
-// npm package `node`. Without arguments it writes the table of contrib/README.md anew.
+// `npm run check node-versions -- [VERSION…]` installs and uses the tarball with each version of the npm package
+// `node`.
+// Without arguments, it also rewrites the table in contrib/README.md.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { packInto } from "./fresh.mjs";
@@ -34,7 +35,7 @@ async function tryVersion(wanted, tarball, folder) {
   const row = [wanted, "could not be fetched"];
   const failure = await attempt(`Node.js ${wanted}`, async () => {
     const shell = newProject(join(folder, wanted), [await fetchTool(`node@${wanted}`, folder)]);
-    // Without its binary the machine's own Node.js would answer.
+    // If the binary were missing, the machine's own Node.js would run unnoticed.
     const expected = new RegExp(`^v${wanted}\\b`);
     row[0] = (await step(["node", "--version"], { ...shell, expected })).trim().slice(1);
     row[1] = "does not install";

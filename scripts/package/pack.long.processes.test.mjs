@@ -48,7 +48,7 @@ describe("the package raftkv, laid out", () => {
         );
       expect(lost).to.deep.equal([]);
 
-      // The root's modules folder has the libraries, and none of our packages.
+      // The root's node_modules has the libraries but none of our packages.
       symlinkSync(resolve("node_modules"), join(folder, "node_modules"));
       const printed = await step([process.execPath, manifest.bin.raftkv, "--version"], { cwd: folder });
       expect(printed.trim()).to.equal(manifest.version);

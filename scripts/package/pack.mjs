@@ -1,4 +1,4 @@
-// `npm run pack -- DIR`: the tarball of `raftkv`, and one of each package that it is made of.
+// `npm run pack -- DIR` writes the tarball of `raftkv`, and one for each package that it consists of.
 import { cpSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, join, relative, resolve } from "node:path";
 import { withLock } from "../checkout/lock.mjs";
@@ -8,7 +8,7 @@ import { withProgress } from "../progress.mjs";
 import { codeFiles, makeImportsRelative, packagesIn, partsIn } from "./parts.mjs";
 import { Failure, inTemporaryFolder, interruptible, step, userEnvironment } from "./steps.mjs";
 
-/** These fields serve the checkout and the install from git. */
+/** These fields are needed only in the checkout and for installs from git. */
 const NOT_PACKED = ["scripts", "devDependencies", "bundleDependencies", "packageManager"];
 
 /** `@raftkv/cli` -> `raftkv-cli-1.2.3.tgz`, as npm and pnpm name it. */
@@ -16,7 +16,7 @@ export function tarballName({ name, version }) {
   return `${name.replace("@", "").replace("/", "-")}-${version}.tgz`;
 }
 
-/** What is wrong with the files in the tarball of a package, a line each. */
+/** Returns a message for each file that the tarball lacks or should not have. */
 export function tarballProblems(manifest, files) {
   const name = tarballName(manifest);
   const entries = Object.values(manifest.exports).flatMap((to) =>
@@ -54,7 +54,6 @@ async function lookInto(manifest, folder) {
   return tarball;
 }
 
-/** Resolves with the path of `raftkv-VERSION.tgz` in the folder `to`. */
 async function packRaftkv(to) {
   await inTemporaryFolder(async (cwd) => {
     layOut(".", cwd);
@@ -63,7 +62,7 @@ async function packRaftkv(to) {
   return lookInto(manifestOf("."), to);
 }
 
-/** Resolves with the paths of all tarballs, that of `raftkv` first. */
+/** Resolves with the paths of all tarballs. The tarball of `raftkv` is first. */
 async function packAll(to) {
   const pnpm = await findPnpm();
   if (pnpm.code !== 0) throw new Failure("error: the parts cannot be packed without pnpm");
@@ -87,7 +86,6 @@ function refuseOtherVersions(folder) {
     );
 }
 
-/** Resolves with an exit code. */
 export async function packPackages(args) {
   if (args.length !== 1 || args[0] === "" || args[0].startsWith("-")) {
     console.error("error: name one folder for the tarballs: npm run pack -- DIR");

@@ -1,10 +1,10 @@
-// The package `raftkv` is the compiled packages of this workspace, in the folders that they have here. So whatever they find by
-// a relative path is where they expect it. Only their imports of each other change: an installed `raftkv` has no links for those.
+// The package `raftkv` consists of the compiled workspace packages (its "parts") in their usual folders, so relative
+// paths keep working. Only their imports of each other are rewritten, because an installed `raftkv` lacks pnpm's links.
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { manifestOf } from "../install.mjs";
 
-/** A comment line, which stays as it is, or the name in an import or export, in `import()` or `require()`, or in their `resolve()`. */
+/** Matches a comment line, which is left unchanged, or the specifier of an import, export, `require` or `resolve`. */
 const IMPORT =
   /^[ \t]*(?:\/\/|\/\*\*|\* ).*$|(?<=(?:[}*]|\b(?:import|as|type) \S+) from |^import |\b(?:import|require|(?:meta|require)\.resolve)\(\s*)(["'])([\w@./:-]+)\1/gm;
 const CODE_FILE = /\.(?:[cm]?js|d\.ts)$/;
@@ -28,7 +28,7 @@ export function partsIn(root) {
   return all.filter(({ manifest }) => names.has(manifest.name));
 }
 
-/** The files of a part that are shipped, but for its package.json. */
+/** Returns the shipped files of a part, except its package.json. */
 export function codeFiles({ folder, manifest }) {
   return manifest.files
     .filter((name) => !name.startsWith("!"))
@@ -42,14 +42,13 @@ export function packageNameOf(specifier) {
   return specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
 }
 
-/** What a compiled file imports. */
 export function importsOf(text) {
   return [...text.matchAll(IMPORT)].flatMap(([, , specifier]) => specifier ?? []);
 }
 
 /**
- * The text of `file`, with a relative path wherever it imports one of the parts by name.
- * @throws {Error} it imports a path that the part does not export.
+ * Returns `text` with each import of a part replaced by a path relative to `file`.
+ * @throws {Error} the text imports a path that the part does not export.
  */
 export function withRelativeImports(text, file, parts) {
   return text.replace(IMPORT, (whole, quote, specifier = "") => {
@@ -65,7 +64,7 @@ export function withRelativeImports(text, file, parts) {
   });
 }
 
-/** Rewrites the compiled files under `root` in place, by `write`. A second call changes nothing. */
+/** Rewrites the compiled files under `root` in place, using `write`. A second call changes nothing. */
 export function makeImportsRelative(root, write = writeFileSync) {
   const parts = partsIn(root);
   for (const file of parts.flatMap(codeFiles)) {

@@ -1,8 +1,11 @@
-// `prepare` of the root: makes the package `raftkv` of the clone that npm takes for `npm install git+URL`.
+// The root's `prepare` script. It builds the package `raftkv` in the clone that npm makes for `npm install git+URL`.
 import { fileURLToPath } from "node:url";
 import { isCloneOfNpm, removeLinkToClone } from "./global-link.mjs";
 
-/** In a checkout, `prepack` has built for a tarball. For `npx raftkv` the command builds, since npx hides what is printed here. */
+/**
+ * For a tarball, `prepack` builds the checkout. For `npx raftkv` the command does, since npx hides this script's
+ * output.
+ */
 const BUILT_ELSEWHERE = ["pack", "publish", "exec"];
 
 process.chdir(fileURLToPath(new URL("../..", import.meta.url)));

@@ -1,26 +1,26 @@
-// Runs other programs for `pack` and the checks, as a user would in a shell that knows nothing of this checkout.
+// Runs programs for `pack` and the install checks, in an environment that has no trace of this checkout.
 import { spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { constants, tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { FORWARDED, signalGroup } from "../child.mjs";
 
-/** What the shell's test frameworks take for "skipped". */
+/** The exit code that test harnesses such as Automake's treat as "skipped". */
 const SKIPPED = 77;
 const UNREACHABLE =
   /ENOTFOUND|ECONNREFUSED|ECONNRESET|ETIMEDOUT|EAI_AGAIN|ENETUNREACH|ENOTCACHED|ERR_SOCKET_TIMEOUT|\bE(?:429|5\d\d)\b/;
 const STEP_MS_MAX = 15 * 60_000;
-/** A cluster needs some of this time to stop its nodes in order. */
+/** This leaves a cluster time to stop its nodes cleanly. */
 const GRACE_MS = 30_000;
-/** What `npm run` has set for this checkout, and what would lead the command to a cluster of the user's. */
+/** These variables were set by `npm run`, or could point the command at one of the user's own clusters. */
 const NOT_INHERITED =
   /^(?:npm_(?!config_)|npm_config_(?:(?:local_|global_)?prefix|user_agent)$|INIT_CWD$|NODE_PATH$|RAFTKV_)/;
 
 export class Failure extends Error {}
-/** The machine lacks something, such as a registry, which says nothing about what was to be checked. */
+/** The check cannot run, because the machine lacks something such as a registry. */
 export class Skipped extends Failure {}
 
-/** This is no `Failure`, so it passes every `attempt`. */
+/** This error is not a `Failure`, so `attempt` does not catch it. */
 class Interrupted extends Error {
   constructor(signal) {
     super(`interrupted by ${signal}`);
@@ -29,7 +29,10 @@ class Interrupted extends Error {
 }
 const interruption = new AbortController();
 
-/** Resolves with the exit code of `work`. A signal ends the steps of `work` in place of this process, so that it can clean up. */
+/**
+ * Resolves with the exit code of `work`. A signal stops the running steps instead of this process, so `work` can clean
+ * up.
+ */
 export async function interruptible(work) {
   const interrupt = (signal) => interruption.abort(new Interrupted(signal));
   for (const signal of FORWARDED) process.on(signal, interrupt);
@@ -46,9 +49,9 @@ export async function interruptible(work) {
 }
 
 /**
- * Starts a command line in a process group of its own. `stop`, the time limit and an interrupt send `signal` to the group, and
- * SIGKILL after the grace. `ended` resolves with the exit code, or with words for another end.
- * A command with `isCleanUp` runs in spite of an interrupt.
+ * Starts a command in its own process group. `stop`, the time limit and an interrupt each send `signal` to the group,
+ * followed by SIGKILL after `graceMs`. `ended` resolves with the exit code, or with a text that describes how the
+ * command ended. A command with `isCleanUp` runs even after an interrupt.
  */
 export function startGroup([program, ...args], options) {
   const {
@@ -91,13 +94,13 @@ export function startGroup([program, ...args], options) {
   return { child, stop, ended };
 }
 
-/** `env` without the checkout, and with the folders of `tools` first on the PATH. */
+/** Returns `env` without the checkout's variables, and with the folders in `tools` first on the PATH. */
 export function userEnvironment(tools = [], env = process.env) {
   const path = (env.PATH ?? "").split(delimiter).filter((folder) => !folder.includes("node_modules"));
   return {
     ...Object.fromEntries(Object.entries(env).filter(([name]) => !NOT_INHERITED.test(name))),
     PATH: [...tools, ...path].join(delimiter),
-    // Where the install has failed, `npx raftkv` must not fetch whatever has that name in the registry.
+    // If the install has failed, `npx raftkv` must not fetch a package of that name from the registry.
     npm_config_yes: "false",
     npm_config_prefer_offline: "true",
     npm_config_audit: "false",
@@ -114,8 +117,8 @@ export function newProject(folder, tools = []) {
 }
 
 /**
- * Resolves with what the command line printed on its standard output.
- * @throws {Failure} it ended badly, or printed something that `expected` does not match.
+ * Resolves with the command's standard output.
+ * @throws {Failure} the command failed, or its output does not match `expected`.
  */
 export async function step([program, ...args], { expected = /^/, ...options } = {}) {
   const printed = { out: "", err: "" };
@@ -137,14 +140,14 @@ export async function installStep(line, options) {
   }
 }
 
-/** Installs a package of the registry for the check alone, and resolves with the folder of its commands. */
+/** Installs a package from the registry below `folder`, and resolves with the folder of its commands. */
 export async function fetchTool(spec, folder) {
   const prefix = join(folder, "tools", spec.replace("@", "-"));
   await installStep(["npm", "install", "--prefix", prefix, spec], { cwd: folder, env: userEnvironment() });
   return join(prefix, "node_modules", ".bin");
 }
 
-/** Runs one check and prints how it went. Resolves with its `Failure`, or with null. */
+/** Runs one check and prints the result. Resolves with its `Failure`, or with null. */
 export async function attempt(title, check) {
   interruption.signal.throwIfAborted();
   console.log(`${title} …`);
@@ -161,7 +164,7 @@ export async function attempt(title, check) {
   }
 }
 
-/** 0 when every attempt passed, 77 when only the registry was missing, otherwise 1. */
+/** Returns 0 if every attempt passed, 77 if the others were only skipped, and 1 otherwise. */
 export function exitCodeOf(failures) {
   if (failures.every((failure) => failure === null)) return 0;
   return failures.every((failure) => failure === null || failure instanceof Skipped) ? SKIPPED : 1;

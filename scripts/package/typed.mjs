@@ -1,4 +1,4 @@
-// Projects in TypeScript: today's examples against `raftkv`, and those of the released commit against today's `@raftkv/*`.
+// Compiles TypeScript projects: the current examples against `raftkv`, and those of 0.1.0 against `@raftkv/*`.
 import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { TSC } from "../build.mjs";
@@ -16,13 +16,15 @@ const STRICT = {
   strict: true,
   exactOptionalPropertyTypes: true,
   noUncheckedIndexedAccess: true,
-  // The declarations that the packages bring are checked too.
+  // The packages' own declarations are checked too.
   skipLibCheck: false,
   rootDir: "src",
   outDir: "dist",
 };
 
-/** Imports every name, and compiles only if the types of `client` are there and refuse what is wrong. */
+/**
+ * Returns a program that imports every name. It compiles only if the types of `client` exist and reject a wrong call.
+ */
 const importsOfAll = (names, client) => `import type { Client } from "${client}";
 ${names.map((name, at) => `import * as entry${at} from "${name}";`).join("\n")}
 
@@ -33,7 +35,7 @@ for (const entry of [${names.map((_, at) => `entry${at}`).join(", ")}]) {
 export const wrong = (client: Client): unknown => client.put(5, "v");
 `;
 
-/** Compiles the project's `src`, as Node.js and as a bundler resolve imports, and runs the examples' test. */
+/** Compiles the project's `src` with Node.js's and with a bundler's module resolution, and runs the examples' test. */
 async function compileAndTest(shell, names, client) {
   const types = `@types/node@${manifestOf(".").devDependencies["@types/node"]}`;
   await installStep(["npm", "install", "--save-dev", types], shell);
@@ -51,13 +53,13 @@ async function compileAndTest(shell, names, client) {
   await step(["node", "--test", "dist/counter.test.js"], { ...shell, expected: /pass [1-9]/ });
 }
 
-/** For a project that has `raftkv`. */
+/** The project must have `raftkv` installed. */
 export function tryTypes(shell) {
   cpSync(join("examples", "src"), join(shell.cwd, "src"), { recursive: true });
   return compileAndTest(shell, ["raftkv", "raftkv/node", "raftkv/testing"], "raftkv");
 }
 
-/** For a project that has `@raftkv/*`: the examples of the released commit and their test, as git has them. */
+/** Runs the examples of 0.1.0 and their test from git's history. The project must have `@raftkv/*` installed. */
 export async function tryReleasedPrograms(shell) {
   const archive = join(shell.cwd, "released.tar");
   await step(["git", "archive", `--output=${archive}`, `${RELEASED_COMMIT}:examples`, "src"]);

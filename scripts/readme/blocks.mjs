@@ -1,14 +1,14 @@
-// Takes the code blocks out of a page of the manual, and runs them as they are printed.
+// Extracts the code blocks from a page of the manual, and runs them as printed.
 import { Failure, startGroup, step } from "../package/steps.mjs";
 
-/** This stands for the reader's clone. Nothing else in a block is replaced. */
+/** This path stands for the reader's clone. Nothing else in a block is replaced. */
 const CLONE_PLACEHOLDER = "/path/to/raftkv";
 const HEADING_OR_BLOCK =
   /^#+ +(?<heading>.+)$|^[ \t]*(?<fence>```+|~~~+).*\n(?<code>[^]*?)^[ \t]*\k<fence>/gm;
 
 /**
- * Returns the code of every block by its name. `names` has the names of the blocks under each heading, in their order.
- * @throws {Failure} the page has a block without a name, which nothing would run, or lacks one.
+ * Returns the code of every block by name. `names` lists the names of the blocks under each heading, in order.
+ * @throws {Failure} a heading has more or fewer blocks than names.
  */
 export function namedBlocks(page, text, names) {
   const found = new Map(Object.keys(names).map((heading) => [heading, []]));
@@ -30,9 +30,9 @@ export function namedBlocks(page, text, names) {
   return named;
 }
 
-/** The command line that runs a block, ends at its first failure, and shows on standard error how far it came. */
+/** Returns a command that runs the block, stops at the first failure, and echoes each line to standard error. */
 export function shellLine(block, clone = CLONE_PLACEHOLDER) {
-  // A shell ends for no failure before `&&`, so the status is looked at after every line that stands by itself.
+  // `bash -e` ignores a failure before `&&`, so the status is checked explicitly after such a line.
   const script = block
     .replaceAll(CLONE_PLACEHOLDER, clone)
     .replaceAll(/^\S.* && .*[^\\\n]$/gm, "$&\n[ $? = 0 ]");
@@ -45,8 +45,8 @@ export function runBlock(block, { clone, ...options }) {
 }
 
 /**
- * Runs a command line that stays, as in a terminal of its own, while `use` does. Then it gets `options.signal`, and is waited for.
- * `use` is given a function that resolves once the command has printed a pattern.
+ * Keeps a long-running command alive while `use` runs, then sends it `options.signal` and waits for it to exit. `use`
+ * receives a function that resolves once the command has printed a given pattern.
  */
 export async function whileRunning(line, options, use) {
   const { child, stop, ended } = startGroup(line, options);

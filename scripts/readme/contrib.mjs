@@ -1,4 +1,4 @@
-// The Dockerfile and the recipe for systemd, as far as they go without an engine and without systemd.
+// Runs the Dockerfile and the systemd recipe, as far as that is possible without a container engine and systemd.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -7,7 +7,7 @@ import { Failure, step } from "../package/steps.mjs";
 import { namedBlocks, shellLine, whileRunning } from "./blocks.mjs";
 import { withMachine } from "./machine.mjs";
 
-/** The blocks that are not run need systemd, three machines, Prometheus or an engine. */
+/** The blocks that are not run need systemd, three machines, Prometheus or a container engine. */
 const BLOCKS = {
   "The command": ["command"],
   systemd: ["unit", "withoutInit"],
@@ -17,11 +17,11 @@ const BLOCKS = {
   Containers: ["notRun"],
 };
 const NEEDS_SYSTEMD = /^(?:systemctl|journalctl) .*\n/gm;
-/** These tell an engine how to treat the container, and run nothing. */
+/** These instructions only configure the container engine. */
 const FOR_THE_ENGINE = ["VOLUME", "EXPOSE", "STOPSIGNAL"];
 const HEALTH_TRIES = 120;
 
-/** The settings that both recipes leave to the reader, for a cluster of one. */
+/** The settings that both recipes leave to the reader, filled in for a single node. */
 const SETTINGS = {
   name: "n1",
   init: "true",
@@ -44,7 +44,7 @@ export function stagesOf(dockerfile) {
   return stages;
 }
 
-/** Carries out one stage on `machine`, and resolves with what a container of it would run, and as whom. */
+/** Executes one stage on `machine`, and resolves with the image's command, user and environment. */
 async function buildStage(instructions, machine, { context, earlier }) {
   const image = { cwd: "/", user: "root", env: { ...machine.env }, entryPoint: [], healthCheck: [] };
   for (const [keyword, rest] of instructions) {
@@ -73,7 +73,7 @@ function variableOf(assignment) {
   return { [name]: value.join("=") };
 }
 
-/** Runs a node on `machine` until `healthCheck` passes there, and then `andThen`. */
+/** Starts a node on `machine`, waits until `healthCheck` passes, runs `andThen`, and stops the node. */
 function serve(machine, { entryPoint, healthCheck, env, ...where }, andThen = async () => undefined) {
   return whileRunning(machine.line(entryPoint, where), { env, signal: "SIGTERM" }, async () => {
     for (let tries = 1; ; tries += 1) {
@@ -129,7 +129,7 @@ async function tryRecipe(machine, cwd) {
   await serve(machine, service);
 }
 
-/** `context` is a folder with the files of a fresh clone. The recipe goes on in the checkout that the first stage has built. */
+/** `context` is a folder with the files of a fresh clone. The systemd recipe reuses the build of the first stage. */
 export function followContrib({ context, folder, check }) {
   const stages = stagesOf(readFileSync("contrib/docker/Dockerfile", "utf8"));
   return check("contrib: the Dockerfile's first stage", () =>

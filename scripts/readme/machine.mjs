@@ -1,5 +1,5 @@
-// A machine to throw away, for commands that add users and write to /etc: this one's root file system under an overlay, in a mount
-// namespace of its own. What is written there stays in memory, and ends with the namespace. The network is this machine's.
+// A disposable machine for commands that add users and write to /etc. It is an overlay of the host's root file system
+// in a private mount namespace. Writes stay in memory and vanish with the namespace. The network is the host's.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync } from "node:fs";
@@ -26,11 +26,10 @@ rm -rf /src /packed /tmp/raftkv /etc/raftkv /var/lib/raftkv /usr/local/bin/raftk
 sed --in-place /^raftkv:/d /etc/passwd /etc/shadow /etc/group /etc/gshadow || true
 chmod a+x /root`;
 
-/** The system says this when it lacks or forbids a namespace or an overlay. Every other complaint is a failure. */
+/** These messages mean that the system lacks or forbids namespaces or overlays. Any other message is a failure. */
 const ABSENT =
   /^spawn unshare ENOENT$|^(?:unshare|mount): .*(?:not permitted|permission denied|not implemented|unknown filesystem type)/im;
 
-/** Returns the error for a machine that could not be set up. */
 export function setUpError(complaint) {
   return ABSENT.test(complaint)
     ? new Skipped(`it needs a mount namespace with an overlay: ${complaint}`)
@@ -38,9 +37,9 @@ export function setUpError(complaint) {
 }
 
 /**
- * Calls `use` with a new machine: `line(commandLine, { cwd, user })` runs a command line there, with the variables `env`,
- * and `outside(path)` is the path by which we reach one of its files.
- * @throws {Skipped} this user or this kernel cannot make one.
+ * Calls `use` with a new machine. `line(commandLine, { cwd, user })` wraps a command so that it runs there, `env` is
+ * the environment to give it, and `outside(path)` returns the host's path to one of the machine's files.
+ * @throws {Skipped} this user or kernel cannot create the machine.
  */
 export async function withMachine(folder, use) {
   if (process.platform !== "linux" || process.getuid() !== 0) throw new Skipped("it needs root on Linux");

@@ -1,5 +1,5 @@
-// Runs some test files in one process of mocha, and ends it when it hangs. Mocha's own timeouts are timers, so they
-// cannot end a test that blocks the event loop, in `spawnSync` or in a loop.
+// Runs a batch of test files in one mocha process, and kills the process if it hangs. Mocha's own timeouts are timers,
+// so they cannot stop a test that blocks the event loop.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -12,20 +12,20 @@ const LOOK_EVERY_MS = 250;
 const GRACE_MS = 5_000;
 
 /**
- * Resolves with `{ passed, skipped, failed: [{ title, error }], seconds: { file: n }, output }`. A process that ends badly
- * although no test failed is one failure; so is one in which no test began or ended for `silenceMs`, or that `signal` ends.
+ * Resolves with `{ passed, skipped, failed: [{ title, error }], seconds: { file: n }, output }`. One failure is added
+ * if the process fails although no test did, if no test starts or finishes for `silenceMs`, or if `signal` aborts it.
  */
 export async function runBatch(files, { nodeArgs = [], args = [], env = process.env, silenceMs, signal }) {
   const folder = mkdtempSync(join(tmpdir(), "raftkv-tests-"));
   const [eventsPath, outputPath] = [join(folder, "events"), join(folder, "output")];
   try {
     writeFileSync(eventsPath, "");
-    // A file and no pipe, which a process that a test left behind would keep open.
+    // The output goes to a file, because a leftover child process would keep a pipe open.
     const output = openSync(outputPath, "a");
     const child = spawn(process.execPath, [...nodeArgs, MOCHA, ...args, ...files], {
       env: { ...env, RAFTKV_TEST_EVENTS: eventsPath },
       stdio: ["ignore", output, output],
-      // A process group of its own, so that what the tests started ends with them.
+      // A separate process group lets us kill everything that the tests started.
       detached: true,
     });
     closeSync(output);
@@ -36,7 +36,7 @@ export async function runBatch(files, { nodeArgs = [], args = [], env = process.
   }
 }
 
-/** Resolves once the process has ended: with null when it did so with 0, else with `{ why, wasEnded }`. */
+/** Resolves when the process has exited, with null for exit code 0 and otherwise with `{ why, wasEnded }`. */
 async function watch(child, eventsPath, { silenceMs, signal }) {
   let heard = { bytes: 0, atMs: performance.now() };
   let ending = null;
@@ -66,12 +66,12 @@ function signalGroup({ pid }, name) {
   try {
     process.kill(-pid, name);
   } catch (error) {
-    // macOS says EPERM of a group that has only dead processes left.
+    // macOS reports EPERM for a group that contains only zombies.
     if (error.code !== "ESRCH" && error.code !== "EPERM") throw error;
   }
 }
 
-/** The events are those of tests/support/reporter.mjs. */
+/** The events are written by tests/support/reporter.mjs. */
 function resultOf(eventsPath, files, trouble) {
   const result = { passed: 0, skipped: [], failed: [], seconds: {} };
   let running = files.join(" ");

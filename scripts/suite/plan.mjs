@@ -1,18 +1,18 @@
-// Which test files there are, and which of them share a process.
+// Finds the test files, and groups them into batches that share a process.
 import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { packageFolders } from "../install.mjs";
 import { marksOf } from "./marks.mjs";
 
 const TIMES = new URL("times.json", import.meta.url);
-/** A file that is not in times.json is taken to need half as long as this. Only longer ones are recorded. */
+/** Only files that take longer are recorded in times.json. The others are assumed to take half this time. */
 const USUAL_SECONDS = 1;
-/** A process spends about a second on loading the packages, and more on warming up. So files share one, up to this much time together. */
+/** A process needs over a second to load the packages and warm up, so files share one up to this total time. */
 const BATCH_SECONDS = 72;
 /** These come from tests/kit/src/tier.ts. */
 const HAS_TIERS = /\b(?:byTier|itLong)\b/;
 
-/** `packages/raft/test/core/election.test.ts` -> the file that mocha can run. */
+/** Returns the compiled file for a test's source file. */
 export function compiledPath(source) {
   if (!source.endsWith(".ts")) return source;
   return source
@@ -21,9 +21,9 @@ export function compiledPath(source) {
     .replace(/\.ts$/, ".js");
 }
 
-/** All test files, as mocha can run them. */
+/** Returns the compiled paths of all test files. */
 export function testFiles() {
-  // The examples' test is one of a user, for node:test.
+  // The examples' test is written for node:test, as a user's test would be.
   const packages = packageFolders().filter((folder) => folder !== "." && folder !== "examples");
   const folders = packages.flatMap((folder) => [join(folder, "src"), join(folder, "test")]);
   return [...folders, "tests/support", "scripts"]
@@ -34,17 +34,17 @@ export function testFiles() {
     .sort((left, right) => (left < right ? -1 : 1));
 }
 
-/** What `npm test` runs. */
+/** Returns the files that `npm test` runs. */
 export function everydayFiles() {
   return testFiles().filter((file) => !marksOf(file).isLong);
 }
 
-/** `npm run test:tools` runs the long files, and those of which `npm test` ran only a part. */
+/** Returns the files that `npm run test:tools` runs: the long ones, and those that `npm test` runs only in part. */
 export function longFiles() {
   return testFiles().filter((file) => marksOf(file).isLong || HAS_TIERS.test(readFileSync(file, "utf8")));
 }
 
-/** Seconds by file, as they were measured last. They only decide the order: wrong ones make a run longer, and nothing else. */
+/** Returns the last measured seconds of each file. They affect only scheduling, so stale times do no harm. */
 export function recordedTimes() {
   return JSON.parse(readFileSync(TIMES, "utf8"));
 }
@@ -59,7 +59,7 @@ export function recordTimes(secondsByFile) {
   writeFileSync(TIMES, `${JSON.stringify(Object.fromEntries(slow), null, 2)}\n`);
 }
 
-/** Lists of files for one process each. The longest come first, so that no worker begins a long one while the others end. */
+/** Returns one list of files per process. The longest batches come first, so that the workers finish together. */
 export function batchesOf(files, times) {
   const batches = [];
   let open = null;
@@ -80,7 +80,7 @@ export function batchesOf(files, times) {
   return batches.sort((left, right) => right.seconds - left.seconds).map((batch) => batch.files);
 }
 
-/** Files share a process only if they are of one package, and start the same. */
+/** Files share a process only if they are in the same package and have the same mark. */
 function kindOf(file) {
   return `${file.replace(/\/(?:dist(?:-test)?\/.*|[^/]*)$/, "")} ${marksOf(file).starts}`;
 }

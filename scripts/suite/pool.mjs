@@ -1,13 +1,13 @@
-// Runs batches of test files side by side, tells of each as it ends, and sums them up.
+// Runs batches of test files in parallel, reports each batch as it finishes, and adds up the results.
 import { runBatch } from "./batch.mjs";
 import { marksOf } from "./marks.mjs";
 
 const STOPPING = ["SIGINT", "SIGTERM", "SIGHUP"];
 
 /**
- * Resolves with `{ passed, skipped, failed: [{ title, error }], seconds: { file: n } }`. Of a batch that passed one line is
- * said, and why it skipped what it did; of one that failed, everything that it printed.
- * Only `processWorkers` of the workers take batches that start processes, and they take those first.
+ * Resolves with `{ passed, skipped, failed: [{ title, error }], seconds: { file: n } }`. A passing batch prints one
+ * line and its reasons for skipping; a failing batch prints its whole output. Only `processWorkers` of the workers take
+ * batches that start processes, and they take those first.
  */
 export async function runPool(batches, { workers, processWorkers = workers, say, ...options }) {
   const totals = { passed: 0, skipped: 0, failed: [], seconds: {} };

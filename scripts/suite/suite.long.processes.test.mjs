@@ -96,7 +96,7 @@ describe("a test run", () => {
     const pidFile = join(folder, "pid");
     const source = `import { spawnSync } from "node:child_process";
       it("waits for ever", () => { spawnSync("sh", ["-c", 'echo $$ > "$0"; exec sleep 600', ${JSON.stringify(pidFile)}]); });`;
-    // On a busy machine mocha may need longer to begin than the limit allows: then it is given more.
+    // On a busy machine mocha may take longer than the limit to start, so the limit doubles on each try.
     let failed = [];
     for (let silenceMs = 2_000; !existsSync(pidFile) && silenceMs < 60_000; silenceMs *= 2)
       ({ failed } = await runAll([source], silenceMs));
@@ -107,7 +107,7 @@ describe("a test run", () => {
   });
 });
 
-/** The first letter of what `ps` says of a process; empty when there is none. */
+/** Returns the process's state letter from `ps`, or "" if there is no such process. */
 function stateOf(pid) {
   try {
     return execFileSync("ps", ["-o", "stat=", "-p", pid], { encoding: "utf8" }).trim().slice(0, 1);

@@ -1,4 +1,5 @@
-// A program has `raftkv`, and a library of it has `@raftkv/client`. What either copy makes must work with the other's client.
+// A program may use `raftkv` while one of its libraries uses `@raftkv/client`. Each copy must accept the other's
+// objects.
 import assert from "node:assert/strict";
 import * as scoped from "@raftkv/client";
 import * as whole from "raftkv";

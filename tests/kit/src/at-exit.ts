@@ -1,7 +1,7 @@
 const INTERRUPTS = ["SIGINT", "SIGTERM"] as const;
 const tasks = new Set<() => void>();
 
-/** Runs `task` when this process exits or is interrupted. Returns the function that takes it back. */
+/** Runs `task` when this process exits or is interrupted. Returns a function that cancels the task. */
 export function atExit(task: () => void): () => void {
   if (tasks.size === 0) listen("on");
   tasks.add(task);
@@ -21,7 +21,7 @@ function runTasks(): void {
   tasks.clear();
 }
 
-/** A signal ends a process without an `exit` event. It is raised again, so that the process still ends by it. */
+/** A signal kills a process without an `exit` event. The signal is raised again after the tasks have run. */
 function interrupted(signal: NodeJS.Signals): void {
   runTasks();
   process.kill(process.pid, signal);

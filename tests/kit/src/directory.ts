@@ -7,16 +7,16 @@ import { freemem, tmpdir } from "node:os";
 import { join } from "node:path";
 
 const MEMORY = "/dev/shm";
-/** Linux gives this number as the type of a tmpfs. */
+/** The file system type that Linux reports for tmpfs. */
 const TMPFS = 0x0102_1994;
-/** Several tests run at once, and the 64 MB that Docker gives would not hold one of them. */
+/** Several tests run at once, and Docker's default of 64 MB is too small for even one. */
 const ROOM_BYTES_MIN = 1024 ** 3;
 
 let memoryPrefix: string | null = null;
 
 /**
- * Makes a directory, which the caller removes. It lies in memory where there is room, since a sync takes no time there.
- * A test asks for a `disk` if its subject is durability, or if it runs a program from the directory: memory may be mounted noexec.
+ * Creates a directory, which the caller removes. It is in memory if there is room, because syncs are free there. A test
+ * needs `disk` if it checks durability, or if it runs a program from the directory (memory may be mounted noexec).
  */
 export function temporaryDirectory({ disk = false }: { readonly disk?: boolean } = {}): string {
   if (!disk && hasRoomInMemory()) return mkdtempSync((memoryPrefix ??= guardedPrefix()));
@@ -42,8 +42,8 @@ function writable(path: string): StatsFs | null {
 }
 
 /**
- * Gives the beginning of the paths of this process's directories. Nobody else would free that memory, so a shell waits for its
- * input to close, which also a SIGKILL of this process brings about, and then removes them.
+ * Returns the path prefix for this process's directories in memory. A helper shell removes them when its input closes,
+ * so the memory is freed even if this process gets SIGKILL.
  */
 function guardedPrefix(): string {
   const prefix = join(realpathSync(MEMORY), `raftkv-test-${randomBytes(6).toString("hex")}-`);

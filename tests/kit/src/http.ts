@@ -3,8 +3,8 @@ import { get } from "node:http";
 const ANSWER_MS_MAX = 10_000;
 
 /**
- * Asks a node for `path`. Tests ask many times a second while they wait, and `fetch` needs several times the processor time.
- * @throws there is no whole answer within the limit.
+ * Sends a GET request to a node. Tests poll many times a second, and `fetch` costs several times as much CPU.
+ * @throws the complete response does not arrive within the limit.
  */
 export function httpGet(
   endpoint: string,
@@ -12,7 +12,7 @@ export function httpGet(
   limitMs = ANSWER_MS_MAX,
 ): Promise<{ readonly ok: boolean; readonly body: string }> {
   return new Promise((resolve, reject) => {
-    // A connection that is kept for the next question may be closed by the node just when it is used again.
+    // The node might close a kept-alive connection just as it is reused.
     const options = { agent: false, signal: AbortSignal.timeout(limitMs) };
     get(`http://${endpoint}${path}`, options, (response) => {
       let body = "";

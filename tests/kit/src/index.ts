@@ -1,4 +1,4 @@
-// This entry point loads no node, so that a test of one part stays cheap. Clusters come from `@raftkv/kit/cluster`.
+// This entry point does not load the node, so that unit tests stay cheap. Clusters come from `@raftkv/kit/cluster`.
 export { atExit } from "./at-exit.js";
 export { temporaryDirectory } from "./directory.js";
 export { httpGet } from "./http.js";

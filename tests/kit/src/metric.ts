@@ -1,6 +1,6 @@
 import { httpGet } from "./http.js";
 
-/** The value of a metric without labels of its own. @throws the node does not answer, or has no such metric. */
+/** Returns the value of a metric that has a single series. @throws the node does not answer, or lacks the metric. */
 export async function metricOf(endpoint: string, name: string): Promise<number> {
   const { body } = await httpGet(endpoint, "/metrics");
   const found = new RegExp(`^${name}\\{[^}]*\\} (\\S+)$`, "m").exec(body)?.[1];

@@ -4,25 +4,25 @@ interface Closable {
   close(): unknown;
 }
 
-/** Each open thing is kept with the test or the file that it belongs to. Null stands for the file whose next test is about to begin. */
+/** Maps each open resource to the test or file that owns it. Null means the file whose next test is about to begin. */
 const owners = new Map<Closable, Mocha.Test | string | null>();
 let runningTest: Mocha.Test | null = null;
 
 /**
- * Has `thing` closed behind the test that opens it, however that test ends. What a `before` hook opens is closed behind the
- * tests of its file. Its `close` must bear a second call.
+ * Closes `thing` after the current test, whether it passes or fails. A resource opened in a `before` hook is closed
+ * after the last test of its file. `close` must be idempotent.
  */
 export function closeWithTest<T extends Closable>(thing: T): T {
   owners.set(thing, runningTest);
   return thing;
 }
 
-/** Takes back `closeWithTest`, so that a long run does not keep what it has closed. */
+/** Undoes `closeWithTest`, so that a long run does not retain closed resources. */
 export function forget(thing: Closable): void {
   owners.delete(thing);
 }
 
-/** Closes all of them, the last one first, and only then throws the first error. */
+/** Closes all resources in reverse order, and then throws the first error. */
 export async function closeAll(things: readonly Closable[]): Promise<void> {
   const errors: unknown[] = [];
   for (const thing of things.toReversed()) {

@@ -1,4 +1,4 @@
-/** Random numbers that a seed repeats (Marsaglia's xorshift32, behind a multiplicative mix of the seed). */
+/** A seeded random number generator (Marsaglia's xorshift32, with the seed mixed by a multiplication). */
 export class Random {
   #state: number;
 
@@ -38,7 +38,7 @@ export class Random {
     return found;
   }
 
-  /** A stream of its own, so that what one part draws does not shift what another does. */
+  /** Returns an independent stream, so that draws in one part of a test do not shift those in another. */
   fork(): Random {
     return new Random(this.next());
   }

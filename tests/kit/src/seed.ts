@@ -2,10 +2,7 @@ import { randomInt } from "node:crypto";
 
 let drawn: number | null = null;
 
-/**
- * Gives the seed that `RAFTKV_SEED` names, or null.
- * @throws {Error} the variable is no whole number.
- */
+/** Returns the value of `RAFTKV_SEED`, or null. @throws {Error} the variable is not a whole number. */
 export function givenSeed(): number | null {
   const text = process.env["RAFTKV_SEED"]?.trim() ?? "";
   if (text === "") return null;
@@ -13,7 +10,7 @@ export function givenSeed(): number | null {
   return Number(text);
 }
 
-/** Gives the seed of this process: `RAFTKV_SEED`, or a new one. The first call prints it. */
+/** Returns this process's seed, which is `RAFTKV_SEED` or a random one. The first call prints it. */
 export function seed(): number {
   if (drawn === null) {
     drawn = givenSeed() ?? randomInt(1, 2 ** 30);
@@ -22,7 +19,9 @@ export function seed(): number {
   return drawn;
 }
 
-/** Gives `count` seeds from `first` on, or `RAFTKV_SEED` alone. A test that fails names the one that it was at. */
+/**
+ * Returns `count` consecutive seeds, or only `RAFTKV_SEED` if it is set. A failing test should print its current seed.
+ */
 export function seeds(count: number, first = seed()): number[] {
   const given = givenSeed();
   return given === null ? Array.from({ length: count }, (_, at) => first + at) : [given];

@@ -1,13 +1,13 @@
-// A plain `npm test` is the quick tier. `npm run test:tools` then runs every test file that uses these two once more, in full.
+// A plain `npm test` is the quick tier. `npm run test:tools` reruns every file that uses `byTier` or `itLong` in full.
 
 const IS_QUICK = process.env["RAFTKV_TEST_QUICK"] === "1";
 
-/** Gives `quick` in a plain `npm test`, and `full` in every other run. It is for the number of seeds or the size of a load. */
+/** Returns `quick` in a plain `npm test` and `full` otherwise. Use it for seed counts and load sizes. */
 export function byTier<T>(quick: T, full: T): T {
   return IS_QUICK ? quick : full;
 }
 
-/** Declares a test that a plain `npm test` leaves out. Another test of the same feature must stay in. */
+/** Declares a test that a plain `npm test` omits. Another test of the same feature must remain in the quick tier. */
 export function itLong(title: string, body: (this: Mocha.Context) => unknown): void {
   if (!IS_QUICK) it(title, body);
 }

@@ -1,12 +1,12 @@
-/** How long a test waits for anything. It is below mocha's limit, so that the failure names what was waited for. */
+/** The timeout of every wait in a test. It is below mocha's timeout, so that a failure names the awaited condition. */
 export const PATIENCE_MS = 45_000;
 
-/** The settings of every node of a test, unless one of them is that test's subject. */
+/** The settings of every test node, unless the test is about one of them. */
 export const PATIENT = {
-  // Ticks and heartbeats are most of what a waiting node costs.
+  // Ticks and heartbeats are most of an idle node's cost.
   tickMs: 25,
   heartbeatMs: 150,
-  // A busy machine must not bring about an election. The followers of a leader that ends do not wait this long.
+  // A busy machine must not cause an election. Followers do not wait this long when the leader exits.
   electionTimeoutMs: 1_500,
   requestTimeoutMs: PATIENCE_MS,
   handshakeTimeoutMs: PATIENCE_MS,
@@ -16,5 +16,5 @@ export const PATIENT = {
   passwordCost: 4,
 } as const;
 
-/** A node that is alone has no election to lose, and need not wait long for its first one. */
+/** A single node cannot lose an election, so it need not wait long for its first one. */
 export const ALONE = { heartbeatMs: 25, electionTimeoutMs: 75 } as const;

@@ -1,25 +1,25 @@
 import { delay } from "raft-ts/timers";
 import { PATIENCE_MS } from "./timings.js";
 
-/** A look can cost more than the pause behind it, so the pauses grow while the wait lasts. */
+/** A poll can cost more than the pause after it, so the pauses grow during a long wait. */
 const PAUSE_MS_MIN = 2;
 const PAUSE_MS_MAX = 100;
 const PAUSE_GROWTH = 1.1;
 
-/** Tests steer `performance.now` and fake `process.hrtime`, so the real clock is taken before any of them runs. */
+/** Tests fake `performance.now` and `process.hrtime`, so the real clock is captured before any test runs. */
 const realTime = process.hrtime.bigint.bind(process.hrtime);
 const nowMs = (): number => Number(realTime() / 1_000_000n);
 
-/** These are for the long runs and their measurements. A test leaves them out. */
+/** These options are for long runs and measurements. Tests use the defaults. */
 export interface Patience {
   readonly limitMs?: number;
   readonly everyMs?: number;
 }
 
 /**
- * Looks until `look` gives something other than `null` or `false`, and returns that. An error of `look` counts as "not yet",
- * except for a failed assertion. Faked timers do not hold the wait up.
- * @throws {Error} the time is over. The message names `what` and the last error of `look`.
+ * Polls `look` until it returns something other than `null` or `false`, and returns that value. An error from `look`
+ * means "not yet", unless it is a failed assertion. Fake timers do not affect the wait.
+ * @throws {Error} the wait timed out. The message includes `what` and the last error from `look`.
  */
 export async function until<T extends boolean | number | bigint | string | object>(
   what: string,

@@ -12,19 +12,19 @@ import type { Patience } from "../until.js";
 export interface ClusterOptions {
   /** The members are named n1, n2 and so on. There are three by default. */
   readonly nodes?: number;
-  /** The last so many of them are witnesses. */
+  /** The number of witnesses. They are the last members. */
   readonly witnesses?: number;
-  /** Every node gets these settings beside `PATIENT`, as in `{ maxKeyBytes: 64 }`. `undefined` stands for the product's default. */
+  /** These settings override `PATIENT` on every node. A value of `undefined` selects the product's default. */
   readonly settings?: RawNodeOptions;
-  /** False leaves `PATIENT` out. */
+  /** If this is false, the `PATIENT` settings are not applied. */
   readonly patient?: boolean;
-  /** The data lies on a disk even where memory has room for it. */
+  /** If this is true, the data is stored on disk even if there is room in memory. */
   readonly disk?: boolean;
-  /** Where the nodes keep their directories. It stays the caller's. The default is a temporary one that `close` removes. */
+  /** The parent of the data directories, which the caller removes. The default is a temporary directory. */
   readonly dir?: string;
 }
 
-/** Nodes did not come to what they must, or one of them ended meanwhile. */
+/** The nodes did not reach the expected state, or one of them exited during the wait. */
 export class NodeFailure extends Error {
   override readonly name = "NodeFailure";
 }
@@ -52,23 +52,23 @@ export abstract class Cluster {
 
   abstract get names(): readonly string[];
   abstract get runningNames(): readonly string[];
-  /** Gives the address at which the node listens for clients, whether it runs or not. */
+  /** Returns the node's client address, whether or not the node is running. */
   abstract endpoint(name: string): string;
-  /** Starts a node and does not wait for the others, for a node that cannot catch up or whose first moments matter. */
+  /** Starts a node without waiting for it to catch up. */
   abstract launch(name: string): Promise<unknown>;
   /** Stops a node cleanly. */
   abstract stop(name: string): Promise<unknown>;
-  /** Ends a node at once. */
+  /** Stops a node abruptly. */
   abstract kill(name: string): Promise<unknown>;
-  /** Gives what the node says of itself. @throws it does not answer. */
+  /** @throws the node does not answer. */
   abstract status(name: string, withHash?: boolean): Promise<NodeStatus>;
-  /** Tells why a node that was started serves no more, or gives null while it does. */
+  /** Returns why a started node has stopped serving, or null if it is still serving. */
   protected abstract whyGone(name: string): Promise<string | null>;
-  /** Gives the newest format of the log that all nodes know, or null if that is unknown. */
+  /** The newest log format that all nodes support, or null if it is unknown. */
   protected abstract get logFormat(): number | null;
   protected abstract endAll(): Promise<void>;
 
-  /** The nodes that can be asked. */
+  /** The nodes that are running and not paused. */
   protected get awakeNames(): readonly string[] {
     return this.runningNames;
   }
@@ -81,24 +81,24 @@ export abstract class Cluster {
     return join(this.dir, name);
   }
 
-  /** Gives a patient client, which is closed with the cluster at the latest. */
+  /** Returns a client with a long timeout. Closing the cluster closes the client. */
   async connect(options: Partial<ConnectOptions> = {}): Promise<Client> {
     const client = await connect({ endpoints: this.endpoints, timeoutMs: PATIENCE_MS, ...options });
     this.#clients.push(client);
     return client;
   }
 
-  /** Starts these nodes, or all that do not run, and resolves as `settled` does. @throws {NodeFailure} */
+  /** Starts the named nodes, or all stopped ones, and resolves as `settled` does. @throws {NodeFailure} */
   async start(...names: string[]): Promise<NodeStatus> {
     const starting =
       names.length > 0 ? names : this.names.filter((name) => !this.runningNames.includes(name));
-    // Every launch must be over before one is reported, or `close` would miss a node.
+    // All launches must finish before an error is thrown, or `close` would miss a node.
     for (const result of await Promise.allSettled(starting.map((name) => this.launch(name))))
       if (result.status === "rejected") throw result.reason;
     return this.#settled(starting);
   }
 
-  /** Stops these nodes, or all, starts them again, and resolves as `settled` does. @throws {NodeFailure} */
+  /** Restarts the named nodes, or all of them, and resolves as `settled` does. @throws {NodeFailure} */
   async restart(...names: string[]): Promise<NodeStatus> {
     const chosen = names.length > 0 ? names : this.names;
     for (const name of chosen) if (this.runningNames.includes(name)) await this.stop(name);
@@ -106,14 +106,14 @@ export abstract class Cluster {
   }
 
   /**
-   * Waits until every running node follows one leader and has applied the log that this leader had, and gives the leader's
-   * status. If all members run, that log includes the raise of its format. @throws {NodeFailure}
+   * Waits until every running node follows the same leader and has applied its log, and returns the leader's status. If
+   * all members are running, also waits for the log format to be raised. @throws {NodeFailure}
    */
   settled(): Promise<NodeStatus> {
     return this.#settled([]);
   }
 
-  /** Waits for a leader that is as `wanted`. The others may not know it yet: most tests want `settled`. */
+  /** Waits for a leader that satisfies `wanted`. The followers may not know it yet, so most tests need `settled`. */
   leader(wanted: (leader: NodeStatus) => boolean = () => true): Promise<NodeStatus> {
     const look = async (): Promise<NodeStatus | null> => {
       const asked = this.awakeNames.map((name) => this.status(name).catch(() => null));
@@ -124,20 +124,21 @@ export abstract class Cluster {
     return until("a leader", look, this.patience);
   }
 
-  /** Gives what each running node says of itself. */
   statuses(withHash = false, names = this.awakeNames): Promise<NodeStatus[]> {
     return Promise.all(names.map((name) => this.status(name, withHash)));
   }
 
-  /** Waits until these nodes have applied the same entries, and returns what each shows then, with hashes. @throws {NodeFailure} */
+  /**
+   * Waits until the nodes have applied the same entries, and returns their statuses with hashes. @throws {NodeFailure}
+   */
   converged(names = this.runningNames): Promise<NodeStatus[]> {
     const look = async (): Promise<NodeStatus[] | null> => {
       const before = await this.statuses(false, names);
-      // Nodes that have only started stand at their checkpoints, which may be equal too.
+      // Freshly started nodes are at their checkpoints, which may happen to be equal.
       const leader = leaderAmong(before);
       if (leader === null || before.some(({ appliedIndex }) => appliedIndex !== leader.lastIndex))
         return null;
-      // A lease or a session may end while the nodes hash.
+      // A lease or a session may expire while the nodes compute their hashes.
       const hashed = await this.statuses(true, names);
       const index = hashed[0]?.stateHashIndex ?? null;
       return index !== null && hashed.every(({ stateHashIndex }) => stateHashIndex === index) ? hashed : null;
@@ -146,8 +147,8 @@ export abstract class Cluster {
   }
 
   /**
-   * Waits until `look` finds something, but not for nodes that are gone.
-   * @throws {NodeFailure} it finds nothing in time, or one of `needed` has ended; the message has its last words.
+   * Waits until `look` returns a value other than null.
+   * @throws {NodeFailure} the wait timed out, or a node in `needed` exited. The message includes that node's error.
    */
   async reach<T>(what: string, look: () => Promise<T | null>, needed = this.names): Promise<T> {
     const lookUnlessGone = async (): Promise<{ readonly found: T } | { readonly gone: string } | null> => {
@@ -165,7 +166,7 @@ export abstract class Cluster {
     throw new NodeFailure(outcome.gone);
   }
 
-  /** Ends the clients and the nodes, and removes a temporary directory unless somebody is to look at it. Can be called again. */
+  /** Closes the clients and the nodes, and removes a temporary directory unless `keep` is set. Idempotent. */
   close({ keep = false }: { readonly keep?: boolean } = {}): Promise<void> {
     forget(this);
     return (this.#closing ??= closeAll([
@@ -176,12 +177,12 @@ export abstract class Cluster {
   }
 
   protected removeOwnDirectory(): void {
-    // A node that was killed a moment ago may still make a file.
+    // A node that was just killed may still create a file.
     if (this.#ownsDir) rmSync(this.dir, { recursive: true, force: true, maxRetries: 3 });
   }
 
   #settled(needed: readonly string[]): Promise<NodeStatus> {
-    // The goal is fixed once a term, since nodes under load would never all be at the end of the log.
+    // The goal is fixed once per term, because nodes under load are never all at the end of the log.
     let goal: NodeStatus | null = null;
     const look = async (): Promise<NodeStatus> => {
       const all = (await this.statuses()).filter(({ role }) => role !== "failed");
@@ -203,7 +204,7 @@ export abstract class Cluster {
   }
 }
 
-/** Gives the node that claims to lead in the highest term. */
+/** Returns the node that claims to be leader in the highest term. */
 export function leaderAmong(statuses: readonly (NodeStatus | null)[]): NodeStatus | null {
   const leading = statuses.flatMap((status) => (status?.role === "leader" ? [status] : []));
   return leading.sort((a, b) => b.term - a.term)[0] ?? null;

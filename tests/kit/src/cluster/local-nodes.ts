@@ -4,16 +4,16 @@ import type { NodeParts, NodeStatus, RawNodeOptions, RunningNode } from "@raftkv
 import { Cluster, settingsOf } from "./cluster.js";
 import type { ClusterOptions } from "./cluster.js";
 
-/** Every setting is filled in, which the exported type of this name does not promise. */
+/** Unlike the exported type of the same name, this type has every setting filled in. */
 type NodeOptions = ReturnType<TestNodes["option"]>;
 
 export interface LocalNodesOptions extends ClusterOptions {
   readonly processes?: false;
-  /** Every node is built from these parts. `{ lendTo: etcdApi }` makes them serve etcd's API. */
+  /** Every node is built with these parts, for example to serve etcd's API. */
   readonly parts?: NodeParts;
 }
 
-/** A cluster whose nodes run in this process, on the `TestNodes` that the product offers to its users' tests. */
+/** A cluster whose nodes run in this process. It wraps the product's own `TestNodes`. */
 export class LocalNodes extends Cluster {
   readonly #nodes: TestNodes;
   readonly #options: LocalNodesOptions;
@@ -33,7 +33,7 @@ export class LocalNodes extends Cluster {
     return new LocalNodes(options, await TestNodes.create(nodes, settingsOf(options), witnesses));
   }
 
-  /** Plans a node that is to join the others, in the place of any other of that name. */
+  /** Prepares a node that will join the cluster. It replaces any earlier node of that name. */
   prepareToJoin(name: string, settings: RawNodeOptions = {}): Promise<NodeOptions> {
     this.parts.set(name, this.#options.parts ?? {});
     return this.#nodes.prepare(name, {
@@ -51,7 +51,7 @@ export class LocalNodes extends Cluster {
     return this.names.filter((name) => this.running.has(name));
   }
 
-  /** The nodes that were started and not stopped or killed, those that failed too. */
+  /** The nodes that were started and not stopped or killed, including failed ones. */
   get running(): ReadonlyMap<string, RunningNode> {
     return this.#nodes.running;
   }
@@ -61,12 +61,11 @@ export class LocalNodes extends Cluster {
     return this.#nodes.parts;
   }
 
-  /** Why a node has failed, by its name. */
+  /** The error of each failed node, by name. */
   get failures(): TestNodes["failures"] {
     return this.#nodes.failures;
   }
 
-  /** What each node is started with. */
   get options(): readonly NodeOptions[] {
     return this.#nodes.options;
   }
@@ -75,12 +74,12 @@ export class LocalNodes extends Cluster {
     return this.#nodes.option(name);
   }
 
-  /** Changes what the node is started with from now on. */
+  /** Changes the options for the node's future starts. */
   change(name: string, changes: Partial<NodeOptions>): void {
     this.#nodes.change(name, changes);
   }
 
-  /** @throws {Error} the node does not run. */
+  /** @throws {Error} the node is not running. */
   node(name: string): RunningNode {
     const found = this.running.get(name);
     if (found === undefined) throw new Error(`${name} does not run`);
@@ -116,7 +115,7 @@ export class LocalNodes extends Cluster {
   }
 
   protected async endAll(): Promise<void> {
-    // A clean stop would hand the leadership from one ending node to the next, and write checkpoints that nobody reads.
+    // Clean stops would pass the leadership from node to node, and write checkpoints that are never read.
     await Promise.allSettled(this.runningNames.map((name) => this.kill(name)));
     await this.#nodes.close();
   }

@@ -8,15 +8,15 @@ export interface Ended {
   readonly stderr: string;
 }
 
-/** One life of one node. Only `NodeProcesses` makes these. */
+/** One run of a node, from spawn to exit. Only `NodeProcesses` creates instances. */
 export class NodeProcess {
-  /** Resolves when the process is gone. */
+  /** Resolves when the process has exited. */
   readonly ended: Promise<Ended>;
   readonly #child: ChildProcess;
   #running = true;
   #paused = false;
 
-  /** @param logFile gets the standard output, behind what it holds already. */
+  /** @param logFile The file that standard output is appended to. */
   constructor(args: readonly string[], env: NodeJS.ProcessEnv, logFile: string | null) {
     const log = logFile === null ? "ignore" : openSync(logFile, "a");
     this.#child = spawn(process.execPath, args, { env, stdio: ["ignore", log, "pipe"] });
@@ -43,7 +43,7 @@ export class NodeProcess {
     return this.#running && this.#paused;
   }
 
-  /** Returns false when the process is gone. */
+  /** Returns false if the process has exited. */
   pause(): boolean {
     this.#paused = this.#child.kill("SIGSTOP");
     return this.#paused;
@@ -59,7 +59,7 @@ export class NodeProcess {
     return this.ended;
   }
 
-  /** Sends SIGTERM, as an operator does, and SIGKILL when the process is still there after `graceMs`. */
+  /** Sends SIGTERM, and then SIGKILL if the process is still running after `graceMs`. */
   async terminate(graceMs: number): Promise<Ended> {
     this.resume();
     this.#child.kill("SIGTERM");

@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { httpGet, until } from "../index.js";
 import { NodeFailure, startCluster } from "./index.js";
 
-/** Starts a node, tells where it is, and goes on until it is ended. */
+/** This program starts a node, prints its directory and address, and runs until it is killed. */
 const CHECK = `
 import { startCluster } from ${JSON.stringify(new URL("index.js", import.meta.url))};
 const { dir, endpoints } = await startCluster({ processes: true, nodes: 1, disk: true });

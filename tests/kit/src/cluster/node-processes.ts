@@ -12,49 +12,49 @@ import { RAFTKV } from "./raftkv.js";
 
 export interface NodeProcessesOptions extends ClusterOptions {
   readonly processes: true;
-  /** The `raftkv` of another build for some of the nodes, by their names. */
+  /** The `raftkv` command of another build, by node name. */
   readonly builds?: Readonly<Record<string, string>>;
-  /** False: the directories hold a cluster already, and the nodes start without `--init`. */
+  /** If this is false, the directories already hold a cluster and the nodes start without `--init`. */
   readonly init?: boolean;
-  /** Added to the environment of this process. A variable that is `undefined` is left out. */
+  /** These variables are added to this process's environment. A value of `undefined` removes a variable. */
   readonly env?: NodeJS.ProcessEnv;
-  /** Added to that for one node, at each of its starts. */
+  /** Returns additional variables for one node. It is called at each start. */
   readonly envOf?: (name: string) => NodeJS.ProcessEnv;
   /** Further flags of `raftkv node start`. */
   readonly flags?: readonly string[];
-  /** The address that clients are told, such as that of a proxy. The default is where the node listens. */
+  /** The advertised client address, such as a proxy's. The default is the listening address. */
   readonly advertised?: (name: string) => string;
-  /** The same for the other nodes. */
+  /** The advertised peer address. */
   readonly peerAddress?: (name: string) => string;
   /** The file that a node's standard output is appended to. */
   readonly logOf?: (name: string) => string;
 }
 
-/** Where a node listens, and whether it is one of the first members or joins them. */
+/** A node's addresses, and whether it joins an existing cluster. */
 interface Place {
   readonly client: string;
   readonly peer: string;
   readonly joins: boolean;
 }
 
-/** The long runs recover large stores, and each look takes processor time from the nodes. */
+/** Long runs recover large stores, and each poll takes processor time from the nodes. */
 const LONG_RUN = { limitMs: 120_000, everyMs: 100 };
-/** A hash reads all keys and values: a million of them take half a minute of a core, and more when others want it. */
+/** A hash reads all keys and values. A million keys take half a minute on an idle core. */
 const HASH_MS_MAX = 300_000;
 const LOOK_MS_MAX = 1_000;
-/** A graceful end writes a checkpoint first. */
+/** A graceful shutdown writes a checkpoint first. */
 const GRACE_MS = 60_000;
 
-/** Starts, kills, pauses and awaits `raftkv node start` as children of this process. They end with it. */
+/** A cluster of `raftkv node start` child processes. They are killed when this process exits. */
 export class NodeProcesses extends Cluster {
-  /** The `raftkv` that a node is started with from now on, by its name. The default is this build's. */
+  /** The `raftkv` command for each node's future starts, by name. The default is this build's. */
   readonly builds: Map<string, string>;
   protected override readonly patience: Patience;
   readonly #options: NodeProcessesOptions;
   readonly #firstNames: readonly string[];
   readonly #places = new Map<string, Place>();
   readonly #processes = new Map<string, NodeProcess>();
-  /** The nodes whose latest process is of another build. */
+  /** The nodes whose latest process runs another build. */
   readonly #foreign = new Set<string>();
   readonly #leaveAtExit = atExit(() => {
     void this.killAll();
@@ -75,7 +75,7 @@ export class NodeProcesses extends Cluster {
     return new NodeProcesses(options, await freePorts((options.nodes ?? 3) * 2));
   }
 
-  /** Prepares a node that is to join the others. A name that was there before keeps its addresses. */
+  /** Prepares a node that will join the cluster. A reused name keeps its addresses. */
   async prepareToJoin(name: string): Promise<void> {
     const known = this.#places.get(name);
     this.#places.set(
@@ -107,7 +107,7 @@ export class NodeProcesses extends Cluster {
   /** Starts a node, and returns its process id. It does not wait for the node. */
   spawn(name: string, executable = this.builds.get(name) ?? RAFTKV): number {
     const { env, envOf, logOf } = this.#options;
-    // The settings go as variables, since an older build would refuse a flag that it does not know.
+    // The settings are passed as variables, because an older build would reject an unknown flag.
     const settings = Object.entries(settingsOf(this.#options)).map(
       ([setting, value]) => [environmentNameOf(setting), String(value)] as const,
     );
@@ -122,7 +122,6 @@ export class NodeProcesses extends Cluster {
     return started.pid;
   }
 
-  /** Starts every node that does not run. */
   spawnMissing(): void {
     for (const name of this.names) if (!this.running(name)) this.spawn(name);
   }
@@ -131,27 +130,27 @@ export class NodeProcesses extends Cluster {
     return this.#processes.get(name)?.running === true;
   }
 
-  /** It was started, and has ended by itself or was killed. */
+  /** Returns whether the node was started and has since exited. */
   hasEnded(name: string): boolean {
     return this.#processes.get(name)?.running === false;
   }
 
-  /** Resolves when the node's latest process is gone. */
+  /** Resolves when the node's latest process has exited. */
   ended(name: string): Promise<Ended> {
     return this.#process(name).ended;
   }
 
-  /** Sends SIGKILL, and resolves when the process is gone. */
+  /** Sends SIGKILL, and resolves when the process has exited. */
   kill(name: string): Promise<Ended> {
     return this.#process(name).kill();
   }
 
-  /** Kills all in the same moment. */
+  /** Kills all nodes at the same moment. */
   async killAll(): Promise<void> {
     await Promise.all([...this.#processes.values()].map((one) => one.kill()));
   }
 
-  /** Sends SIGTERM, and SIGKILL when the node is still there after `graceMs`. */
+  /** Sends SIGTERM, and then SIGKILL if the node is still running after `graceMs`. */
   stop(name: string, graceMs = GRACE_MS): Promise<Ended> {
     return this.#process(name).terminate(graceMs);
   }
@@ -173,12 +172,11 @@ export class NodeProcesses extends Cluster {
     this.spawn(name);
   }
 
-  /** What the node says of itself. @throws it does not answer. */
   status(name: string, withHash = false): Promise<NodeStatus> {
     return withHash ? this.#status(name, "?hash=true", HASH_MS_MAX) : this.#status(name, "");
   }
 
-  /** The same, but null when the node does not answer at once. */
+  /** Returns the node's status, or null if the node does not answer within a second. */
   async look(name: string): Promise<NodeStatus | null> {
     if (!this.#mayAnswer(name)) return null;
     return this.#status(name, "", LOOK_MS_MAX).catch(() => null);

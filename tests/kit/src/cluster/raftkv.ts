@@ -1,7 +1,7 @@
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** The command as a user has it. */
+/** The path of the `raftkv` command. */
 export const RAFTKV = join(
   dirname(fileURLToPath(import.meta.resolve("@raftkv/cli"))),
   "..",

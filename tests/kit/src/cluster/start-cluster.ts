@@ -4,10 +4,10 @@ import type { LocalNodesOptions } from "./local-nodes.js";
 import { NodeProcesses } from "./node-processes.js";
 import type { NodeProcessesOptions } from "./node-processes.js";
 
-/** These options give nodes as an operator has them: processes on a disk, with the product's own settings. */
+/** These options run nodes as in production: separate processes, data on disk, and default settings. */
 export const AS_DEPLOYED = { processes: true, disk: true, patient: false } as const;
 
-/** Gives each node its addresses and its directory, and starts none. */
+/** Assigns addresses and directories to the nodes, but does not start them. */
 export function planCluster(options: NodeProcessesOptions): Promise<NodeProcesses>;
 export function planCluster(options?: LocalNodesOptions): Promise<LocalNodes>;
 export function planCluster(options: LocalNodesOptions | NodeProcessesOptions = {}): Promise<Cluster> {
@@ -15,8 +15,8 @@ export function planCluster(options: LocalNodesOptions | NodeProcessesOptions = 
 }
 
 /**
- * Starts a cluster, in this process or as `processes`. It resolves when every node has applied the leader's log, with what a new
- * cluster writes by itself. Nothing is left open if it fails.
+ * Starts a cluster, in this process or as `processes`. Resolves when every node has applied the leader's log, including
+ * the entries that a new cluster writes by itself. Nothing is left open if the start fails.
  */
 export function startCluster(options: NodeProcessesOptions): Promise<NodeProcesses>;
 export function startCluster(options?: LocalNodesOptions): Promise<LocalNodes>;
