@@ -4,18 +4,18 @@ import { join } from "node:path";
 
 const PAGE = "docs/internals/rules.md";
 /** Rule numbers start at 1. After % or #, the same characters are hex digits. */
-const CITED = /(?<![\w%#])[RWSFCJ][1-9]\d?\b/g;
+const CITED = /(?<![\w%#])[RWSFCEAJ][1-9]\d?\b/g;
 /** Matches a table row with the rule's name, its statement and its reason. */
-const DEFINED = /^\| ([RWSFCJ][1-9]\d?) \| [^|\s].* \| [^|\s].* \|\s*$/;
+const DEFINED = /^\| ([RWSFCEAJ][1-9]\d?) \| [^|\s].* \| [^|\s].* \|\s*$/;
 
 const FOLDERS = ["packages", "tests", "scripts", "bench", "examples", "docs", "contrib"];
-const SKIPPED = new Set(["node_modules", "dist", "dist-test", "results"]);
+const SKIPPED = new Set(["node_modules", "dist", "dist-test", "results", "pnpm-lock.yaml"]);
 const TEXT_FILE = /\.(?:[cm]?[jt]s|c|h|go|sh|md|txt|ya?ml|service)$/;
 
 function* textFiles(root, folder) {
   for (const entry of readdirSync(join(root, folder), { withFileTypes: true })) {
     const path = join(folder, entry.name);
-    if (entry.isFile() && TEXT_FILE.test(entry.name)) yield path;
+    if (entry.isFile() && TEXT_FILE.test(entry.name) && !SKIPPED.has(entry.name)) yield path;
     // At the root only the project's own folders are read, because tools leave their output in others.
     const wanted = folder === "." ? FOLDERS.includes(entry.name) : !SKIPPED.has(entry.name);
     if (entry.isDirectory() && wanted) yield* textFiles(root, path);

@@ -131,7 +131,9 @@ describe("the style check", () => {
 
   describe("of rules that are cited", () => {
     // The names are assembled here so that this file does not cite them itself.
-    const [raft, log, store, machine, client, runtime] = "RWSFCJ".split("").map((letter) => `${letter}97`);
+    const [raft, log, store, machine, client, etcd, auth, runtime] = "RWSFCEAJ"
+      .split("")
+      .map((letter) => `${letter}97`);
     const undefinedAt = (where, name) =>
       `${where} cites ${name}, which docs/internals/rules.md does not define`;
 
@@ -142,6 +144,8 @@ describe("the style check", () => {
       ["tests/jepsen-lite/src/shim.c", `/* ${log}: synced first */`, log],
       ["docs/decisions/0009-a.md", `| a | \`${machine}\` |`, machine],
       ["README.md", `See ${client}.`, client],
+      ["packages/etcd/src/a.ts", `// See ${etcd}.`, etcd],
+      ["packages/fsm/src/a.ts", `// See ${auth}.`, auth],
       ["contrib/systemd/a@.service", `# W1/${runtime}`, runtime],
     ]) {
       it(`names one that the page does not define, in ${path}`, () => {
