@@ -1,6 +1,6 @@
 /*
  * A disk that loses power, as a library to preload (LD_PRELOAD). It stands between a process and the C library, lets every call
- * through, and keeps beside the directory that it watches what it takes to undo whatever was not synced. docs/testing.md tells
+ * through, and keeps beside the directory that it watches what it takes to undo whatever was not synced. docs/internals/testing.md tells
  * how it is used, and what is promised of a disk.
  *
  *   POWER_LOSS_DIR     the directory that is watched; it is there, and what it holds at the start counts as synced
