@@ -35,8 +35,8 @@ describe("the checks of the packages", () => {
   });
 
   it("find the tarball of this version in the docs", () => {
-    const readme = readFileSync("README.md", "utf8");
-    const named = (readme + readFileSync("contrib/README.md", "utf8")).match(/raftkv-[\d.]+tgz/g);
+    const guide = readFileSync("docs/getting-started.md", "utf8");
+    const named = (guide + readFileSync("contrib/README.md", "utf8")).match(/raftkv-[\d.]+tgz/g);
     expect([...new Set(named)]).to.deep.equal([tarballName(manifestOf("."))]);
   });
 

@@ -1,5 +1,5 @@
 // What a new user does once raftkv is installed. A `shell` is `{ cwd, env }`: the folder of a project, and its variables.
-import { cpSync, readFileSync } from "node:fs";
+import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { readmeBlocks, useInProject } from "../readme/readme.mjs";
 import { refuseBusyPorts } from "./fresh.mjs";
@@ -34,9 +34,9 @@ export function runUserProgram(shell, name) {
   return step(["node", name], { ...shell, expected: /^ok$/m });
 }
 
-/** For a project that depends on `raftkv`: the README's commands and its program, and every entry point. */
+/** For a project that depends on `raftkv`: the commands and program of Getting started, and every entry point. */
 export async function tryProject(shell) {
   await refuseBusyPorts();
-  await useInProject(readmeBlocks(readFileSync("README.md", "utf8")), shell);
+  await useInProject(readmeBlocks(), shell);
   await runUserProgram(shell, "entry-points.mjs");
 }

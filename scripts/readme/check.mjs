@@ -1,5 +1,4 @@
-// `npm run check readme`: runs the commands of README.md and of contrib as they are printed, in a copy of the checkout.
-import { readFileSync } from "node:fs";
+// `npm run check readme`: runs the commands of the README, Getting started and contrib, in a copy of the checkout.
 import { join } from "node:path";
 import { copyCheckout, refuseBusyPorts, repositoryIn } from "../package/fresh.mjs";
 import { Failure, Skipped, attempt, inTemporaryFolder, userEnvironment } from "../package/steps.mjs";
@@ -9,7 +8,7 @@ import { followReadme, readmeBlocks } from "./readme.mjs";
 
 const PAGES = {
   async readme(folder, check) {
-    const blocks = readmeBlocks(readFileSync("README.md", "utf8"));
+    const blocks = readmeBlocks();
     const shell = { cwd: await repositoryIn(join(folder, "raftkv")), env: userEnvironment() };
     await followReadme(blocks, { shell, folder, check });
   },

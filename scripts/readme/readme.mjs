@@ -1,5 +1,6 @@
-// This follows README.md as a reader would, block by block. A `shell` is `{ cwd, env }`.
-import { writeFileSync } from "node:fs";
+// Follows README.md and docs/getting-started.md as a reader would, block by block.
+// A `shell` is `{ cwd, env }`.
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Failure, Skipped, newProject, step } from "../package/steps.mjs";
 import { namedBlocks, runBlock, shellLine, whileRunning } from "./blocks.mjs";
@@ -7,26 +8,33 @@ import { namedBlocks, runBlock, shellLine, whileRunning } from "./blocks.mjs";
 /** `.ci/run` runs this block itself, once. */
 export const TEST_COMMAND = "npm test";
 
+const PAGES = ["README.md", "docs/getting-started.md"];
 const BLOCKS = {
-  raftkv: ["start", "test"],
-  "Try it": ["tryIt", "etcdctl", "demo"],
-  "From your code": ["fromGit", "pack", "fromTarball", "inProject", "program"],
+  raftkv: ["start", "hello", "runHello", "test"],
+  "Kill a node": ["kill", "restart", "etcdctl", "demo"],
+  "Install raftkv in your project": ["pack", "fromTarball", "fromGit"],
+  "Write a program": ["program", "inProject"],
 };
 /** `kv get` adds no line break where its output is no terminal. */
 const HELLO = /^hello/m;
 const LOAD_ENTRY_POINTS = 'import "raftkv"; import "raftkv/node"; import "raftkv/testing";';
 
-/** @throws {Failure} the README has other blocks than those that are run. */
-export function readmeBlocks(text) {
-  const blocks = namedBlocks("README.md", text, BLOCKS);
+/** Returns both pages as one text. */
+export function readPages() {
+  return PAGES.map((page) => readFileSync(page, "utf8")).join("\n");
+}
+
+/** @throws {Failure} the pages have a block that is not run, or lack one that is. */
+export function readmeBlocks(text = readPages()) {
+  const blocks = namedBlocks(PAGES.join(" with "), text, BLOCKS);
   if (blocks.test.trim() !== TEST_COMMAND)
     throw new Failure(`README.md tests with \`${blocks.test.trim()}\`, and .ci/run with \`${TEST_COMMAND}\``);
   return blocks;
 }
 
-/** Runs the README's commands for a project that has raftkv installed. The get and the program each print the value. */
+/** Runs the commands for a project that has raftkv installed. The get and the program each print the value. */
 export async function useInProject(blocks, shell) {
-  writeFileSync(join(shell.cwd, "hello.mjs"), blocks.program);
+  writeFileSync(join(shell.cwd, "app.mjs"), blocks.program);
   try {
     await runBlock(blocks.inProject, { ...shell, expected: /^hello\s*hello$/m });
   } catch (error) {
@@ -50,8 +58,11 @@ export async function followReadme(blocks, { shell, folder, check }) {
   await check("npm start in a fresh clone, and the first commands before it is up", () =>
     whileRunning(shellLine(blocks.start), { ...shell, signal: "SIGINT" }, async (printed) => {
       await printed(/ …$/m);
-      await runBlock(blocks.tryIt, { ...shell, expected: HELLO });
+      await runBlock(blocks.kill, { ...shell, expected: HELLO });
+      await runBlock(blocks.restart, shell);
       await printed(/The cluster is up/);
+      writeFileSync(join(clone, "hello.mjs"), blocks.hello);
+      await runBlock(blocks.runHello, { ...shell, expected: HELLO });
       await check("etcdctl", async () => {
         await step(["etcdctl", "version"], shell).catch(() => {
           throw new Skipped("etcdctl is not installed");

@@ -6,9 +6,9 @@ import { Failure, Skipped, inTemporaryFolder, userEnvironment } from "../package
 import { runBlock } from "./blocks.mjs";
 import { contribBlocks, stagesOf } from "./contrib.mjs";
 import { setUpError } from "./machine.mjs";
-import { followReadme, readmeBlocks } from "./readme.mjs";
+import { followReadme, readPages, readmeBlocks } from "./readme.mjs";
 
-const README = readFileSync("README.md", "utf8");
+const README = readPages();
 
 /** This stands in for every program of the README, and takes any argument but `--broken`. */
 const PROGRAM = `#!/bin/sh
@@ -16,7 +16,7 @@ case "$*" in
   *--broken*) exit 1 ;;
   start) echo "starting …"; echo "The cluster is up"; exec sleep 600 ;;
   --version) echo 11.0.0 ;;
-  *get\\ greeting | hello.mjs) echo hello ;;
+  *get\\ greeting | hello.mjs | app.mjs) echo hello ;;
 esac
 `;
 
@@ -65,8 +65,10 @@ describe("the check of the README", () => {
       "~~~bash\nls\n~~~",
       "1. Then:\n   ```console\n   ls\n   ```",
     ]) {
-      expect(() => readmeBlocks(`${README}\n${block}\n`)).to.throw('1 code blocks under "Read on"');
-      expect(() => readmeBlocks(README.replace("## Try it\n", `$&\n${block}\n`))).to.throw('under "Try it"');
+      expect(() => readmeBlocks(`${README}\n${block}\n`)).to.throw('1 code blocks under "Next steps"');
+      expect(() => readmeBlocks(README.replace("## Kill a node\n", `$&\n${block}\n`))).to.throw(
+        'under "Kill a node"',
+      );
     }
     const contrib = readFileSync("contrib/README.md", "utf8");
     expect(contribBlocks(contrib).command).to.contain("npm run pack");

@@ -8,6 +8,8 @@ import { expect } from "chai";
 const ROOT = fileURLToPath(new URL("../../../../", import.meta.url));
 /** Inside of the package, where `@raftkv/client` is found by its name. */
 const PROGRAM = fileURLToPath(new URL("../../dist-test/client-doc-programs.mts", import.meta.url));
+const PAGES = ["getting-started", "client", "streams", "users", "reference/client", "reference/streams"];
+const FS_IMPORT = 'import { readFileSync } from "node:fs";';
 const OPTIONS =
   "--ignoreConfig --noEmit --strict --target es2023 --module nodenext --types node --skipLibCheck".split(" ");
 
@@ -22,7 +24,8 @@ declare function work(token: number, signal: AbortSignal): Promise<void>;
 function programOf(texts: readonly string[]): string {
   const imports = new Set(["Client"]);
   const bodies = texts
-    .flatMap((text) => [...text.matchAll(/^```ts\n(.*?)^```$/gms)].map((found) => found[1] ?? ""))
+    .flatMap((text) => [...text.matchAll(/^ *```[jt]s\n(.*?)^ *```$/gms)].map((found) => found[1] ?? ""))
+    .map((program) => program.replace(`${FS_IMPORT}\n`, ""))
     .map((program) =>
       program.replace(/^import \{ (.*) \} from "(?:raftkv|@raftkv\/client)";$/gm, (_line, names: string) => {
         for (const name of names.split(", ")) imports.add(name);
@@ -31,7 +34,7 @@ function programOf(texts: readonly string[]): string {
     );
   expect(bodies.length).to.be.at.least(10);
   const functions = bodies.map((body, index) => `export async function program${index}() {\n${body}\n}\n`);
-  return `import { ${[...imports].join(", ")} } from "@raftkv/client";\n${GIVEN}${functions.join("")}`;
+  return `import { ${[...imports].join(", ")} } from "@raftkv/client";\n${FS_IMPORT}${GIVEN}${functions.join("")}`;
 }
 
 /** What the compiler complains of: nothing, if the program is sound. */
@@ -48,8 +51,8 @@ function complaints(program: string): Promise<string> {
   });
 }
 
-describe("the programs of README.md, docs/client.md and docs/streams.md", () => {
-  const texts = ["README.md", "docs/client.md", "docs/streams.md"].map((path) =>
+describe("the programs of the README and the manual", () => {
+  const texts = ["README.md", ...PAGES.map((page) => `docs/${page}.md`)].map((path) =>
     readFileSync(join(ROOT, path), "utf8"),
   );
 

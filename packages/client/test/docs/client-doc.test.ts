@@ -15,8 +15,8 @@ function namesIn(text: string, head: RegExp, member: RegExp): string[] {
   return names;
 }
 
-describe("docs/client.md with docs/streams.md", () => {
-  const text = ["client", "streams"]
+describe("the manual of the client and its streams", () => {
+  const text = ["client", "streams", "reference/client", "reference/streams"]
     .map((page) => readFileSync(new URL(`../../../../docs/${page}.md`, import.meta.url), "utf8"))
     .join("\n");
   const sources = readdirSync(SRC, { recursive: true, encoding: "utf8" })

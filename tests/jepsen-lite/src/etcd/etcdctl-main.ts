@@ -12,7 +12,7 @@ import type { Step } from "./etcdctl-script.js";
 import { EtcdctlSession } from "./etcdctl-session.js";
 import type { Outcome } from "./etcdctl-session.js";
 
-const DOCS = readFileSync(new URL("../../../../docs/etcd.md", import.meta.url), "utf8");
+const DOCS = readFileSync(new URL("../../../../docs/reference/etcd.md", import.meta.url), "utf8");
 
 const OPTIONS = {
   etcd: option.text("the etcd program", "etcd"),
@@ -62,7 +62,7 @@ async function runScript(etcdctl: string, etcd: EtcdProcesses, raftkv: NodeProce
   if (inspected.status !== 0) log(`raftkv refuses the snapshot that etcdctl saved: ${inspected.stderr}`);
   log(
     `etcdctl ${client}, beside etcd ${server}: ${steps.length} commands; ${counts.same} the same, ` +
-      `${counts.documented} differ as docs/etcd.md says, ${counts.different} differ otherwise`,
+      `${counts.documented} differ as docs/reference/etcd.md says, ${counts.different} differ otherwise`,
   );
   return counts.different === 0 && inspected.status === 0;
 }
@@ -104,7 +104,7 @@ async function checkAll(settings: Settings): Promise<boolean | number> {
 process.exitCode = await runProgram({
   name: "check etcdctl",
   about: `Runs a script of etcdctl commands against three etcd members and three raftkv nodes. Fails if the exit status
-differs, or if the output differs for a reason that docs/etcd.md does not give.`,
+differs, or if the output differs for a reason that docs/reference/etcd.md does not give.`,
   options: OPTIONS,
   run: checkAll,
 });

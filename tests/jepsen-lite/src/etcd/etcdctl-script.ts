@@ -9,7 +9,7 @@ import { AUTH_TEXT } from "./etcdctl-auth-script.js";
  * - `sorted`: the order of lines follows ids or timing, and does not count.
  * - `new`: only etcdctl 3.6 has the command.
  * - `unseen`: the output depends on who leads, so only the exit status counts.
- * - `differs: TEXT`: the output is not etcd's, for a reason that docs/etcd.md gives with this text. The exit status still counts.
+ * - `differs: TEXT`: the output is not etcd's, for a reason that docs/reference/etcd.md gives with this text. The exit status still counts.
  */
 const TEXT = String.raw`
 get nothing

@@ -169,7 +169,7 @@ export class GrpcRequests {
       case 3:
         return { ...keys, result, target: 3, value: bytes(random.pick(VALUES)) };
       default:
-        // Ids that stand as handles have no order (docs/etcd.md).
+        // Ids that stand as handles have no order (docs/reference/etcd.md).
         return {
           ...keys,
           result: random.pick([0, 3]),
