@@ -46,11 +46,11 @@ export interface BenchOptions {
   readonly warmupSeconds: number;
   readonly freshWarmupSeconds: number;
   readonly keys: number;
-  /** Over how many each side's load goes at most. */
+  /** The maximum number of connections for each side's load. */
   readonly connectionsMax: Readonly<Record<SideName, number>>;
   readonly loaders: number;
   readonly nodes: number;
-  /** Null: half of the best put rate of etcd in the first round. */
+  /** The open loop's puts per second. Null selects half of etcd's best put rate. */
   readonly openRate: number | null;
   readonly quick: boolean;
   readonly profileDirectory: string | null;
@@ -59,7 +59,7 @@ export interface BenchOptions {
 }
 
 const CONNECTIONS_MAX = 1_024;
-/** docs/performance.md tells why. */
+/** Two connections were close to the best choice between 1 and 32 for every side. */
 const CONNECTIONS: Readonly<Record<SideName, number>> = { raftkv: 2, etcd: 2, nats: 2, echo: 2, before: 2 };
 const SIDE_NAMES = Object.keys(CONNECTIONS) as SideName[];
 
@@ -80,10 +80,10 @@ const TEXTS = [
   "dir",
   "out",
 ];
-/** A range of 1,000 keys needs as many. */
+/** The range workload reads 1,000 keys at a time. */
 const KEYS_MIN = 1_000;
 
-/** @returns `null` when help was asked for. @throws {UsageError} */
+/** Returns null if help was requested. @throws {UsageError} */
 export function parseBenchOptions(args: readonly string[]): BenchOptions | null {
   const values = parseValues(args, { texts: TEXTS, flags: ["quick", "etcd-api"] });
   if (values === null) return null;

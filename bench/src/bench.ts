@@ -1,4 +1,4 @@
-// `npm run bench`: the same loads on raftkv and on its peers, in turn.
+// `npm run bench`: runs the same heavy loads on raftkv and on its peers, in turns.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { HELP, parseBenchOptions } from "./bench-options.js";
@@ -34,7 +34,7 @@ async function main(args: readonly string[], signal: AbortSignal): Promise<numbe
     process.stdout.write(HELP);
     return 0;
   }
-  // etcd first: the rate of the open loop is half of its best.
+  // etcd runs first, because the open loop's rate is half of etcd's best rate.
   const wanted = (["etcd", "raftkv", "nats", "echo"] as const).filter(
     (name) => name === "raftkv" || options.peers.includes(name),
   );
@@ -48,20 +48,19 @@ async function main(args: readonly string[], signal: AbortSignal): Promise<numbe
   return results.measurements.length > 0 ? 0 : EXIT_FAILED;
 }
 
-/** One side with its cluster, which stays up through the whole run. */
+/** A side and its cluster, which stays up for the whole run. */
 interface Contender {
   readonly side: Side;
   readonly running: RunningSide;
   readonly loaders: LoaderGroup;
-  /** Whom its loader was told of: etcd's goes to the leader directly. Null: nobody can be asked. */
+  /** The leader when the loader started, or null if unknown. etcd's loader connects only to this node. */
   readonly leader: string | null;
-  /** Whether every key was put. */
   hasKeys: boolean;
 }
 
 /**
- * All clusters are up at one time, and each workload goes from one to the next in windows of seconds: the speed of a shared machine changes within
- * minutes, and so it hits all sides alike.
+ * Keeps all clusters running and moves each workload from side to side every few seconds. The speed of a shared machine
+ * changes within minutes, and short turns make such changes affect all sides equally.
  */
 class Bench {
   readonly #options: BenchOptions;
@@ -136,7 +135,7 @@ class Bench {
     return { ...this.#options, connectionsMax, openRate: this.#openRate ?? 0 };
   }
 
-  /** Starts the clusters of `sides` one within the other, so that each is stopped whatever becomes of the next. */
+  /** Nests the clusters' lifetimes, so that each cluster is stopped even if a later one fails to start. */
   async #withAll(
     [side, ...others]: readonly Side[],
     started: readonly Contender[],
@@ -155,7 +154,7 @@ class Bench {
     );
   }
 
-  /** Of each fresh cluster and its loader, before anything counts: what is compiled as it runs must have run. */
+  /** Loads a fresh cluster before any measurement, so that V8 has compiled the hot code. */
   async #warmUp({ side, running, loaders }: Contender): Promise<void> {
     const { freshWarmupSeconds: seconds, keys, profileDirectory } = this.#options;
     this.#progress.begin(`${side.title}: warm-up`);
@@ -204,7 +203,7 @@ class Bench {
     if ((await leaderOf(running)) !== leader)
       this.#progress.say(`${side.title}: ${leader} leads no more; its requests may take a longer way now`);
     const context = this.#context(side.name);
-    // The first window of a workload compiles what it runs; the next ones only have to get going again.
+    // The first round compiles the workload's code. Later rounds need only a short warm-up.
     const warmupSeconds =
       round === 1 ? context.warmupSeconds : Math.min(context.warmupSeconds, AGAIN_SECONDS);
     const job = workload.job({ ...context, warmupSeconds });
@@ -224,7 +223,7 @@ class Bench {
     this.#progress.done();
   }
 
-  /** Of the side's puts of ordinary size, medians of the rounds. The first side that comes here sets the rate for all: etcd, where it is there. */
+  /** Returns half of the side's best median rate of ordinary puts, or null if no puts were measured. */
   #halfOfBest(side: Side): number | null {
     const curves = new Set(
       this.#options.workloads.flatMap(({ curve, name, unit }) =>
@@ -239,7 +238,7 @@ class Bench {
   }
 }
 
-/** Null where the side does not say. */
+/** Returns null if the side does not report a leader. */
 function leaderOf(running: RunningSide): Promise<string | null> {
   return running.leader().catch(() => null);
 }

@@ -20,7 +20,7 @@ const MIB = 1024 * 1024;
 interface Workload {
   readonly name: string;
   readonly service: (options: CheckerBenchOptions) => Service;
-  /** @returns the verdict, as it is called. */
+  /** Returns the name of the verdict. */
   readonly judge: (history: readonly Operation[]) => string;
 }
 
@@ -98,7 +98,7 @@ function measure({ judge, name }: Workload, history: readonly Operation[], expec
   return { workload: name, operations: history.length, unknown, expected, verdict, seconds, residentMib };
 }
 
-/** One read in the middle tells what nobody wrote. */
+/** Returns a copy of the history in which one read near the middle returns a value that was never written. */
 function spoil(history: readonly Operation[]): Operation[] {
   const isSpoilt = (operation: Operation): boolean =>
     operation.outcome === "ok" &&

@@ -2,14 +2,14 @@ import { UsageError } from "./options.js";
 
 export const EXIT_USAGE = 2;
 export const EXIT_FAILED = 3;
-/** As a shell says it of a program that SIGINT ended. */
+/** Shells use this exit code for a program that was killed by SIGINT. */
 const EXIT_INTERRUPTED = 130;
-/** One interrupt can come twice, from the terminal or `timeout` to the whole process group and from npm once more. Somebody who means it twice takes longer. */
+/** One Ctrl-C can arrive twice, from the terminal and again from npm. Signals within this interval count as one. */
 const TWICE_MS = 500;
 
 /**
- * Runs a command of this folder: its exit code, its errors in one line, and Ctrl-C, upon which the signal is aborted, so
- * that everything that was started is taken away again; a second one does not wait for that.
+ * Runs a benchmark, sets the exit code and prints errors without a stack trace. The first Ctrl-C aborts `signal`, so
+ * that the benchmark can clean up. A second Ctrl-C exits immediately.
  */
 export async function runCommand(
   help: string,

@@ -12,7 +12,7 @@ export const SIGNALS: Readonly<Record<Harm, NodeJS.Signals>> = {
   stop: "SIGSTOP",
   end: "SIGTERM",
 };
-/** Load goes on for so long before the harm. */
+/** The load runs for at least this long before the leader is signalled. */
 const BEFORE_MS = 1_500;
 const BEFORE_SPREAD_MS = 500;
 const RUN_SECONDS_MAX = 600;
@@ -25,7 +25,7 @@ export interface TrialOptions {
   readonly signal: AbortSignal;
 }
 
-/** Harms the leader under load, and resolves with the outage once all nodes serve again. */
+/** Signals the leader under load, and returns the outage once all nodes serve again. */
 export async function runTrial(
   { loaders, running }: { readonly loaders: LoaderGroup; readonly running: RunningSide },
   harm: Harm,
@@ -43,7 +43,7 @@ export async function runTrial(
     timeoutMs,
   } as const;
   const result = loaders.run(job, { onMeasuring: nothing, onProgress: nothing, onRecovered: nothing });
-  // Not at the same point of a heartbeat each time.
+  // The random delay keeps the failure from always falling at the same point between two heartbeats.
   await Promise.race([delay(BEFORE_MS + Math.random() * BEFORE_SPREAD_MS), result]);
   const leader = await running.leader();
   running.signal(leader, SIGNALS[harm]);

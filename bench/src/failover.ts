@@ -1,4 +1,4 @@
-// `npm run bench failover`: how long nobody can write when the leader is killed, stopped by a signal, or ends cleanly.
+// `npm run bench failover`: measures how long writes stall when the leader is killed, frozen or stopped cleanly.
 import { tmpdir } from "node:os";
 import { EXIT_FAILED, runCommand } from "./command.js";
 import { SIGNALS, runTrial } from "./failover-trial.js";
@@ -79,7 +79,10 @@ async function main(args: readonly string[], signal: AbortSignal): Promise<numbe
   return trials.every(({ outage }) => outage.firstAckMicros >= 0) ? 0 : EXIT_FAILED;
 }
 
-/** All clusters at once: an idle one costs a few percent of a core, a fresh one each time would never be warm. */
+/**
+ * Keeps all clusters running together. An idle cluster costs little, and a fresh one for each trial would never be
+ * warm.
+ */
 function withSubjects<T>(
   sides: readonly Side[],
   directory: string,

@@ -9,10 +9,10 @@ import type { Measured } from "./measure.js";
 import type { Progress } from "./progress.js";
 import type { RunningSide, Side } from "./sides/side.js";
 
-/** As of `npm run bench`. */
+/** `npm run bench` uses the same number of connections. */
 const CONNECTIONS_MAX = 2;
 
-/** A cluster with its load, of which all parts of this benchmark ask the same. */
+/** A cluster under measurement, with its loaders. */
 export interface Subject {
   readonly side: Side;
   readonly running: RunningSide;
@@ -20,7 +20,7 @@ export interface Subject {
   readonly folder: string;
 }
 
-/** Puts, closed-loop unless the shape says otherwise, over as many connections as the other benchmarks use. */
+/** Measures a load of puts, which is a closed loop unless `shape` sets another mode. */
 export function putLoad(
   { loaders, running }: Subject,
   shape: Partial<Job> & Pick<Job, "clients" | "seconds">,
@@ -30,14 +30,14 @@ export function putLoad(
   return measureJob(running, loaders, { ...JOB_DEFAULTS, connections, ...shape }, progress);
 }
 
-/** In microseconds. */
+/** Returns the p99 latency in microseconds. */
 export function p99Of({ result }: Measured): number {
   const latencies = new Latencies();
   latencies.add(result.latencies);
   return latencies.percentile(99);
 }
 
-/** What the disk gives to it, holes left out. A file that goes away meanwhile counts nothing. */
+/** Returns the disk space that the folder's files occupy, without holes. Files deleted meanwhile count as empty. */
 export async function folderBytes(folder: string): Promise<number> {
   const entries = await readdir(folder, { withFileTypes: true, recursive: true });
   const sizes = await Promise.all(

@@ -45,13 +45,13 @@ export interface GrowthOptions {
   readonly nodes: readonly number[];
   readonly clients: number;
   readonly seconds: number;
-  /** Of the long run; 0: there is none. */
+  /** The duration of the long run, or 0 to skip it. */
   readonly minutes: number;
   readonly directory: string;
   readonly outDirectory: string;
 }
 
-/** @returns `null` when help was asked for. @throws {UsageError} */
+/** Returns null if help was requested. @throws {UsageError} */
 export function parseGrowthOptions(args: readonly string[]): GrowthOptions | null {
   const values = parseValues(args, { texts: TEXTS, flags: ["hour", "quick"] });
   if (values === null) return null;

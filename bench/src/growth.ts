@@ -1,4 +1,4 @@
-// `npm run bench growth`: what changes with keys, nodes, restarts and hours.
+// `npm run bench growth`: measures the effect of more keys, more nodes, restarts and long runs.
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -131,7 +131,7 @@ class Growth {
     });
   }
 
-  /** Others lead meanwhile: what counts is the node's own way back, not an election. */
+  /** Waits for another leader before the restart, so that the time covers the node's recovery and not an election. */
   async #restartOne({ running }: Subject, role: RestartPoint["role"]): Promise<number> {
     const signal = this.#signal;
     const leader = await running.leader();
@@ -144,7 +144,7 @@ class Growth {
     });
     const begin = performance.now();
     const restarting = running.restart(name);
-    // Asked from the start on: the command that starts a node looks less often.
+    // This loop polls the node itself, because `restart` polls too rarely for a precise time.
     for (;;) {
       signal.throwIfAborted();
       const isServing = await running.isServing(name).catch(() => false);

@@ -10,18 +10,18 @@ import type { GrowthResults, LongSample } from "./report/growth-tables.js";
 const SHARE = 0.7;
 const SLICE_SECONDS = 10;
 const CLIENTS_MAX = 1024;
-/** Node.js compiles what it runs for about as long; a limit taken earlier would be too low. */
+/** V8 keeps compiling for about this long. A limit measured earlier would be too low. */
 const WARMUP_SECONDS = 60;
 const LIMIT_SECONDS = 10;
-/** The best of these counts: a host that is busy for a while makes the limit seem lower, never higher. */
+/** The best round counts, because a busy host can only make the limit seem lower. */
 const LIMIT_ROUNDS = 4;
 const COMPACTION_MS = 60_000;
-/** Revisions of the last five minutes can be read, as in many clusters of etcd. */
+/** Five minutes of history stay readable, as in many etcd clusters. */
 const KEPT_COMPACTIONS = 5;
 
 /**
- * An hour, or so many minutes, of puts that fall due by the clock, at 70 % of what the cluster takes from closed-loop clients: is
- * everything as flat at the end as at the beginning? What is older than five minutes is compacted every minute, as an operator has it done.
+ * Sends puts at 70 % of the cluster's maximum rate for `minutes`, to show whether latency, memory and disk usage stay
+ * flat. History older than five minutes is compacted every minute, as in production.
  */
 export async function runLong(
   subject: Subject,
@@ -44,7 +44,7 @@ export async function runLong(
     let diskBytes = 0;
     while (minuteNow() < minutes) {
       signal.throwIfAborted();
-      // To look at thousands of files takes as much of a processor as some hundred puts a second.
+      // Disk usage is sampled only once a minute, because listing thousands of files takes noticeable CPU time.
       if (await compactor.turn()) diskBytes = await folderBytes(subject.folder);
       samples.push(await slice(subject, { minute: minuteNow(), rate, diskBytes }, progress));
     }
@@ -76,7 +76,7 @@ async function slice(
   };
 }
 
-/** Remembers a revision every minute, and has compacted what was before the one of five minutes ago. */
+/** Records a revision every minute, and compacts the history up to the revision of five minutes ago. */
 class Compactor {
   readonly #client: Client;
   readonly #revisions: number[] = [];
@@ -91,7 +91,7 @@ class Compactor {
     return new Compactor(await connect({ endpoints }));
   }
 
-  /** True once a minute. */
+  /** Does the minute's work if it is due, and returns whether it was due. */
   async turn(): Promise<boolean> {
     const nowMs = performance.now();
     if (nowMs < this.#dueMs) return false;

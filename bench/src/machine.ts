@@ -22,7 +22,7 @@ export function describeThisMachine(): Machine {
   };
 }
 
-/** Of the working tree; "unknown" outside of a clone. */
+/** Describes the working tree's commit, or returns "unknown" outside a git clone. */
 export function currentCommit(): string {
   try {
     return execFileSync("git", ["describe", "--always", "--dirty"], {
@@ -34,7 +34,7 @@ export function currentCommit(): string {
   }
 }
 
-/** Writes of 4 KiB, each synced, one after the other: what a lone writer of that disk can have. */
+/** Returns the number of synced 4 KiB writes per second that a single writer achieves on this disk. */
 export async function measureDiskSyncs(parent: string, seconds: number): Promise<number> {
   const directory = await mkdtemp(join(parent, "disk-"));
   try {

@@ -8,7 +8,7 @@ import type { RunningSide } from "./sides/side.js";
 import type { Measurement } from "./report/results.js";
 
 const PERCENTS = [1, 10, 25, 50, 75, 90, 95, 99, 99.5, 99.9, 99.99, 100];
-/** Between the reading of two counters a few puts come and go. */
+/** The counts of puts and of syncs are read at slightly different times. */
 const SYNC_TOLERANCE = 0.9;
 
 export interface Measured {
@@ -16,7 +16,7 @@ export interface Measured {
   readonly servers: ServerUse;
 }
 
-/** One job, with what the servers used while it was measured. */
+/** Runs a job, and returns its result together with the resources that the servers used. */
 export async function measureJob(
   side: RunningSide,
   loaders: LoaderGroup,
@@ -76,8 +76,8 @@ export function toMeasurement(
 }
 
 /**
- * Whether the counters allow that each acknowledged put was synced on a majority before: a sync can cover no more puts
- * than there are callers, since each of them waits for its own. With one caller that is one sync a put on each of two.
+ * Checks that the servers synced often enough for every acknowledged put to be durable on a majority. One sync can
+ * cover at most `clients` puts, because each client waits for its own put. Returns null if the check does not apply.
  */
 export function isSynced(
   { clients, mode, operation }: Job,

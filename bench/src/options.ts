@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
 
-/** A wrong command line; the message says what is allowed. */
+/** An invalid command line. The message says what is allowed. */
 export class UsageError extends Error {
   override readonly name = "UsageError";
   readonly code = "USAGE";
@@ -9,8 +9,8 @@ export class UsageError extends Error {
 export type Values = Readonly<Record<string, string | undefined>>;
 
 /**
- * Options that take a value, and those that do not, which have "true". Null when help was asked for.
- * @throws {UsageError}
+ * Parses options that take a value (`texts`) and options that do not (`flags`, whose value becomes "true"). Returns
+ * null if help was requested. @throws {UsageError}
  */
 export function parseValues(
   args: readonly string[],
@@ -43,7 +43,7 @@ export function integer(name: string, value: string, min: number, max: number): 
   throw new UsageError(`--${name} ${value}: a whole number is wanted`);
 }
 
-/** Names separated by commas, each of them allowed. @throws {UsageError} */
+/** Parses a comma-separated list of allowed names, or "none". @throws {UsageError} */
 export function names(name: string, value: string, allowed: readonly string[]): string[] {
   const found = value === "" || value === "none" ? [] : value.split(",");
   for (const each of found) {

@@ -2,7 +2,7 @@ import { Presets, SingleBar } from "cli-progress";
 
 const PLAIN_LINE_EVERY_MS = 10_000;
 
-/** Tells on standard error how long work of a known number of steps goes on: a bar on a terminal, plain lines elsewhere. */
+/** Reports progress on standard error, as a bar on a terminal and as plain lines otherwise. */
 export class Progress {
   readonly #bar: SingleBar | null;
   readonly #steps: number;
@@ -43,7 +43,7 @@ export class Progress {
     this.#bar?.update(this.#step);
   }
 
-  /** A line that stays, above the bar. */
+  /** Prints a permanent line above the bar. */
   say(line: string): void {
     if (this.#bar === null) {
       process.stderr.write(`${line}\n`);

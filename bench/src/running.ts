@@ -4,7 +4,7 @@ import { LoaderGroup } from "./loader/group.js";
 import type { LoaderCommand } from "./loader/process.js";
 import type { RunningSide, Side, StartOptions } from "./sides/side.js";
 
-/** A folder of its own below `parent`, gone afterwards. */
+/** Runs `body` with a new folder inside `parent`, and removes the folder afterwards. */
 export async function withFolder<T>(parent: string, body: (folder: string) => Promise<T>): Promise<T> {
   await mkdir(parent, { recursive: true });
   const folder = await mkdtemp(join(resolve(parent), "raftkv-bench-"));
@@ -15,7 +15,7 @@ export async function withFolder<T>(parent: string, body: (folder: string) => Pr
   }
 }
 
-/** A cluster of one side, taken away with all its data afterwards. */
+/** Runs `body` with a fresh cluster, and removes the cluster and its data afterwards. */
 export function withSide<T>(
   side: Side,
   { directory, ...options }: StartOptions,
@@ -41,7 +41,7 @@ export function inTurns<T>(sides: readonly T[], round: number): T[] {
   return [...sides.slice(first), ...sides.slice(0, first)];
 }
 
-/** Processes that make load; killed when the signal is aborted, upon which what they were doing fails. */
+/** Runs `body` with loader processes. Aborting `signal` kills the loaders, which fails their current job. */
 export async function withLoaders<T>(
   command: LoaderCommand,
   { count, signal }: { readonly count: number; readonly signal: AbortSignal },
@@ -60,7 +60,7 @@ export async function withLoaders<T>(
   }
 }
 
-/** Those of the sides that can run here, made ready; the others are skipped with what to install. */
+/** Prepares and returns the sides that can run on this machine. For each other side, it prints what to install. */
 export async function installedSides(wanted: readonly Side[]): Promise<Side[]> {
   const sides: Side[] = [];
   for (const side of wanted) {

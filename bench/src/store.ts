@@ -26,7 +26,7 @@ async function main(args: readonly string[]): Promise<void> {
   }
 }
 
-/** In a process of its own, so that one size's memory is not another's. */
+/** Each size is measured in a new process, so that its memory does not include that of an earlier size. */
 function measure(task: StoreBenchTask): Promise<StoreFigures> {
   const child = fork(new URL("store/measure.js", import.meta.url), [JSON.stringify(task)]);
   const stop = (): void => void child.kill();
@@ -48,7 +48,7 @@ function measure(task: StoreBenchTask): Promise<StoreFigures> {
   });
 }
 
-/** A bar on a terminal, a line now and then elsewhere. */
+/** Reports progress as a bar on a terminal, and as an occasional line otherwise. */
 class Progress {
   readonly #name: string;
   readonly #bar: SingleBar | null;
@@ -79,7 +79,7 @@ class Progress {
   }
 }
 
-/** One column a size. */
+/** Formats the figures as a table with one column for each size. */
 function describe(all: readonly StoreFigures[], valueBytes: number): string {
   const rate = ({ perSecond, cpuMicros }: Rate): string =>
     `${Math.round(perSecond)}/s ${cpuMicros.toFixed(1)} us`;

@@ -19,10 +19,10 @@ const GIB = 1024 * MIB;
 const ENTRY_BYTES = [16, 256, 4 * 1024, 64 * 1024];
 const IN_FLIGHT = [1, 16, 256];
 const PREPARATIONS = 5;
-/** Of `--segments`: one small command, one page, a group commit. */
+/** The batch sizes for `--segments` represent a small command, a page and a group commit. */
 const BATCH_BYTES = [336, 4 * 1024, 64 * 1024];
 
-/** One size with one number of appends in flight: the bare disk, and the log in both modes. */
+/** The figures of the bare disk and of both modes of the log, for one entry size and one level of concurrency. */
 interface Cell {
   readonly entryBytes: number;
   readonly inFlight: number;
@@ -98,7 +98,7 @@ async function measure(dir: string, options: WalBenchOptions): Promise<WalFigure
   return { node: process.version, cells, replay, growth };
 }
 
-/** What a segment is made of, and how a batch in it is synced (docs/internals/decisions/0003-log-io.md). */
+/** Compares ways to prepare a segment and to sync a batch (docs/internals/decisions/0003-log-io.md). */
 async function measureSegments(dir: string, { rounds }: WalBenchOptions): Promise<SegmentFigures> {
   const prepareSeconds: number[] = [];
   for (let round = 0; round < PREPARATIONS; round += 1)
@@ -124,7 +124,7 @@ async function measureCell(
   shape: { readonly entryBytes: number; readonly inFlight: number; readonly seconds: number },
 ): Promise<Cell> {
   const { entryBytes, inFlight } = shape;
-  // One after the other, in the same second or so: what else the machine does hits all three alike.
+  // The three measurements run back to back, so that other load on the machine affects them equally.
   const raw = await inDirectory(dir, "raw", (path) => measureRaw(join(path, "file"), shape));
   const memtable = await inDirectory(dir, "memtable", (path) =>
     measureAppends(path, { ...shape, enableMemtable: true }),
@@ -135,7 +135,7 @@ async function measureCell(
   return { entryBytes, inFlight, raw, memtable, walOnly };
 }
 
-/** In a folder of its own, which is gone afterwards. */
+/** Calls `run` with a new folder, and removes the folder afterwards. */
 async function inDirectory<T>(dir: string, name: string, run: (path: string) => Promise<T>): Promise<T> {
   const path = join(dir, name);
   await mkdir(path);

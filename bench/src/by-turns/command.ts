@@ -10,12 +10,12 @@ export interface TurnOptions {
   readonly rounds: number;
   readonly seconds: number;
   readonly warmupSeconds: number;
-  /** Records of a long stream, or keys that expire. */
+  /** The number of records in a long stream, or of expiring keys. */
   readonly count: number;
   readonly directory: string;
 }
 
-/** One question that a command can be asked. It gives each table to `show` as soon as it has it. */
+/** A measurement that --parts can select. It passes each table to `show` as soon as the table is ready. */
 export interface Part {
   readonly about: string;
   run(turns: Turns, show: (table: Table) => void): Promise<void>;

@@ -1,4 +1,4 @@
-// `npm run bench counters`: increments beside puts, and what keys that expire cost the puts of others.
+// `npm run bench counters`: compares increments with puts, and measures how expiring keys slow down other clients.
 import { connect } from "@raftkv/client";
 import { keyOf } from "../loader/caller.js";
 import { JOB_DEFAULTS } from "../loader/protocol.js";
@@ -13,12 +13,14 @@ import type { Cluster, Turns } from "./turns.js";
 
 const CLIENTS = 256;
 const OTHERS = { clients: 64 } as const;
-/** The keys that expire lie behind those that the others put. */
+/** The expiring keys sort after the keys that the other clients put. */
 const FIRST_EXPIRING = JOB_DEFAULTS.keys;
-/** The keys are put in so many parts, each with the ttl that ends it at its time. */
+/** The keys are put in this many groups, each with its own TTL. */
 const PARTS = 60;
 const EXPIRY_SECONDS = 60;
-/** The first key expires as long after the start as the fill takes at this rate, which is low so that the fill is done by then. */
+/**
+ * A conservative estimate of the fill's rate. The first expiry is scheduled from it, so that the fill finishes first.
+ */
 const FILL_PER_SECOND = 9_000;
 
 const increments: Part = {
@@ -37,13 +39,13 @@ const increments: Part = {
     }),
 };
 
-/** Puts keys whose ends are spread over one minute from `fromMs` on. @throws {Error} that took longer than until then. */
+/** Puts keys that expire during the minute after `fromMs`. @throws {Error} the puts lasted beyond `fromMs`. */
 async function putExpiring(turns: Turns, cluster: Cluster, fromMs: number): Promise<void> {
   const keys = Math.ceil(turns.options.count / PARTS);
   for (let part = 0; part < PARTS; part += 1) {
     const leftSeconds = (fromMs - performance.now()) / 1000;
     if (leftSeconds < 1) throw new Error(`the keys were put with less than ${FILL_PER_SECOND} a second`);
-    // A part takes up to a second or two to put, and its last key must still end within the minute.
+    // Putting a group takes up to two seconds, and its last key must still expire within the minute.
     const ttlSeconds = Math.round(leftSeconds + (part * (EXPIRY_SECONDS - 2)) / PARTS);
     const firstKey = FIRST_EXPIRING + part * keys;
     await turns.measure(cluster, {

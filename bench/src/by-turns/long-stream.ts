@@ -14,18 +14,18 @@ const SINGLES = { operation: "stream-append", opsPerBatch: 1, clients: 1_024 } a
 const SHORT_RECORDS = 10_000;
 const LOOK_EVERY_MS = 200;
 const READ_SECONDS_MAX = 86_400;
-/** The room of a trimmed stream is looked at so long after the compaction. */
+/** Disk usage is sampled at these times after the compaction. */
 const TRIM_LOOKS_SECONDS = [5, 15, 30, 60, 90, 120];
 const TRIM_RECORDS_MAX = 1_000_000;
 
-/** Appends `records` to the stream, and returns how many a second. */
+/** Appends `records` records to the stream, and returns the records per second. */
 async function fill(turns: Turns, cluster: Cluster, shape: Partial<Job>, records: number): Promise<number> {
   const keys = Math.ceil(records / (shape.opsPerBatch ?? 1));
   const { result } = await turns.measure(cluster, { ...shape, mode: "fill", keys });
   return records / result.seconds;
 }
 
-/** Reads the whole stream, and tells the most memory of its own that a node and the client had in each quarter of the time. */
+/** Reads the whole stream, and reports the peak anonymous memory of nodes and client in each quarter of the read. */
 async function read(turns: Turns, cluster: Cluster, title: string): Promise<Table> {
   const groups = { "largest node": [...cluster.running.pids().values()], client: cluster.loaders.pids };
   const looks: number[][] = [];
@@ -61,7 +61,7 @@ export const longStream: Part = {
       show(await read(turns, long, `Appended in batches of 100: ${rate(perSecond)} a second`));
       await turns.withCluster(raftkv, async (short) => {
         await fill(turns, short, BATCHES, SHORT_RECORDS);
-        // Single appends, since batches would make the short stream a long one within seconds.
+        // The comparison uses single appends, because batches would make the short stream long within seconds.
         const job = { ...SINGLES, clients: 64 };
         const lines = [
           { title: `from ${rate(SHORT_RECORDS)} records on`, cluster: short, job },

@@ -3,7 +3,7 @@ import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
 
 const CONNECTIONS = 20;
 const TICK_MS = 10;
-/** A stranger gives a password up that has had no answer while so many more were sent. */
+/** A login attempt is abandoned if it is still unanswered after this many later attempts. */
 const UNANSWERED_MAX = 1_000;
 const HEADERS = {
   ":method": "POST",
@@ -12,7 +12,10 @@ const HEADERS = {
   te: "trailers",
 };
 
-/** Sends a node ever new wrong passwords at a fixed rate. They go through etcd's API, where a connection may have many under way. */
+/**
+ * Sends wrong passwords to a node at a fixed rate. It uses etcd's API, which allows many concurrent logins on one
+ * connection.
+ */
 export class Strangers {
   sent = 0;
   answered = 0;
@@ -33,7 +36,7 @@ export class Strangers {
     for (const session of this.#sessions) session.destroy();
   }
 
-  /** A stranger whom the node has cut off comes again. */
+  /** Reconnects if the node has closed the connection. */
   #nextSession(address: string): ClientHttp2Session {
     const place = this.sent % CONNECTIONS;
     const known = this.#sessions[place];
@@ -57,7 +60,7 @@ export class Strangers {
     const stream = session.request(HEADERS).on("error", () => undefined);
     stream.once("response", () => (this.answered += 1)).resume();
     stream.end(Buffer.concat([Buffer.of(0, 0, 0, 0, message.length), message]));
-    // The first of each lap waits for its answer, which shows that the passwords are checked.
+    // One attempt in every UNANSWERED_MAX is never abandoned. Its answer proves that passwords are being checked.
     if (place !== 0) this.#latest[place] = stream;
     this.sent += 1;
   }

@@ -1,4 +1,4 @@
-// `npm run bench streams`: appends beside puts and beside NATS JetStream, long streams, many streams, trimming.
+// `npm run bench streams`: compares appends with puts and JetStream, and measures long, many and trimmed streams.
 import type { Job } from "../loader/protocol.js";
 import { installedSides } from "../running.js";
 import { nats } from "../sides/nats.js";
@@ -10,10 +10,10 @@ import type { Cluster, Line } from "./turns.js";
 
 const APPEND = { operation: "stream-append" } as const;
 const MANY_STREAMS = 10_000;
-/** So many appends to streams drawn at random leave hardly one of them out. */
+/** This many appends to random streams create nearly every stream. */
 const CREATING_APPENDS = 12 * MANY_STREAMS;
 
-/** A load of streams, and the load of puts that it is held against, if any. */
+/** A load on streams, optionally with a load of puts to compare it with. */
 interface Comparison {
   readonly title: string;
   readonly job: Partial<Job>;
@@ -50,7 +50,7 @@ const many: Part = {
           { title: "10 streams", cluster: few, job: { ...job, streams: 10 } },
           { title: "10,000 streams", cluster: crowded, job: { ...job, streams: MANY_STREAMS } },
         ];
-        // A first append creates its stream, which costs far more than an append.
+        // The first append creates its stream, which costs far more than a later append.
         for (const line of lines)
           await turns.measure(line.cluster, { ...line.job, mode: "fill", keys: CREATING_APPENDS });
         show(await turns.compare("Single appends of 256 writers", lines));

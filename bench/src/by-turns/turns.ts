@@ -15,22 +15,20 @@ const NODES = 3;
 const CONNECTIONS = 2;
 const AGAIN_SECONDS = 0.5;
 
-/** A cluster with a loader of its own. */
 export interface Cluster {
   readonly running: RunningSide;
   readonly loaders: LoaderGroup;
-  /** Where its data lies. */
   readonly folder: string;
 }
 
-/** One line of a comparison. */
+/** One row of a comparison. */
 export interface Line {
   readonly title: string;
   readonly cluster: Cluster;
   readonly job: Partial<Job>;
 }
 
-/** Starts clusters and measures loads on them, by turns where they are compared. */
+/** Starts clusters and measures loads on them. Loads that are compared take turns. */
 export class Turns {
   readonly options: TurnOptions;
   readonly progress: Progress;
@@ -67,16 +65,16 @@ export class Turns {
   }
 
   /**
-   * Medians of the rounds. Records count, not batches. The last column is each line's rate over the first line's in the same round,
-   * since the machine's speed changes from round to round.
+   * Returns a table of medians, which counts records rather than batches. The last column compares each row with the
+   * first row within the same round, because the machine's speed changes between rounds.
    */
   async compare(title: string, lines: readonly Line[]): Promise<Table> {
     const found = new Map(lines.map((line) => [line, [] as Measured[]]));
-    // All loads are warmed up before any is measured: V8 compiles shared code anew when it meets the next one.
+    // All loads are warmed up before any is measured, because V8 recompiles shared code when it meets a new load.
     for (const { cluster, job } of this.options.warmupSeconds > 0 ? lines : [])
       await this.measure(cluster, { ...job, seconds: this.options.warmupSeconds });
     for (let round = 0; round < this.options.rounds; round += 1) {
-      // What one load leaves behind for the disk and the processors meets another one each time.
+      // The order rotates, so that no load always inherits the leftover disk and CPU work of the same load.
       const first = round % lines.length;
       for (const line of [...lines.slice(first), ...lines.slice(0, first)])
         found

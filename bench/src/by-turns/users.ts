@@ -1,4 +1,4 @@
-// The parts of `npm run check users` that measure: what logins cost. A part fails when it misses its bar.
+// `npm run check users` uses these parts to measure what authentication costs. A part fails if it misses its target.
 import { runTrial } from "../failover-trial.js";
 import type { Job, Outage } from "../loader/protocol.js";
 import { millis, rate, times } from "../report/format.js";
@@ -14,9 +14,15 @@ import type { Cluster, Turns } from "./turns.js";
 const CLIENTS = 256;
 const KEYS = 20_000;
 const WRONG_PER_SECOND = 1_000;
-/** Of each cluster. One failover may take twice as long as the next, since timeouts are random and elections get repeated. */
+/**
+ * Each cluster is killed several times a round, because random timeouts and repeated elections make failovers vary
+ * twofold.
+ */
 const KILLS_PER_ROUND = 4;
-/** New writes begin for so long after a kill. Those under way are waited for, so a longer outage is measured in full too. */
+/**
+ * New writes start for this long after a kill. Pending writes are awaited, so a longer outage is still measured in
+ * full.
+ */
 const AFTER_KILL_SECONDS = 1;
 
 function withBoth(turns: Turns, body: (off: Cluster, on: Cluster) => Promise<void>): Promise<void> {

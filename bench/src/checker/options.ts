@@ -25,7 +25,7 @@ export interface CheckerBenchOptions {
   readonly keys: number;
   readonly cas: number;
   readonly unknown: number;
-  /** 0: every value is different. */
+  /** The number of distinct values, or 0 to make every value unique. */
   readonly values: number;
   readonly seed: number;
   readonly jsonFile: string | null;
@@ -46,7 +46,7 @@ const OPTIONS = {
 
 const SEED_MAX = 2 ** 31;
 
-/** @returns `null` when help was asked for. @throws {UsageError} */
+/** Returns null if help was requested. @throws {UsageError} */
 export function parseOptions(args: readonly string[]): CheckerBenchOptions | null {
   let values;
   try {

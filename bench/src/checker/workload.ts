@@ -2,7 +2,7 @@ import { HistoryRecorder } from "@raftkv/checker";
 import type { Answer, Element, Invocation, Operation, Step } from "@raftkv/checker";
 import type { CheckerBenchOptions } from "./options.js";
 
-/** The numbers of a seed. (xorshift32: what is drawn need not be good, only the same again.) */
+/** A seeded xorshift32 generator. The numbers only have to be repeatable, not of high quality. */
 export class Draws {
   #state: number;
 
@@ -10,7 +10,7 @@ export class Draws {
     this.#state = (seed ^ 0x9e37_79b9) >>> 0 || 1;
   }
 
-  /** At least 0, below 1. */
+  /** Returns a number in [0, 1). */
   next(): number {
     let state = this.#state;
     state ^= state << 13;
@@ -25,10 +25,9 @@ export class Draws {
   }
 }
 
-/** A correct object, or store of them: what its clients ask, and what they are told. */
+/** A correct service. `ask` generates a request, and `apply` executes the request atomically. */
 export interface Service {
   ask(draws: Draws): Invocation;
-  /** Takes effect in one step. */
   apply(asked: Invocation): Answer;
 }
 
@@ -40,8 +39,8 @@ interface Running {
 }
 
 /**
- * What the clients of a correct service see: each operation takes effect at some time between its call and its answer; of the unknown
- * ones half take effect, some much later.
+ * Records a history of a correct service. Each operation takes effect between its call and its response. Half of the
+ * operations with an unknown outcome take effect, some of them much later.
  */
 export function record(service: Service, options: CheckerBenchOptions, draws: Draws): Operation[] {
   const recorder = new HistoryRecorder();
@@ -99,7 +98,6 @@ export function registerService({ cas, keys, values }: CheckerBenchOptions): Ser
   };
 }
 
-/** A store with revisions and versions. */
 export function kvService({ keys, values }: CheckerBenchOptions): Service {
   interface Held {
     readonly value: string;
@@ -139,7 +137,7 @@ export function kvService({ keys, values }: CheckerBenchOptions): Service {
   };
 }
 
-/** Strings that are added to, and put anew now and then. */
+/** Simulates strings that are appended to and occasionally overwritten. */
 export function stringService({ keys }: CheckerBenchOptions): Service {
   const held = new Map<string, string>();
   let last = 0;
@@ -160,7 +158,6 @@ export function stringService({ keys }: CheckerBenchOptions): Service {
   };
 }
 
-/** Transactions over lists. */
 export function listService({ keys }: CheckerBenchOptions): Service {
   const held = new Map<string, Element[]>();
   let last = 0;

@@ -3,7 +3,7 @@ import type { Target } from "../loader/target.js";
 import { SOCKET_OPTIONS, decodeAnswers, encode } from "./frames.js";
 import type { Requests } from "./frames.js";
 
-/** One connection to the bare echo; the puts of one turn go in one frame, as raftkv's client sends them. */
+/** Connects to the echo server. Like raftkv's client, it sends all puts of an event-loop turn in one frame. */
 export function connectEcho(endpoint: string): Promise<Target> {
   const socket = new WebSocket(`ws://${endpoint}`, SOCKET_OPTIONS);
   const waiting = new Map<number, () => void>();

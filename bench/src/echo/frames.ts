@@ -1,11 +1,11 @@
 import { Packr } from "msgpackr";
 
-/** As the client protocol's codec: no records, so that every message stands alone. */
+/** Records are disabled, as in the client protocol, so that each message can be decoded by itself. */
 const packr = new Packr({ useRecords: false, copyBuffers: true });
 
-/** What one turn of the event loop collected: number of the request, key, value. */
+/** The requests of one event-loop turn, each as [id, key, value]. */
 export type Requests = readonly (readonly [number, string, Uint8Array])[];
-/** Numbers of the requests that are done. */
+/** The ids of the completed requests. */
 export type Answers = readonly number[];
 
 export const encode = (frame: Requests | Answers): Buffer => packr.pack(frame);

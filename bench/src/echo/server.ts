@@ -1,5 +1,6 @@
-// A node of the bare echo: what three processes can do with ws and msgpackr when there is no log, no consensus, no store.
-// The first passes each frame on to the two others and answers once one of them has. `server.js PORT [FOLLOWER_PORT …]`.
+// An echo server, started as `server.js PORT [FOLLOWER_PORT …]`. It shows what three processes can do with ws and
+// msgpackr alone, without a log or a store. The leader forwards each frame to both followers and replies once either
+// has acknowledged it.
 import { WebSocket, WebSocketServer } from "ws";
 import { SOCKET_OPTIONS, decodeAnswers, decodeRequests, encode } from "./frames.js";
 import type { Answers, Requests } from "./frames.js";
@@ -11,7 +12,7 @@ interface Waiting {
   readonly answers: Answers;
 }
 
-/** Requests of one turn from all connections, passed on as one frame. */
+/** The requests of the current event-loop turn from all connections. They are forwarded as one frame. */
 let turn: { readonly requests: Requests[]; readonly waiting: Waiting[] } | null = null;
 const inFlight = new Map<number, Waiting[]>();
 let frames = 0;
@@ -28,7 +29,7 @@ const followers = await Promise.all(
   ),
 );
 
-/** The first follower's word makes a majority; the second finds nothing to do. */
+/** The first acknowledgement completes the majority, and the second is ignored. */
 function acknowledged(frame: number): void {
   const waiting = inFlight.get(frame);
   if (waiting === undefined) return;

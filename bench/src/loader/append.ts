@@ -5,10 +5,10 @@ import type { Run } from "./run.js";
 import { clientOf } from "./target.js";
 import type { Target } from "./target.js";
 
-/** As many batches as an appender has under way at most. */
+/** The maximum number of batches in flight. */
 const PIPELINE_SIZE = 16;
 
-/** One ordered stream of batches, each of which takes effect as one. */
+/** Sends one ordered sequence of atomic batches. */
 export async function appendLoop(run: Run): Promise<void> {
   const target = run.targets[0] as Target;
   const caller = new Caller(run.job, target, 0);
@@ -24,7 +24,7 @@ export async function appendLoop(run: Run): Promise<void> {
   await appender.close();
 }
 
-/** A batch may put a key once only. */
+/** The keys are distinct, because a batch may not put the same key twice. */
 function batchOf(caller: Caller): Operation[] {
   const keys = new Set<string>();
   while (keys.size < caller.job.opsPerBatch) keys.add(caller.randomKey());

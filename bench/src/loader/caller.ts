@@ -5,11 +5,11 @@ import type { Target } from "./target.js";
 const COUNTER_BYTES = 8;
 const COUNTERS_APART = 65_536;
 
-/** So many keys are made once and kept. */
+/** At most this many key strings are cached. */
 const KEPT_KEYS = 1_048_576;
 const kept: (string | undefined)[] = [];
 
-/** Where the keys of all loads are; numbers of one length, so that their order is that of the numbers. */
+/** Returns a key whose number is zero-padded, so that keys sort in numeric order. */
 export function keyOf(number: number): string {
   const known = kept[number];
   if (known !== undefined) return known;
@@ -21,7 +21,7 @@ export function keyOf(number: number): string {
   return key;
 }
 
-/** One caller of a load: its connection, its keys, its values. */
+/** One simulated client, with its connection and its value buffer. */
 export class Caller {
   readonly job: Job;
   readonly target: Target;
@@ -42,8 +42,8 @@ export class Caller {
   }
 
   /**
-   * Every value differs, so that nothing between here and the disk can make one of two. They take each other's place: one that is passed in must not change until its
-   * put is answered, and a caller mostly has one. Who has several copies them.
+   * Returns a unique value, so that no layer can deduplicate writes. The next call overwrites the same buffer, so a
+   * caller with several puts in flight must copy the value.
    */
   nextValue(): Uint8Array {
     this.#count += 1;
@@ -52,7 +52,7 @@ export class Caller {
     return value;
   }
 
-  /** The values of one batch, on the same terms. */
+  /** Returns the values of one batch. As with `nextValue`, the buffers are reused. */
   nextValues(): Uint8Array[] {
     const { opsPerBatch, valueBytes } = this.job;
     this.#others ??= Array.from({ length: opsPerBatch - 1 }, () => randomBytes(valueBytes));

@@ -3,7 +3,7 @@ import { LoaderProcess } from "./process.js";
 import type { JobHooks, LoaderCommand } from "./process.js";
 import type { Control, Job, JobResult, LatencyPairs } from "./protocol.js";
 
-/** Several loader processes that share one job, or one that has it alone. */
+/** One or more loader processes that share each job. */
 export class LoaderGroup {
   readonly #loaders: readonly LoaderProcess[];
 
@@ -22,7 +22,9 @@ export class LoaderGroup {
     return new LoaderGroup(loaders);
   }
 
-  /** The hooks hear of a phase when the last process has entered it, and of the operations of all. */
+  /**
+   * Calls `onMeasuring` once the last process has started measuring, and `onProgress` with the total of all processes.
+   */
   async run(job: Job, hooks: JobHooks): Promise<JobResult> {
     const jobs = shares(job, this.#loaders.length);
     const operations = jobs.map(() => 0);
@@ -60,7 +62,7 @@ export class LoaderGroup {
   }
 }
 
-/** As even as it goes; a job with fewer callers than there are processes uses as many as it has callers. */
+/** Splits a job as evenly as possible, into at most one share per client. */
 export function shares(job: Job, processes: number): Job[] {
   const count = Math.min(processes, job.clients);
   const part = (whole: number, index: number): number =>
@@ -81,7 +83,7 @@ export function shares(job: Job, processes: number): Job[] {
   });
 }
 
-/** As if one process had done it all; percentiles come from the sum of all buckets. */
+/** Combines the results of several processes as if one process had run the whole job. */
 export function merged(results: readonly JobResult[]): JobResult {
   const [first] = results;
   if (results.length === 1) return first as JobResult;

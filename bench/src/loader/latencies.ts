@@ -3,12 +3,12 @@ import type { LatencyPairs } from "./protocol.js";
 const SUB_BITS = 7;
 const POWERS = 32;
 const HALF = 2 ** SUB_BITS;
-/** 71 minutes. */
+/** The largest latency that can be recorded is about 71 minutes. */
 const MICROS_MAX = 2 ** 32 - 1;
 
 /**
- * Latencies in microseconds, in buckets of less than one percent: exact up to 255, then 128 to each power of two. The
- * loaders in Go keep the same, and pairs add up over processes, which a library's histogram would not let us see.
+ * A histogram of latencies in microseconds. It is exact up to 255 and then has 128 buckets per power of two. The Go
+ * loaders use the same buckets, so the histograms of several processes can be added.
  */
 export class Latencies {
   readonly #counts = new Float64Array(POWERS * HALF);
@@ -27,7 +27,7 @@ export class Latencies {
     this.#total = 0;
   }
 
-  /** In microseconds; 0 when nothing was recorded. */
+  /** Returns microseconds, or 0 if nothing was recorded. */
   percentile(percent: number): number {
     const rank = Math.max(1, Math.ceil((percent / 100) * this.#total));
     let seen = 0;

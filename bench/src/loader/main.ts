@@ -1,5 +1,5 @@
-// Loads raftkv through @raftkv/client, or the bare echo, in a process of its own: `main.js raftkv|echo HOST:PORT,… [USER PASSWORD-FILE]`.
-// Speaks the protocol of protocol.ts on standard input and output.
+// The loader process for raftkv and the echo server: `main.js raftkv|echo HOST:PORT,… [USER PASSWORD-FILE]`. It
+// exchanges the messages of protocol.ts on standard input and output.
 import { createInterface } from "node:readline";
 import type { Control, Job, Report } from "./protocol.js";
 import { Run } from "./run.js";
@@ -8,14 +8,14 @@ import type { Target, TargetKind } from "./target.js";
 
 const [kind = "raftkv", endpoints = "", ...login] = process.argv.slice(2);
 const targets: Target[] = [];
-/** In an object, since a variable that only `start` sets would seem constant where it is read. */
+/** The run is wrapped in an object, because TypeScript would narrow a plain variable to null in the loop below. */
 const present: { run: Run | null } = { run: null };
 
 function report(line: Report): void {
   process.stdout.write(`${JSON.stringify(line)}\n`);
 }
 
-/** The connections live over all jobs of this process: connecting is not what is measured. */
+/** Connections are reused by later jobs, so that connecting is not measured. */
 async function start(job: Job): Promise<void> {
   while (targets.length < job.connections) {
     targets.push(await connectTarget(kind as TargetKind, endpoints.split(","), job.timeoutMs, login));

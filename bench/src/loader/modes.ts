@@ -11,12 +11,12 @@ import { clientOf } from "./target.js";
 import type { Target } from "./target.js";
 import { watchFanOut, whileWatchingKeys } from "./watch.js";
 
-/** Requests of an open loop fall due in bursts this far apart: timers of Node.js keep to little less. */
+/** An open loop sends its requests in bursts at this interval, because Node.js timers are not much more precise. */
 const OPEN_TICK_MS = 2;
-/** In an outage a fresh put is tried this often, beside the callers, which may all be waiting for one that is lost. */
+/** An outage job also tries a new put at this interval, because all clients may be waiting for lost requests. */
 const PROBE_EVERY_MS = 10;
 
-/** Resolves once the run is stopped and nothing is under way any more. */
+/** Resolves once the run has stopped and no request is in flight. */
 type Mode = (run: Run) => Promise<void>;
 
 export const MODES: Record<Job["mode"], Mode> = {
@@ -43,7 +43,7 @@ function callersOf({ job, targets }: Run): Caller[] {
   });
 }
 
-/** Callers that each wait for one answer before they ask again. */
+/** Runs clients that each wait for a response before they send the next request. */
 async function closedLoop(run: Run): Promise<void> {
   const perform = performOf(run);
   const call = async (caller: Caller): Promise<void> => {
@@ -86,7 +86,7 @@ async function outageLoop(run: Run): Promise<void> {
   await Promise.all(probes);
 }
 
-/** A fill of streams appends as many times as one of keys puts. */
+/** Writes one key, or one batch of records if the job fills streams. */
 function fillOne(caller: Caller, number: number): Promise<unknown> {
   const { job, target } = caller;
   if (job.operation === "stream-append") return appendToStream(caller);
@@ -94,7 +94,7 @@ function fillOne(caller: Caller, number: number): Promise<unknown> {
   return clientOf(target).put(keyOf(number), caller.nextValue(), { ttlSeconds: job.ttlSeconds });
 }
 
-/** Puts every key from `firstKey` on once. */
+/** Puts each key once, starting at `firstKey`. */
 async function fill(run: Run): Promise<void> {
   const { firstKey, keys } = run.job;
   let next = firstKey;
@@ -118,8 +118,8 @@ async function fill(run: Run): Promise<void> {
 }
 
 /**
- * Requests fall due at a fixed rate whatever becomes of the ones before. Latency counts from when each was due, so that
- * a stall is seen by all that fell into it. `clients` of them may be under way; the others wait, and that counts too.
+ * Sends requests at a fixed rate, with at most `clients` in flight. Latency counts from the time a request was due, so
+ * a stall affects every request that had to wait for it.
  */
 async function openLoop(run: Run): Promise<void> {
   const { ratePerSecond } = run.job;
@@ -146,7 +146,7 @@ async function openLoop(run: Run): Promise<void> {
   let sent = 0;
   for (let tick = 1; !run.isStopping; tick += 1) {
     const at = begin + tick * OPEN_TICK_MS;
-    // Ticks that were missed are made up for at once, each with the latency that it has by then.
+    // Missed ticks are caught up immediately, and their requests keep their original due time.
     const early = at - performance.now();
     if (early > 0) await delay(early);
     run.sendLag.record((performance.now() - at) * 1000);

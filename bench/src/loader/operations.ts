@@ -4,14 +4,13 @@ import type { Operation } from "./protocol.js";
 import { appendToStream } from "./streams.js";
 import { clientOf } from "./target.js";
 
-/** One request, waited for. */
+/** Sends one request and waits for its response. */
 export type Perform = (caller: Caller) => Promise<unknown>;
 
-/** A tenth of the mixed load writes. */
 const MIXED_WRITES = 0.1;
 const RANGE_KEYS = 1_000;
 
-/** What a closed or an open loop can do with raftkv. A further one is a line here, or a file of its own that is named here. */
+/** The operations that a closed or an open loop can repeat. */
 export const OPERATIONS: Partial<Record<Operation, Perform>> = {
   put: (caller) => caller.target.put(caller.randomKey(), caller.nextValue()),
   get: (caller) => caller.target.get(caller.randomKey(), "linearizable"),

@@ -1,9 +1,9 @@
 import type { Outage } from "./protocol.js";
 
-/** A node that was told to die may still answer for this long what was begun after the mark. */
+/** A signalled node may still answer requests that started this soon after the mark. */
 const GRACE_MICROS = 5_000;
 
-/** Watches when acknowledgements come, around the moment at which the benchmark harmed a node (the mark). */
+/** Measures the gaps between acknowledgements after the mark, which is the moment when the leader was signalled. */
 export class OutageWatch {
   readonly #last: number[];
   readonly #gaps: number[];
@@ -21,7 +21,7 @@ export class OutageWatch {
     this.#onRecovered = onRecovered;
   }
 
-  /** In microseconds since 1970, the clock that all processes of this machine share. */
+  /** `at` is in microseconds since 1970, because all processes on the machine share that clock. */
   setMark(at: number): void {
     this.#mark = at;
   }
@@ -35,7 +35,7 @@ export class OutageWatch {
     this.#anybody(begin, now);
   }
 
-  /** A probe is nobody's: it tells only that a write goes through again. */
+  /** Records a successful probe. A probe belongs to no client and only shows that writes succeed again. */
   probed(begin: number): void {
     this.#anybody(begin, epochMicros());
   }
@@ -51,7 +51,7 @@ export class OutageWatch {
     this.#lastOfAll = now;
   }
 
-  /** A client that has no answer yet is in its gap still. */
+  /** A client without an acknowledgement since the mark counts as waiting until now. */
   result(): Outage {
     const mark = this.#mark ?? 0;
     const now = epochMicros();

@@ -16,7 +16,7 @@ export interface JobHooks {
   readonly onRecovered: (at: number) => void;
 }
 
-/** A process that makes load. One job at a time. */
+/** A child process that generates load, one job at a time. */
 export class LoaderProcess {
   readonly #child: ChildProcess;
   readonly #ended: Promise<never>;
@@ -30,7 +30,7 @@ export class LoaderProcess {
     child.stderr?.on("data", (data: Buffer) => {
       this.#words = (this.#words + data.toString()).slice(-WORDS_MAX);
     });
-    // What it did not read any more is told by its end.
+    // A write fails only if the loader has exited, and `#ended` reports that.
     child.stdin?.on("error", () => undefined);
     this.#ended = new Promise((_, reject) => {
       child.once("error", reject);
@@ -39,7 +39,7 @@ export class LoaderProcess {
           reject(new Error(`the loader ended (${code ?? signal}): ${this.#words.trim()}`));
       });
     });
-    // Whoever waits for a report hears of it; while nobody does, the next one to wait will.
+    // The rejection must not count as unhandled while no job is running. The next job receives it.
     this.#ended.catch(() => undefined);
     if (child.stdout !== null) {
       createInterface({ input: child.stdout }).on("line", (line) =>
@@ -48,7 +48,7 @@ export class LoaderProcess {
     }
   }
 
-  /** @throws {Error} it cannot be started, or ended with what it says. */
+  /** @throws {Error} the loader could not be started or exited early. The message includes its error output. */
   static async start(command: LoaderCommand): Promise<LoaderProcess> {
     const loader = new LoaderProcess(command);
     await loader.#until((report, resolve: (value: true) => void) => {
@@ -87,7 +87,7 @@ export class LoaderProcess {
     this.#send(control);
   }
 
-  /** Closes its input, upon which it ends by itself. */
+  /** Closes the loader's input, which makes the loader exit. */
   async close(): Promise<void> {
     this.#isClosing = true;
     if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
@@ -96,7 +96,7 @@ export class LoaderProcess {
     await gone;
   }
 
-  /** Whoever waits for it hears of its end. */
+  /** Kills the loader, which rejects a pending `run`. */
   kill(): void {
     this.#child.kill("SIGKILL");
   }

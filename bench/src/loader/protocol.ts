@@ -1,14 +1,15 @@
 /**
- * What the benchmark says to a process that makes load, one JSON object a line, and what it hears. The loaders of the
- * peers (bench/loader-go) speak the same.
+ * A job for a loader process. Jobs and reports are sent as lines of JSON, also to the Go loaders in bench/loader-go.
  */
 export interface Job {
   /**
-   * `closed`: callers that each wait for an answer. `fill`: every key once. `open`: requests fall due at a fixed rate.
-   * `open-watched`: `open`, with a watch on each key.
-   * `outage`: `closed`, watching the gaps around the mark. `watch`: one writer, `clients` watchers.
-   * `stream-writer`: one writer with `clients` appends under way. `stream-follow`: one writer, `clients` followers.
-   * `stream-read`: one reader, from the first record to the last.
+   * - `closed`: each client waits for a response before its next request.
+   * - `fill`: every key is put once.
+   * - `open`: requests are sent at a fixed rate. `open-watched` also keeps a watch on each key.
+   * - `outage`: a closed loop that measures the gaps after the mark.
+   * - `watch`, `stream-follow`: one writer, and `clients` watchers or followers.
+   * - `stream-writer`: one writer keeps `clients` appends in flight.
+   * - `stream-read`: one reader reads a whole stream.
    */
   readonly mode:
     | "closed"
@@ -24,21 +25,21 @@ export interface Job {
   readonly clients: number;
   readonly connections: number;
   readonly valueBytes: number;
-  /** Different keys, taken at random; in `fill` each once, from `firstKey` on. */
+  /** The number of distinct keys. They are picked at random, except that `fill` goes through them from `firstKey`. */
   readonly keys: number;
   readonly firstKey: number;
   readonly warmupSeconds: number;
   readonly seconds: number;
-  /** Of an open loop. */
+  /** The request rate of an open loop. */
   readonly ratePerSecond: number;
   readonly timeoutMs: number;
-  /** How long an outage goes on behind its mark. */
+  /** The time for which an outage job continues after the mark. */
   readonly afterMarkSeconds: number;
   readonly opsPerBatch: number;
-  /** Appends go to one of `streams` streams at random, which are called this and a number. */
+  /** The prefix of the streams' names. Each append picks one of `streams` streams at random. */
   readonly stream: string;
   readonly streams: number;
-  /** Of keys that a fill puts; 0: they stay. */
+  /** The TTL of the keys that `fill` puts, or 0 for no expiry. */
   readonly ttlSeconds: number;
 }
 
@@ -52,15 +53,15 @@ export type Operation =
   | "stream-append"
   | "increment";
 
-/** Microseconds and how many times. */
+/** A histogram, as pairs of [microseconds, count]. */
 export type LatencyPairs = readonly (readonly [number, number])[];
 
 export interface Outage {
-  /** From the mark to the first acknowledgement of a write that was begun after it; -1 when none came. */
+  /** The time from the mark until a write that started after the mark was acknowledged, or -1 if none was. */
   readonly firstAckMicros: number;
-  /** The longest time in which nobody had an acknowledgement. */
+  /** The longest time during which no write at all was acknowledged. */
   readonly gapMicros: number;
-  /** The longest that any one client was without. */
+  /** The longest time that a single client waited between two acknowledgements. */
   readonly clientGapMicros: number;
 }
 
@@ -68,7 +69,7 @@ export interface JobResult {
   readonly seconds: number;
   readonly operations: number;
   readonly latencies: LatencyPairs;
-  /** How late an open loop's ticks were: below that no latency means anything. */
+  /** The delays of an open loop's ticks. Latencies below these delays are not meaningful. */
   readonly sendLag: LatencyPairs;
   readonly errors: Readonly<Record<string, number>>;
   readonly cpuSeconds: number;
@@ -82,7 +83,7 @@ export type Report =
   | { readonly kind: "recovered"; readonly at: number }
   | ({ readonly kind: "result" } & JobResult);
 
-/** To the job that runs: the mark, in microseconds since 1970, or that it is to end now. */
+/** A message to the running job, which sets the mark (in microseconds since 1970) or stops the job. */
 export type Control = { readonly mark: number } | { readonly stop: true };
 
 /** The key in `errors` that counts the requests of an open loop that were still queued at the end. */

@@ -8,11 +8,11 @@ import type { Job, JobResult, Report } from "./protocol.js";
 import type { Target } from "./target.js";
 
 const PROGRESS_EVERY_MS = 250;
-/** A caller that was refused lets go for a moment, so that a cluster that is down is not asked a million times. */
+/** A client pauses after an error, so that it does not flood a cluster that is down. */
 const AFTER_ERROR_MS = 1;
 const MICROS_PER_SECOND = 1_000_000;
 
-/** One job: its callers, and what they found. */
+/** Executes one job and collects its results. */
 export class Run {
   readonly job: Job;
   readonly targets: readonly Target[];
@@ -23,7 +23,7 @@ export class Run {
   readonly #errors = new Map<string, number>();
   isStopping = false;
   #operations = 0;
-  /** Requests of an open loop that wait because too many are under way. */
+  /** Returns the number of an open loop's requests that are due but still queued. */
   overdue: () => number = () => 0;
 
   constructor(job: Job, targets: readonly Target[], report: (report: Report) => void) {
@@ -43,13 +43,13 @@ export class Run {
     setTimeout(() => this.stop(), this.job.afterMarkSeconds * 1000);
   }
 
-  /** @param begin as `performance.now()` gave it. */
+  /** Records a completed request. `begin` is a value of `performance.now()`. */
   done(begin: number, operations = 1): void {
     this.#operations += operations;
     this.#latencies.record((performance.now() - begin) * 1000);
   }
 
-  /** An error that is not raftkv's own way of refusing is our bug, and ends this process. */
+  /** Counts a failed request. Any error other than a RaftKvError is a bug and is rethrown. */
   failed(error: unknown): Promise<void> {
     if (!(error instanceof RaftKvError)) throw error;
     this.#errors.set(error.code, (this.#errors.get(error.code) ?? 0) + 1);
@@ -71,7 +71,7 @@ export class Run {
     this.#report({ kind: "measuring" });
     const begin = performance.now();
     const cpu = process.cpuUsage();
-    // Filling ends by itself.
+    // A fill has no time limit.
     await (job.mode === "fill" ? callers : this.#wait(job.seconds, callers));
     const seconds = (performance.now() - begin) / 1000;
     const { user, system } = process.cpuUsage(cpu);
@@ -91,7 +91,7 @@ export class Run {
     return this.outage === null ? found : { ...found, outage: this.outage.result() };
   }
 
-  /** Or until the callers end of themselves, or by an error. */
+  /** Waits for `seconds`, or until the clients finish or fail. */
   async #wait(seconds: number, callers: Promise<void>): Promise<void> {
     const timer = new AbortController();
     const passed = delay(seconds * 1000, undefined, { signal: timer.signal }).catch(() => undefined);

@@ -6,16 +6,16 @@ import type { Run } from "./run.js";
 import { clientOf } from "./target.js";
 import type { Target } from "./target.js";
 
-/** The writer of followed records stays at most so many ahead of the slowest follower. The loader of NATS has the same number. */
+/** The writer stays at most this many records ahead of the slowest follower. The NATS loader uses the same limit. */
 const FOLLOW_WINDOW = 1_000;
 
-/** Reading the clock for each record would cost as much as the record. */
+/** Records are counted in groups, because reading the clock costs as much as reading a record. */
 const COUNTED_TOGETHER = 1_000;
 
-/** For each connection the handles by their prefix and number. */
+/** The stream handles of each connection, by prefix and number. */
 const handles = new WeakMap<Target, Map<string, Stream[]>>();
 
-/** A program keeps its streams' handles, so the load does too, as the load of puts keeps its keys. */
+/** Returns a cached handle, because a real program would keep its handles too. */
 function streamOf(target: Target, { stream: prefix, streams }: Job, number = 0): Stream {
   const kept = handles.get(target)?.get(prefix)?.[number];
   if (kept !== undefined) return kept;
@@ -24,14 +24,14 @@ function streamOf(target: Target, { stream: prefix, streams }: Job, number = 0):
   return all[number] as Stream;
 }
 
-/** One append, waited for. Each record has other bytes, so that no compression makes one of them. */
+/** Appends one batch to a random stream. The records differ, so that compression cannot merge them. */
 export function appendToStream(caller: Caller): Promise<unknown> {
   const { job, target } = caller;
   const stream = streamOf(target, job, Math.floor(Math.random() * job.streams));
   return stream.append(caller.nextValues().map((body) => ({ body })));
 }
 
-/** One ordered writer that keeps `clients` records under way. */
+/** Runs one ordered writer that keeps `clients` records in flight. */
 export async function writeStream(run: Run): Promise<void> {
   const target = run.targets[0] as Target;
   const writer = streamOf(target, run.job).writer();
@@ -48,8 +48,8 @@ export async function writeStream(run: Run): Promise<void> {
 }
 
 /**
- * An operation is a record that reached a follower, and its latency runs from the append.
- * @throws {Error} a follower missed a record, or got one twice.
+ * Runs one writer and `clients` followers. Each delivered record is an operation, timed from its append.
+ * @throws {Error} a follower missed a record or received one twice.
  */
 export async function followStream(run: Run): Promise<void> {
   const { clients, connections } = run.job;
@@ -62,7 +62,7 @@ export async function followStream(run: Run): Promise<void> {
     for await (const { seq, body } of followed.read({ from: { seq: start }, follow: true })) {
       if (seq !== reached[index])
         throw new Error(`a follower got record ${seq} in place of ${reached[index]}`);
-      // The last record is empty, so every follower has to get all before it.
+      // An empty record marks the end, so every follower has to receive all earlier records.
       if (body.length === 0) return;
       reached[index] = seq + 1;
       run.done(new DataView(body.buffer, body.byteOffset).getFloat64(0, true));
@@ -84,7 +84,7 @@ export async function followStream(run: Run): Promise<void> {
   await Promise.all([writer.close(), ...followers]);
 }
 
-/** @throws {Error} the numbers have a gap. */
+/** Reads the whole stream. @throws {Error} the sequence numbers have a gap. */
 export async function readStream(run: Run): Promise<void> {
   let next = 0;
   let begin = performance.now();

@@ -3,17 +3,17 @@ import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { connectEcho } from "../echo/client.js";
 
-/** What a closed loop needs of whom it loads. */
+/** A connection to the system under load. */
 export interface Target {
   put(key: string, value: Uint8Array): Promise<unknown>;
-  /** @throws {Error} the key is not there: a benchmark of reads reads what was put. */
+  /** @throws {Error} the key does not exist. Read benchmarks only read keys that were put before. */
   get(key: string, consistency: "linearizable" | "serializable"): Promise<unknown>;
-  /** The client of raftkv itself, for what only it can do; null for the bare echo. */
+  /** The raftkv client, or null for the echo server. */
   readonly client: Client | null;
   close(): Promise<void>;
 }
 
-/** What only raftkv can do. @throws {Error} the target is another. */
+/** Returns the raftkv client. @throws {Error} the target is the echo server. */
 export function clientOf({ client }: Target): Client {
   if (client === null) throw new Error("the bare echo can put and get alone");
   return client;

@@ -5,14 +5,14 @@ import type { Target } from "./target.js";
 
 const PREFIX = "watched/";
 
-/** What `watchFanOut` wrote at the beginning of a value. */
+/** Returns the timestamp that `watchFanOut` wrote at the start of a value. */
 function sentAt({ buffer, byteOffset }: Uint8Array): number {
   return new DataView(buffer, byteOffset).getFloat64(0, true);
 }
 
 /**
- * One writer puts one key after the other; every watcher sees every put. An operation is an event that reached a watcher, and its
- * latency runs from the moment at which its put was sent.
+ * Runs one writer and `clients` watchers that each see every put. Each delivered event is an operation, timed from the
+ * sending of its put.
  */
 export async function watchFanOut(run: Run): Promise<void> {
   const { clients, connections, keys } = run.job;

@@ -4,15 +4,15 @@ import { promisify } from "node:util";
 
 const run = promisify(execFile);
 
-/** Of /proc/diskstats, whatever the disk's own sectors are. */
+/** /proc/diskstats counts in sectors of this size, whatever the disk's real sector size is. */
 const SECTOR_BYTES = 512;
 const NAME = 2;
 const SECTORS_WRITTEN = 9;
 
 /**
- * What this machine has sent to its disks since it began, whoever wrote it; 0 where there is no /proc. `write_bytes` in
- * /proc/PID/io does not do: where a file's pages lie in large folios the kernel counts a whole folio each time that a few bytes
- * of it become dirty, and a log that is synced often seems to write ten times what it does.
+ * Returns the bytes that all processes have written to disk since boot, or 0 without /proc. `write_bytes` in
+ * /proc/PID/io is unsuitable, because it counts a whole folio whenever a few bytes become dirty. That overstates a
+ * frequently synced log tenfold.
  */
 export function writtenToDisks(isDisk: (name: string) => boolean = isHardware): number {
   let statistics: string;
@@ -24,12 +24,12 @@ export function writtenToDisks(isDisk: (name: string) => boolean = isHardware): 
   return sumOf(statistics, isDisk);
 }
 
-/** Has everything written that was not synced. Resolves as well where there is no `sync`. */
+/** Flushes all dirty pages to disk, if the `sync` program exists. */
 export async function syncDisks(): Promise<void> {
   await run("sync").catch(() => undefined);
 }
 
-/** @param isDisk a partition, a loop or a mapping would count twice what its disk writes. */
+/** `isDisk` must reject partitions and virtual devices, whose writes would be counted twice. */
 export function sumOf(statistics: string, isDisk: (name: string) => boolean): number {
   let sectors = 0;
   for (const line of statistics.split("\n")) {

@@ -3,15 +3,15 @@ import { readFileSync } from "node:fs";
 import { promisify } from "node:util";
 
 export interface ProcessUse {
-  /** CPU seconds, user and system, since the process began. */
+  /** User and system time since the process started. */
   readonly cpuSeconds: number;
   readonly residentBytes: number;
 }
 
-/** What a process has used up to now; `null` where there is no /proc, or no such process. */
+/** Returns null if the process does not exist or the system has no /proc. */
 export function readProcessUse(pid: number): ProcessUse | null {
   try {
-    // The command's name, in parentheses, may hold spaces: the fields are counted behind it.
+    // The command name is in parentheses and may contain spaces, so the fields are counted from its end.
     const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     const ticks = Number(fields[11]) + Number(fields[12]);
@@ -24,12 +24,12 @@ export function readProcessUse(pid: number): ProcessUse | null {
   }
 }
 
-/** VmRSS; 0 where there is no such process. */
+/** Returns VmRSS, or 0 if the process does not exist. */
 export function residentBytes(pid: number): number {
   return statusBytes(pid, "VmRSS");
 }
 
-/** What is in memory and in no file: the rest Linux takes back when it needs it. 0 where there is no such process. */
+/** Returns RssAnon, which excludes mapped files that Linux can reclaim, or 0 if the process does not exist. */
 export function ownBytes(pid: number): number {
   return statusBytes(pid, "RssAnon");
 }

@@ -2,10 +2,10 @@ import { get } from "node:http";
 
 const LIMIT_MS = 5_000;
 
-/** Text of `http://ADDRESS/PATH`. @throws {Error} no answer, or not 200. */
+/** Returns the body of `http://ADDRESS/PATH`. @throws {Error} the request timed out or the status was not 200. */
 export function httpText(address: string, path: string): Promise<string> {
   return new Promise((resolve, reject) => {
-    // A connection of its own: one that is kept alive would be a client that the benchmark does not count.
+    // The connection is not kept alive, because it would remain as an extra client of the server.
     const request = get(`http://${address}${path}`, { agent: false, timeout: LIMIT_MS }, (response) => {
       let text = "";
       response.setEncoding("utf8");
@@ -23,7 +23,7 @@ export function httpText(address: string, path: string): Promise<string> {
   });
 }
 
-/** Sum over all label sets of each of the metrics, in Prometheus' text format; one that is not there counts 0. */
+/** Returns each Prometheus metric summed over all its label sets. A missing metric counts as 0. */
 export async function scrape(address: string, names: readonly string[]): Promise<number[]> {
   const lines = (await httpText(address, "/metrics")).split("\n");
   return names.map((name) => {

@@ -5,23 +5,23 @@ import type { RunningSide, ServerCounters } from "../sides/side.js";
 
 const MEMORY_EVERY_MS = 200;
 
-/** What the servers of one side used while one workload was measured. */
+/** The resources that one side's servers used during a measurement. */
 export interface ServerUse {
-  /** User and system, of all servers together. */
+  /** User and system time of all servers together. */
   readonly cpuSeconds: number;
-  /** Largest VmRSS that was seen in any of them. */
+  /** The largest VmRSS sampled in any server. */
   readonly peakResidentBytes: number;
-  /** Of the whole machine: see `writtenToDisks`. What was not synced yet at the end counts as well. */
+  /** The bytes that the whole machine wrote to disk, including those flushed at the end. */
   readonly writtenBytes: number;
-  /** By server, from its own counter; null when it has none. */
+  /** The syncs that each server counted, or null if the servers have no such counter. */
   readonly fsyncs: readonly number[] | null;
-  /** The longest that the event loop of any of them was late; null where there is none. */
+  /** The longest event-loop delay of any server, or null if the servers do not report it. */
   readonly lagMicros: number | null;
-  /** The 99th percentile, of whose is the largest. */
+  /** The highest 99th percentile of event-loop delay among the servers. */
   readonly usualLagMicros: number | null;
 }
 
-/** Reads what the servers have used before and after, and looks at their memory in between. */
+/** Reads the servers' counters at the start and the end of a measurement, and samples their memory in between. */
 export class ServerMeter {
   readonly #side: RunningSide;
   readonly #before: ReadonlyMap<string, ProcessUse | null>;
@@ -34,7 +34,7 @@ export class ServerMeter {
     this.#side = side;
     this.#before = this.#readUses();
     this.#countersBefore = side.counters();
-    // It is awaited at the end; an error of before must not go unhandled until then.
+    // `read` awaits this promise. Until then, a rejection must not count as unhandled.
     this.#countersBefore.catch(() => undefined);
     this.#timer = setInterval(() => this.#look(), MEMORY_EVERY_MS);
   }
@@ -44,9 +44,9 @@ export class ServerMeter {
     this.#look();
     const after = this.#readUses();
     const countersBefore = await this.#countersBefore;
-    // Before the disks are synced, which holds up everybody.
+    // The counters are read first, because flushing the disks stalls the servers.
     const countersAfter = await this.#side.counters();
-    // Otherwise it would count for whoever is measured next.
+    // Without this flush, the unsynced bytes would be charged to the next measurement.
     await syncDisks();
     const writtenBytes = writtenToDisks() - this.#writtenBefore;
     let cpuSeconds = 0;

@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 const STEAL_FIELD = 7;
 
 /**
- * Starts to watch what the host of a virtual machine takes of its processors for others; the function that is returned gives the
- * share since then, from 0 to 1. Figures taken while that is large say little about the servers. 0 where there is no /proc.
+ * Returns a function that gives the share of CPU time, from 0 to 1, that the hypervisor has stolen since this call.
+ * Measurements are unreliable while that share is large. The share is 0 without /proc.
  */
 export function watchStolen(): () => number {
   const before = readTimes();
@@ -15,10 +15,11 @@ export function watchStolen(): () => number {
   };
 }
 
-/** Ticks of all processors since the machine started. */
+/** Returns the clock ticks of all processors since boot. */
 function readTimes(): { readonly all: number; readonly stolen: number } {
   try {
-    // "cpu  user nice system idle iowait irq softirq steal guest guest_nice": the last two are within the first two.
+    // The fields are user, nice, system, idle, iowait, irq, softirq and steal. Two guest fields follow, but user and
+    // nice already include them.
     const [line = ""] = readFileSync("/proc/stat", "utf8").split("\n");
     const ticks = line
       .trim()

@@ -1,4 +1,4 @@
-// Imported by a node that is started with --profile: writes a .cpuprofile of its main thread, from SIGUSR2 on, when it ends.
+// --profile preloads this module into each node. It profiles the main thread from SIGUSR2 until the node exits.
 import { writeFileSync } from "node:fs";
 import { Session } from "node:inspector";
 import { join } from "node:path";
@@ -13,7 +13,7 @@ if (directory !== undefined) {
   session.connect();
   session.post("Profiler.enable");
   session.post("Profiler.setSamplingInterval", { interval: SAMPLING_MICROS });
-  // From when the benchmark says so: what a start costs is not what is looked for.
+  // The benchmark sends the signal once the node is running, so that the profile excludes the start.
   process.once("SIGUSR2", () => {
     session.post("Profiler.start");
     process.once("exit", () => {

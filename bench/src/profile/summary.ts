@@ -12,7 +12,7 @@ interface Profile {
   readonly timeDeltas: readonly number[];
 }
 
-/** Writes `summary.txt` beside the profiles: for each the functions with the most time of their own. Returns its path. */
+/** Writes `summary.txt`, which lists each profile's functions by self time, and returns its path. */
 export function summarizeProfiles(directory: string): string {
   const texts = readdirSync(directory)
     .filter((name) => name.endsWith(".cpuprofile"))
@@ -26,7 +26,7 @@ export function summarizeProfiles(directory: string): string {
   return path;
 }
 
-/** Of the time in which it was not idle. */
+/** Returns the lines of one profile. The percentages exclude idle time. */
 function selfTimes({ nodes, samples, timeDeltas }: Profile): string[] {
   const labels = new Map(
     nodes.map(({ id, callFrame: { functionName, url, lineNumber } }) => {
@@ -41,7 +41,7 @@ function selfTimes({ nodes, samples, timeDeltas }: Profile): string[] {
   }
   const idle = micros.get("(idle)") ?? 0;
   micros.delete("(idle)");
-  // The profiler's own start.
+  // "dispatch" is the call that starts the profiler.
   micros.delete("dispatch");
   const busy = [...micros.values()].reduce((sum, each) => sum + each, 0);
   const rows = [...micros]

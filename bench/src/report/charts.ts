@@ -24,7 +24,7 @@ interface Axis {
   readonly unit: string;
 }
 
-/** Both axes logarithmic: what grows by a factor is as far apart everywhere. */
+/** Draws a line chart with logarithmic scales on both axes. */
 export function linesChart(series: readonly Series[], { xTicks, xLabel, unit }: Axis): string {
   const ys = series.flatMap(({ points }) => points.map(({ y }) => y)).filter((y) => y > 0);
   if (ys.length === 0) return "";
@@ -67,7 +67,7 @@ export function linesChart(series: readonly Series[], { xTicks, xLabel, unit }: 
   return svg(HEIGHT, parts);
 }
 
-/** A bar for each side. */
+/** Draws one bar for each side. */
 export function barsChart(
   bars: readonly { readonly name: string; readonly side: SideName; readonly value: number }[],
 ): string {

@@ -13,7 +13,7 @@ export interface Trial {
   readonly outage: Outage;
 }
 
-/** `failover.json`. */
+/** The contents of `failover.json`. */
 export interface FailoverResults extends Origin {
   readonly clients: number;
   readonly timeoutMs: number;

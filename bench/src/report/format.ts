@@ -4,7 +4,7 @@ export function rate(perSecond: number): string {
   return perSecond >= 100 ? Math.round(perSecond).toLocaleString("en-US") : perSecond.toFixed(1);
 }
 
-/** Of microseconds, in milliseconds with two digits that say something. */
+/** Formats microseconds as milliseconds, with fewer decimals for larger values. */
 export function millis(micros: number): string {
   const ms = micros / 1000;
   if (ms >= 100) return ms.toFixed(0);

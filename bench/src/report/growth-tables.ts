@@ -4,7 +4,7 @@ import type { Machine } from "./results.js";
 import { median } from "./summary.js";
 import type { Table } from "./tables.js";
 
-/** Puts on a cluster of some size. Latency in microseconds, CPU of all servers. */
+/** The result of a load of puts on one cluster size. The p99 is in microseconds, and CPU time covers all servers. */
 export interface GrowthPoint {
   readonly side: SideName;
   readonly nodes: number;
@@ -12,13 +12,13 @@ export interface GrowthPoint {
   readonly perSecond: number;
   readonly p99: number;
   readonly serverMicros: number;
-  /** Of the largest node. */
+  /** The memory of the largest node. */
   readonly residentBytes: number;
-  /** Of all nodes. */
+  /** The disk usage of all nodes together. */
   readonly diskBytes: number;
 }
 
-/** From the start of the process to its first answer to a linearizable read. */
+/** The time from the start of a node's process to its first answer to a linearizable read. */
 export interface RestartPoint {
   readonly side: SideName;
   readonly keys: number;
@@ -31,19 +31,19 @@ export interface LongSample {
   readonly perSecond: number;
   readonly p99: number;
   readonly residentBytes: number;
-  /** Of a node, what is in no file. */
+  /** The largest anonymous memory of any node, which excludes mapped files. */
   readonly ownBytes: number;
   readonly diskBytes: number;
-  /** The longest that any node's event loop was late. */
+  /** The longest event-loop delay of any node. */
   readonly lagMicros: number;
-  /** The 99th percentile of that, of the node where it is largest. */
+  /** The highest 99th percentile of event-loop delay among the nodes. */
   readonly usualLagMicros: number;
-  /** What the host took of the processors meanwhile, from 0 to 1. */
+  /** The share of CPU time that the hypervisor stole, from 0 to 1. */
   readonly stolenShare: number;
   readonly errors: number;
 }
 
-/** `growth.json`. */
+/** The contents of `growth.json`. */
 export interface GrowthResults {
   readonly at: string;
   readonly commit: string;
@@ -52,7 +52,7 @@ export interface GrowthResults {
   readonly keys: readonly GrowthPoint[];
   readonly nodes: readonly GrowthPoint[];
   readonly restarts: readonly RestartPoint[];
-  /** Null: there was no long run. */
+  /** The long run, or null if it was skipped. */
   readonly long: {
     readonly limit: number;
     readonly rate: number;
@@ -60,7 +60,7 @@ export interface GrowthResults {
   } | null;
 }
 
-/** Only those that have rows. */
+/** Returns the tables that have at least one row. */
 export function growthTables(results: GrowthResults): Table[] {
   const tables = [
     pointsTable("As keys come", results.keys),
@@ -117,7 +117,7 @@ function restartTable(points: readonly RestartPoint[]): Table {
   };
 }
 
-/** The first, the second, … tenth of the time. */
+/** Summarizes the long run in up to ten rows of equal duration. */
 function longTable(long: GrowthResults["long"]): Table {
   const samples = long?.samples ?? [];
   const parts = Math.min(10, samples.length);

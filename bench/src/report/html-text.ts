@@ -1,4 +1,4 @@
-/** Text as it may stand in an element or an attribute. */
+/** Escapes text for use in an element or a double-quoted attribute. */
 export function escapeHtml(text: string): string {
   return text
     .replaceAll("&", "&amp;")

@@ -20,7 +20,7 @@ th, td { padding: .25em .6em; border-bottom: 1px solid var(--line); text-align: 
 th:first-child, td:first-child { text-align: left } .note { color: var(--soft) }
 `;
 
-/** One page that needs nothing else: tables, and curves as SVG. */
+/** Returns a self-contained HTML page with tables and SVG charts. */
 export function htmlReport(results: Results): string {
   const rows = rowsOf(results);
   const curves = [
@@ -117,7 +117,7 @@ function lines(
   );
 }
 
-/** Percent p stands at log(1 / (1 - p)), so that the tail has room. */
+/** Percentile p is drawn at log(1 / (1 - p)), which spreads out the tail. */
 function spread(results: Results, cells: Row["cells"]): string {
   const ticks = [0, 50, 90, 99, 99.9, 99.99];
   const place = (percent: number): number => 1 / (1 - Math.min(percent, 99.995) / 100);

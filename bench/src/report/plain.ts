@@ -1,7 +1,7 @@
 import CliTable from "cli-table3";
 import type { Table } from "./tables.js";
 
-/** For a terminal or a log. */
+/** Formats a table for a terminal or a log. */
 export function plainTable({ title, head, rows }: Table): string {
   const table = new CliTable({
     head: [...head],

@@ -9,7 +9,7 @@ export interface Machine {
   readonly memoryBytes: number;
   readonly kernel: string;
   readonly node: string;
-  /** Load of the last minute before the run: what else went on. */
+  /** The one-minute load average before the run, which shows whether the machine was busy. */
   readonly loadBefore: number;
 }
 
@@ -25,13 +25,13 @@ export interface SideResult {
   readonly name: SideName;
   readonly title: string;
   readonly version: string;
-  /** Why its writes are not synced; null when they are. */
+  /** The reason why the side acknowledges writes before syncing them, or null if it syncs first. */
   readonly unsynced: string | null;
-  /** Over how many its load went at most. */
+  /** The maximum number of connections of the side's load. */
   readonly connections: number;
 }
 
-/** What one workload found on one side in one round. Latencies in microseconds. */
+/** The result of one workload on one side in one round. Latencies are in microseconds. */
 export interface Measurement {
   readonly round: number;
   readonly side: SideName;
@@ -39,14 +39,14 @@ export interface Measurement {
   readonly operations: number;
   readonly seconds: number;
   readonly perSecond: number;
-  /** Percent and microseconds, rising. */
+  /** Pairs of [percent, microseconds], in ascending order. */
   readonly percentiles: readonly (readonly [number, number])[];
-  /** The 99th percentile of how late an open loop sent. */
+  /** The 99th percentile of an open loop's delay in sending. */
   readonly sendLagMicros: number;
   readonly errors: Readonly<Record<string, number>>;
   readonly loaderCpuSeconds: number;
   readonly servers: ServerUse;
-  /** Whether the counters show that a majority synced all that was acknowledged; null where nothing counts or nothing is written. */
+  /** The result of `isSynced`, or null if the side counts no syncs or the workload is not one of puts. */
   readonly synced: boolean | null;
 }
 
@@ -59,11 +59,11 @@ export interface WorkloadResult {
   readonly countsMemory: boolean;
 }
 
-/** `results.json`. */
+/** The contents of `results.json` and `etcd-api.json`. */
 export interface Results extends Origin {
   readonly format: number;
   readonly settings: Readonly<Record<string, number | boolean>>;
-  /** Writes of 4 KiB and fdatasync, one after the other, in a second before each workload. */
+  /** The disk's rate of synced 4 KiB writes, measured before each workload. */
   readonly diskSyncsPerSecond: readonly number[];
   readonly sides: readonly SideResult[];
   readonly workloads: readonly WorkloadResult[];

@@ -1,7 +1,7 @@
 import type { SideName } from "../sides/side.js";
 import type { Measurement, Results, WorkloadResult } from "./results.js";
 
-/** Medians over the rounds of one workload on one side. Latencies in microseconds. */
+/** The medians over all rounds of one workload on one side. Latencies are in microseconds. */
 export interface Cell {
   readonly rounds: number;
   readonly perSecond: number;
@@ -9,16 +9,16 @@ export interface Cell {
   readonly p99: number;
   readonly percentiles: readonly (readonly [number, number])[];
   readonly sendLagMicros: number;
-  /** CPU of all servers together, in microseconds an operation. */
+  /** The CPU time of all servers together, per operation. */
   readonly serverMicros: number;
   readonly loaderMicros: number;
   readonly writtenBytes: number;
-  /** Of all servers together, an operation; null where nothing counts them. */
+  /** The syncs of all servers together, per operation, or null if the side does not count them. */
   readonly fsyncs: number | null;
-  /** The longest that an event loop was late in any round; null where there is none. */
+  /** The longest event-loop delay in any round, or null if the side does not report it. */
   readonly lagMicros: number | null;
   readonly errors: number;
-  /** Whether every round's counters showed it; null where nothing counts. */
+  /** Whether every round passed the check of syncs, or null if the check does not apply. */
   readonly synced: boolean | null;
 }
 
@@ -33,7 +33,7 @@ export function percentile(measurement: Pick<Measurement, "percentiles">, percen
   return measurement.percentiles.find(([each]) => each === percent)?.[1] ?? 0;
 }
 
-/** Null when this side has not done this workload. */
+/** Returns null if the side did not run the workload. */
 export function cellOf(results: Results, workload: string, side: SideName): Cell | null {
   const found = results.measurements.filter((each) => each.workload === workload && each.side === side);
   const [first] = found;
@@ -66,16 +66,15 @@ export function cellOf(results: Results, workload: string, side: SideName): Cell
   };
 }
 
-/** How many times as much one side does. */
+/** The throughput of raftkv as a multiple of another side's. */
 export interface Ratio {
-  /** Its median over the other one's. */
   readonly ofMedians: number;
-  /** Of the rounds' own ratios: each is of windows that lie seconds apart, so most of the machine's changes fall out of it. */
+  /** The lowest ratio within a single round. A round lasts only seconds, so the machine's drift mostly cancels out. */
   readonly lowest: number;
   readonly highest: number;
 }
 
-/** Operations a second of raftkv as a multiple of another side's; null where one of them has none. */
+/** Compares the throughput of raftkv with that of `other`. Returns null if either side lacks the workload. */
 export function ratioTo(results: Results, workload: string, other: SideName): Ratio | null {
   const rates = (side: SideName): Map<number, number> =>
     new Map(
@@ -94,14 +93,14 @@ export function ratioTo(results: Results, workload: string, other: SideName): Ra
   return { ofMedians, lowest: Math.min(...ratios), highest: Math.max(...ratios) };
 }
 
-/** The largest VmRSS that any node of the side had during the puts; 0 when there were none. */
+/** Returns the largest VmRSS of any of the side's nodes during the puts, or 0 if no puts were measured. */
 export function memoryOf(results: Results, side: SideName): number {
   const names = new Set(results.workloads.filter(({ countsMemory }) => countsMemory).map(({ name }) => name));
   const during = results.measurements.filter((each) => each.side === side && names.has(each.workload));
   return Math.max(0, ...during.map(({ servers }) => servers.peakResidentBytes));
 }
 
-/** Sides that raftkv is compared with, in the order of the run. */
+/** Returns the sides that raftkv is compared with, in the order of the run. */
 export function othersOf({ sides }: Results): SideName[] {
   return sides.map(({ name }) => name).filter((name) => name !== "raftkv");
 }
@@ -116,7 +115,7 @@ export interface Row {
   readonly cells: ReadonlyMap<SideName, Cell>;
 }
 
-/** In the order of the registry; workloads that nobody did are left out. */
+/** Returns a row for each workload that at least one side ran. */
 export function rowsOf(results: Results): Row[] {
   return results.workloads.flatMap((workload) => {
     const cells = new Map<SideName, Cell>();

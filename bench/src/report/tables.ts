@@ -11,7 +11,7 @@ export interface Table {
 
 const NONE = "–";
 
-/** Rates of each side, and raftkv's as a multiple of each other one: that of the medians, and from which to which that of a round went. */
+/** Shows each side's throughput, and raftkv's ratio to each other side with its range over the rounds. */
 export function speedTable(results: Results): Table {
   const names = results.sides.map(({ name }) => name);
   const others = othersOf(results);
@@ -35,7 +35,7 @@ export function speedOf(cell: Cell | undefined): string {
   return `${rate(cell.perSecond)}${failed}${unsynced}`;
 }
 
-/** Medians and tails of each side; that of an open loop counts from when a put was due. */
+/** Shows each side's p50 and p99. In an open loop, latency counts from the time a put was due. */
 export function latencyTable(results: Results): Table {
   const names = results.sides.map(({ name }) => name);
   const head = ["workload", ...names.map((name) => titleOf(results, name))];
@@ -56,7 +56,7 @@ export function ratioCell(ratio: Ratio | null): string {
   return `${times(ratio.ofMedians)}${spread}`;
 }
 
-/** What an operation costs: CPU of the servers and of the load, bytes written, fsyncs. */
+/** Shows the CPU time, written bytes and syncs per operation. */
 export function costTable(results: Results): Table {
   const head = [
     "workload",
@@ -83,7 +83,7 @@ export function costTable(results: Results): Table {
   return { title: "Cost of one operation, all servers together", head, rows };
 }
 
-/** Memory of each side, and what else was measured beside it. */
+/** Shows each side's version and its largest node. */
 export function memoryTable(results: Results): Table {
   const own = memoryOf(results, "raftkv");
   const rows = results.sides.flatMap(({ name, version }) => {
@@ -98,10 +98,10 @@ export function memoryTable(results: Results): Table {
   };
 }
 
-/** From this share of the cores on, what else ran has made the figures. */
+/** A run is marked as unreliable if other work used more than this share of the cores before it. */
 const BUSY_SHARE = 0.25;
 
-/** The machine, what its disk gives, and whether it was quiet, in a paragraph. */
+/** Returns a paragraph about the machine, its disk and the run's settings. */
 export function describeMachine({
   machine,
   diskSyncsPerSecond,

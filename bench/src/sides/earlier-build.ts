@@ -5,8 +5,8 @@ import { UsageError } from "../options.js";
 import type { Side } from "./side.js";
 
 /**
- * raftkv as another checkout has it, with that checkout's nodes, client and loader.
- * @throws {UsageError} there is no built checkout in `directory`.
+ * Returns a side that uses the nodes, client and loader of another checkout.
+ * @throws {UsageError} `directory` is not a built checkout.
  */
 export async function earlierBuild(directory: string): Promise<Side> {
   const path = resolve(directory, "bench/dist/sides/raftkv.js");

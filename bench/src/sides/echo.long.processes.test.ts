@@ -10,7 +10,7 @@ const HOOKS = { onMeasuring: () => undefined, onProgress: () => undefined, onRec
 const { signal } = new AbortController();
 const SECONDS_MAX = 10;
 
-/** A server may stand still for all of a short job, which then shows nothing: it is given twice the time. */
+/** On a busy machine a server can stall for the whole of a short job, so the job is retried with twice the time. */
 async function untilAnswered(loaders: LoaderGroup, job: Job): Promise<JobResult> {
   for (let { seconds } = job; ; seconds *= 2) {
     const result = await loaders.run({ ...job, seconds }, HOOKS);
@@ -19,7 +19,7 @@ async function untilAnswered(loaders: LoaderGroup, job: Job): Promise<JobResult>
   }
 }
 
-/** The loader as a process of its own, on the bare echo: what every side goes through. */
+/** Runs a job in real loader processes against the echo server. */
 function load(job: Partial<Job>, count = 1) {
   return withFolder(tmpdir(), (directory) =>
     withSide(echo, { directory, nodes: 3, signal, profileDirectory: null }, (running) =>
@@ -51,7 +51,7 @@ describe("A loader on the bare echo", () => {
   });
 
   it("keeps to the rate of an open loop, and tells how late it was", async () => {
-    // A fifth of a request a tick; a closed loop would do many times that.
+    // This rate is one request every five ticks. A closed loop would send many times more.
     const result = await load({ mode: "open", ratePerSecond: 100, seconds: 0.5 });
     const ticks = result.sendLag.reduce((sum, [, count]) => sum + count, 0);
     expect(result.operations).to.be.within(1, ticks / 2 + 10);

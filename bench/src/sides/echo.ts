@@ -11,7 +11,7 @@ const SERVER = fileURLToPath(new URL("../echo/server.js", import.meta.url));
 const LOADER = fileURLToPath(new URL("../loader/main.js", import.meta.url));
 const MODES: readonly Job["mode"][] = ["closed", "open"];
 
-/** Three processes that pass frames on and keep nothing: the limit of this machine, not a store. */
+/** Three processes that forward frames and store nothing. They show the upper limit of this machine. */
 export const echo: Side = {
   name: "echo",
   title: "bare echo",

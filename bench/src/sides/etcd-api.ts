@@ -2,8 +2,8 @@ import { etcd, etcdLoader, missingForEtcdLoader } from "./etcd.js";
 import type { Side } from "./side.js";
 
 /**
- * A side as people who have etcd would load it: by etcd's Go client, which spreads its calls over all endpoints. Sides that do not
- * speak etcd's API stay as they are.
+ * Returns the side with etcd's Go client as its loader, which spreads its calls over all endpoints. A side without
+ * etcd's API is returned unchanged.
  */
 export function throughEtcdApi(side: Side): Side {
   if (side.name !== "raftkv" && side.name !== "etcd") return side;

@@ -9,9 +9,9 @@ import { SideError } from "./side.js";
 import type { RunningSide, Side, StartOptions } from "./side.js";
 
 const START_LIMIT_MS = 30_000;
-/** Its default of 2 GiB would end the growth, not the speed. */
+/** The growth benchmark would exceed the default quota of 2 GiB. The quota does not affect speed. */
 const QUOTA_BYTES = 8 * 1024 ** 3;
-/** Of the log; what the backend syncs, every 100 ms, comes on top, as LevelDB's does at raftkv. */
+/** Only the log's syncs are counted. The backend's syncs are left out, as are LevelDB's for raftkv. */
 const FSYNCS = ["etcd_disk_wal_fsync_duration_seconds_count"];
 const MODES: readonly Job["mode"][] = ["closed", "fill", "open", "open-watched", "outage", "watch"];
 
@@ -44,12 +44,12 @@ export function missingForEtcdLoader(): string | null {
   return missingForLoader("go.etcd.io/etcd/clientv3", "golang-etcd-server-dev");
 }
 
-/** After `etcd.prepare()`. */
+/** The side's `prepare()` must have compiled the loader first. */
 export function etcdLoader(addresses: readonly string[]): LoaderCommand {
   return { command: loaderProgram, args: [addresses.join(",")] };
 }
 
-/** Its defaults in all that bears on speed and safety. */
+/** Starts etcd with its defaults for every setting that affects speed or durability. */
 async function startEtcd(program: string, { directory, nodes, signal }: StartOptions): Promise<RunningSide> {
   const ports = await freePorts(2 * nodes);
   const members = Array.from({ length: nodes }, (_, index) => ({
@@ -105,7 +105,7 @@ async function startEtcd(program: string, { directory, nodes, signal }: StartOpt
       return (await leader()) !== "";
     };
     await waitFor("etcd's start", isServing, { limitMs: START_LIMIT_MS, signal });
-    // To the leader without a detour, which saves the two others the way: the best that a client of etcd can do.
+    // The loader connects directly to the leader, which is the fastest way to use etcd.
     return { ...running, loader: running.loaderOf([await leader()]) };
   } catch (error) {
     await servers.stop();
@@ -118,7 +118,7 @@ interface Member {
   readonly client: string;
 }
 
-/** The member that says of itself that it leads. */
+/** Returns the member that reports itself as the leader. */
 async function findLeader(members: readonly Member[]): Promise<string> {
   const leads = await Promise.all(
     members.map(async ({ client }) => {

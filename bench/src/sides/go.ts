@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
-/** Where Debian's packages put the sources of libraries in Go: nothing is downloaded. */
+/** Debian installs the sources of Go libraries here, so the build downloads nothing. */
 const GO_PATH = "/usr/share/gocode";
 const SOURCES = fileURLToPath(new URL("../../loader-go", import.meta.url));
 const OUTPUT = fileURLToPath(new URL("..", import.meta.url));
 
-/** What a program says to one argument; null when it is not installed. */
+/** Returns the first line that `command arg` prints, or null if the command is missing or fails. */
 export function versionOf(command: string, arg: string): string | null {
   try {
     return (
@@ -22,7 +22,7 @@ export function versionOf(command: string, arg: string): string | null {
   }
 }
 
-/** Null when the loader of a peer can be compiled, else what to install. */
+/** Returns what must be installed to compile a peer's loader, or null if nothing is missing. */
 export function missingForLoader(library: string, debianPackage: string): string | null {
   const wanted = [];
   if (versionOf("go", "version") === null) wanted.push("golang-go");
@@ -30,7 +30,7 @@ export function missingForLoader(library: string, debianPackage: string): string
   return wanted.length === 0 ? null : `its loader is written in Go: apt-get install ${wanted.join(" ")}`;
 }
 
-/** Compiles bench/loader-go for one peer, offline; returns the program's path. Only the first time takes long. */
+/** Compiles bench/loader-go for one peer and returns the program's path. Go's cache makes later builds fast. */
 export async function compileLoader(tag: "etcd" | "nats"): Promise<string> {
   const program = join(OUTPUT, `loader-${tag}`);
   const env = { ...process.env, GO111MODULE: "off", GOPATH: GO_PATH, GOFLAGS: "", GOPROXY: "off" };

@@ -4,9 +4,9 @@ import { nats } from "./nats.js";
 import { raftkv } from "./raftkv.js";
 import type { Side, SideName } from "./side.js";
 
-/** Those that need no argument; `before` is told where its checkout is. */
+/** The sides that can be selected by name alone. `before` also needs the path of a checkout. */
 export type NamedSide = Exclude<SideName, "before">;
 
 export const SIDES: Readonly<Record<NamedSide, Side>> = { raftkv, etcd, nats, echo };
-/** Those that --peers can name. */
+/** The stores that --peers accepts. */
 export const PEERS: readonly NamedSide[] = ["etcd", "nats"];

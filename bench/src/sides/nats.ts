@@ -10,7 +10,7 @@ import type { RunningSide, Side, StartOptions } from "./side.js";
 
 const START_LIMIT_MS = 30_000;
 const MODES: readonly Job["mode"][] = ["closed", "fill", "open", "stream-writer", "stream-follow"];
-/** What a bucket answers is not linearizable, so only what claims no more is compared. */
+/** Reads from a NATS bucket are not linearizable, so only serializable gets are compared. */
 const OPERATIONS: readonly Job["operation"][] = ["put", "serializable-get", "stream-append"];
 
 let program = "";
@@ -38,7 +38,7 @@ interface Member {
   readonly monitor: number;
 }
 
-/** A cluster with JetStream as its defaults are; the loader makes a bucket of three replicas on files. */
+/** Starts a cluster with JetStream's defaults. The loader creates a bucket with three replicas on disk. */
 async function startNats({ directory, nodes, signal }: StartOptions): Promise<RunningSide> {
   const ports = await freePorts(3 * nodes);
   const members: Member[] = Array.from({ length: nodes }, (_, index) => ({

@@ -21,13 +21,13 @@ import type { RunningSide, ServerCounters, Side, StartOptions } from "./side.js"
 const START_LIMIT_MS = 60_000;
 const STOP_LIMIT_MS = 30_000;
 const PROBE_TIMEOUT_MS = 1_000;
-/** Asking for the second begins it anew. */
+/** Each scrape resets the statistics of event-loop delay. */
 const COUNTERS = [
   "raftkv_wal_fsyncs_total",
   "nodejs_eventloop_lag_max_seconds",
   "nodejs_eventloop_lag_p99_seconds",
 ];
-/** Node.js tells how long it was from one look at the loop to the next, and looks every 10 ms. */
+/** Node.js samples the event loop at this interval, and includes the interval in the delay that it reports. */
 const LOOK_MICROS = 10_000;
 const LOADER = fileURLToPath(new URL("../loader/main.js", import.meta.url));
 const PROFILER = new URL("../profile/hook.js", import.meta.url).href;
@@ -87,7 +87,7 @@ async function startRaftkv(options: StartOptions, build: Build | null): Promise<
   const slow: string[] = [];
   const stop = async (): Promise<void> => {
     if (readCluster(home) === null) return;
-    // One that was stopped by a signal does not hear of its end.
+    // A node that is frozen by SIGSTOP cannot handle SIGTERM.
     for (const name of pidsOf(home).keys()) signalNode(home, name, "SIGCONT");
     await stopNodes(home, STOP_LIMIT_MS, (names) => slow.push(...names));
     if (slow.length > 0) {
@@ -135,7 +135,7 @@ async function startRaftkv(options: StartOptions, build: Build | null): Promise<
   }
 }
 
-/** Node.js 20 takes no --cpu-prof from the environment, but a module to import first. */
+/** Preloads the profiler as a module, because Node.js 20 does not accept --cpu-prof in NODE_OPTIONS. */
 async function withProfiler(
   env: NodeJS.ProcessEnv,
   profileDirectory: string | null,

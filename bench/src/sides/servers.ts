@@ -15,7 +15,7 @@ interface Server {
   child: ChildProcess;
 }
 
-/** Processes of a peer's servers, which do not outlive this one. */
+/** A set of server processes, which are killed if this process exits. */
 export class Servers {
   readonly #directory: string;
   readonly #servers = new Map<string, Server>();
@@ -28,17 +28,16 @@ export class Servers {
     process.once("exit", this.#killAll);
   }
 
-  /** Or again, with what it was started with before. */
   start(name: string, command: string, args: readonly string[]): void {
     const log = openSync(this.#logOf(name), "a");
     const child = spawn(command, args, { stdio: ["ignore", log, log] });
     closeSync(log);
-    // That it could not be started shows in `requireAlive`.
+    // `requireAlive` reports a failure to spawn.
     child.once("error", () => undefined);
     this.#servers.set(name, { command, args, child });
   }
 
-  /** Once the process before is gone. */
+  /** Waits for the old process to exit, and starts a new one with the same arguments. */
   async restart(name: string): Promise<void> {
     const { child, command, args } = this.#server(name);
     await hasGone(child);
@@ -53,7 +52,7 @@ export class Servers {
     this.#server(name).child.kill(signal);
   }
 
-  /** @throws {SideError} one has ended, with the end of its log. */
+  /** @throws {SideError} a server has exited. The message includes the end of its log. */
   requireAlive(): void {
     for (const [name, { child }] of this.#servers) {
       if (child.pid !== undefined && child.exitCode === null && child.signalCode === null) continue;
@@ -66,7 +65,7 @@ export class Servers {
     const children = [...this.#servers.values()].map(({ child }) => child);
     const gone = children.map(hasGone);
     for (const child of children) child.kill("SIGTERM");
-    // One that was stopped by a signal does not hear of its end.
+    // A server that is frozen by SIGSTOP cannot handle SIGTERM.
     for (const child of children) child.kill("SIGCONT");
     const timer = setTimeout(this.#killAll, STOP_LIMIT_MS);
     await Promise.all(gone);
@@ -90,7 +89,10 @@ async function hasGone(child: ChildProcess): Promise<void> {
   await new Promise((resolve) => child.once("exit", resolve));
 }
 
-/** Asks until it is so; an error of asking means not yet. @throws {SideError} it is not within the limit. */
+/**
+ * Polls until `isSo` returns true. A SideError from `isSo` is rethrown, and other errors count as "not yet".
+ * @throws {SideError} the time limit has passed.
+ */
 export async function waitFor(
   what: string,
   isSo: () => Promise<boolean>,

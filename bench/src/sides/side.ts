@@ -4,62 +4,62 @@ import type { LoaderCommand } from "../loader/process.js";
 export type SideName = "raftkv" | "etcd" | "nats" | "echo" | "before";
 
 export interface StartOptions {
-  /** Empty, and there; everything that the servers write goes into it. */
+  /** An existing, empty directory for everything that the servers write. */
   readonly directory: string;
   readonly nodes: number;
   readonly signal: AbortSignal;
-  /** Where profiles of the CPU go; null: none are made. Only raftkv's nodes can. */
+  /** The directory for CPU profiles, or null for no profiling. Only raftkv supports profiling. */
   readonly profileDirectory: string | null;
 }
 
-/** Somebody whom the same load is put on. */
+/** A system that the benchmarks can load, such as raftkv or etcd. */
 export interface Side {
   readonly name: SideName;
-  /** How it is called in tables. */
+  /** The name shown in tables. */
   readonly title: string;
-  /** Whether its loader can do this. */
+  /** Returns whether the side's loader supports the job. */
   can(job: Job): boolean;
-  /** Why its writes are not synced before they are acknowledged; null: they are, and its counter must show it. */
+  /** The reason why the side acknowledges writes before syncing them, or null if it syncs first. */
   readonly unsynced: string | null;
-  /** Null when it can run here, else what is missing and how to get it. */
+  /** Returns what is missing on this machine and how to install it, or null if the side can run. */
   missing(): string | null;
-  /** Once a run, before anything is measured. */
+  /** Runs once before any measurement. */
   prepare(): Promise<void>;
   version(): string;
   start(options: StartOptions): Promise<RunningSide>;
 }
 
 export interface ServerCounters {
-  /** Synced writes of each server since it began. */
+  /** The number of syncs of each server since its start. */
   readonly fsyncs: readonly number[];
-  /** The longest that the event loop of any of them was late since this was asked last; null where there is none. */
+  /** The longest event-loop delay of any server since the previous reading, or null if the servers do not report it. */
   readonly lagMicros: number | null;
-  /** The 99th percentile, of whose is the largest. */
+  /** The highest 99th percentile of event-loop delay among the servers. */
   readonly usualLagMicros: number | null;
 }
 
 export interface RunningSide {
-  /** The way to the servers on which this side is fastest. */
+  /** The loader, connected in the way that is fastest for this side. */
   readonly loader: LoaderCommand;
-  /** Of the servers that were started last, by name. */
+  /** Returns each server's most recent process id, by name. */
   pids(): ReadonlyMap<string, number>;
-  /** What the servers count themselves; null when they count nothing of it. */
+  /** Returns null if the servers expose no counters. */
   counters(): Promise<ServerCounters | null>;
-  /** @throws {Error} nobody leads. */
+  /** @throws {Error} there is no leader. */
   leader(): Promise<string>;
   signal(name: string, signal: NodeJS.Signals): void;
-  /** Starts a server that has ended on its old data, and returns once the process is there. */
+  /** Restarts an exited server on its old data, and resolves once the new process exists. */
   restart(name: string): Promise<void>;
-  /** A loader that knows these servers only. */
+  /** Returns a loader that connects only to the named servers. */
   loaderOf(names: readonly string[]): LoaderCommand;
-  /** Where HTTP is answered. */
+  /** Returns the address at which the server answers HTTP. */
   address(name: string): string;
-  /** Whether this server, asked by itself, answers a linearizable read. */
+  /** Returns whether this particular server can answer a linearizable read. */
   isServing(name: string): Promise<boolean>;
   stop(): Promise<void>;
 }
 
-/** A side that cannot run here, or could not be started. */
+/** A side cannot run on this machine, or failed to start. */
 export class SideError extends Error {
   override readonly name = "SideError";
   readonly code = "SIDE_FAILED";

@@ -8,10 +8,10 @@ import type { Side } from "./side.js";
 
 export const USER = "bench";
 const TIMEOUT_MS = 60_000;
-/** The user has so many permissions beside the one that the load needs. */
+/** The user has this many permissions besides the one that the load needs. */
 const OTHER_PERMISSIONS = 20;
 
-/** raftkv with authentication on, and loaders that log in as a user who is not root. */
+/** raftkv with authentication enabled. The loaders log in as an ordinary user. */
 export const withLogins: Side = {
   ...raftkv,
   title: "raftkv with logins",

@@ -1,22 +1,21 @@
-// A process that measures a store of one size: forked by ../store.ts, told what by its only argument, tells by messages.
+// ../store.ts forks this process to measure one store. The task is the only argument, and results are sent as messages.
 import { mkdtemp, readFile, readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { Store } from "@raftkv/store";
 import type { StoreOptions, WhenDurable } from "@raftkv/store";
 
-/** What to measure. */
 export interface StoreBenchTask {
   readonly directory: string;
   readonly keys: number;
   readonly valueBytes: number;
   readonly puts: number;
   readonly gets: number;
-  /** Entries applied at once. */
+  /** The number of entries that are applied together. */
   readonly batch: number;
   readonly options: Partial<StoreOptions>;
 }
 
-/** A number of operations: how fast, and what each took of the CPU, LevelDB's threads included. */
+/** The throughput of an operation and its CPU time, including LevelDB's threads. */
 export interface Rate {
   readonly perSecond: number;
   readonly cpuMicros: number;
@@ -24,21 +23,21 @@ export interface Rate {
 
 export interface StoreFigures {
   readonly keys: number;
-  /** Each key once, in an order that is not theirs. */
+  /** Puts of each key once, in a scattered order. */
   readonly freshPuts: Rate;
-  /** Keys at random. */
+  /** Overwrites of random keys. */
   readonly puts: Rate;
-  /** Of 1,000 keys. */
+  /** Repeated gets of the same 1,000 keys. */
   readonly hotGets: Rate;
-  /** Of different keys at random, in a store that was just opened. */
+  /** Gets of scattered keys in a store that was just opened. */
   readonly coldGets: Rate;
-  /** Entries of ranges of 1,000, values included. */
+  /** Entries read by ranges of 1,000 keys, with their values. */
   readonly scannedEntries: Rate;
   readonly checkpointMs: number;
   readonly openMs: number;
   readonly openUndoingMs: number;
   readonly undoneChanges: number;
-  /** The most that the process held of its own (not files mapped into memory). */
+  /** The peak memory of the process, without mapped files. */
   readonly anonymousBytesMax: number;
   readonly diskBytes: number;
 }
@@ -52,10 +51,10 @@ const HOT_KEYS = 1_000;
 const SCAN_ENTRIES = 1_000;
 const UNDONE_PUTS = 20_000;
 const GETS_PER_TURN = 64;
-/** Values are cut out of so many random bytes more than one needs. */
+/** Values are random slices of a buffer that is this much larger than one value. */
 const SPARE_BYTES = 65_536;
 const REPORT_EVERY_MS = 500;
-/** Odd and not a multiple of 5, so it visits every key of a power of ten once. */
+/** The stride is coprime with 10, so it visits every key once if the number of keys is a power of ten. */
 const STRIDE = 6_700_417;
 
 class Measurement {
@@ -136,7 +135,7 @@ class Measurement {
     });
   }
 
-  /** `count` operations; `turn` does some of them in a turn of the event loop, and tells how many. */
+  /** Times `count` operations. Each call of `turn` performs some of them and returns their number. */
   async #rate(phase: string, count: number, turn: (done: number) => Promise<number>): Promise<Rate> {
     const cpu = process.cpuUsage();
     const begin = performance.now();
@@ -182,7 +181,7 @@ class Measurement {
     tell({ kind: "progress", phase, done, of });
   }
 
-  /** A whole number below `below`, the same in every run (xorshift). */
+  /** Returns an integer in [0, below) from a xorshift generator with a fixed seed. */
   #random(below: number): number {
     let x = this.#state;
     x ^= x << 13;
@@ -211,7 +210,7 @@ async function millis(step: () => Promise<unknown>): Promise<number> {
   return performance.now() - begin;
 }
 
-/** Memory that is no file's, where there is a /proc. */
+/** Returns the process's RssAnon, or 0 without /proc. */
 async function anonymousBytes(): Promise<number> {
   const status = await readFile("/proc/self/status", "latin1").catch(() => "");
   return Number(/^RssAnon:\s+(\d+) kB/mu.exec(status)?.[1] ?? 0) * 1024;

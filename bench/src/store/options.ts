@@ -35,7 +35,7 @@ const SETTABLE = [
   "headerBytesMax",
   "unwrittenBytesMax",
   "memtableBytesMax",
-  // The store takes this as a deprecated alias of the one above.
+  // The store accepts this as a deprecated alias of `memtableBytesMax`.
   "unsettledBytesMax",
   "inlineValueBytesMax",
   "writeBufferBytes",
@@ -56,7 +56,7 @@ const OPTIONS = {
   help: { type: "boolean" },
 } as const;
 
-/** @returns `null` when help was asked for. @throws {UsageError} */
+/** Returns null if help was requested. @throws {UsageError} */
 export function parseOptions(args: readonly string[]): StoreBenchOptions | null {
   let values;
   try {

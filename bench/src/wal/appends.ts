@@ -13,7 +13,7 @@ export interface AppendShape {
 
 export interface AppendFigures {
   readonly entriesPerSecond: number;
-  /** Of the entries' bodies. */
+  /** The throughput of entry bodies, without their headers. */
   readonly bytesPerSecond: number;
   readonly syncsPerEntry: number;
   readonly p50Ms: number;
@@ -25,7 +25,7 @@ export function entryOf(index: number, body: Uint8Array): Frame {
   return encodeFrame({ group: GROUP, term: term(1), index: logIndex(index), kind: "command" }, body);
 }
 
-/** Keeps so many appends of one entry each in flight: as each is durable the next one goes in (a closed loop). */
+/** Keeps `inFlight` single-entry appends in flight. Each append that becomes durable starts the next one. */
 export async function measureAppends(dir: string, shape: AppendShape): Promise<AppendFigures> {
   const { enableMemtable, entryBytes, inFlight, seconds } = shape;
   const log = await LogWriter.open({ dir, enableMemtable });

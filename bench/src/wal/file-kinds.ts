@@ -4,28 +4,28 @@ import { promisify } from "node:util";
 
 const MIB = 1024 * 1024;
 const SEGMENT_BYTES = 64 * MIB;
-/** That one way writes before the next one has its turn: few, so that what else the machine does hits all alike. */
+/** A turn is short, so that other load on the machine affects all methods equally. */
 const BATCHES_A_TURN = 20;
 
 const openFile = promisify(open);
 const closeFile = promisify(close);
 const syncFile = promisify(fdatasync);
 
-/** What a segment can be before the log is written into it. */
+/** The states that a segment can be in before the log writes to it. */
 const FILE_KINDS = ["zero-filled", "recycled", "growing"] as const;
 export type FileKind = (typeof FILE_KINDS)[number];
 
-/** `fdatasync` after each write, or none because the file was opened with `O_DSYNC`. */
+/** A write is synced either by a call of `fdatasync` or by opening the file with `O_DSYNC`. */
 const SYNC_KINDS = ["fdatasync", "O_DSYNC"] as const;
 export type SyncKind = (typeof SYNC_KINDS)[number];
 
-/** One way to write a batch so that it lasts, as measured in turns with the others. */
+/** The figures of one method of writing a batch durably. */
 export interface FileKindFigures {
   readonly file: FileKind;
   readonly sync: SyncKind;
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** The median time of a turn's batches, to that of the first way in the same round: median and quartiles over the rounds. */
+  /** This method's median batch time divided by the first method's in the same round, summarized over all rounds. */
   readonly ratio: { readonly median: number; readonly lower: number; readonly upper: number };
 }
 
@@ -35,13 +35,11 @@ interface Way {
   readonly file: number;
   offset: number;
   readonly latenciesMs: number[];
-  /** Medians, one for each round. */
+  /** The median batch time of each round. */
   readonly turnsMs: number[];
 }
 
-/**
- * One batch after the other in every way, `rounds` turns each. The ways take turns, and each round begins with another one.
- */
+/** Writes batches with every method in turn. Each round starts with a different method. */
 export async function measureFileKinds(
   dir: string,
   { batchBytes, rounds }: { readonly batchBytes: number; readonly rounds: number },
@@ -82,7 +80,7 @@ export async function measureFileKinds(
   });
 }
 
-/** Seconds that it takes to make a zero-filled segment: what recycling one would save. */
+/** Returns the seconds needed to create a zero-filled segment, which recycling a segment would save. */
 export async function measurePreparation(path: string): Promise<number> {
   const begin = performance.now();
   await closeFile(await prepare(path, { kind: "zero-filled", sync: "fdatasync", fileBytes: SEGMENT_BYTES }));

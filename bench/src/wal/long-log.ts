@@ -4,19 +4,19 @@ import { GROUP, entryOf } from "./appends.js";
 
 const MIB = 1024 * 1024;
 const READ_BYTES = 1 * MIB;
-/** Entries in one append, and appends in flight, while a long log is written. */
+/** A long log is written in appends of this many entries. */
 const BATCH_ENTRIES = 256;
 const APPENDS_IN_FLIGHT = 4;
 
 export interface ReplayFigures {
   readonly entries: number;
   readonly logBytes: number;
-  /** From the call to a log that can be written: everything read, every checksum verified. */
+  /** The time until the log is writable, which includes reading it and verifying every checksum. */
   readonly openSeconds: number;
   readonly readSeconds: number;
 }
 
-/** Writes a log, opens it anew, and reads every entry back. */
+/** Writes a log, reopens it and reads every entry back. */
 export async function measureReplay(dir: string, entries: number): Promise<ReplayFigures> {
   const filled = await LogWriter.open({ dir });
   await fill(filled, { entryBytes: 256, entries, onAppended: () => {} });
@@ -41,7 +41,6 @@ export async function measureReplay(dir: string, entries: number): Promise<Repla
 
 export interface GrowthSample {
   readonly logBytes: number;
-  /** Of the process. */
   readonly residentBytes: number;
   readonly heapBytes: number;
 }
@@ -51,7 +50,7 @@ export interface GrowthFigures {
   readonly samples: readonly GrowthSample[];
 }
 
-/** Memory while a log grows to `bytes`, with the memtable at its default, and nothing compacted. */
+/** Samples the process's memory while a log grows to `bytes`, with the default memtable and no compaction. */
 export async function measureGrowth(dir: string, bytes: number): Promise<GrowthFigures> {
   const log = await LogWriter.open({ dir });
   const samples: GrowthSample[] = [];

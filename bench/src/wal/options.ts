@@ -23,7 +23,7 @@ export interface WalBenchOptions {
   readonly growGib: number;
   readonly segments: boolean;
   readonly rounds: number;
-  /** `null`: the system's. */
+  /** Null selects the system's temporary folder. */
   readonly dir: string | null;
   readonly jsonFile: string | null;
 }
@@ -40,7 +40,7 @@ const OPTIONS = {
   help: { type: "boolean" },
 } as const;
 
-/** @returns `null` when help was asked for. @throws {UsageError} */
+/** Returns null if help was requested. @throws {UsageError} */
 export function parseOptions(args: readonly string[]): WalBenchOptions | null {
   let values;
   try {

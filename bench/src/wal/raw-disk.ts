@@ -3,20 +3,20 @@ import { promisify } from "node:util";
 
 const MIB = 1024 * 1024;
 const FILE_BYTES = 64 * MIB;
-/** As the log's largest batch. */
+/** This equals the size of the log's largest batch. */
 const WRITE_BYTES_MAX = 4 * MIB;
 
 const openFile = promisify(open);
 const closeFile = promisify(close);
 const syncFile = promisify(fdatasync);
 
-/** What the disk gives a program that does nothing else: one write, one sync, over and over, on a file of zeros. */
+/** The throughput of a loop that only writes to a zero-filled file and syncs it. */
 export interface RawFigures {
   readonly entriesPerSecond: number;
   readonly bytesPerSecond: number;
 }
 
-/** Each write holds as many entries as are in flight, bare: no header, no checksum, nothing is encoded. */
+/** Each write holds `inFlight` bare entries, without headers, checksums or encoding. */
 export async function measureRaw(
   path: string,
   {

@@ -3,7 +3,7 @@ import type { Workload } from "./workload.js";
 
 const OPS_PER_BATCH = 10;
 
-/** One ordered stream of atomic batches: raftkv's appender has several under way, etcd's client sends one after the other. */
+/** One ordered sequence of atomic batches. raftkv's appender pipelines them, and etcd's client sends one at a time. */
 export const append: Workload = {
   name: "append",
   title: `appender: one ordered stream of batches of ${OPS_PER_BATCH} puts`,

@@ -2,14 +2,14 @@ import { JOB_DEFAULTS } from "../loader/protocol.js";
 import type { Job } from "../loader/protocol.js";
 import type { Workload, WorkloadContext } from "./workload.js";
 
-/** Callers that each wait for one answer before they ask again, over the connections that are allowed. */
+/** Returns a closed-loop job with the run's settings. `shape` overrides any of its fields. */
 export function closedJob(context: WorkloadContext, clients: number, shape: Partial<Job>): Job {
   const { seconds, warmupSeconds, keys, connectionsMax } = context;
   const connections = Math.min(clients, connectionsMax);
   return { ...JOB_DEFAULTS, clients, connections, seconds, warmupSeconds, keys, ...shape };
 }
 
-/** One workload for each number of clients, with a curve through them. */
+/** Returns one workload for each number of clients. The report draws them as one curve. */
 export function overClients(
   counts: readonly number[],
   kind: Pick<Workload, "name" | "title" | "unit" | "needsKeys" | "countsMemory">,

@@ -7,5 +7,5 @@ import { range } from "./range.js";
 import { watch } from "./watch.js";
 import type { Workload } from "./workload.js";
 
-/** In the order in which each cluster gets them. */
+/** The workloads, in the order in which they run. */
 export const WORKLOADS: readonly Workload[] = [...puts, open, ...gets, mixed, range, watch, append];

@@ -1,7 +1,7 @@
 import { closedJob } from "./closed.js";
 import type { Workload } from "./workload.js";
 
-/** So many may be under way at once; a side that needs more at this rate is stalled, and its latencies show it. */
+/** At most this many requests are in flight. A side that needs more is stalled, and its latencies show the stall. */
 const CLIENTS = 1024;
 
 export const open: Workload = {

@@ -3,7 +3,7 @@ import type { Workload } from "./workload.js";
 
 const WATCHERS = 1000;
 
-/** Every event reaches every watcher; its latency runs from the sending of the put that made it. */
+/** Every event reaches every watcher. An event's latency counts from the sending of its put. */
 export const watch: Workload = {
   name: "watch",
   title: `watch: 1 writer, ${WATCHERS.toLocaleString("en-US")} watchers`,

@@ -1,28 +1,28 @@
 import type { Job } from "../loader/protocol.js";
 
-/** What a workload may depend on. */
+/** The settings of a run that a workload's job may depend on. */
 export interface WorkloadContext {
   readonly quick: boolean;
   readonly seconds: number;
   readonly warmupSeconds: number;
   readonly keys: number;
   readonly connectionsMax: number;
-  /** Of the open loop: half of etcd's best put rate in this run, or of raftkv's where there is no etcd. */
+  /** The open loop's puts per second. The default is half of the best put rate of etcd, or of raftkv without etcd. */
   readonly openRate: number;
 }
 
-/** One line of the table. A new one is a file in this folder that is named in index.ts. */
+/** One row of the results. A new workload gets a file in this folder and an entry in index.ts. */
 export interface Workload {
-  /** As --workloads names it. */
+  /** The name that --workloads accepts. */
   readonly name: string;
   readonly title: string;
-  /** What is counted: `puts`, `gets`, `events`. */
+  /** The plural noun for the counted operations, such as `puts` or `events`. */
   readonly unit: string;
-  /** Whether all keys must have been put before. */
+  /** Whether all keys must be put before the workload runs. */
   readonly needsKeys: boolean;
-  /** Whether the largest memory of a node is taken from it. */
+  /** Whether the workload counts towards the figure for the largest node. */
   readonly countsMemory: boolean;
-  /** Lines of a curve over the number of clients; null: it is in none. */
+  /** The curve of throughput by clients that the workload is a point of, or null. */
   readonly curve: { readonly name: string; readonly clients: number } | null;
   job(context: WorkloadContext): Job;
 }
