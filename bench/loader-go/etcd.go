@@ -23,7 +23,7 @@ func dial(endpoints []string) (connection, error) {
 	client, err := clientv3.New(clientv3.Config{
 		Endpoints:   endpoints,
 		DialTimeout: dialTimeout,
-		// As raftkv's client: a connection on which nothing was heard for so long is given up.
+		// Like raftkv's client, this one drops a connection that stays silent.
 		DialKeepAliveTime:    time.Second,
 		DialKeepAliveTimeout: 1500 * time.Millisecond,
 	})

@@ -9,15 +9,14 @@ import (
 	"go.etcd.io/etcd/clientv3"
 )
 
-// A batch of puts that takes effect as one. Order asks that one is answered before the next is sent: etcd's client has
-// no pipeline that keeps it.
+// Each batch is one transaction. To keep the order, it is answered before the next one is sent.
 func init() {
 	operations["append"] = func(ctx context.Context, w *worker) error {
 		puts := make([]clientv3.Op, w.run.job.OpsPerBatch)
 		used := map[string]bool{}
 		for i := range puts {
 			key := w.randomKey()
-			// A transaction may put a key once only.
+			// A transaction may not put the same key twice.
 			for used[key] {
 				key = w.randomKey()
 			}

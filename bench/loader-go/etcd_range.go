@@ -12,7 +12,7 @@ import (
 
 const rangeKeys = 1000
 
-// A range of 1,000 keys from a random one on, in one answer: etcd's client has no pages of its own.
+// A range reads 1,000 keys in one response, because etcd's client does not page.
 func init() {
 	operations["range"] = func(ctx context.Context, w *worker) error {
 		from := w.random.Intn(w.run.job.Keys - rangeKeys + 1)

@@ -16,8 +16,7 @@ import (
 
 const watchPrefix = "watched/"
 
-// One writer puts one key after the other; every watcher sees every put. An operation is an event that reached a watcher, its
-// latency runs from the moment at which its put was sent.
+// watchFanOut runs one writer and many watchers. Each delivered event is an operation, timed from its put.
 func watchFanOut(r *run) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// Latencies in microseconds, in buckets of less than one percent: exact up to 255, then 128 to each power of two.
+// histogram counts microseconds. It is exact up to 255 and then has 128 buckets per power of two.
 const (
 	subBits = 7
 	buckets = 40 << subBits
@@ -28,7 +28,7 @@ func bucketOf(micros int64) int {
 	return index
 }
 
-// The middle of what falls into the bucket.
+// A bucket is represented by its midpoint.
 func valueOf(bucket int) int64 {
 	shift := bucket>>subBits - 1
 	if shift <= 0 {
@@ -46,7 +46,7 @@ func (h *histogram) reset() {
 	}
 }
 
-// Pairs of microseconds and count, of those that are not empty.
+// The result has a pair of microseconds and count for each bucket that is not empty.
 func (h *histogram) pairs() [][2]int64 {
 	pairs := [][2]int64{}
 	for i := range h.counts {

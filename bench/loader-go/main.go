@@ -1,5 +1,5 @@
-// Loads a peer of raftkv with that peer's own client. The benchmark compiles it offline, once with `-tags etcd` and once
-// with `-tags nats`; it speaks the protocol of bench/src/loader/protocol.ts: a job a line in, reports a line out.
+// This program loads a peer of raftkv through the peer's own client. It is compiled with `-tags etcd` or `-tags nats`,
+// and exchanges the JSON lines of bench/src/loader/protocol.ts on standard input and output.
 package main
 
 import (
@@ -11,7 +11,7 @@ import (
 	"sync"
 )
 
-// Job is one line of standard input. A line with only `mark` or `stop` set speaks to the job that runs.
+// Job is one line of standard input. A line with only `mark` or `stop` controls the running job.
 type Job struct {
 	Mode             string  `json:"mode"`
 	Operation        string  `json:"operation"`

@@ -39,7 +39,7 @@ func dial(endpoints []string) (connection, error) {
 		return nil, err
 	}
 	bucketOnce.Do(func() {
-		// Until all servers know each other there is no place for three replicas.
+		// Three replicas cannot be placed until all servers know each other.
 		for try := 0; try < createTries; try++ {
 			_, err = stream.CreateKeyValue(&nats.KeyValueConfig{Bucket: bucketName, Replicas: 3, Storage: nats.FileStorage})
 			if err == nil {
@@ -58,13 +58,13 @@ func dial(endpoints []string) (connection, error) {
 	return &natsConnection{conn, bucket, stream}, nil
 }
 
-// The names of keys have dots where others have slashes.
+// NATS keys use dots instead of slashes.
 func (c *natsConnection) put(_ context.Context, key string, value []byte) error {
 	_, err := c.bucket.Put(strings.ReplaceAll(key, "/", "."), value)
 	return err
 }
 
-// Answered by any replica, as a serializable one: the bucket allows direct gets.
+// The bucket allows direct gets, so any replica may answer, as with a serializable read.
 func (c *natsConnection) get(_ context.Context, key string, _ bool) error {
 	_, err := c.bucket.Get(strings.ReplaceAll(key, "/", "."))
 	if errors.Is(err, nats.ErrKeyNotFound) {

@@ -14,12 +14,12 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// The writer of followed records stays at most so many ahead of the slowest follower, as raftkv's does.
+// The writer stays at most this many records ahead of the slowest follower, as in raftkv's loader.
 const followWindow = 1000
 
 var madeStreams sync.Map
 
-// subject makes the job's stream, of three replicas on files, when it is first asked for.
+// subject creates the job's stream, with three replicas on disk, on first use.
 func (w *worker) subject() (nats.JetStreamContext, string) {
 	stream, name := w.conn.(*natsConnection).stream, w.run.job.Stream
 	once, _ := madeStreams.LoadOrStore(name, new(sync.Once))
@@ -32,7 +32,7 @@ func (w *worker) subject() (nats.JetStreamContext, string) {
 	return stream, name
 }
 
-// JetStream has no atomic batch: the records are sent together, and all their acknowledgements are waited for.
+// JetStream has no atomic batch, so the records are sent together and all acknowledgements are awaited.
 func appendRecords(ctx context.Context, w *worker) error {
 	stream, name := w.subject()
 	if w.run.job.OpsPerBatch == 1 {
@@ -58,13 +58,13 @@ func appendRecords(ctx context.Context, w *worker) error {
 	return nil
 }
 
-// What is published on one connection keeps its order, so callers that share it are one ordered writer.
+// A connection preserves the order of its messages, so the clients that share it act as one ordered writer.
 func writeStream(r *run) {
 	r.job.Connections = 1
 	closedLoop(r)
 }
 
-// An operation is a record that reached a follower, and its latency runs from the append.
+// Each record delivered to a follower is an operation, timed from its append.
 func followStream(r *run) {
 	w := r.newWorker(0)
 	stream, name := w.subject()

@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// A node that was told to die may still answer for this long what was begun after the mark.
+// A signalled node may still answer requests that started this soon after the mark.
 const graceMicros = 5000
 
-// outage watches when acknowledgements come, around the moment at which the benchmark harmed a node (the mark).
+// outage measures the gaps between acknowledgements after the mark, the moment when the leader was signalled.
 type outage struct {
 	lock sync.Mutex
-	// Microseconds since 1970, as the benchmark's; zero before it is set.
+	// The mark is in microseconds since 1970, and zero until it is set.
 	mark    int64
 	first   int64
 	lastAll int64
@@ -41,7 +41,7 @@ func (o *outage) acknowledged(client int, begin time.Time) {
 	o.anybody(begin, now)
 }
 
-// A probe is nobody's: it tells only that a write goes through again.
+// A probe belongs to no client and only shows that writes succeed again.
 func (o *outage) probed(begin time.Time) {
 	o.lock.Lock()
 	defer o.lock.Unlock()
@@ -66,7 +66,7 @@ func (r *run) setMark(at float64) {
 	time.AfterFunc(time.Duration(r.job.AfterMarkSeconds*float64(time.Second)), r.stop)
 }
 
-// All in microseconds; a client that has no answer yet is in its gap still.
+// All times are in microseconds. A client without an acknowledgement since the mark counts as waiting until now.
 func (o *outage) result() map[string]int64 {
 	o.lock.Lock()
 	defer o.lock.Unlock()

@@ -2,14 +2,14 @@ package main
 
 import "context"
 
-// connection is what a peer's client must do. Everything is waited for.
+// connection is a peer's client. Every call blocks until it is answered.
 type connection interface {
 	put(ctx context.Context, key string, value []byte) error
 	get(ctx context.Context, key string, serializable bool) error
 	close()
 }
 
-// pool keeps the connections over all jobs of this process: connecting is not what is measured.
+// pool reuses connections for later jobs, so that connecting is not measured.
 type pool struct {
 	endpoints   []string
 	connections []connection
@@ -36,10 +36,9 @@ func (p *pool) close() {
 	}
 }
 
-// A tenth of the mixed load writes.
 const mixedWritesPerTen = 1
 
-// operations are what a closed or an open loop can do. A peer that can do more adds to it in its own file.
+// operations holds the requests that a loop can repeat. A peer's own file may add more.
 var operations = map[string]operation{
 	"put": func(ctx context.Context, w *worker) error { return w.conn.put(ctx, w.randomKey(), w.nextValue()) },
 	"get": func(ctx context.Context, w *worker) error { return w.conn.get(ctx, w.randomKey(), false) },

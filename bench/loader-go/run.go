@@ -13,16 +13,16 @@ import (
 
 const (
 	progressEvery = 250 * time.Millisecond
-	// A caller that was refused lets go for a moment, so that a cluster that is down is not asked a million times.
+	// A client pauses after an error, so that it does not flood a cluster that is down.
 	afterError = time.Millisecond
-	// Requests of an open loop that may be under way; what is due beyond waits, and its latency grows all the same.
+	// An open loop queues at most this many requests that are due.
 	openMax  = 20000
 	openTick = 2 * time.Millisecond
-	// In an outage a fresh put is tried this often, beside the callers, which may all be waiting for one that is lost.
+	// An outage job also tries a new put at this interval, because all clients may be waiting for lost requests.
 	probeEvery = 10 * time.Millisecond
 )
 
-// worker is one caller. Its random numbers and its value are its own.
+// worker is one simulated client, with its own random generator and value buffer.
 type worker struct {
 	index  int
 	random *rand.Rand
@@ -32,7 +32,7 @@ type worker struct {
 	run    *run
 }
 
-// operation is one request that is waited for.
+// operation sends one request and waits for its response.
 type operation func(ctx context.Context, w *worker) error
 
 type run struct {
@@ -76,8 +76,7 @@ func (r *run) newWorker(index int) *worker {
 	return &worker{index: index, random: random, value: value, conn: r.pool.at(index, r.job.Connections), run: r}
 }
 
-// Every value differs, so that nothing between here and the disk can make one of two. They take each other's place:
-// a worker has one request under way, and who keeps a value copies it.
+// nextValue returns a unique value, so that no layer can deduplicate writes. The next call overwrites the buffer.
 func (w *worker) nextValue() []byte {
 	w.count++
 	if len(w.value) >= 8 {
@@ -145,7 +144,7 @@ func (r *run) execute() {
 	report(map[string]string{"kind": "measuring"})
 	begin, cpu := time.Now(), cpuSeconds()
 	until := after(r.job.Seconds)
-	// Filling ends by itself.
+	// A fill has no time limit.
 	if r.job.Mode == "fill" {
 		until = nil
 	}
@@ -159,7 +158,7 @@ func (r *run) execute() {
 		errors[code.(string)] = atomic.LoadInt64(count.(*int64))
 		return true
 	})
-	// What is still due in an open loop was not sent in time for this phase.
+	// Requests that are still queued are reported as errors.
 	if late := len(r.due); late > 0 {
 		errors["due, but not sent before the end"] = int64(late)
 	}
@@ -184,7 +183,7 @@ func cpuSeconds() float64 {
 	return float64(usage.Utime.Nano()+usage.Stime.Nano()) / 1e9
 }
 
-// modes are the shapes of load. Each returns once it is stopped and nothing is under way any more.
+// modes holds the shapes of load. Each returns once the run has stopped and no request is in flight.
 var modes = map[string]func(*run){"closed": closedLoop, "fill": fill, "open": openLoop, "outage": outageLoop}
 
 func (r *run) operation() operation {
@@ -195,7 +194,7 @@ func (r *run) operation() operation {
 	return op
 }
 
-// Callers that each wait for one answer before they ask again.
+// closedLoop runs clients that each wait for a response before they send the next request.
 func closedLoop(r *run) {
 	op := r.operation()
 	var callers sync.WaitGroup
@@ -249,7 +248,7 @@ func outageLoop(r *run) {
 	probes.Wait()
 }
 
-// Puts every key from firstKey on once.
+// fill puts each key once, starting at FirstKey.
 func fill(r *run) {
 	var callers sync.WaitGroup
 	for i := 0; i < r.job.Clients; i++ {
@@ -279,7 +278,7 @@ func fill(r *run) {
 	callers.Wait()
 }
 
-// Requests fall due at a fixed rate whatever becomes of the ones before; latency counts from when each was due.
+// openLoop sends requests at a fixed rate. Latency counts from the time a request was due.
 func openLoop(r *run) {
 	op := r.operation()
 	var callers sync.WaitGroup
