@@ -8,29 +8,26 @@ import type { Workload } from "./workloads/workload.js";
 
 export const HELP = `Usage: npm run bench -- [options]
 
-Puts the same loads on three nodes of raftkv and on three of each peer that is installed. All clusters are up on the same disk, and
-each workload goes from one to the next, round after round. Prints for each the medians and their ratio, and how far that of a round went.
-Peers that are not installed are skipped.
+Runs the same heavy loads on three nodes of raftkv and of each installed peer. All clusters run at once and take turns
+at each workload. Prints the medians of the rounds, their ratio, and the range of the rounds' ratios.
 
-  --peers LIST         of etcd, nats and echo, or none               etcd,nats,echo
-                       (echo: three bare processes without a log, what sockets and framing alone allow)
-  --before DIR         a built checkout of another commit, as a further side
-  --etcd-api           loads raftkv as etcd is loaded: by etcd's Go client, both over all their endpoints
-  --workloads LIST     names, or their beginnings, as put or put-64  all
-  --rounds N           of each workload; each side once a round      5
-  --seconds S          how long each workload is measured            5
-  --warmup S           and goes on before that, in the first round   10
-                       (more clients make larger messages and batches: other ways through the code, which are compiled then)
-  --warmup-fresh S     how long each fresh cluster takes puts first   40
-  --keys N             different keys                                100000
-  --connections LIST   at most; N for all sides, SIDE=N for one      2
-  --loaders N          processes that make raftkv's load             1
-  --nodes N            of each side                                  3
-  --open-rate N        puts a second of the open loop                half of etcd's best
-  --quick              1 round of short workloads: shows that all works, not how fast
-  --profile DIR        profiles of raftkv's nodes go there, with a summary of self time by function
-  --dir DIR            where the data goes, on the disk to measure   the system's temporary folder
-  --out DIR            for results.json and .html (or etcd-api.*)    bench/results
+  --peers LIST        etcd, nats, echo (bare sockets without a log), or none   etcd,nats,echo
+  --before DIR        a built checkout to compare with
+  --etcd-api          etcd's Go client loads raftkv and etcd, over all endpoints
+  --workloads LIST    names or prefixes, such as put or put-64                 all
+  --rounds N          rounds of each workload                                  5
+  --seconds S         the measured time of a round                             5
+  --warmup S          the warm-up before a workload's first round              10
+  --warmup-fresh S    the warm-up of a fresh cluster                           40
+  --keys N            distinct keys                                            100000
+  --connections LIST  the maximum: N for all sides, or SIDE=N for one          2
+  --loaders N         processes that generate raftkv's load                    1
+  --nodes N           nodes of each side                                       3
+  --open-rate N       puts a second of the open loop                           half of etcd's best
+  --quick             one short round, which only shows that everything works
+  --profile DIR       writes CPU profiles of raftkv's nodes there
+  --dir DIR           where the data goes; choose the disk to measure          the system's temporary folder
+  --out DIR           where results.json and .html go (or etcd-api.*)          bench/results
   --help
 
 Workloads: ${WORKLOADS.map(({ name }) => name).join(", ")}

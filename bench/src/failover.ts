@@ -18,18 +18,18 @@ import type { RunningSide, Side } from "./sides/side.js";
 
 const HELP = `Usage: npm run bench failover -- [options]
 
-Harms the leader of raftkv and of etcd, alternately and under load, again and again, and tells how long it took from then to the
-first acknowledged write, and the longest time that any client was without an answer.
+Signals the leaders of raftkv and etcd in turns, under load. Prints the time until the first acknowledged write, and
+the longest time that any client waited.
 
-  --times N        each harm, on each side                        20
-  --harms LIST     of kill (SIGKILL), stop (SIGSTOP), end (SIGTERM)  all
-  --peers LIST     etcd or none                                   etcd
-  --clients N      closed-loop clients, a connection each         16
-  --timeout-ms N   after which a client gives a put up            1000
-  --after S        seconds that are watched after the harm        6
-  --quick          2 times
-  --dir DIR        where the data goes                            the system's temporary folder
-  --out DIR        for failover.json                              bench/results
+  --times N       trials of each failure on each side             20
+  --harms LIST    kill (SIGKILL), stop (SIGSTOP), end (SIGTERM)   all
+  --peers LIST    etcd or none                                    etcd
+  --clients N     closed-loop clients, each with a connection     16
+  --timeout-ms N  the clients' timeout for a put                  1000
+  --after S       how long the load continues after the signal    6
+  --quick         two trials
+  --dir DIR       where the data goes                             the system's temporary folder
+  --out DIR       where failover.json goes                        bench/results
   --help
 `;
 

@@ -1,6 +1,4 @@
 // `npm run bench growth`: measures the effect of more keys, more nodes, restarts and long runs.
-import { mkdir, writeFile } from "node:fs/promises";
-import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { runCommand } from "./command.js";
 import { HELP, parseGrowthOptions } from "./growth-options.js";
@@ -8,13 +6,15 @@ import type { GrowthOptions } from "./growth-options.js";
 import { folderBytes, p99Of, putLoad } from "./growth-load.js";
 import type { Subject } from "./growth-load.js";
 import type { Job } from "./loader/protocol.js";
-import { currentCommit, describeThisMachine } from "./machine.js";
+import { describeThisRun } from "./machine.js";
 import { runLong } from "./long-run.js";
 import type { Measured } from "./measure.js";
 import { Progress } from "./progress.js";
+import { saveResults } from "./report/files.js";
 import { growthTables } from "./report/growth-tables.js";
 import type { GrowthPoint, GrowthResults, RestartPoint } from "./report/growth-tables.js";
 import { plainTable } from "./report/plain.js";
+import type { Origin } from "./report/results.js";
 import { installedSides, withFolder, withLoaders, withSide } from "./running.js";
 import { SIDES } from "./sides/index.js";
 import { waitFor } from "./sides/servers.js";
@@ -44,7 +44,7 @@ class Growth {
     this.#progress = new Progress(count + (minutes > 0 ? 1 : 0));
   }
 
-  async run(): Promise<Omit<GrowthResults, "at" | "commit" | "machine">> {
+  async run(): Promise<Omit<GrowthResults, keyof Origin>> {
     const { clients, minutes, parts } = this.#options;
     try {
       const keys = parts.includes("keys") ? await this.#each((side) => this.#growKeys(side)) : [];
@@ -205,15 +205,13 @@ async function main(args: readonly string[], signal: AbortSignal): Promise<numbe
     process.stdout.write(HELP);
     return 0;
   }
-  const machine = describeThisMachine();
+  const origin = describeThisRun();
   const sides = await installedSides([SIDES.raftkv, ...options.peers.map((name) => SIDES[name])]);
   const found = await withFolder(options.directory, (folder) =>
     new Growth(options, sides, folder, signal).run(),
   );
-  const results: GrowthResults = { at: new Date().toISOString(), commit: currentCommit(), machine, ...found };
-  await mkdir(options.outDirectory, { recursive: true });
-  const path = join(options.outDirectory, "growth.json");
-  await writeFile(path, `${JSON.stringify(results, null, 1)}\n`);
+  const results: GrowthResults = { ...origin, ...found };
+  const path = await saveResults(options.outDirectory, "growth", results);
   for (const table of growthTables(results)) process.stdout.write(plainTable(table));
   process.stdout.write(`\n${path} has all of it.\n`);
   return 0;

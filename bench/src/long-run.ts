@@ -6,6 +6,7 @@ import { ownBytes } from "./meters/processes.js";
 import { watchStolen } from "./meters/stolen.js";
 import type { Progress } from "./progress.js";
 import type { GrowthResults, LongSample } from "./report/growth-tables.js";
+import { addressesOf } from "./running.js";
 
 const SHARE = 0.7;
 const SLICE_SECONDS = 10;
@@ -87,7 +88,7 @@ class Compactor {
   }
 
   static async connect({ running }: Subject): Promise<Compactor> {
-    const endpoints = [...running.pids().keys()].map((name) => running.address(name));
+    const endpoints = addressesOf(running);
     return new Compactor(await connect({ endpoints }));
   }
 

@@ -11,7 +11,7 @@ export function describeThisRun(): Origin {
   return { at: new Date().toISOString(), commit: currentCommit(), machine: describeThisMachine() };
 }
 
-export function describeThisMachine(): Machine {
+function describeThisMachine(): Machine {
   return {
     cpu: cpus()[0]?.model.trim() ?? "unknown",
     cores: cpus().length,
@@ -23,7 +23,7 @@ export function describeThisMachine(): Machine {
 }
 
 /** Describes the working tree's commit, or returns "unknown" outside a git clone. */
-export function currentCommit(): string {
+function currentCommit(): string {
   try {
     return execFileSync("git", ["describe", "--always", "--dirty"], {
       encoding: "utf8",

@@ -5,6 +5,7 @@ import { JOB_DEFAULTS } from "../loader/protocol.js";
 import type { Measured } from "../measure.js";
 import { millis, rate } from "../report/format.js";
 import { median } from "../report/summary.js";
+import { addressesOf } from "../running.js";
 import { raftkv } from "../sides/raftkv.js";
 import { runParts } from "./command.js";
 import type { Part } from "./command.js";
@@ -87,9 +88,7 @@ const expiry: Part = {
 };
 
 async function keysLeft({ running }: Cluster): Promise<number> {
-  const client = await connect({
-    endpoints: [...running.pids().keys()].map((name) => running.address(name)),
-  });
+  const client = await connect({ endpoints: addressesOf(running) });
   try {
     return await client.count({ start: keyOf(FIRST_EXPIRING), end: "bench0" }, { timeoutMs: 60_000 });
   } finally {

@@ -5,6 +5,7 @@ import type { Job } from "../loader/protocol.js";
 import { ownBytes } from "../meters/processes.js";
 import { mebibytes, rate } from "../report/format.js";
 import type { Table } from "../report/tables.js";
+import { addressesOf } from "../running.js";
 import { raftkv } from "../sides/raftkv.js";
 import type { Part } from "./command.js";
 import type { Cluster, Turns } from "./turns.js";
@@ -93,9 +94,7 @@ export const trimmedRoom: Part = {
       const records = Math.min(turns.options.count, TRIM_RECORDS_MAX);
       await fill(turns, cluster, BATCHES, records);
       await look(`${rate(records)} records`);
-      const client = await connect({
-        endpoints: [...running.pids().keys()].map((name) => running.address(name)),
-      });
+      const client = await connect({ endpoints: addressesOf(running) });
       try {
         await client.stream("stream0").trim(records);
         const chunks = () => client.getRange({ prefix: "stream0\0" }, { keysOnly: true, limit: 1 });

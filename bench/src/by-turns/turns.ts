@@ -7,7 +7,7 @@ import type { Progress } from "../progress.js";
 import { millis, rate, times } from "../report/format.js";
 import { median, percentile } from "../report/summary.js";
 import type { Table } from "../report/tables.js";
-import { withFolder, withLoaders } from "../running.js";
+import { inTurns, withFolder, withLoaders } from "../running.js";
 import type { RunningSide, Side } from "../sides/side.js";
 import type { TurnOptions } from "./command.js";
 
@@ -74,9 +74,7 @@ export class Turns {
     for (const { cluster, job } of this.options.warmupSeconds > 0 ? lines : [])
       await this.measure(cluster, { ...job, seconds: this.options.warmupSeconds });
     for (let round = 0; round < this.options.rounds; round += 1) {
-      // The order rotates, so that no load always inherits the leftover disk and CPU work of the same load.
-      const first = round % lines.length;
-      for (const line of [...lines.slice(first), ...lines.slice(0, first)])
+      for (const line of inTurns(lines, round))
         found
           .get(line)
           ?.push(await this.measure(line.cluster, { warmupSeconds: AGAIN_SECONDS, ...line.job }));

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { UsageError } from "../options.js";
+import { UsageError, integer, number } from "../options.js";
 
 export const HELP = `Usage: npm run bench checker -- [options]
 
@@ -56,25 +56,13 @@ export function parseOptions(args: readonly string[]): CheckerBenchOptions | nul
   }
   if (values.help ?? false) return null;
   return {
-    operations: whole("operations", values.operations ?? "100000", 1, 100_000_000),
-    processes: whole("processes", values.processes ?? "10", 1, 100_000),
-    keys: whole("keys", values.keys ?? "100", 1, 10_000_000),
+    operations: integer("operations", values.operations ?? "100000", 1, 100_000_000),
+    processes: integer("processes", values.processes ?? "10", 1, 100_000),
+    keys: integer("keys", values.keys ?? "100", 1, 10_000_000),
     cas: number("cas", values.cas ?? "0.2", 0, 1),
     unknown: number("unknown", values.unknown ?? "0.05", 0, 1),
-    values: whole("values", values.values ?? "5", 0, 1_000_000_000),
-    seed: whole("seed", values.seed ?? String(Math.floor(Math.random() * SEED_MAX)), 0, SEED_MAX),
+    values: integer("values", values.values ?? "5", 0, 1_000_000_000),
+    seed: integer("seed", values.seed ?? String(Math.floor(Math.random() * SEED_MAX)), 0, SEED_MAX),
     jsonFile: values.json ?? null,
   };
-}
-
-function number(name: string, value: string, min: number, max: number): number {
-  const parsed = Number(value);
-  if (value.trim() !== "" && parsed >= min && parsed <= max) return parsed;
-  throw new UsageError(`--${name} ${value}: a number from ${min} to ${max} is wanted`);
-}
-
-function whole(name: string, value: string, min: number, max: number): number {
-  const parsed = number(name, value, min, max);
-  if (Number.isInteger(parsed)) return parsed;
-  throw new UsageError(`--${name} ${value}: a whole number is wanted`);
 }

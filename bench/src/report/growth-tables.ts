@@ -1,6 +1,6 @@
 import type { SideName } from "../sides/side.js";
 import { mebibytes, millis, rate } from "./format.js";
-import type { Machine } from "./results.js";
+import type { Origin } from "./results.js";
 import { median } from "./summary.js";
 import type { Table } from "./tables.js";
 
@@ -44,10 +44,7 @@ export interface LongSample {
 }
 
 /** The contents of `growth.json`. */
-export interface GrowthResults {
-  readonly at: string;
-  readonly commit: string;
-  readonly machine: Machine;
+export interface GrowthResults extends Origin {
   readonly clients: number;
   readonly keys: readonly GrowthPoint[];
   readonly nodes: readonly GrowthPoint[];

@@ -3,6 +3,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { LoaderCommand } from "../loader/process.js";
+import { addressesOf } from "../running.js";
 import { raftkv } from "./raftkv.js";
 import type { Side } from "./side.js";
 
@@ -25,10 +26,7 @@ export const withLogins: Side = {
     try {
       const password = randomBytes(12).toString("hex");
       await writeFile(file, password, { mode: 0o600 });
-      await enableAuth(
-        [...running.pids().keys()].map((name) => running.address(name)),
-        password,
-      );
+      await enableAuth(addressesOf(running), password);
     } catch (error) {
       await running.stop();
       throw error;

@@ -1,7 +1,7 @@
 import { tmpdir } from "node:os";
 import { parseArgs } from "node:util";
 import type { StoreOptions } from "@raftkv/store";
-import { UsageError } from "../options.js";
+import { UsageError, integer } from "../options.js";
 
 export const HELP = `Usage: npm run bench store -- [options]
 
@@ -86,10 +86,4 @@ function settings(pairs: readonly string[]): Partial<StoreOptions> {
     set[name] = integer(`set ${name}`, value, 0, 2 ** 40);
   }
   return set;
-}
-
-function integer(name: string, value: string, min: number, max: number): number {
-  const parsed = Number(value);
-  if (value.trim() !== "" && Number.isInteger(parsed) && parsed >= min && parsed <= max) return parsed;
-  throw new UsageError(`--${name} ${value}: a whole number from ${min} to ${max} is wanted`);
 }

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { UsageError } from "../options.js";
+import { UsageError, integer, number } from "../options.js";
 
 export const HELP = `Usage: npm run bench wal -- [options]
 
@@ -49,10 +49,8 @@ export function parseOptions(args: readonly string[]): WalBenchOptions | null {
     throw new UsageError((error as Error).message);
   }
   if (values.help ?? false) return null;
-  const replayEntries = number("replay-entries", values["replay-entries"] ?? "1000000", 0, 100_000_000);
-  if (!Number.isInteger(replayEntries)) throw new UsageError("--replay-entries: a whole number is wanted");
-  const rounds = number("rounds", values.rounds ?? "100", 1, 1_000);
-  if (!Number.isInteger(rounds)) throw new UsageError("--rounds: a whole number is wanted");
+  const replayEntries = integer("replay-entries", values["replay-entries"] ?? "1000000", 0, 100_000_000);
+  const rounds = integer("rounds", values.rounds ?? "100", 1, 1_000);
   return {
     segments: values.segments ?? false,
     rounds,
@@ -62,10 +60,4 @@ export function parseOptions(args: readonly string[]): WalBenchOptions | null {
     dir: values.dir ?? null,
     jsonFile: values.json ?? null,
   };
-}
-
-function number(name: string, value: string, min: number, max: number): number {
-  const parsed = Number(value);
-  if (value.trim() !== "" && parsed >= min && parsed <= max) return parsed;
-  throw new UsageError(`--${name} ${value}: a number from ${min} to ${max} is wanted`);
 }
