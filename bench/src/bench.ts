@@ -247,6 +247,8 @@ async function tell(
   results: Results,
   { etcdApi, outDirectory, profileDirectory }: BenchOptions,
 ): Promise<void> {
+  const name = etcdApi ? "etcd-api" : "results";
+  const json = await saveResults(outDirectory, name, results);
   process.stdout.write(`\n${describeMachine(results)}\n`);
   for (const table of [speedTable, latencyTable, memoryTable, costTable])
     process.stdout.write(plainTable(table(results)));
@@ -254,8 +256,6 @@ async function tell(
     if (unsynced !== null)
       process.stdout.write(`${title}: acknowledges before anything is synced; ${unsynced}\n`);
   }
-  const name = etcdApi ? "etcd-api" : "results";
-  const json = await saveResults(outDirectory, name, results);
   const html = join(outDirectory, `${name}.html`);
   await writeFile(html, htmlReport(results));
   process.stdout.write(`\n${json} has the figures, ${html} the curves.\n`);

@@ -32,9 +32,10 @@ async function main(args: readonly string[], signal: AbortSignal): Promise<numbe
     return 0;
   }
   const results = await new LightBench(options, await contestantsOf(options), signal).run();
+  const path = await saveResults(options.outDirectory, "light", results);
   process.stdout.write(plainTable(lightTable(results)));
   for (const failure of results.failures) process.stdout.write(`FAILED: ${failure}\n`);
-  process.stdout.write(`\n${await saveResults(options.outDirectory, "light", results)} has every sample.\n`);
+  process.stdout.write(`\n${path} has every sample.\n`);
   return results.failures.length === 0 ? 0 : EXIT_FAILED;
 }
 
