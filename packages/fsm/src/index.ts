@@ -58,7 +58,7 @@ export type { CommandLimits } from "./command/validate-command.js";
 export { ByteReader } from "./bytes/byte-reader.js";
 export { ByteWriter } from "./bytes/byte-writer.js";
 export { readResult, writeResult } from "./command/result-codec.js";
-export { needsUser } from "./auth/judge-entry.js";
+export { needsUser } from "./auth/authorize-entry.js";
 export { NOT_ROOT, NO_LOGIN } from "./auth/rights.js";
 export type { Rights } from "./auth/rights.js";
 export { MEMBER_USER, ROOT } from "./auth/users.js";

@@ -1,5 +1,5 @@
 import type { Txn } from "@raftkv/protocol/model";
-import { judgeEntry, ownerOf, withheld, withoutForbidden } from "./auth/judge-entry.js";
+import { authorizeEntry, ownerOf, withheld, withoutForbidden } from "./auth/authorize-entry.js";
 import type { UsersView } from "./auth/users.js";
 import type { Catalog } from "./state/catalog.js";
 import type { Command } from "./command/command.js";
@@ -209,7 +209,7 @@ export class StateMachine {
         const reader = this.#reader;
         reader.open(entry.source, entry.bodyFrom, entry.end);
         let command = reader.kind === "put" ? null : reader.command();
-        let denial = this.#state.users.enabled ? judgeEntry(reader, command, this.#state) : null;
+        let denial = this.#state.users.enabled ? authorizeEntry(reader, command, this.#state) : null;
         if (denial?.kind === "leases") {
           await this.#store.applyMutationsRaft(batch);
           const forbidden = await this.#state.leaseGuard.forbidden(denial.leases, denial.rights, this.#store);
@@ -230,9 +230,7 @@ export class StateMachine {
           await this.#store.writeAhead(batch, decision.changes);
         }
         const result =
-          denial === null
-            ? this.#carryOut(batch, entry, command, decision)
-            : this.#deny(batch, entry, denial);
+          denial === null ? this.#execute(batch, entry, command, decision) : this.#deny(batch, entry, denial);
         results.push(result);
         answerBytes += resultBytes(result);
         if (answerBytes >= answerBytesMax) break;
@@ -253,7 +251,7 @@ export class StateMachine {
     if (reader.session === 0) return true;
     const session = sessions.find(reader.session);
     if (session === null || sessions.answerTo(session, reader, settings) !== null) return false;
-    return sessions.refusalBehind(session, reader) === null;
+    return sessions.predecessorRefusal(session, reader) === null;
   }
 
   #logTimeAfter({ stampMs }: { readonly stampMs: number }): number {
@@ -269,7 +267,7 @@ export class StateMachine {
   }
 
   /** Changes the keys, the small state and the applied index synchronously, so a checkpoint sees all or none. */
-  #carryOut(
+  #execute(
     batch: MutationBatch,
     entry: CommittedEntry,
     command: Command | null,
@@ -284,10 +282,10 @@ export class StateMachine {
     const session = sessions.find(reader.session);
     if (reader.user !== 0 && session?.owner === 0) session.owner = ownerOf(reader, state);
     const answer = sessions.answerTo(session, reader, settings);
-    if (session !== null) sessions.heard(session, reader.answeredBelow, state.logTimeMs);
+    if (session !== null) sessions.touch(session, reader.answeredBelow, state.logTimeMs);
     if (answer !== null) return answer;
     const result =
-      (session === null ? null : sessions.refusalBehind(session, reader)) ??
+      (session === null ? null : sessions.predecessorRefusal(session, reader)) ??
       this.#evaluate(batch, entry.index, command, decision);
     if (session !== null) sessions.record(session, reader.number, result, batch.revision, settings);
     return result;
@@ -308,7 +306,7 @@ export class StateMachine {
     const answer = sessions.answerTo(session, reader, settings);
     if (session === null) return answer ?? denial;
     if (session.owner === 0) session.owner = ownerOf(reader, state);
-    sessions.heard(session, reader.answeredBelow, state.logTimeMs);
+    sessions.touch(session, reader.answeredBelow, state.logTimeMs);
     if (answer !== null)
       return session.results.has(reader.number) ? withheld(answer, denial, batch.revision) : answer;
     sessions.record(session, reader.number, denial, batch.revision, settings);
@@ -322,12 +320,12 @@ export class StateMachine {
     decision: Decision | null,
   ): CommandResult {
     const state = this.#state;
-    if (command !== null) state.calendar.carryingOut(command);
+    if (command !== null) state.calendar.noteCommand(command);
     if (decision !== null) return decision.conclude();
-    if (command?.kind === "hashCheck") this.#tellHashPoint(index, batch.revision, null);
+    if (command?.kind === "hashCheck") this.#reportHashPoint(index, batch.revision, null);
     // The start key is copied, because hashing outlives the entry's buffer.
     if (command?.kind === "hashPart")
-      this.#tellHashPoint(index, batch.revision, Uint8Array.from(command.start));
+      this.#reportHashPoint(index, batch.revision, Uint8Array.from(command.start));
     if (command !== null) {
       const { compactionFloor } = this.#store;
       const result = evaluate(command, {
@@ -352,11 +350,11 @@ export class StateMachine {
     }
     const put = readPut(reader, flags);
     reader.end();
-    state.calendar.carryingOut(put);
+    state.calendar.noteCommand(put);
     return evaluatePut(put, batch, state);
   }
 
-  #tellHashPoint(index: number, revision: number, start: Uint8Array | null): void {
+  #reportHashPoint(index: number, revision: number, start: Uint8Array | null): void {
     const { compactionFloor: floor } = this.#store;
     const state = (): SmallStateSlices => this.#state.encode(this.#sliceBytes);
     this.onHashCheck?.({ index, revision, floor, start, state });

@@ -5,10 +5,10 @@ import { DueQueue } from "../dist/state/due-queue.js";
 interface Item {
   readonly id: number;
   dueMs: number;
-  gone: boolean;
+  removed: boolean;
 }
 
-const item = (id: number, dueMs: number): Item => ({ id, dueMs, gone: false });
+const item = (id: number, dueMs: number): Item => ({ id, dueMs, removed: false });
 const ids = (items: readonly Item[]): number[] => items.map(({ id }) => id);
 
 describe("What falls due", () => {
@@ -31,15 +31,15 @@ describe("What falls due", () => {
     const queue = new DueQueue<Item>();
     const stays = item(1, 5_000_000);
     queue.add(stays);
-    let placesMax = 0;
+    let heapSizeMax = 0;
     for (let id = 2; id < 10_000; id++) {
       const goes = item(id, 1_000_000 + id);
       queue.add(goes);
       queue.remove(goes);
       queue.remove(goes);
-      placesMax = Math.max(placesMax, queue.places);
+      heapSizeMax = Math.max(heapSizeMax, queue.heapSize);
     }
-    expect(placesMax).to.be.at.most(66);
+    expect(heapSizeMax).to.be.at.most(66);
     expect(queue.first()).to.equal(stays);
   });
 
@@ -50,8 +50,10 @@ describe("What falls due", () => {
       const items = Array.from({ length: 300 }, (_, id) => item(id, (id * 37) % 101));
       for (const one of items) queue.add(one);
       for (const one of items) if (one.id % every !== 0) queue.remove(one);
-      expect(queue.places).to.be.below(items.length);
-      const left = items.filter(({ gone }) => !gone).toSorted((a, b) => a.dueMs - b.dueMs || a.id - b.id);
+      expect(queue.heapSize).to.be.below(items.length);
+      const left = items
+        .filter(({ removed }) => !removed)
+        .toSorted((a, b) => a.dueMs - b.dueMs || a.id - b.id);
       expect(ids(queue.due(100, 1_000)), `one of ${every} stays`).to.deep.equal(ids(left));
     }
   });

@@ -222,7 +222,7 @@ describe("The small state of the machine (F3)", () => {
     state.sessions.open(5, 10_000, 0);
     const session = state.sessions.find(5);
     if (session === null) throw new Error("it was opened");
-    state.sessions.heard(session, 3, 2_000);
+    state.sessions.touch(session, 3, 2_000);
     state.sessions.record(session, 4, { kind: "put", revision: 9, previous: null }, 9, state.settings);
     expect(Buffer.from(pieces(state).get("sessions") ?? []).toString("hex")).to.equal(
       "020105904ee05d030101010900",
@@ -280,7 +280,7 @@ function apply(state: MachineState, kind: string, id: number, next: number): voi
     case "open":
       return state.sessions.open(next, 70, next);
     case "heard":
-      return session === null ? undefined : state.sessions.heard(session, next - 200, next);
+      return session === null ? undefined : state.sessions.touch(session, next - 200, next);
     case "record": {
       if (session === null) return undefined;
       const result: CommandResult = { kind: "put", revision: next, previous: null };

@@ -9,7 +9,7 @@ import type { MachineState } from "../state/machine-state.js";
 import type { CommandResult, Refused } from "../command/result.js";
 import { StagedAppends } from "../stream/append.js";
 import { streamRange } from "../stream/chunk.js";
-import { streamsKeyAmong } from "../stream/reserved-keys.js";
+import { refuseStreamKeys } from "../stream/reserved-keys.js";
 import { decideTxn } from "./txn.js";
 
 /**
@@ -74,7 +74,7 @@ function decideDelete(command: DeleteCommand, { batch, state }: DecisionContext,
   const previous = command.wantPrevious ? entries.toArray() : [];
   let reserved: Refused | null = null;
   function* changes(): Generator<void, void, void> {
-    reserved = yield* streamsKeyAmong(entries.keys(), state);
+    reserved = yield* refuseStreamKeys(entries.keys(), state);
     if (reserved === null) yield* deletions(batch, entries.keys());
   }
   return {

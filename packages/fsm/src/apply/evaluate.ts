@@ -15,7 +15,7 @@ import type { Alarm } from "../state/alarms.js";
 import { HANDLES_FROM, SPARE_LEASES_FROM, dueMark, isDueMark } from "../state/lease-numbers.js";
 import { evaluateAppend } from "../stream/append.js";
 import { streamRange } from "../stream/chunk.js";
-import { streamsKey } from "../stream/reserved-keys.js";
+import { refuseStreamKey } from "../stream/reserved-keys.js";
 import { resolveIncrement, resolvePut } from "./key-writes.js";
 import { evaluateTxn } from "./txn.js";
 
@@ -152,7 +152,7 @@ function expireKeys(keys: readonly Uint8Array[], { batch, state }: EntryContext)
 function evaluateDelete({ range, wantPrevious }: TxnDelete, { batch, state }: EntryContext): CommandResult {
   const wrong = routeOf(range, state);
   if (wrong !== null) return wrong;
-  const reserved = streamsKey(range.start, state);
+  const reserved = refuseStreamKey(range.start, state);
   if (reserved !== null && batch.peek(range.start) !== null) return reserved;
   const before = wantPrevious ? batch.get(range.start) : null;
   const deleted = batch.delete(range.start) ? 1 : 0;
@@ -184,8 +184,8 @@ function grantLease(
 
 function setAlarm({ member, type }: Alarm, raise: boolean, state: MachineState): CommandResult {
   const others = state.alarms.filter((alarm) => alarm.member !== member || alarm.type !== type);
-  const stands = others.length < state.alarms.length;
-  if (stands === raise) return { kind: "alarm", changed: false };
+  const isRaised = others.length < state.alarms.length;
+  if (isRaised === raise) return { kind: "alarm", changed: false };
   if (raise && others.length >= ALARMS_MAX) return refused("TOO_LARGE", { alarmsMax: ALARMS_MAX });
   state.alarms = raise ? [...others, { member, type }] : others;
   return { kind: "alarm", changed: true };

@@ -2,7 +2,7 @@
 import type { TxnIncrement, TxnPut } from "@raftkv/protocol/model";
 import { dueMark } from "../state/lease-numbers.js";
 import type { MachineState } from "../state/machine-state.js";
-import { chunkShaped, streamsKey } from "../stream/reserved-keys.js";
+import { refuseChunkLikeKey, refuseStreamKey } from "../stream/reserved-keys.js";
 import { refused } from "../command/result.js";
 import type { Refused } from "../command/result.js";
 import type { KeysBefore } from "./txn-view.js";
@@ -20,7 +20,8 @@ export interface WriteContext {
 /** Returns the put with the key's final value and lease number. */
 export function resolvePut(put: TxnPut, { keys, state, logTimeMs }: WriteContext): TxnPut | Refused {
   const { key, extra, wantPrevious } = put;
-  const reserved = streamsKey(key, state) ?? (extra?.anyKey === true ? null : chunkShaped(key, keys, state));
+  const reserved =
+    refuseStreamKey(key, state) ?? (extra?.anyKey === true ? null : refuseChunkLikeKey(key, keys, state));
   if (reserved !== null) return reserved;
   state.streams.vacated.writing(key);
   let { value, lease } = put;
@@ -42,7 +43,7 @@ export function resolveIncrement(
   { key, by, ttlMs }: TxnIncrement,
   { keys, state, logTimeMs }: WriteContext,
 ): { readonly put: TxnPut; readonly sum: number } | Refused {
-  const reserved = streamsKey(key, state) ?? chunkShaped(key, keys, state);
+  const reserved = refuseStreamKey(key, state) ?? refuseChunkLikeKey(key, keys, state);
   if (reserved !== null) return reserved;
   state.streams.vacated.writing(key);
   const before = keys.get(key);

@@ -129,7 +129,7 @@ function keysMaxOf({ isLarge }: DeleteCommand, { settings }: MachineState): numb
 }
 
 /** The keys at the revision against which the command runs. */
-type Present = Pick<HeldRevision, "revision" | "range"> & { readonly isForEntry: boolean };
+type CurrentKeys = Pick<HeldRevision, "revision" | "range"> & { readonly isForEntry: boolean };
 
 class Loader implements Loaded {
   readonly branches = new Map<Txn, boolean>();
@@ -142,7 +142,7 @@ class Loader implements Loaded {
   refusal: Refused | null = null;
   readonly #store: Store;
   readonly #state: MachineState;
-  readonly #present: Present;
+  readonly #current: CurrentKeys;
   /** The ranges written by the operations loaded so far. */
   readonly #written: KeyRange[] = [];
   readonly #appendedTo = new Set<string>();
@@ -155,10 +155,10 @@ class Loader implements Loaded {
   /** The size of the results of all other gets so far. */
   #answerBytes = 0;
 
-  constructor(store: Store, state: MachineState, present: Present) {
+  constructor(store: Store, state: MachineState, current: CurrentKeys) {
     this.#store = store;
     this.#state = state;
-    this.#present = present;
+    this.#current = current;
     const { logFormat, rangeDeleteKeysMax } = state.settings;
     this.#skips = { left: logFormat < SKIPS_FORMAT ? Infinity : rangeDeleteKeysMax };
   }
@@ -238,7 +238,7 @@ class Loader implements Loaded {
     let { range } = compare;
     for (;;) {
       const limits = { limit: COMPARE_PAGE_KEYS, maxBytes: COMPARE_PAGE_BYTES };
-      const page = await this.#present.range({ range, keysOnly, ...limits });
+      const page = await this.#current.range({ range, keysOnly, ...limits });
       for (const entry of page.entries) if (!compareHolds(compare, entry)) return false;
       this.#compared += page.entries.length;
       const last = page.entries.at(-1);
@@ -254,7 +254,7 @@ class Loader implements Loaded {
 
   async #operations(txn: Txn): Promise<void> {
     for (const op of this.branches.get(txn) === true ? txn.then : txn.else) {
-      if (this.#isTooMuch || this.refusal !== null) return;
+      if (this.#isOverLimit || this.refusal !== null) return;
       if (op.kind === "put" || op.kind === "increment") this.#written.push(rangeOfKey(op.key));
       else if (op.kind === "txn") await this.#operations(op);
       else if (op.kind === "append") await this.#append(op);
@@ -265,7 +265,7 @@ class Loader implements Loaded {
   }
 
   /** Once a limit is exceeded the transaction will be refused, so later operations need not be loaded (C7). */
-  get #isTooMuch(): boolean {
+  get #isOverLimit(): boolean {
     const { rangeDeleteKeysMax, answerBytesMax } = this.#state.settings;
     return this.#keys > rangeDeleteKeysMax || this.#answerBytes > answerBytesMax;
   }
@@ -280,18 +280,18 @@ class Loader implements Loaded {
       const found = await this.#store.rangeForEntry({ range: op.range, keysOnly: true, limit }, needsValues);
       this.#keys += found.entries.length;
       this.keys.set(op, found);
-    } else await this.#get(op, this.#present);
+    } else await this.#get(op, this.#current);
   }
 
   /** The compaction floor and the revision are replicated, so every replica refuses the same reads (F1). */
   async #past(op: TxnGet, revision: number): Promise<void> {
     const floor = this.#store.compactionFloor;
-    if (revision > this.#present.revision)
-      this.refusal = refused("FUTURE_REVISION", { revision: this.#present.revision });
+    if (revision > this.#current.revision)
+      this.refusal = refused("FUTURE_REVISION", { revision: this.#current.revision });
     else if (revision < floor) this.refusal = refused("COMPACTED", { floor });
     else {
       const held = this.#store.hold(revision);
-      const { isForEntry } = this.#present;
+      const { isForEntry } = this.#current;
       await this.#get(op, { range: (query) => held.range({ ...query, isForEntry }) }).finally(() =>
         held.release(),
       );

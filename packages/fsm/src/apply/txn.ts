@@ -26,7 +26,7 @@ import type { CommandResult, OpResult, Refused, TxnOutcome } from "../command/re
 import { entryBytes } from "../command/result-codec.js";
 import { StagedAppends } from "../stream/append.js";
 import { streamRange } from "../stream/chunk.js";
-import { streamsKey, streamsKeyAmong } from "../stream/reserved-keys.js";
+import { refuseStreamKey, refuseStreamKeys } from "../stream/reserved-keys.js";
 import { resolveIncrement, resolvePut } from "./key-writes.js";
 import type { WriteContext } from "./key-writes.js";
 import { matches, sortEntries } from "./selection.js";
@@ -38,7 +38,7 @@ import { NO_VALUE, TxnView } from "./txn-view.js";
  */
 export function evaluateTxn(txn: Txn, { batch, state }: EntryContext): CommandResult {
   const plan = new TxnPlan(new TxnView(batch), state, state.logTimeMs, null);
-  const outcome = atOnce(plan.workOut(txn));
+  const outcome = runToEnd(plan.run(txn));
   if ("kind" in outcome) return outcome;
   plan.view.commit(batch);
   plan.commitAppends();
@@ -50,7 +50,7 @@ export function decideTxn(txn: Txn, { batch, state, logTimeMs }: DecisionContext
   const plan = new TxnPlan(new TxnView(batch), state, logTimeMs, loaded);
   let outcome: TxnOutcome | Refused | null = null;
   function* changes(): Generator<void, void, void> {
-    outcome = yield* plan.workOut(txn);
+    outcome = yield* plan.run(txn);
     if (!("kind" in outcome)) yield* plan.view.changes(batch);
   }
   const conclude = (): CommandResult => {
@@ -70,14 +70,14 @@ export async function readTxn(
   state: MachineState,
 ): Promise<CommandResult> {
   const loaded = await loadReads(txn, keys, store, state);
-  const outcome = atOnce(new TxnPlan(new TxnView(keys), state, state.logTimeMs, loaded).workOut(txn));
+  const outcome = runToEnd(new TxnPlan(new TxnView(keys), state, state.logTimeMs, loaded).run(txn));
   return "kind" in outcome ? outcome : { kind: "txn", revision: keys.revision, ...outcome };
 }
 
 /** A computation that yields regularly while it scans many keys. */
 type Steps<Result> = Generator<void, Result, void>;
 
-function atOnce<Result>(steps: Steps<Result>): Result {
+function runToEnd<Result>(steps: Steps<Result>): Result {
   for (;;) {
     const step = steps.next();
     if (step.done === true) return step.value;
@@ -118,11 +118,11 @@ class TxnPlan {
     this.#context = { keys: view, state, logTimeMs };
   }
 
-  *workOut(txn: Txn): Steps<TxnOutcome | Refused> {
+  *run(txn: Txn): Steps<TxnOutcome | Refused> {
     const state = this.#state;
     const early = (state.ownsAllKeys ? null : wrongRouteOf(txn, state)) ?? this.#loaded?.refusal ?? null;
     if (early !== null) return early;
-    const outcome = yield* this.#carryOut(txn);
+    const outcome = yield* this.#execute(txn);
     return this.refusal ?? this.#keyOfNewStream() ?? tooManyKeysOfLease(this.view, state) ?? outcome;
   }
 
@@ -130,22 +130,23 @@ class TxnPlan {
     this.#appends?.commit();
   }
 
-  #carryOut(txn: Txn): Steps<TxnOutcome> {
+  #execute(txn: Txn): Steps<TxnOutcome> {
     if (this.#loaded !== null) return this.#outcome(txn, this.#loaded.branches);
     const branches = new Map<Txn, boolean>();
-    this.#judge(txn, branches);
+    this.#chooseBranches(txn, branches);
     return this.#outcome(txn, branches);
   }
 
   /** Evaluates single-key compares before anything is written. For transactions with ranges, `load` does this. */
-  #judge(txn: Txn, branches: Map<Txn, boolean>): void {
+  #chooseBranches(txn: Txn, branches: Map<Txn, boolean>): void {
     const { view } = this;
     const succeeded = txn.compares.every((compare: Compare) => {
       const { start } = compare.range;
       return compareHolds(compare, compare.target === "value" ? view.get(start) : view.peek(start));
     });
     branches.set(txn, succeeded);
-    for (const op of succeeded ? txn.then : txn.else) if (op.kind === "txn") this.#judge(op, branches);
+    for (const op of succeeded ? txn.then : txn.else)
+      if (op.kind === "txn") this.#chooseBranches(op, branches);
   }
 
   *#outcome(txn: Txn, branches: ReadonlyMap<Txn, boolean>): Steps<TxnOutcome> {
@@ -210,9 +211,9 @@ class TxnPlan {
     const { range, wantPrevious } = op;
     const found = this.#loaded?.keys.get(op);
     if (found !== undefined) {
-      this.#lookAt(found);
+      this.#countScanned(found);
       if (!wantPrevious && this.#loaded?.stale.has(op) === false) {
-        this.refusal ??= yield* streamsKeyAmong(found.entries.keys(), this.#state);
+        this.refusal ??= yield* refuseStreamKeys(found.entries.keys(), this.#state);
         this.view.empty(range, found.entries);
         return { kind: "delete", deleted: found.entries.length, previous: [] };
       }
@@ -225,7 +226,7 @@ class TxnPlan {
       if (found !== undefined) yield;
       const entry = wantPrevious ? this.view.get(key) : this.view.peek(key);
       if (entry === null) continue;
-      this.refusal ??= streamsKey(key, this.#state);
+      this.refusal ??= refuseStreamKey(key, this.#state);
       if (this.#appends !== null) this.#touched.push(key);
       deleted += 1;
       if (wantPrevious) {
@@ -249,7 +250,7 @@ class TxnPlan {
       return { kind: "get", entries, more, count };
     }
     const found = this.#loaded?.keys.get(op);
-    if (found !== undefined) this.#lookAt(found);
+    if (found !== undefined) this.#countScanned(found);
     const keys = found === undefined ? [range.start] : yield* this.view.keys(range, found.entries.keys());
     if (op.extra !== undefined) return yield* this.#getSorted(op, op.extra, keys);
     if (op.order === "descending") keys.reverse();
@@ -263,7 +264,7 @@ class TxnPlan {
       count += 1;
       if (op.countOnly) continue;
       if (limit !== 0 && entries.length === limit) return { kind: "get", entries, more: true, count: null };
-      entries.push(this.#show(entry, keysOnly));
+      entries.push(this.#toResponse(entry, keysOnly));
       if (this.refusal !== null) break;
     }
     return { kind: "get", entries, more: false, count };
@@ -288,7 +289,7 @@ class TxnPlan {
     const entries: KeyValue[] = [];
     for (const entry of sortEntries(matching, op, sortBy)) {
       if (this.refusal !== null || (op.limit !== 0 && entries.length === op.limit)) break;
-      entries.push(this.#show(entry, op.keysOnly));
+      entries.push(this.#toResponse(entry, op.keysOnly));
       yield;
     }
     const more = entries.length < matching.length;
@@ -297,14 +298,14 @@ class TxnPlan {
   }
 
   /** Returns the entry as it appears in the response, and counts its size. */
-  #show(entry: KeyValue, keysOnly: boolean): KeyValue {
+  #toResponse(entry: KeyValue, keysOnly: boolean): KeyValue {
     const valued = keysOnly ? null : this.view.get(entry.key);
     const shown = valued ?? { ...entry, key: Uint8Array.from(entry.key), value: NO_VALUE };
     this.#answer([shown]);
     return shown;
   }
 
-  #lookAt({ entries }: FoundKeys): void {
+  #countScanned({ entries }: FoundKeys): void {
     const { rangeDeleteKeysMax } = this.#state.settings;
     this.#keys += entries.length;
     if (this.#keys > rangeDeleteKeysMax) this.refusal ??= refused("TOO_LARGE", { rangeDeleteKeysMax });

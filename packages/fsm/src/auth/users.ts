@@ -95,7 +95,7 @@ export class Users {
   }
 
   change(change: UsersChange): Refused | null {
-    const outcome = this.#carryOut(change);
+    const outcome = this.#execute(change);
     if (outcome !== true) return outcome === false ? null : outcome;
     if (change.kind !== "enable") this.revision += 1;
     this.#changed();
@@ -161,7 +161,7 @@ export class Users {
   }
 
   /** Returns true if the state changed, and false if the change was a no-op. */
-  #carryOut(change: UsersChange): Refused | boolean {
+  #execute(change: UsersChange): Refused | boolean {
     if (this.enabled && takesRootAway(change)) return refused("ROOT_NEEDED");
     switch (change.kind) {
       case "enable":

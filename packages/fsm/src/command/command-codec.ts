@@ -89,10 +89,10 @@ export function decode(bytes: Uint8Array): DecodedCommand {
   const reader = new CommandReader(LOG_FORMAT);
   reader.open(bytes);
   const { stampMs, session, number, answeredBelow, predecessor, user, isForwarded } = reader;
-  const place = { session, number, answeredBelow, predecessor };
+  const inSession = { session, number, answeredBelow, predecessor };
   return {
     stampMs,
-    envelope: user === 0 ? place : { ...place, user, isForwarded },
+    envelope: user === 0 ? inSession : { ...inSession, user, isForwarded },
     command: reader.command(),
   };
 }

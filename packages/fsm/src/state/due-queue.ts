@@ -3,13 +3,13 @@ export interface Due {
   readonly id: number;
   dueMs: number;
   /** Whether the item was removed from the queue. */
-  gone: boolean;
+  removed: boolean;
 }
 
 /** The heap is not rebuilt for fewer removed items than this. */
-const GONE_MIN = 64;
+const REMOVED_MIN = 64;
 
-interface Place {
+interface HeapNode {
   /** `item.dueMs` when the node was last positioned, which is a lower bound on the deadline. */
   atMs: number;
   readonly item: Due;
@@ -22,7 +22,7 @@ interface Place {
 export class DueQueue<Item extends Due> {
   #heap: { atMs: number; readonly item: Item }[] = [];
   /** The number of removed items that are still in the heap. */
-  #goneCount = 0;
+  #removedCount = 0;
 
   add(item: Item): void {
     const heap = this.#heap;
@@ -32,18 +32,18 @@ export class DueQueue<Item extends Due> {
 
   /** Removes the item lazily. The heap is rebuilt once half of its items are removed. */
   remove(item: Item): void {
-    if (item.gone) return;
-    item.gone = true;
-    this.#goneCount += 1;
-    if (this.#goneCount < GONE_MIN || 2 * this.#goneCount < this.#heap.length) return;
-    const left = this.#heap.filter((place) => !place.item.gone);
+    if (item.removed) return;
+    item.removed = true;
+    this.#removedCount += 1;
+    if (this.#removedCount < REMOVED_MIN || 2 * this.#removedCount < this.#heap.length) return;
+    const left = this.#heap.filter((node) => !node.item.removed);
     this.#heap = [];
-    this.#goneCount = 0;
+    this.#removedCount = 0;
     for (const { item: one } of left) this.add(one);
   }
 
   /** The size of the heap, including removed items. */
-  get places(): number {
+  get heapSize(): number {
     return this.#heap.length;
   }
 
@@ -52,9 +52,9 @@ export class DueQueue<Item extends Due> {
     for (;;) {
       const top = this.#heap[0];
       if (top === undefined) return null;
-      if (top.item.gone) {
+      if (top.item.removed) {
         this.#removeFirst();
-        this.#goneCount -= 1;
+        this.#removedCount -= 1;
       } else if (top.atMs < top.item.dueMs) {
         top.atMs = top.item.dueMs;
         this.#down(0);
@@ -96,10 +96,10 @@ export class DueQueue<Item extends Due> {
     for (;;) {
       const left = 2 * at + 1;
       const right = left + 1;
-      const leftPlace = heap[left];
-      if (leftPlace === undefined) return;
-      const rightPlace = heap[right];
-      const child = rightPlace !== undefined && isEarlier(rightPlace, leftPlace) ? right : left;
+      const leftNode = heap[left];
+      if (leftNode === undefined) return;
+      const rightNode = heap[right];
+      const child = rightNode !== undefined && isEarlier(rightNode, leftNode) ? right : left;
       if (!this.#swapIfEarlier(child, at)) return;
       at = child;
     }
@@ -116,6 +116,6 @@ export class DueQueue<Item extends Due> {
   }
 }
 
-function isEarlier(a: Place, b: Place): boolean {
+function isEarlier(a: HeapNode, b: HeapNode): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.item.id < b.item.id);
 }

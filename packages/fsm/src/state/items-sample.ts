@@ -1,9 +1,9 @@
 import { written } from "../bytes/byte-writer.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 
-/** An item in a collection that iterates in ascending order of `place`. Values of `place` are never reused. */
+/** An item in a collection that iterates in ascending order of `serial`. Values of `serial` are never reused. */
 interface Item {
-  readonly place: number;
+  readonly serial: number;
 }
 
 /** The minimum size of each slice but the last. Encoding this much takes a millisecond or two (C5). */
@@ -29,9 +29,9 @@ export class ItemsSample<One extends Item> {
   changing(item: One): void {
     const next = this.#items[this.#at];
     const last = this.#items.at(-1);
-    if (next === undefined || last === undefined || item.place < next.place || item.place > last.place)
+    if (next === undefined || last === undefined || item.serial < next.serial || item.serial > last.serial)
       return;
-    if (!this.#early.has(item.place)) this.#early.set(item.place, this.#written(item));
+    if (!this.#early.has(item.serial)) this.#early.set(item.serial, this.#written(item));
   }
 
   /** Yields the item count, then the items in slices of at least `sliceBytes`. */
@@ -46,8 +46,8 @@ export class ItemsSample<One extends Item> {
     for (; bytes < sliceBytes; this.#at += 1) {
       const item = this.#items[this.#at];
       if (item === undefined) break;
-      const part = this.#early.get(item.place) ?? this.#written(item);
-      this.#early.delete(item.place);
+      const part = this.#early.get(item.serial) ?? this.#written(item);
+      this.#early.delete(item.serial);
       parts.push(part);
       bytes += part.length;
     }

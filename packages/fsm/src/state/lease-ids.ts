@@ -3,7 +3,7 @@ import type { ByteWriter } from "../bytes/byte-writer.js";
 import { ItemsSamples } from "./items-sample.js";
 
 interface Handle {
-  readonly place: number;
+  readonly serial: number;
   readonly lease: number;
   readonly id: bigint;
   /** The store's revision after the lease was revoked or expired, or 0 while it is alive. */
@@ -17,7 +17,7 @@ export class LeaseIds {
   /** The handles of dead leases, oldest first. */
   readonly #ended = new Set<Handle>();
   readonly #samples = new ItemsSamples(writeHandle);
-  #places = 0;
+  #serials = 0;
 
   get size(): number {
     return this.#byLease.size;
@@ -63,7 +63,7 @@ export class LeaseIds {
   #set(lease: number, id: bigint, endedAt: number): void {
     const before = this.#byLease.get(lease);
     if (before !== undefined) this.#forget(before);
-    const handle = { place: this.#places++, lease, id, endedAt };
+    const handle = { serial: this.#serials++, lease, id, endedAt };
     this.#byLease.set(lease, handle);
     if (endedAt !== 0) this.#ended.add(handle);
   }

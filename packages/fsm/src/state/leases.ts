@@ -5,7 +5,7 @@ import type { Due } from "./due-queue.js";
 import { ItemsSamples } from "./items-sample.js";
 
 interface Lease extends Due {
-  readonly place: number;
+  readonly serial: number;
   readonly ttlMs: number;
   /** The number of attached keys. */
   keys: number;
@@ -24,7 +24,7 @@ export class Leases {
   readonly #byId = new Map<number, Lease>();
   readonly #queue = new DueQueue<Lease>();
   readonly #samples = new ItemsSamples(writeLease);
-  #places = 0;
+  #serials = 0;
 
   get size(): number {
     return this.#byId.size;
@@ -39,7 +39,7 @@ export class Leases {
   }
 
   grant(id: number, ttlMs: number, logTimeMs: number): void {
-    this.#add({ id, place: this.#places++, ttlMs, dueMs: logTimeMs + ttlMs, keys: 0, gone: false });
+    this.#add({ id, serial: this.#serials++, ttlMs, dueMs: logTimeMs + ttlMs, keys: 0, removed: false });
   }
 
   /** Returns the number of keys attached to a lease, or 0 if the lease does not exist. */
@@ -110,7 +110,7 @@ export class Leases {
       const id = reader.varint();
       const ttlMs = reader.varint();
       const dueMs = reader.varint();
-      this.#add({ id, place: this.#places++, ttlMs, dueMs, keys: reader.varint(), gone: false });
+      this.#add({ id, serial: this.#serials++, ttlMs, dueMs, keys: reader.varint(), removed: false });
     }
   }
 

@@ -16,7 +16,7 @@ export class Session implements Due {
   readonly id: number;
   readonly ttlMs: number;
   dueMs: number;
-  gone = false;
+  removed = false;
   /** The id of the first user to use the session, or 0. No other user may use it (A5). */
   owner = 0;
   readonly results = new KeptResults();
@@ -27,7 +27,7 @@ export class Session implements Due {
     this.dueMs = dueMs;
   }
 
-  get place(): number {
+  get serial(): number {
     return this.id;
   }
 }
@@ -95,7 +95,7 @@ export class Sessions {
     if (number - answeredBelow >= settings.sessionResultsMax) {
       return refused("OVERLOADED", { sessionResultsMax: settings.sessionResultsMax });
     }
-    if (this.#spansTooMuch(results, Math.max(results.end, number + 1) - answeredBelow, settings)) {
+    if (this.#exceedsSpanLimit(results, Math.max(results.end, number + 1) - answeredBelow, settings)) {
       return refused("OVERLOADED", { allResultsMax: settings.allResultsMax });
     }
     if (predecessor >= answeredBelow && !results.has(predecessor)) {
@@ -107,16 +107,16 @@ export class Sessions {
   /**
    * Refuses a command permanently if its predecessor was refused, so that no append overtakes a failed one. An
    * acknowledged predecessor is not checked: the client acknowledges a failure only when no successor is in flight
-   * (F3). The result is the same before and after `heard`.
+   * (F3). The result is the same before and after `touch`.
    */
-  refusalBehind(session: Session, { answeredBelow, predecessor }: Envelope): Refused | null {
+  predecessorRefusal(session: Session, { answeredBelow, predecessor }: Envelope): Refused | null {
     if (predecessor === 0 || predecessor < answeredBelow) return null;
     if (session.results.get(predecessor)?.kind !== "refused") return null;
     return refused("PREDECESSOR_FAILED", { predecessor });
   }
 
   /** Renews the session and discards acknowledged results. Called for every command, even a refused one. */
-  heard(session: Session, answeredBelow: number, logTimeMs: number): void {
+  touch(session: Session, answeredBelow: number, logTimeMs: number): void {
     this.#samples.changing(session);
     session.dueMs = logTimeMs + session.ttlMs;
     const { results } = session;
@@ -135,7 +135,8 @@ export class Sessions {
     revision: number,
     settings: Settings,
   ): void {
-    if (number === 0 || session.gone || (result.kind === "refused" && NOT_RECORDED.has(result.code))) return;
+    if (number === 0 || session.removed || (result.kind === "refused" && NOT_RECORDED.has(result.code)))
+      return;
     this.#samples.changing(session);
     const { results } = session;
     const { span } = results;
@@ -204,7 +205,7 @@ export class Sessions {
    * share, so a client that never acknowledges cannot block the others. A number within the current span is always
    * accepted: it needs no new slot, and refusing it would keep all later results unacknowledged.
    */
-  #spansTooMuch(results: KeptResults, span: number, { allResultsMax, sessionsMax }: Settings): boolean {
+  #exceedsSpanLimit(results: KeptResults, span: number, { allResultsMax, sessionsMax }: Settings): boolean {
     if (span <= results.span) return false;
     if (this.#span - results.span + span <= allResultsMax) return false;
     return span > Math.max(1, Math.floor(allResultsMax / sessionsMax));

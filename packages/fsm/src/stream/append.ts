@@ -2,7 +2,7 @@ import type { TxnAppend, TxnPut } from "@raftkv/protocol/model";
 import type { MutationBatch } from "@raftkv/store";
 import { compareBytes, nameOf } from "../bytes/bytes.js";
 import { HEAD_BYTES, KEY_TAIL_BYTES, chunkKey, countRecords, writeChunk, writeChunkKey } from "./chunk.js";
-import type { ChunkHead, ChunkPlace } from "./chunk.js";
+import type { ChunkHead, ChunkPosition } from "./chunk.js";
 import type { MachineState } from "../state/machine-state.js";
 import { creationRefusal } from "./reserved-keys.js";
 import { refusedFor } from "../command/result.js";
@@ -40,7 +40,7 @@ export function evaluateAppend(
   };
   const revision = stream.isBlankAhead ? batch.putNew(put) : batch.putPlaced(put, 0);
   if (!stream.isBlankAhead) stream.appendsUntilLook -= 1;
-  advance(stream, head.timestampMs, placeBehind(head, records), streams);
+  advance(stream, head.timestampMs, positionAfter(head, records), streams);
   return { kind: "append", revision, first: head.seq, next: stream.next, timestampMs: head.timestampMs };
 }
 
@@ -50,7 +50,7 @@ interface Staged {
   readonly stream: Stream | null;
   /** The timestamp of the first chunk that the transaction appends. */
   readonly timestampMs: number;
-  tail: ChunkPlace;
+  tail: ChunkPosition;
 }
 
 /** Buffers a transaction's appends. Streams change only once the whole transaction is known to succeed (F7). */
@@ -76,16 +76,16 @@ export class StagedAppends {
     const { name, records } = append;
     const stream = this.#state.streams.find(name);
     const before = this.#staged.get(nameOf(name));
-    const place = before?.tail ?? stream?.tail ?? startOf(0);
+    const position = before?.tail ?? stream?.tail ?? startOf(0);
     const isNew = stream === null && before === undefined;
     const refusal =
       (isNew ? creationRefusal(name, occupied, this.#created, this.#state) : null) ??
-      appendRefusal(append, stream, place.seq);
+      appendRefusal(append, stream, position.seq);
     if (refusal !== null) return refusal;
     if (isNew) this.#created += 1;
-    const head = headAt(place, append);
+    const head = headAt(position, append);
     const { seq, timestampMs } = head;
-    const tail = placeBehind(head, records);
+    const tail = positionAfter(head, records);
     if (before === undefined) this.#staged.set(nameOf(name), { name, stream, timestampMs, tail });
     else before.tail = tail;
     const value = new Uint8Array(HEAD_BYTES + records.length);
@@ -122,20 +122,20 @@ function isFencedOff(carried: Uint8Array, { fence, settings }: Stream): boolean 
 }
 
 /** Timestamps never decrease, whatever the clocks of leaders and clients do. */
-function headAt({ seq, offset, ordinal, timestampMs }: ChunkPlace, append: TxnAppend): ChunkHead {
+function headAt({ seq, offset, ordinal, timestampMs }: ChunkPosition, append: TxnAppend): ChunkHead {
   const count = countRecords(append.records);
   return { seq, offset, ordinal, timestampMs: Math.max(timestampMs, append.timestampMs ?? 0), count };
 }
 
-function placeBehind(
+function positionAfter(
   { seq, offset, ordinal, timestampMs, count }: ChunkHead,
   records: Uint8Array,
-): ChunkPlace {
+): ChunkPosition {
   return { seq: seq + count, offset: offset + records.length, ordinal: ordinal + 1, timestampMs };
 }
 
 /** `timestampMs` is the timestamp of the first added chunk. */
-function advance(stream: Stream, timestampMs: number, tail: ChunkPlace, streams: Streams): void {
+function advance(stream: Stream, timestampMs: number, tail: ChunkPosition, streams: Streams): void {
   streams.changing(stream);
   if (stream.isEmpty) stream.head = { ...stream.tail, timestampMs };
   streams.appended += tail.seq - stream.next;

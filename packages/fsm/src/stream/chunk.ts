@@ -15,7 +15,7 @@ export const KEY_TAIL_BYTES = 1 + SEQ_DIGITS;
 const ZERO = 0x30;
 
 /** The position of a chunk in its stream, or of the next chunk to be appended. */
-export interface ChunkPlace {
+export interface ChunkPosition {
   /** The sequence number of the chunk's first record. */
   readonly seq: number;
   /** The total size of all earlier records, including trimmed ones. */
@@ -26,7 +26,7 @@ export interface ChunkPlace {
   readonly timestampMs: number;
 }
 
-export interface ChunkHead extends ChunkPlace {
+export interface ChunkHead extends ChunkPosition {
   readonly count: number;
 }
 

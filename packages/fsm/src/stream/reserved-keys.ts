@@ -17,7 +17,7 @@ export function mayBeReserved({ keySource, keyFrom, keyTo }: PlacedPut, state: M
 }
 
 /** Refuses to write or delete a key that belongs to a stream. */
-export function streamsKey(key: Uint8Array, state: MachineState): Refused | null {
+export function refuseStreamKey(key: Uint8Array, state: MachineState): Refused | null {
   const owner = state.streams.ownerOf(key);
   return owner === null ? null : refusedFor("RESERVED_KEY", owner.name);
 }
@@ -26,7 +26,7 @@ export function streamsKey(key: Uint8Array, state: MachineState): Refused | null
  * Refuses to create a key that looks like a chunk key. Existing keys stay writable. The check starts with the cluster's
  * first stream, so that programs which predate streams can still write such keys.
  */
-export function chunkShaped(
+export function refuseChunkLikeKey(
   key: Uint8Array,
   keys: Pick<MutationBatch, "peek">,
   state: MachineState,
@@ -35,14 +35,14 @@ export function chunkShaped(
   return keys.peek(key) === null ? refused("RESERVED_KEY") : null;
 }
 
-/** Applies `streamsKey` to each key, yielding after each one. */
-export function* streamsKeyAmong(
+/** Applies `refuseStreamKey` to each key, yielding after each one. */
+export function* refuseStreamKeys(
   keys: Iterable<Uint8Array>,
   state: MachineState,
 ): Generator<void, Refused | null, void> {
   if (state.streams.size === 0) return null;
   for (const key of keys) {
-    const refusal = streamsKey(key, state);
+    const refusal = refuseStreamKey(key, state);
     if (refusal !== null) return refusal;
     yield;
   }

@@ -2,15 +2,15 @@
 import { invariant } from "@raftkv/store";
 import type { HeldRevision } from "@raftkv/store";
 import { chunkKey, headOf } from "./chunk.js";
-import type { ChunkHead, ChunkPlace } from "./chunk.js";
+import type { ChunkHead, ChunkPosition } from "./chunk.js";
 
 export type ChunkSource = Pick<HeldRevision, "get" | "range">;
 
 /** A stream's first and next chunk at the revision that is being read. */
 export interface ChunkSpan {
   readonly name: Uint8Array;
-  readonly head: ChunkPlace;
-  readonly tail: ChunkPlace;
+  readonly head: ChunkPosition;
+  readonly tail: ChunkPosition;
 }
 
 /** Returns the chunk that contains `seq`, clamped to the stream's head and tail. */
@@ -18,7 +18,7 @@ export async function chunkHolding(
   source: ChunkSource,
   { name, head, tail }: ChunkSpan,
   seq: number,
-): Promise<ChunkPlace> {
+): Promise<ChunkPosition> {
   if (seq >= tail.seq) return tail;
   return seq <= head.seq ? head : lookBack(source, name, head.seq, seq);
 }
@@ -27,8 +27,8 @@ export async function chunkHolding(
 export async function firstChunkWhere(
   source: ChunkSource,
   { name, head, tail }: ChunkSpan,
-  holds: (chunk: ChunkPlace) => boolean,
-): Promise<ChunkPlace> {
+  holds: (chunk: ChunkPosition) => boolean,
+): Promise<ChunkPosition> {
   if (holds(head)) return head;
   let [low, high] = [head.seq, tail];
   while (low < high.seq) {

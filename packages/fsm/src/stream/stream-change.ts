@@ -2,7 +2,7 @@
 import type { StreamChange } from "@raftkv/protocol/model";
 import type { Store } from "@raftkv/store";
 import { chunkKey, seqOf, streamRange } from "./chunk.js";
-import type { ChunkPlace } from "./chunk.js";
+import type { ChunkPosition } from "./chunk.js";
 import type { Command, StreamUpkeep } from "../command/command.js";
 import type { MachineState } from "../state/machine-state.js";
 import { creationRefusal, isOccupied } from "./reserved-keys.js";
@@ -40,23 +40,23 @@ export async function planStreamCommand(
   const wrong = state.ownsAllKeys ? null : wrongRoute(state.catalog, state.groupId, streamRange(name));
   if (wrong !== null) return refusing(wrong);
   if (change.kind === "create" || change.kind === "fence") {
-    const refusal = await settingRefusal(name, change, stream, store, state);
+    const refusal = await refuseCreateOrFence(name, change, stream, store, state);
     if (refusal !== null) return refusing(refusal);
     return {
       keys: [],
-      conclude: (revision) => changed(revision, stream !== null, set(command, change, state.streams)),
+      conclude: (revision) => changeResult(revision, stream !== null, set(command, change, state.streams)),
     };
   }
   if (stream === null || stream.isDeleting) {
     if (change.kind === "trim") return refusing(refusedFor("STREAM_NOT_FOUND", name));
-    return { keys: [], conclude: (revision) => changed(revision, false, null) };
+    return { keys: [], conclude: (revision) => changeResult(revision, false, null) };
   }
   const deletes = change.kind === "delete";
-  const wish = { seq: deletes ? stream.tail.seq : change.seq, nowMs, deletes };
-  const trim = await planTrim(stream, wish, deletes ? DELETE_CHUNKS_MAX : TRIM_CHUNKS_MAX, store);
+  const target = { seq: deletes ? stream.tail.seq : change.seq, nowMs, deletes };
+  const trim = await planTrim(stream, target, deletes ? DELETE_CHUNKS_MAX : TRIM_CHUNKS_MAX, store);
   const conclude = (revision: number): CommandResult => {
-    trim.carryOut(state.streams);
-    return changed(revision, true, deletes ? null : stream);
+    trim.execute(state.streams);
+    return changeResult(revision, true, deletes ? null : stream);
   };
   return { keys: trim.keys, conclude };
 }
@@ -68,20 +68,20 @@ async function planUpkeep(
   streams: Streams,
 ): Promise<StreamPlan> {
   if (stream === null) return { keys: [], conclude: () => ({ kind: "upkeep", deleted: 0 }) };
-  const wish = { seq: version === stream.version ? seq : 0, nowMs, deletes: stream.isAbandoned(nowMs) };
-  const { keys, carryOut } = await planTrim(stream, wish, TRIM_CHUNKS_MAX, store);
+  const target = { seq: version === stream.version ? seq : 0, nowMs, deletes: stream.isAbandoned(nowMs) };
+  const { keys, execute } = await planTrim(stream, target, TRIM_CHUNKS_MAX, store);
   const conclude = (): CommandResult => {
-    carryOut(streams);
+    execute(streams);
     return { kind: "upkeep", deleted: keys.length };
   };
   return { keys, conclude };
 }
 
-type Setting = Extract<StreamChange, { readonly kind: "create" | "fence" }>;
+type CreateOrFence = Extract<StreamChange, { readonly kind: "create" | "fence" }>;
 
-async function settingRefusal(
+async function refuseCreateOrFence(
   name: Uint8Array,
-  change: Setting,
+  change: CreateOrFence,
   stream: Stream | null,
   store: Store,
   state: MachineState,
@@ -91,7 +91,7 @@ async function settingRefusal(
   return change.kind === "create" && change.ifExists === "refuse" ? refusedFor("STREAM_EXISTS", name) : null;
 }
 
-function set({ name, nowMs }: ChangeCommand, change: Setting, streams: Streams): Stream {
+function set({ name, nowMs }: ChangeCommand, change: CreateOrFence, streams: Streams): Stream {
   let stream = streams.find(name);
   if (stream === null) {
     stream = streams.create(name, change.kind === "create" ? change.startSeq : 0);
@@ -108,7 +108,7 @@ function set({ name, nowMs }: ChangeCommand, change: Setting, streams: Streams):
 
 interface Trim {
   readonly keys: readonly Uint8Array[];
-  readonly carryOut: (streams: Streams) => void;
+  readonly execute: (streams: Streams) => void;
 }
 
 /** Hides all records below `seq` at once, and deletes up to `chunksMax` of their chunks, oldest first. */
@@ -125,7 +125,7 @@ async function planTrim(
   };
   const head = first === stream.first ? stream.head : await chunkHolding(source, stream, first);
   const keys = await chunksBelow(stream, head, chunksMax, store);
-  const carryOut = (streams: Streams): void => {
+  const execute = (streams: Streams): void => {
     streams.changing(stream);
     if (first > stream.first && first === stream.tail.seq) stream.emptySinceMs = nowMs;
     stream.first = first;
@@ -136,12 +136,12 @@ async function planTrim(
     if (deletes) stream.isDeleting = true;
     if (stream.isDeleting && stream.chunksWaiting === 0) streams.remove(stream);
   };
-  return { keys, carryOut };
+  return { keys, execute };
 }
 
 async function chunksBelow(
   stream: Stream,
-  head: ChunkPlace,
+  head: ChunkPosition,
   limit: number,
   store: Store,
 ): Promise<Uint8Array[]> {
@@ -155,6 +155,6 @@ function refusing(refusal: Refused): StreamPlan {
   return { keys: [], conclude: () => refusal };
 }
 
-function changed(revision: number, existed: boolean, stream: Stream | null): CommandResult {
+function changeResult(revision: number, existed: boolean, stream: Stream | null): CommandResult {
   return { kind: "streamChange", revision, existed, stream: stream?.info ?? null };
 }

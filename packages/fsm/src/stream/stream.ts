@@ -1,7 +1,7 @@
 import type { StreamInfo, StreamSettings } from "@raftkv/protocol/model";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
-import type { ChunkPlace } from "./chunk.js";
+import type { ChunkPosition } from "./chunk.js";
 import {
   NO_FENCE,
   NO_STREAM_SETTINGS,
@@ -15,7 +15,7 @@ export const APPENDS_PER_LOOK = 1_024;
 /** A stream's metadata. It changes atomically with the chunks (F7), and only after `Streams.changing`. */
 export class Stream {
   /** The stream's id, taken from `Streams.nextVersion`. */
-  readonly place: number;
+  readonly serial: number;
   readonly name: Uint8Array;
   /** Taken from the same counter whenever the settings change. */
   version: number;
@@ -24,7 +24,7 @@ export class Stream {
   /** The first sequence number that readers can see. */
   first: number;
   /** The chunk that contains `first`. It equals `tail` while the stream is empty. */
-  head: ChunkPlace;
+  head: ChunkPosition;
   /** The sequence number of the next record. */
   next = 0;
   /** `tail` is stored as plain fields. With many streams, an object per append would survive two scavenges. */
@@ -49,7 +49,7 @@ export class Stream {
   appendsUntilLook = APPENDS_PER_LOOK;
 
   constructor(id: number, name: Uint8Array, startSeq: number) {
-    this.place = id;
+    this.serial = id;
     this.name = Uint8Array.from(name);
     this.version = id;
     this.first = startSeq;
@@ -59,11 +59,11 @@ export class Stream {
   }
 
   /** The position of the next chunk. */
-  get tail(): ChunkPlace {
+  get tail(): ChunkPosition {
     return { seq: this.next, offset: this.#offset, ordinal: this.#ordinal, timestampMs: this.#timestampMs };
   }
 
-  set tail({ seq, offset, ordinal, timestampMs }: ChunkPlace) {
+  set tail({ seq, offset, ordinal, timestampMs }: ChunkPosition) {
     this.next = seq;
     this.#offset = offset;
     this.#ordinal = ordinal;
@@ -85,7 +85,7 @@ export class Stream {
       name,
       fence,
       ...this.settings,
-      id: this.place,
+      id: this.serial,
       first,
       next: tail.seq,
       bytes: tail.offset - head.offset,
@@ -101,19 +101,19 @@ export class Stream {
   }
 }
 
-export function startOf(seq: number): ChunkPlace {
+export function startOf(seq: number): ChunkPosition {
   return { seq, offset: 0, ordinal: 0, timestampMs: 0 };
 }
 
 export function writeStream(writer: ByteWriter, stream: Stream): void {
-  writer.varint(stream.place);
+  writer.varint(stream.serial);
   writer.blob(stream.name);
   writer.varint(stream.first);
   writer.varint(stream.version);
   writeStreamSettings(writer, stream.settings);
   writer.blob(stream.fence);
-  writePlace(writer, stream.head);
-  writePlace(writer, stream.tail);
+  writePosition(writer, stream.head);
+  writePosition(writer, stream.tail);
   writer.varint(stream.sweptSeq);
   writer.varint(stream.swept);
   writer.varint(stream.emptySinceMs);
@@ -126,8 +126,8 @@ export function readStream(reader: ByteReader): Stream {
   stream.settings = { ...NO_STREAM_SETTINGS, ...readStreamSettings(reader) };
   const fence = reader.blob();
   if (fence.length > 0) stream.fence = Uint8Array.from(fence);
-  stream.head = readPlace(reader);
-  stream.tail = readPlace(reader);
+  stream.head = readPosition(reader);
+  stream.tail = readPosition(reader);
   stream.sweptSeq = reader.varint();
   stream.swept = reader.varint();
   stream.emptySinceMs = reader.varint();
@@ -135,14 +135,14 @@ export function readStream(reader: ByteReader): Stream {
   return stream;
 }
 
-function writePlace(writer: ByteWriter, { seq, offset, ordinal, timestampMs }: ChunkPlace): void {
+function writePosition(writer: ByteWriter, { seq, offset, ordinal, timestampMs }: ChunkPosition): void {
   writer.varint(seq);
   writer.varint(offset);
   writer.varint(ordinal);
   writer.varint(timestampMs);
 }
 
-function readPlace(reader: ByteReader): ChunkPlace {
+function readPosition(reader: ByteReader): ChunkPosition {
   return {
     seq: reader.varint(),
     offset: reader.varint(),

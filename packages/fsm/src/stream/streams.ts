@@ -107,7 +107,7 @@ export class Streams {
   /** Encodes a snapshot: the counter, the number of streams, then the streams by id. */
   slices(sliceBytes: number): Iterable<Uint8Array> {
     const counter = written((writer) => writer.varint(this.#counter));
-    return behindFirst(counter, this.#samples.take(this.#byName.values(), sliceBytes));
+    return prepend(counter, this.#samples.take(this.#byName.values(), sliceBytes));
   }
 
   read(reader: ByteReader): void {
@@ -126,7 +126,7 @@ function isNameOf(text: string, bytes: Uint8Array): boolean {
   return true;
 }
 
-function* behindFirst(first: Uint8Array, rest: Iterable<Uint8Array>): Generator<Uint8Array, void, void> {
+function* prepend(first: Uint8Array, rest: Iterable<Uint8Array>): Generator<Uint8Array, void, void> {
   yield first;
   yield* rest;
 }

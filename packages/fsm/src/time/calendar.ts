@@ -49,7 +49,7 @@ export class Calendar {
     this.#state = "lapsed";
   }
 
-  carryingOut(command: Command): void {
+  noteCommand(command: Command): void {
     if (this.#state === "lapsed" && givesTimeToLive(command)) this.#state = "forfeited";
   }
 

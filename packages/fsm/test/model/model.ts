@@ -69,7 +69,8 @@ export class Model {
     const answer = session.answerTo(envelope, this.settings, others);
     session.forgetBelow(envelope.answeredBelow);
     if (answer !== null) return answer;
-    const result = session.refusalBehind(envelope.predecessor) ?? this.#outcome(command, envelope.session);
+    const result =
+      session.predecessorRefusal(envelope.predecessor) ?? this.#outcome(command, envelope.session);
     if (this.sessions.has(envelope.session)) this.#record(session, envelope.number, result);
     return result;
   }

@@ -47,7 +47,7 @@ export class ModelSession {
     return null;
   }
 
-  refusalBehind(predecessor: number): Refused | null {
+  predecessorRefusal(predecessor: number): Refused | null {
     const isRefused = this.results.get(predecessor)?.kind === "refused";
     return isRefused ? refusal("PREDECESSOR_FAILED", { predecessor }) : null;
   }

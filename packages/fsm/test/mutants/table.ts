@@ -73,8 +73,8 @@ export const MUTANTS: readonly Mutant[] = [
     "    lease.keys += Math.max(change, 0);",
   ]),
   mutant("F1", "a restart counts the keys of a lease anew, from nothing", "state/leases.ts", [
-    "keys: reader.varint(), gone: false",
-    "keys: 0 * reader.varint(), gone: false",
+    "keys: reader.varint(), removed: false",
+    "keys: 0 * reader.varint(), removed: false",
   ]),
   mutant("F1", "sessions span any number of answers that nobody confirms", "state/sessions.ts", [
     "    if (this.#span - results.span + span <= allResultsMax) return false;",
@@ -101,14 +101,14 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("C5", "what changes before its turn is in the checkpoint as it is then", "state/items-sample.ts", [
-    "    if (!this.#early.has(item.place)) this.#early.set(item.place, this.#written(item));\n",
+    "    if (!this.#early.has(item.serial)) this.#early.set(item.serial, this.#written(item));\n",
     "",
   ]),
   mutant(
     "C5",
     "what changes twice before its turn is in the checkpoint as it was in between",
     "state/items-sample.ts",
-    ["    if (!this.#early.has(item.place)) this.#early", "    this.#early"],
+    ["    if (!this.#early.has(item.serial)) this.#early", "    this.#early"],
   ),
   mutant("C5", "the checkpoint has a session that is closed meanwhile as it was last", "state/sessions.ts", [
     "    this.#samples.changing(session);\n    session.dueMs",

@@ -3,7 +3,7 @@ import type { Mutant } from "@raftkv/kit";
 
 /** Users, permissions and the owners of sessions. */
 export const USERS_MUTANTS: readonly Mutant[] = [
-  mutant("A2", "a put on the fast path is not judged", "auth/judge-entry.ts", [
+  mutant("A2", "a put on the fast path is not judged", "auth/authorize-entry.ts", [
     "flags === 0 && reader.isKeyIn(rights.writable)",
     "flags === 0",
   ]),
@@ -32,16 +32,16 @@ export const USERS_MUTANTS: readonly Mutant[] = [
     "(op.wantPrevious ? this.toReadKey(op.key) : null)",
     "null",
   ]),
-  mutant("A4", "who has passed a lease once passes for good", "auth/judge-entry.ts", [
+  mutant("A4", "who has passed a lease once passes for good", "auth/authorize-entry.ts", [
     "    state.leaseGuard.attaching(op.lease, op.key);\n",
     "",
   ]),
   mutant("A4", "one writable key opens a lease", "auth/lease-guard.ts", ["!keys.every(", "!keys.some("]),
-  mutant("A5", "another user may use a session", "auth/judge-entry.ts", [
+  mutant("A5", "another user may use a session", "auth/authorize-entry.ts", [
     "session.owner === asking",
     "asking >= 0",
   ]),
-  mutant("A5", "a session without an owner gives its answers to any user", "auth/judge-entry.ts", [
+  mutant("A5", "a session without an owner gives its answers to any user", "auth/authorize-entry.ts", [
     "asking === MEMBER_USER ||",
     "asking >= MEMBER_USER ||",
   ]),

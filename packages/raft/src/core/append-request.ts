@@ -49,7 +49,7 @@ function firstNewIndex(state: RaftState, entries: EntryShapes): LogIndex {
 }
 
 function acknowledge(state: RaftState, request: AppendRequest, matchIndex: LogIndex): void {
-  state.outbox.promise({
+  state.outbox.sendAfterSync({
     kind: "appendResponse",
     from: request.to,
     to: request.from,

@@ -65,7 +65,7 @@ export function startElection(state: RaftState, { transfer }: { readonly transfe
   restartElectionTimer(state);
   const { log, options, outbox } = state;
   for (const peer of otherVoters(state)) {
-    outbox.promise({
+    outbox.sendAfterSync({
       kind: "voteRequest",
       from: options.id,
       to: peer,
@@ -141,7 +141,7 @@ export function handleVoteRequest(state: RaftState, message: VoteRequest): void 
     state.outbox.saveHardState(state.currentTerm, message.from);
   }
   restartElectionTimer(state);
-  state.outbox.promise(response);
+  state.outbox.sendAfterSync(response);
 }
 
 export function handleVoteResponse(state: RaftState, message: VoteResponse): void {

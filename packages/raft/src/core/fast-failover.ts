@@ -1,7 +1,7 @@
 import { isPromised, leaseSettings } from "./lease.js";
 import { PRIORITY_MAX } from "./options.js";
 import { isVoter } from "./quorum.js";
-import { notQuick } from "./read-round.js";
+import { forgetFastPeer } from "./read-round.js";
 import { handleUnreachable } from "./replication.js";
 import { isWitness, lacksData } from "./state.js";
 import type { RaftState } from "./state.js";
@@ -15,7 +15,7 @@ import type { ServerId } from "./types.js";
 export function handleConnectionLost(state: RaftState, peer: ServerId): void {
   if (state.role === "leader") {
     handleUnreachable(state, peer);
-    notQuick(state, peer);
+    forgetFastPeer(state, peer);
     return;
   }
   const { fastFailoverTicks, id, priority } = state.options;

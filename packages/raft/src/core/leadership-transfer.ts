@@ -61,8 +61,8 @@ export function tickTransfer(state: RaftState): void {
   const { transfer } = state;
   if (transfer === null) return;
   transfer.elapsedTicks += 1;
-  const gone = !mayLead(state, transfer.to);
-  if (!gone && transfer.elapsedTicks < state.options.electionTimeoutTicks) return;
+  const isIneligible = !mayLead(state, transfer.to);
+  if (!isIneligible && transfer.elapsedTicks < state.options.electionTimeoutTicks) return;
   const target = state.progress.get(transfer.to);
   if (transfer.asked && target !== undefined) target.declinedTick = state.ticks;
   state.transfer = null;
@@ -94,7 +94,7 @@ export function bestTarget(state: RaftState): ServerId | null {
     if (known.declinedTick > bestDeclinedTick) continue;
     if (known.declinedTick < bestDeclinedTick) bestMatch = -1;
     bestDeclinedTick = known.declinedTick;
-    const isNext = best === null || comesSooner(options.id, id, best);
+    const isNext = best === null || precedesInRing(options.id, id, best);
     if (known.matchIndex > bestMatch || (known.matchIndex === bestMatch && isNext)) {
       best = id;
       bestMatch = known.matchIndex;
@@ -104,7 +104,7 @@ export function bestTarget(state: RaftState): ServerId | null {
 }
 
 /** Whether `a` precedes `b` in the ring of ids that starts after `own`. */
-function comesSooner(own: ServerId, a: ServerId, b: ServerId): boolean {
+function precedesInRing(own: ServerId, a: ServerId, b: ServerId): boolean {
   return a > own === b > own ? a < b : a > own;
 }
 

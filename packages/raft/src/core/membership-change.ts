@@ -58,7 +58,10 @@ export const isMember = ({ voters, outgoing, learners }: Configuration, id: Serv
   voters.includes(id) || outgoing.includes(id) || learners.includes(id);
 
 /** Applies `change` to a non-joint configuration. Returns the new configuration or a refusal. */
-export function changed(from: Configuration, change: MembershipChange): Configuration | MembershipRefusal {
+export function applyChange(
+  from: Configuration,
+  change: MembershipChange,
+): Configuration | MembershipRefusal {
   const voters = new Set(from.voters);
   const learners = new Set(from.learners);
   const witnesses = new Set(from.witnesses);
@@ -93,7 +96,7 @@ export function withoutOutgoing(joint: Configuration): Configuration {
 }
 
 /** Whether the lease settings are valid. */
-export function isLease({ electionTimeoutMicros, marginPercent }: LeaseSettings): boolean {
+export function isValidLease({ electionTimeoutMicros, marginPercent }: LeaseSettings): boolean {
   return (
     Number.isSafeInteger(electionTimeoutMicros) &&
     electionTimeoutMicros > 0 &&

@@ -1,7 +1,7 @@
 import { hasCommittedInTerm, maybeCommit } from "./commit.js";
 import { broadcastHeartbeats } from "./heartbeat.js";
 import { askToCampaign, bestTarget } from "./leadership-transfer.js";
-import { changed, isJoint, isLease, withoutOutgoing } from "./membership-change.js";
+import { applyChange, isJoint, isValidLease, withoutOutgoing } from "./membership-change.js";
 import type { MembershipChange, MembershipRefusal } from "./membership-change.js";
 import { appendOwn } from "./own-entry.js";
 import { isVoter } from "./quorum.js";
@@ -18,7 +18,7 @@ export function handleChangeMembership(state: RaftState, change: MembershipChang
     refuse(state, "changeMembership", early);
     return;
   }
-  const next = changed(state.log.configuration, change);
+  const next = applyChange(state.log.configuration, change);
   const refusal = typeof next === "string" ? next : lagging(state, change);
   if (refusal !== null) refuse(state, "changeMembership", refusal);
   else if (typeof next !== "string") enter(state, next);
@@ -26,7 +26,7 @@ export function handleChangeMembership(state: RaftState, change: MembershipChang
 
 export function handleLeaveJoint(state: RaftState): void {
   const { log } = state;
-  let refusal = cannotLead(state);
+  let refusal = refuseUnlessLeader(state);
   if (refusal === null && !isJoint(log.configuration)) refusal = "noChange";
   if (refusal === null && log.configurationIndex > state.commitIndex) refusal = "changeInFlight";
   if (refusal !== null) refuse(state, "leaveJoint", refusal);
@@ -36,7 +36,7 @@ export function handleLeaveJoint(state: RaftState): void {
 /** Lease settings are part of the configuration, so they apply as soon as the entry is appended (R19, R21). */
 export function handleChangeLease(state: RaftState, lease: LeaseSettings | null): void {
   let refusal = cannotChange(state);
-  if (refusal === null && lease !== null && !isLease(lease)) refusal = "badLease";
+  if (refusal === null && lease !== null && !isValidLease(lease)) refusal = "badLease";
   if (refusal !== null) {
     refuse(state, "changeLease", refusal);
     return;
@@ -73,7 +73,7 @@ function enter(state: RaftState, configuration: Configuration): void {
   maybeCommit(state);
 }
 
-function cannotLead(state: RaftState): MembershipRefusal | null {
+function refuseUnlessLeader(state: RaftState): MembershipRefusal | null {
   if (state.role === "leader") return null;
   return state.leader === null ? "noLeader" : "notLeader";
 }
@@ -81,7 +81,7 @@ function cannotLead(state: RaftState): MembershipRefusal | null {
 /** Allows one change at a time, and none before the leader has committed an entry of its term (§4.1, R21). */
 function cannotChange(state: RaftState): MembershipRefusal | null {
   const { log } = state;
-  const refusal = cannotLead(state);
+  const refusal = refuseUnlessLeader(state);
   if (refusal !== null) return refusal;
   if (!hasCommittedInTerm(state)) return "termNotCommitted";
   // A transfer requires that the log does not grow (R20).

@@ -35,7 +35,7 @@ export class Outbox<P extends Proposal> {
   refused: Refusal[] = [];
   snapshots: SnapshotTask[] = [];
   #sendNow: Message[] = [];
-  #promises: Message[] = [];
+  #heldBack: Message[] = [];
   #hardState: HardState | null = null;
   #base: LogBase | null = null;
   /** The first index that is not part of any write yet, or null if there is none. */
@@ -59,9 +59,9 @@ export class Outbox<P extends Proposal> {
   }
 
   /** Queues a message that vouches for a term, vote or entries. It is sent after all writes so far (R1). */
-  promise(message: Message): void {
+  sendAfterSync(message: Message): void {
     if (message.kind === "appendResponse" && message.success) this.#dropCoveredAck(message);
-    this.#promises.push(message);
+    this.#heldBack.push(message);
   }
 
   saveHardState(currentTerm: Term, votedFor: ServerId | null): void {
@@ -107,7 +107,7 @@ export class Outbox<P extends Proposal> {
   get isEmpty(): boolean {
     return (
       this.#sendNow.length === 0 &&
-      this.#promises.length === 0 &&
+      this.#heldBack.length === 0 &&
       this.#unwrittenFrom === null &&
       this.#hardState === null &&
       this.#base === null &&
@@ -135,10 +135,10 @@ export class Outbox<P extends Proposal> {
     const from = this.#unwrittenFrom;
     const base = this.#base;
     if (from === null && base === null && this.#hardState === null) {
-      if (this.#promises.length === 0) return null;
+      if (this.#heldBack.length === 0) return null;
       if (this.#pending.length === 0) {
-        this.#sendNow.push(...this.#promises);
-        this.#promises = [];
+        this.#sendNow.push(...this.#heldBack);
+        this.#heldBack = [];
         return null;
       }
     }
@@ -148,7 +148,7 @@ export class Outbox<P extends Proposal> {
       hardState: this.#hardState,
       base,
       entries: from === null ? [] : log.runsIn(from, logIndex(lastIndex + 1)),
-      thenSend: this.#promises,
+      thenSend: this.#heldBack,
     };
     this.#pending.push({
       writeSeq: write.writeSeq,
@@ -158,7 +158,7 @@ export class Outbox<P extends Proposal> {
     this.#hardState = null;
     this.#base = null;
     this.#unwrittenFrom = null;
-    this.#promises = [];
+    this.#heldBack = [];
     return write;
   }
 
@@ -199,7 +199,7 @@ export class Outbox<P extends Proposal> {
 
   /** Drops the previous queued acknowledgement if `message` supersedes it. */
   #dropCoveredAck(message: Extract<Message, { kind: "appendResponse" }>): void {
-    const last = this.#promises.at(-1);
+    const last = this.#heldBack.at(-1);
     if (
       last !== undefined &&
       last.kind === "appendResponse" &&
@@ -208,7 +208,7 @@ export class Outbox<P extends Proposal> {
       last.term === message.term &&
       last.matchIndex <= message.matchIndex
     ) {
-      this.#promises.pop();
+      this.#heldBack.pop();
     }
   }
 }

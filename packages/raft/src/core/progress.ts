@@ -29,7 +29,7 @@ export class Progress {
   /** The last commit index sent to this member. */
   commitSent: LogIndex = logIndex(0);
   /** The tick at which a heartbeat response last triggered an empty append or a repeated probe (R12). */
-  askedAgainTick = -Infinity;
+  retransmitTick = -Infinity;
   /** The latest read confirmation round that this member answered (R18). */
   readRoundAcked = 0;
   /** The tick at which the member last failed to take over leadership, e.g. with a damaged store, or 0 (R26). */

@@ -2,7 +2,7 @@ import { hasCommittedInTerm } from "./commit.js";
 import { validLease } from "./lease.js";
 import type { ReadIndexRequest, ReadIndexResponse } from "./messages.js";
 import { quorumReached } from "./quorum.js";
-import { askForRound, noteQuick } from "./read-round.js";
+import { askForRound, noteFastPeers } from "./read-round.js";
 import type { RemoteRead } from "./read-state.js";
 import type { RaftState } from "./state.js";
 import type { LogIndex } from "./types.js";
@@ -109,7 +109,7 @@ function confirmRound(state: RaftState): void {
   );
   if (confirmed < round.number) return;
   leaderReads.round = null;
-  if (round.askedAll) noteQuick(state, round.number);
+  if (round.askedAll) noteFastPeers(state, round.number);
   for (const readId of round.local) grantLocal(state, readId, round.readIndex, null);
   for (const read of round.remote) grantRemote(state, read, round.readIndex);
 }

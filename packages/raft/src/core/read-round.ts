@@ -4,7 +4,7 @@ import type { RaftState } from "./state.js";
 import type { ServerId } from "./types.js";
 
 /** A round that is unconfirmed after this many ticks is sent to all members, in case a fast one has failed. */
-const PATIENCE_TICKS = 2;
+const BROADCAST_AFTER_TICKS = 2;
 
 /**
  * Sends a read confirmation round to as few members as possible. Only a majority must answer (R18). With three members
@@ -15,37 +15,38 @@ const PATIENCE_TICKS = 2;
  * which members are fastest now.
  */
 export function askForRound(state: RaftState): void {
-  const { quick } = state.leaderReads;
-  if (quick !== null && isQuorum(state, quick)) sendHeartbeats(state, quick);
+  const { fastPeers } = state.leaderReads;
+  if (fastPeers !== null && isQuorum(state, fastPeers)) sendHeartbeats(state, fastPeers);
   else broadcastHeartbeats(state);
 }
 
 /** Remembers the members that confirmed a broadcast round first. */
-export function noteQuick(state: RaftState, round: number): void {
-  const quick: ServerId[] = [];
+export function noteFastPeers(state: RaftState, round: number): void {
+  const fastPeers: ServerId[] = [];
   for (const [peer, { readRoundAcked }] of state.progress) {
-    if (peer !== state.options.id && readRoundAcked >= round) quick.push(peer);
+    if (peer !== state.options.id && readRoundAcked >= round) fastPeers.push(peer);
   }
-  state.leaderReads.quick = quick;
+  state.leaderReads.fastPeers = fastPeers;
 }
 
 export function tickRound(state: RaftState): void {
   const { round } = state.leaderReads;
   if (round === null || round.askedAll) return;
   round.ticks += 1;
-  if (round.ticks >= PATIENCE_TICKS) broadcastHeartbeats(state);
+  if (round.ticks >= BROADCAST_AFTER_TICKS) broadcastHeartbeats(state);
 }
 
 /** Called when a member disconnects. If it was one of the fast members, falls back to broadcasting. */
-export function notQuick(state: RaftState, peer: ServerId): void {
+export function forgetFastPeer(state: RaftState, peer: ServerId): void {
   const { leaderReads } = state;
-  if (leaderReads.quick?.includes(peer) !== true) return;
-  leaderReads.quick = null;
+  if (leaderReads.fastPeers?.includes(peer) !== true) return;
+  leaderReads.fastPeers = null;
   if (leaderReads.round?.askedAll === false) broadcastHeartbeats(state);
 }
 
-function isQuorum({ log, options }: RaftState, quick: readonly ServerId[]): boolean {
+function isQuorum({ log, options }: RaftState, fastPeers: readonly ServerId[]): boolean {
   return (
-    quorumReached(log.configuration, (voter) => (voter === options.id || quick.includes(voter) ? 1 : 0)) > 0
+    quorumReached(log.configuration, (voter) => (voter === options.id || fastPeers.includes(voter) ? 1 : 0)) >
+    0
   );
 }

@@ -22,7 +22,7 @@ export interface LeaderReads {
     ticks: number;
   } | null;
   /** The members that confirmed the last broadcast round, or null if unknown. */
-  quick: readonly ServerId[] | null;
+  fastPeers: readonly ServerId[] | null;
   /** Local reads that wait for the next round. */
   waiting: number[];
   /** Like `waiting`, for reads that must not be granted by a lease (R19). */

@@ -13,7 +13,7 @@ export function replicateToAll(state: RaftState): void {
   for (const [peer, progress] of state.progress) {
     if (peer === state.options.id) continue;
     replicate(state, peer, progress);
-    tellCommit(state, peer, progress);
+    sendCommitNotice(state, peer, progress);
   }
 }
 
@@ -50,7 +50,7 @@ function sendEmptyAppend(state: RaftState, peer: ServerId, progress: Progress): 
     sendSnapshot(state, peer, progress);
     return;
   }
-  if (mayAskAgain(state, progress)) {
+  if (mayRetransmit(state, progress)) {
     emitAppend(state, peer, progress, progress.nextIndex, progress.nextIndex);
   }
 }
@@ -60,9 +60,9 @@ function sendEmptyAppend(state: RaftState, peer: ServerId, progress: Progress): 
  * second, and resending a probe for each would pile up behind a slow disk. Using half the interval ensures that jitter
  * never makes a regular heartbeat miss its retransmission.
  */
-function mayAskAgain(state: RaftState, progress: Progress): boolean {
-  if (state.ticks - progress.askedAgainTick < state.options.heartbeatTicks / 2) return false;
-  progress.askedAgainTick = state.ticks;
+function mayRetransmit(state: RaftState, progress: Progress): boolean {
+  if (state.ticks - progress.retransmitTick < state.options.heartbeatTicks / 2) return false;
+  progress.retransmitTick = state.ticks;
   return true;
 }
 
@@ -91,7 +91,7 @@ function emitAppend(
 }
 
 /** Sends a new commit index at once, so that followers can apply and serve reads before the next heartbeat. */
-function tellCommit(state: RaftState, peer: ServerId, progress: Progress): void {
+function sendCommitNotice(state: RaftState, peer: ServerId, progress: Progress): void {
   const commitIndex = logIndex(Math.min(progress.matchIndex, state.commitIndex));
   if (commitIndex <= progress.commitSent) return;
   progress.commitSent = commitIndex;
@@ -129,7 +129,7 @@ export function handleAppendResponse(state: RaftState, message: AppendResponse):
 
 /** A heartbeat response shows that the follower is alive, so retransmit whatever may have been lost (R12). */
 export function resumeAfterHeartbeat(state: RaftState, peer: ServerId, progress: Progress): void {
-  if (progress.probeSent && mayAskAgain(state, progress)) progress.probeSent = false;
+  if (progress.probeSent && mayRetransmit(state, progress)) progress.probeSent = false;
   if (progress.state === "replicate" && progress.matchIndex < state.log.lastIndex) {
     sendEmptyAppend(state, peer, progress);
   }

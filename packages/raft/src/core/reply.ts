@@ -4,5 +4,5 @@ import type { RaftState } from "./state.js";
 /** Sends a reply that vouches only for the current term, so it waits only if that term is not on disk (R1). */
 export function replyOnceTermIsDurable(state: RaftState, message: Message): void {
   if (state.durableTerm === state.currentTerm) state.outbox.send(message);
-  else state.outbox.promise(message);
+  else state.outbox.sendAfterSync(message);
 }

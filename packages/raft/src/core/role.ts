@@ -37,7 +37,7 @@ export function leaveRole(state: RaftState): void {
     state.leaseSinceMicros = 0;
     // Round numbers need only be unique within a term (R18).
     state.leaderReads.lastRound = 0;
-    state.leaderReads.quick = null;
+    state.leaderReads.fastPeers = null;
     state.uncommittedBytes = 0;
     state.progress.clear();
   }

@@ -36,7 +36,7 @@ export function handleSnapshotReported(state: RaftState, peer: ServerId, ok: boo
 /** Handles a snapshot announcement from the current term's leader. */
 export function handleInstallSnapshot(state: RaftState, message: InstallSnapshot): void {
   const { base, from } = message;
-  if (hasAlready(state, base)) {
+  if (logCovers(state, base)) {
     takeCommitted(state, base, from);
     return;
   }
@@ -71,7 +71,7 @@ export function handleSnapshotReceived(
     return;
   }
   state.incomingSnapshot = null;
-  if (hasAlready(state, base)) {
+  if (logCovers(state, base)) {
     state.outbox.snapshots.push({ kind: "discard" });
     takeCommitted(state, base, from);
     return;
@@ -100,7 +100,7 @@ export function handleCompacted(state: RaftState, index: LogIndex): void {
 }
 
 /** Whether the log already covers the snapshot, which then only advances the commit index (R23). */
-function hasAlready(state: RaftState, base: LogBase): boolean {
+function logCovers(state: RaftState, base: LogBase): boolean {
   return base.index <= state.commitIndex || state.log.termAt(base.index) === base.term;
 }
 
@@ -129,7 +129,7 @@ function install(
 }
 
 function acknowledge(state: RaftState, leader: ServerId, matchIndex: LogIndex): void {
-  state.outbox.promise({
+  state.outbox.sendAfterSync({
     kind: "appendResponse",
     from: state.options.id,
     to: leader,

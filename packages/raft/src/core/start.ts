@@ -58,7 +58,7 @@ export function startState<P extends Proposal>(options: RaftOptions, restart: Ra
     leaderReads: {
       lastRound: 0,
       round: null,
-      quick: null,
+      fastPeers: null,
       waiting: [],
       waitingForMajority: [],
       waitingRemote: new Map(),

@@ -15,8 +15,8 @@ import type { LogIndex, ServerId } from "./types.js";
 export function handOverFromWitness(state: RaftState): void {
   if (state.transfer !== null || !lacksData(state)) return;
   let declined: readonly [ServerId, Progress] | null = null;
-  let isOfUse = false;
-  let isTooLate = false;
+  let canHelp = false;
+  let needsCompacted = false;
   for (const [voter, known] of heardVoters(state)) {
     if (voter === state.options.id || isWitness(state, voter)) continue;
     if (known.matchIndex === state.log.lastIndex) {
@@ -25,10 +25,10 @@ export function handOverFromWitness(state: RaftState): void {
         return;
       }
       if (declined === null || known.declinedTick < declined[1].declinedTick) declined = [voter, known];
-    } else if (known.nextIndex > state.log.base.index) isOfUse = true;
-    else isTooLate = true;
+    } else if (known.nextIndex > state.log.base.index) canHelp = true;
+    else needsCompacted = true;
   }
-  if (isTooLate && !isOfUse) leaveToOtherWitness(state);
+  if (needsCompacted && !canHelp) leaveToOtherWitness(state);
   if (declined !== null && state.role === "leader") startTransfer(state, declined[0], { commanded: false });
 }
 

@@ -21,7 +21,7 @@ export interface BatchPart {
   readonly bytes: number;
 }
 
-export interface BatchPlace {
+export interface BatchFields {
   readonly number: number;
   readonly epoch: number;
   readonly offset: number;
@@ -50,7 +50,7 @@ export class BatchEncoder {
   #records = 0;
 
   /** Returns the buffers to write consecutively at `place.offset`. Large frames are not copied. */
-  encode(parts: readonly BatchPart[], place: BatchPlace): Buffer[] {
+  encode(parts: readonly BatchPart[], fields: BatchFields): Buffer[] {
     let unpadded = BATCH_HEADER_BYTES;
     this.#records = 0;
     for (const part of parts) {
@@ -62,10 +62,10 @@ export class BatchEncoder {
     header.writeUInt32LE(BATCH_MAGIC, 0);
     header.writeUInt32LE(length, 8);
     header.writeUInt32LE(this.#records, 12);
-    writeInteger(header, place.number, 16);
-    writeInteger(header, place.epoch, 24);
-    writeInteger(header, place.offset, 32);
-    writeInteger(header, place.lastSeq, 40);
+    writeInteger(header, fields.number, 16);
+    writeInteger(header, fields.epoch, 24);
+    writeInteger(header, fields.offset, 32);
+    writeInteger(header, fields.lastSeq, 40);
     this.#digest.clear();
     this.#digest.add(header, BATCH_CHECKED_FROM, BATCH_HEADER_BYTES);
     for (const part of parts) {
@@ -76,7 +76,7 @@ export class BatchEncoder {
       if (part.entries.length > 0) this.#addEntries(part.entries);
     }
     this.#gather.reserve(length - unpadded).fill(0);
-    header.writeUInt32LE(this.#digest.checksum(place.seed), 4);
+    header.writeUInt32LE(this.#digest.checksum(fields.seed), 4);
     return this.#gather.take();
   }
 

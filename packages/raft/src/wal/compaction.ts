@@ -2,7 +2,7 @@ import type { GroupId } from "../core/types.js";
 import type { SegmentUse } from "./appender.js";
 import type { WalEventHandler } from "./events.js";
 import type { FileSystem } from "./file-system.js";
-import { patiently, temporaryPath } from "./segment.js";
+import { retryOnEmfile, temporaryPath } from "./segment.js";
 import type { WrittenGroup } from "./written-group.js";
 
 export interface CompactionOptions {
@@ -79,7 +79,7 @@ export class Compaction {
       const spare = oldest.isRecyclable && spares.length < sparesMax ? temporaryPath(oldest.path) : null;
       if (spare !== null) await fileSystem.link(oldest.path, spare);
       await fileSystem.unlink(oldest.path);
-      await patiently(() => fileSystem.syncDirectory(dir));
+      await retryOnEmfile(() => fileSystem.syncDirectory(dir));
       segments.shift();
       // A crash can no longer bring back the old name, so the file is safe to overwrite.
       if (spare !== null) spares.push(spare);

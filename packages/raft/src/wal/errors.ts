@@ -40,14 +40,14 @@ export class WalCorruptError extends WalError {
   readonly offset: number;
   readonly expected: string;
   readonly found: string;
-  constructor(place: DamagePlace) {
+  constructor(location: DamagePlace) {
     super(
-      `${place.file} is damaged at byte ${place.offset}: expected ${place.expected}, found ${place.found}`,
+      `${location.file} is damaged at byte ${location.offset}: expected ${location.expected}, found ${location.found}`,
     );
-    this.file = place.file;
-    this.offset = place.offset;
-    this.expected = place.expected;
-    this.found = place.found;
+    this.file = location.file;
+    this.offset = location.offset;
+    this.expected = location.expected;
+    this.found = location.found;
   }
 }
 
@@ -57,8 +57,8 @@ export class LogCorruptError extends WalCorruptError {
   override readonly code = "LOG_CORRUPT";
   readonly group: GroupId;
   readonly index: LogIndex;
-  constructor(place: DamagePlace, group: GroupId, index: LogIndex) {
-    super(place);
+  constructor(location: DamagePlace, group: GroupId, index: LogIndex) {
+    super(location);
     this.group = group;
     this.index = index;
   }

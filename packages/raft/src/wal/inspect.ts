@@ -117,19 +117,19 @@ function tornTail({ expected, found, segment }: TornTail): Inspection["tornTail"
 }
 
 function recordsOf({ bytes, header, offset, path, records }: ReadBatch): InspectedRecord[] {
-  const place = { file: path, position: header.lastSeq, batch: header.number };
+  const location = { file: path, position: header.lastSeq, batch: header.number };
   const checksum = bytes.readUInt32LE(4);
   if (records.length === 0) {
     const none = { group: null, index: null, term: null };
-    return [{ ...place, offset, length: header.length, ...none, type: "seal", checksum }];
+    return [{ ...location, offset, length: header.length, ...none, type: "seal", checksum }];
   }
   const inspected: InspectedRecord[] = [];
   let at = BATCH_HEADER_BYTES;
   for (const record of records) {
     const length = RECORD_HEADER_BYTES + bytes.readUInt32LE(at + 8);
     if (record.kind === "entries")
-      addEntries(inspected, record, { ...place, offset: offset + at + RECORD_HEADER_BYTES });
-    else inspected.push({ ...place, offset: offset + at, length, ...stateOf(record), checksum });
+      addEntries(inspected, record, { ...location, offset: offset + at + RECORD_HEADER_BYTES });
+    else inspected.push({ ...location, offset: offset + at, length, ...stateOf(record), checksum });
     at += length;
   }
   return inspected;
@@ -138,19 +138,19 @@ function recordsOf({ bytes, header, offset, path, records }: ReadBatch): Inspect
 function addEntries(
   inspected: InspectedRecord[],
   record: Extract<LogRecord, { kind: "entries" }>,
-  place: {
+  location: {
     readonly file: string;
     readonly position: number;
     readonly batch: number;
     readonly offset: number;
   },
 ): void {
-  let { offset } = place;
+  let { offset } = location;
   for (const frame of record.frames) {
     const { group, index, kind, term } = frame;
     const length = frame.size;
     inspected.push({
-      ...place,
+      ...location,
       offset,
       length,
       group,

@@ -1,6 +1,6 @@
 const BLOCK_BYTES_MAX = 512 * 1024;
 /** Extra blocks to keep, since the first and last are partly filled and unsynced entries cannot be evicted. */
-const BLOCKS_BESIDE = 4;
+const EXTRA_BLOCKS = 4;
 /** The memtable is divided into this many blocks, or more if they would exceed `BLOCK_BYTES_MAX`. */
 const BLOCKS_MIN = 8;
 
@@ -29,7 +29,7 @@ export class MemtableBlocks {
   /** `bytesMax` is the memtable's normal size. Blocks beyond that are freed instead of pooled. */
   constructor(bytesMax: number) {
     this.#blockBytes = Math.min(Math.max(1, Math.ceil(bytesMax / BLOCKS_MIN)), BLOCK_BYTES_MAX);
-    this.#blocksMax = Math.ceil(bytesMax / this.#blockBytes) + BLOCKS_BESIDE;
+    this.#blocksMax = Math.ceil(bytesMax / this.#blockBytes) + EXTRA_BLOCKS;
   }
 
   /** Ensures that the next `copy` has room for at least `bytes`, and returns the available room. */
@@ -58,11 +58,11 @@ export class MemtableBlocks {
   #begin(bytes: number): void {
     const before = this.#filling;
     if (bytes > this.#blockBytes) this.#filling = { bytes: Buffer.allocUnsafeSlow(bytes), used: 0, runs: 0 };
-    else this.#filling = this.#spares.pop() ?? this.#another();
+    else this.#filling = this.#spares.pop() ?? this.#allocate();
     if (before.runs === 0) this.#giveBack(before);
   }
 
-  #another(): Block {
+  #allocate(): Block {
     this.#blocks += 1;
     return { bytes: Buffer.allocUnsafeSlow(this.#blockBytes), used: 0, runs: 0 };
   }

@@ -67,9 +67,9 @@ export class GroupMemtable {
     let { end } = first;
     let room = this.#blocks.roomFor(first.size);
     for (const frame of frames) {
-      const isBehind = frame.source === begin.source && frame.start === end;
-      const isMore = frame.end - begin.start > room || frame.index - begin.index === RUN_ENTRIES_MAX;
-      if (frame !== first && (!isBehind || isMore)) {
+      const isAdjacent = frame.source === begin.source && frame.start === end;
+      const isRunFull = frame.end - begin.start > room || frame.index - begin.index === RUN_ENTRIES_MAX;
+      if (frame !== first && (!isAdjacent || isRunFull)) {
         this.#copy(begin, frame.index, end);
         begin = frame;
         room = this.#blocks.roomFor(frame.size);
@@ -87,7 +87,7 @@ export class GroupMemtable {
     if (from >= this.#nextIndex) return;
     this.#latest = [];
     for (let last = this.#last(); last !== undefined && last.to > from; last = this.#last()) {
-      const end = last.from >= from ? last.start : placeIn(last, from);
+      const end = last.from >= from ? last.start : offsetIn(last, from);
       this.#bytes -= last.end - end;
       last.end = end;
       last.to = Math.max(last.from, from);
@@ -119,7 +119,7 @@ export class GroupMemtable {
     while ((this.#runs[this.#head]?.to ?? index) < index) this.#dropFirst();
     const first = this.#runs[this.#head];
     if (first !== undefined) {
-      const start = placeIn(first, index);
+      const start = offsetIn(first, index);
       this.#bytes -= start - first.start;
       first.start = start;
       first.from = index;
@@ -176,7 +176,7 @@ export class GroupMemtable {
     for (let at = this.#runWith(from), index = from; index < to; at += 1) {
       const run = this.#runs[at] as Run;
       const source = run.block.bytes;
-      const start = placeIn(run, index);
+      const start = offsetIn(run, index);
       let end = start;
       for (const until = Math.min(to, run.to); index < until; index += 1) {
         const size = frameSizeAt(source, end);
@@ -191,10 +191,10 @@ export class GroupMemtable {
     let filled = 0;
     for (const { source, start, end } of pieces) filled += source.copy(copy, filled, start, end);
     const frames: Frame[] = [];
-    for (let place = 0; place < bytes;) {
-      const frame = checkedFrame(copy, place);
+    for (let offset = 0; offset < bytes;) {
+      const frame = checkedFrame(copy, offset);
       frames.push(frame);
-      place = frame.end;
+      offset = frame.end;
     }
     return frames;
   }
@@ -234,8 +234,8 @@ export class GroupMemtable {
 }
 
 /** Returns the offset of entry `index` in the run's block. */
-function placeIn(run: Run, index: number): number {
-  let place = run.start;
-  for (let at = run.from; at < index; at += 1) place += frameSizeAt(run.block.bytes, place);
-  return place;
+function offsetIn(run: Run, index: number): number {
+  let offset = run.start;
+  for (let at = run.from; at < index; at += 1) offset += frameSizeAt(run.block.bytes, offset);
+  return offset;
 }

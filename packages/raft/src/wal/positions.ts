@@ -5,14 +5,14 @@ const STRIDE_BYTES_MIN = 64 * 1024;
 const MARKS_MAX = 16_384;
 
 /** Locates record number `record`, counted from 0, in the batch at `offset` of `segment`. */
-export interface RecordPlace {
+export interface RecordLocation {
   readonly segment: number;
   readonly offset: number;
   readonly record: number;
 }
 
 /** The entries from `index` on are stored in this record and the following ones. */
-export interface Mark extends RecordPlace {
+export interface Mark extends RecordLocation {
   readonly index: LogIndex;
   /** Set where entries were overwritten or the log restarted. A scan from an earlier mark must jump here. */
   readonly boundary: boolean;
@@ -36,28 +36,28 @@ export class Positions {
   }
 
   /**
-   * Returns the index of the first mark that is at most `bytesMax` from the end of the log, or null. `bytesBehind`
+   * Returns the index of the first mark that is at most `bytesMax` from the end of the log, or null. `bytesToEnd`
    * gives a mark's distance from the end.
    */
-  firstWithin(bytesMax: number, bytesBehind: (mark: RecordPlace) => number): LogIndex | null {
+  firstWithin(bytesMax: number, bytesToEnd: (mark: RecordLocation) => number): LogIndex | null {
     let low = 0;
     let high = this.#marks.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       const mark = this.#marks[middle];
-      if (mark !== undefined && bytesBehind(mark) <= bytesMax) high = middle;
+      if (mark !== undefined && bytesToEnd(mark) <= bytesMax) high = middle;
       else low = middle + 1;
     }
     return this.#marks[low]?.index ?? null;
   }
 
-  /** Records that entries from `first` on were written at `place`. `lastIndex` is the previous last index. */
-  note(first: LogIndex, lastIndex: LogIndex, place: RecordPlace): void {
+  /** Records that entries from `first` on were written at `location`. `lastIndex` is the previous last index. */
+  note(first: LogIndex, lastIndex: LogIndex, location: RecordLocation): void {
     const boundary = first <= lastIndex || this.#marks.length === 0;
     this.truncate(first);
     const last = this.#marks.at(-1);
-    if (!boundary && last !== undefined && this.#isNear(last, place)) return;
-    const { segment, offset, record } = place;
+    if (!boundary && last !== undefined && this.#isNear(last, location)) return;
+    const { segment, offset, record } = location;
     this.#marks.push({ index: first, segment, offset, record, boundary });
     if (this.#marks.length > MARKS_MAX) this.#thin();
   }
@@ -93,8 +93,8 @@ export class Positions {
     return this.#marks.slice(low, end);
   }
 
-  #isNear(before: RecordPlace, place: RecordPlace): boolean {
-    return before.segment === place.segment && place.offset - before.offset < this.#strideBytes;
+  #isNear(before: RecordLocation, location: RecordLocation): boolean {
+    return before.segment === location.segment && location.offset - before.offset < this.#strideBytes;
   }
 
   /**

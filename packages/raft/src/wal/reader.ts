@@ -11,7 +11,7 @@ import { readInteger } from "./integers.js";
 import { BATCH_HEADER_BYTES, ENTRIES, RECORD_HEADER_BYTES } from "./record.js";
 import { FileWindow } from "./segment-cursor.js";
 import type { ReadBytes } from "./segment-cursor.js";
-import { SEGMENT_HEADER_BYTES, patiently } from "./segment.js";
+import { SEGMENT_HEADER_BYTES, retryOnEmfile } from "./segment.js";
 
 export interface EntryRequest {
   readonly group: GroupId;
@@ -57,7 +57,7 @@ export class EntryReader {
     let { offset, record } = leg;
     // Iterate over a copy, because compaction may remove segments during the read.
     for (const segment of this.#segments.filter(({ number }) => number >= leg.segment)) {
-      const file = await patiently(() => this.#fileSystem.open(segment.path, "read"));
+      const file = await retryOnEmfile(() => this.#fileSystem.open(segment.path, "read"));
       try {
         const last = this.#last?.segment === segment.number ? this.#last.read : undefined;
         const window = new FileWindow(file, segment.bytes, true, last);

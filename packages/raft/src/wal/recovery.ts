@@ -1,7 +1,7 @@
 import type { GroupId } from "../core/types.js";
 import { WalCorruptError, WalEpochError } from "./errors.js";
 import type { FileSystem, LogFile } from "./file-system.js";
-import type { RecordPlace } from "./positions.js";
+import type { RecordLocation } from "./positions.js";
 import type { LogRecord } from "./record.js";
 import { FileWindow, SegmentCursor } from "./segment-cursor.js";
 import type { CursorStep } from "./segment-cursor.js";
@@ -84,7 +84,7 @@ export async function recover(
 }
 
 /** The point at which a segment's valid batches are followed by garbage. */
-interface Stop {
+interface TrailingGarbage {
   readonly segment: FoundSegment;
   readonly step: Exclude<CursorStep, { kind: "batch" }>;
 }
@@ -99,7 +99,7 @@ export class RecoveryRun {
   readonly #segments: FoundSegment[] = [];
   readonly #groups = new Map<GroupId, RecoveredLog>();
   /** The segments with garbage after their last valid batch. More than one means corruption. */
-  readonly #stops: Stop[] = [];
+  readonly #garbage: TrailingGarbage[] = [];
   #lastBatch: LastBatch | null = null;
   #lastBatchNumber = 0;
   #lastSeq = 0;
@@ -134,12 +134,12 @@ export class RecoveryRun {
       throw this.#damagedBefore(path, step, "no crash makes a segment shorter: a part of the file is gone");
     const segment: FoundSegment = { ...header, path, fileBytes, end: step.offset };
     this.#segments.push(segment);
-    if (survey.written) this.#stops.push({ segment, step });
+    if (survey.written) this.#garbage.push({ segment, step });
   }
 
   #addBatch(step: Extract<CursorStep, { kind: "batch" }>, path: string, segment: number): void {
     const { offset, header, records } = step;
-    const torn = this.#stops[0];
+    const torn = this.#garbage[0];
     if (torn !== undefined) {
       // A torn tail is durably truncated before anything else is written (W3), so this must be corruption.
       throw this.#damagedBefore(torn.segment.path, torn.step, `batch ${header.number} follows in ${path}`);
@@ -158,8 +158,8 @@ export class RecoveryRun {
     this.#lastSeq = header.lastSeq;
   }
 
-  #addRecord(record: LogRecord, path: string, place: RecordPlace): void {
-    const { offset } = place;
+  #addRecord(record: LogRecord, path: string, location: RecordLocation): void {
+    const { offset } = location;
     const log = this.#log(record.group);
     switch (record.kind) {
       case "hardState":
@@ -180,7 +180,7 @@ export class RecoveryRun {
         const first = record.frames[0];
         const last = record.frames.at(-1);
         if (first === undefined || last === undefined) break;
-        if (!log.written.addEntries(first.index, last.index, place)) {
+        if (!log.written.addEntries(first.index, last.index, location)) {
           throw corrupt(
             path,
             offset,
@@ -204,7 +204,7 @@ export class RecoveryRun {
   }
 
   finish(temporaries: readonly string[]): Recovery {
-    const [torn, second] = this.#stops;
+    const [torn, second] = this.#garbage;
     // Only one batch is written at a time, so a crash cannot tear two.
     if (torn !== undefined && second !== undefined) {
       throw this.#damagedBefore(torn.segment.path, torn.step, `${second.segment.path} is torn as well`);
@@ -232,13 +232,13 @@ export class RecoveryRun {
     };
   }
 
-  #damagedBefore(path: string, step: Stop["step"], later: string): WalCorruptError {
+  #damagedBefore(path: string, step: TrailingGarbage["step"], later: string): WalCorruptError {
     const { expected, found } = describe(step);
     return corrupt(path, step.offset, expected, `${found}, and ${later}`);
   }
 }
 
-function describe(step: Stop["step"]): { readonly expected: string; readonly found: string } {
+function describe(step: TrailingGarbage["step"]): { readonly expected: string; readonly found: string } {
   if (step.kind === "end") return { expected: "zeros to the end of the file", found: "other bytes" };
   const { offset, expected, found } = step.damage;
   return { expected, found: `${found} at byte ${step.offset + offset}` };

@@ -131,7 +131,7 @@ export async function createSegment(
 ): Promise<OpenSegment> {
   const temporary = temporaryPath(`${dir}/${segmentName(segment.number)}`);
   const header = encodeSegmentHeader(segment.number, segment.epoch, ZEROED_FORMAT);
-  const prepared = await patiently(() => fileSystem.open(temporary, "create"));
+  const prepared = await retryOnEmfile(() => fileSystem.open(temporary, "create"));
   try {
     await writeAll(prepared, [header], 0);
     await writeZeros(prepared, SEGMENT_HEADER_BYTES, segment.bytes);
@@ -156,7 +156,7 @@ export async function recycleSegment(
   segment: SegmentPlan,
 ): Promise<OpenSegment | null> {
   const header = encodeSegmentHeader(segment.number, segment.epoch, RECYCLED_FORMAT);
-  const prepared = await patiently(() => fileSystem.open(spare, "write"));
+  const prepared = await retryOnEmfile(() => fileSystem.open(spare, "write"));
   try {
     if (prepared.isHeld?.() === true) {
       await fileSystem.unlink(spare);
@@ -183,9 +183,9 @@ async function nameSegment(
   const path = `${dir}/${segmentName(number)}`;
   await fileSystem.link(temporary, path);
   await fileSystem.unlink(temporary);
-  await patiently(() => fileSystem.syncDirectory(dir));
+  await retryOnEmfile(() => fileSystem.syncDirectory(dir));
   // Reopened under its real name, so that tools such as lsof do not show a deleted file.
-  const file = await patiently(() => fileSystem.open(path, "synced"));
+  const file = await retryOnEmfile(() => fileSystem.open(path, "synced"));
   return { ...readSegmentHeader(header, path, number), path, file, bytes };
 }
 
@@ -202,7 +202,7 @@ export function isOutOfSpace(error: unknown): boolean {
  * Retries `open` while the process is out of file descriptors. The shortage is usually brief and should not fail the
  * log. Retrying is safe, because nothing has been written yet (W1).
  */
-export async function patiently<Result>(open: () => Promise<Result>): Promise<Result> {
+export async function retryOnEmfile<Result>(open: () => Promise<Result>): Promise<Result> {
   for (let tries = 1; ; tries += 1) {
     try {
       return await open();

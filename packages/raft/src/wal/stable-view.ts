@@ -4,8 +4,8 @@ import { readSegmentHeader, SEGMENT_HEADER_BYTES, segmentName, segmentNumber } f
 import { setTimeout } from "../timers.js";
 
 /** How often, and at what interval, an incomplete tail is reread before it is accepted as final. */
-const LOOKS = 20;
-const LOOK_AGAIN_MS = 25;
+const TAIL_READS_MAX = 20;
+const TAIL_REREAD_MS = 25;
 /** The tail is in the last segment, or in the previous one if the last is only preallocated. */
 const TAIL_SEGMENTS = 2;
 
@@ -92,22 +92,22 @@ export class StableView {
     const opened = this.#files.get(path);
     if (opened === undefined) return;
     let end = SEGMENT_HEADER_BYTES;
-    for (let look = 0; look < LOOKS; look += 1) {
-      const stop = await wholeUpTo(opened.file, path, end);
+    for (let attempt = 0; attempt < TAIL_READS_MAX; attempt += 1) {
+      const stop = await endOfValidBatches(opened.file, path, end);
       if (stop === null) return;
-      const moved = look > 0 && stop.end > end;
+      const moved = attempt > 0 && stop.end > end;
       end = stop.end;
       if (moved || !stop.written) {
         opened.bytes = end;
         return;
       }
-      await new Promise<void>((resolve) => setTimeout(resolve, LOOK_AGAIN_MS));
+      await new Promise<void>((resolve) => setTimeout(resolve, TAIL_REREAD_MS));
     }
   }
 }
 
 /** Returns where the valid batches end and whether other bytes follow, or null if the header is corrupt. */
-async function wholeUpTo(
+async function endOfValidBatches(
   file: LogFile,
   path: string,
   from: number,

@@ -343,21 +343,21 @@ export class LogWriter {
   #written(error: Error | null): void {
     if (error !== null) this.#poison(error);
     if (this.#ended !== null) {
-      this.#rest();
+      this.#becomeIdle();
       return;
     }
     const appends = this.#queue.commit();
     for (const append of appends) this.#tails.get(append.group)?.settle(append);
     // Start the next write before notifying the waiters, to keep the disk busy.
     if (this.#queue.length > 0) this.#writeNext();
-    else this.#rest();
+    else this.#becomeIdle();
     if (!this.#sealed && this.#closing === null) this.#sealTimer.written();
     const last = appends.at(-1);
     if (last !== undefined) this.durability.advance(last.seq);
   }
 
   /** Marks the writer as idle. */
-  #rest(): void {
+  #becomeIdle(): void {
     this.#writing = false;
     this.#onDrained?.();
     this.#onDrained = null;

@@ -1,7 +1,7 @@
 import { logIndex, term } from "../core/types.js";
 import type { GroupId, HardState, LogBase, LogIndex } from "../core/types.js";
 import { Positions } from "./positions.js";
-import type { RecordPlace } from "./positions.js";
+import type { RecordLocation } from "./positions.js";
 import { encodeBase, encodeHardState } from "./record.js";
 
 /** The number of records per group at the start of a segment. */
@@ -27,7 +27,7 @@ export class WrittenGroup {
   /** The first index in the remaining segments. Earlier entries were in deleted segments. */
   #firstIndex = logIndex(1);
   /** Whether a base or entry record has established the group's last index. */
-  #placed = false;
+  #hasLastIndex = false;
 
   constructor(group: GroupId) {
     this.group = group;
@@ -64,9 +64,9 @@ export class WrittenGroup {
    * is allowed only in the group's first record, since those entries may be in deleted segments (W10).
    */
   setBase(base: LogBase, lastIndex: LogIndex): boolean {
-    if (this.#placed && lastIndex > this.#lastIndex && lastIndex > base.index) return false;
-    if (!this.#placed) this.#firstIndex = logIndex(lastIndex + 1);
-    this.#placed = true;
+    if (this.#hasLastIndex && lastIndex > this.#lastIndex && lastIndex > base.index) return false;
+    if (!this.#hasLastIndex) this.#firstIndex = logIndex(lastIndex + 1);
+    this.#hasLastIndex = true;
     if (lastIndex <= base.index) {
       this.positions.clear();
       this.#firstIndex = logIndex(base.index + 1);
@@ -80,11 +80,11 @@ export class WrittenGroup {
     return true;
   }
 
-  /** Adds the entries [first, last], written at `place`. Returns false if they do not continue the log. */
-  addEntries(first: LogIndex, last: LogIndex, place: RecordPlace): boolean {
+  /** Adds the entries [first, last], written at `location`. Returns false if they do not continue the log. */
+  addEntries(first: LogIndex, last: LogIndex, location: RecordLocation): boolean {
     if (first > this.#lastIndex + 1 || first <= this.#base.index) return false;
-    this.#placed = true;
-    this.positions.note(first, this.#lastIndex, place);
+    this.#hasLastIndex = true;
+    this.positions.note(first, this.#lastIndex, location);
     this.#firstIndex = logIndex(Math.min(this.#firstIndex, first));
     this.#lastIndex = last;
     return true;

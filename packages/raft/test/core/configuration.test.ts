@@ -6,7 +6,7 @@ import {
   serverId,
 } from "../../dist/core/index.js";
 import type { Configuration, MembershipChange } from "../../dist/core/index.js";
-import { changed, withoutOutgoing } from "../../dist/core/membership-change.js";
+import { applyChange, withoutOutgoing } from "../../dist/core/membership-change.js";
 import { configurationOf } from "./support/cluster.js";
 
 const LEASE = { electionTimeoutMicros: 1_000_000, marginPercent: 25 };
@@ -53,15 +53,15 @@ describe("the body of a configuration entry", () => {
 describe("what a change makes of a configuration (thesis §4)", () => {
   it("keeps everything that it does not name, the lease and the witnesses included (R21, R22)", () => {
     const from = { ...configurationOf(["a", "b", "w"], { witnesses: ["w"] }), lease: LEASE };
-    const next = changed(from, change([{ kind: "addLearner", id: serverId("d"), witness: false }]));
+    const next = applyChange(from, change([{ kind: "addLearner", id: serverId("d"), witness: false }]));
     expect(next).to.deep.equal({ ...from, learners: ["d"] });
   });
 
   it("goes in one step when one voter changes, through a joint configuration when two do", () => {
     const from = configurationOf(["a", "b", "c"], { learners: ["d"] });
-    const one = changed(from, change([{ kind: "promote", id: serverId("d") }]));
+    const one = applyChange(from, change([{ kind: "promote", id: serverId("d") }]));
     expect(one).to.deep.include({ voters: ["a", "b", "c", "d"], outgoing: [] });
-    const two = changed(
+    const two = applyChange(
       from,
       change([
         { kind: "promote", id: serverId("d") },
@@ -73,7 +73,7 @@ describe("what a change makes of a configuration (thesis §4)", () => {
 
   it("a witness that leaves through a joint configuration is one until it has left; a learner goes at once (R24)", () => {
     const from = configurationOf(["a", "w"], { learners: ["v"], witnesses: ["w", "v"] });
-    const joint = changed(
+    const joint = applyChange(
       from,
       change(
         [

@@ -7,21 +7,24 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     "R1",
     "vote before fsync",
     "election.ts",
-    ["  state.outbox.promise(response);", "  state.outbox.send(response);"],
+    ["  state.outbox.sendAfterSync(response);", "  state.outbox.send(response);"],
     "a granted vote leaves before it is on disk",
   ),
   mutant(
     "R1",
     "vote request before fsync",
     "election.ts",
-    ['    outbox.promise({\n      kind: "voteRequest",', '    outbox.send({\n      kind: "voteRequest",'],
+    [
+      '    outbox.sendAfterSync({\n      kind: "voteRequest",',
+      '    outbox.send({\n      kind: "voteRequest",',
+    ],
     "a vote is asked for before the candidate's own term and vote are on disk",
   ),
   mutant(
     "R1",
     "ack before fsync",
     "append-request.ts",
-    ["  state.outbox.promise({", "  state.outbox.send({"],
+    ["  state.outbox.sendAfterSync({", "  state.outbox.send({"],
     "entries are acknowledged before they are on disk",
   ),
   mutant(

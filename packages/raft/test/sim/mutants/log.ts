@@ -147,7 +147,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     "W4",
     "no directory sync",
     "segment.ts",
-    ["  await patiently(() => fileSystem.syncDirectory(dir));\n  // Reopened", "  // Reopened"],
+    ["  await retryOnEmfile(() => fileSystem.syncDirectory(dir));\n  // Reopened", "  // Reopened"],
     "a segment's name is not on disk when its first record is acknowledged",
   ),
   logMutant(
@@ -179,7 +179,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     "deletions in any order",
     "compaction.ts",
     [
-      "      await patiently(() => fileSystem.syncDirectory(dir));\n      segments.shift();",
+      "      await retryOnEmfile(() => fileSystem.syncDirectory(dir));\n      segments.shift();",
       "      segments.shift();",
     ],
     "a crash may bring back an older segment and not the one behind it",

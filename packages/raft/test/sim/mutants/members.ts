@@ -247,8 +247,8 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     "useless witness leads on",
     "witness.ts",
     [
-      "  if (isTooLate && !isOfUse) leaveToOtherWitness(state);\n",
-      "  if (isTooLate && !isOfUse && state.ticks < 0) leaveToOtherWitness(state);\n",
+      "  if (needsCompacted && !canHelp) leaveToOtherWitness(state);\n",
+      "  if (needsCompacted && !canHelp && state.ticks < 0) leaveToOtherWitness(state);\n",
     ],
     "a witness that has the base alone, and nothing that the data members lack, keeps one from leading that has it",
     ["core/witness.test.js"],

@@ -95,7 +95,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     "R12",
     "lost probe never repeated",
     "replication.ts",
-    ["  if (progress.probeSent && mayAskAgain(state, progress)) progress.probeSent = false;\n", ""],
+    ["  if (progress.probeSent && mayRetransmit(state, progress)) progress.probeSent = false;\n", ""],
     "a probe that was lost is never sent again",
   ),
   mutant(

@@ -39,7 +39,7 @@ export function needsUser({ kind }: Command): boolean {
  * Returns null if the entry is authorized. Changes no replicated state.
  * @param command null for a put, whose fields are read from `reader` without moving its position.
  */
-export function judgeEntry(
+export function authorizeEntry(
   reader: CommandReader,
   command: Command | null,
   state: MachineState,
@@ -49,7 +49,7 @@ export function judgeEntry(
   if (rights === null) return NO_LOGIN;
   if (reader.session !== 0 && !mayUseSession(reader, state))
     return refused("SESSION_EXPIRED", { session: reader.session });
-  if (command !== null) return judgeCommand(command, rights, state);
+  if (command !== null) return authorizeCommand(command, rights, state);
   const { at } = reader;
   const flags = reader.byte();
   if (flags === 0 && reader.isKeyIn(rights.writable)) {
@@ -59,7 +59,7 @@ export function judgeEntry(
   reader.at = at + 1;
   const put = readPut(reader, flags);
   reader.at = at;
-  return judgeCommand(put, rights, state);
+  return authorizeCommand(put, rights, state);
 }
 
 /**
@@ -103,7 +103,11 @@ export function withheld(kept: CommandResult, denial: Refused, revision: number)
   return { kind: "notKept", revision: "revision" in kept ? kept.revision : revision };
 }
 
-function judgeCommand(command: Command, rights: Rights, state: MachineState): Refused | LeasesToCheck | null {
+function authorizeCommand(
+  command: Command,
+  rights: Rights,
+  state: MachineState,
+): Refused | LeasesToCheck | null {
   switch (command.kind) {
     case "put":
     case "txn":
