@@ -101,15 +101,15 @@ export function frameSize(bodyBytes: number): number {
  */
 export function sealFrame(target: Buffer, offset: number, bodyBytes: number, header: FrameHeader): Frame {
   const end = offset + FRAME_HEADER_BYTES + bodyBytes;
-  writeUint32(target, FRAME_HEADER_BYTES + bodyBytes, offset);
+  writeUint32(target, offset, FRAME_HEADER_BYTES + bodyBytes);
   target[offset + 8] = FRAME_FORMAT;
   target[offset + 9] = KIND_CODES[header.kind];
   target[offset + 10] = 0;
   target[offset + 11] = 0;
-  writeUint32(target, header.group, offset + 12);
-  writeSafeInteger(target, header.term, offset + 16);
-  writeSafeInteger(target, header.index, offset + 24);
-  writeUint32(target, crc32(target.subarray(offset + 8, end)), offset + 4);
+  writeUint32(target, offset + 12, header.group);
+  writeSafeInteger(target, offset + 16, header.term);
+  writeSafeInteger(target, offset + 24, header.index);
+  writeUint32(target, offset + 4, crc32(target.subarray(offset + 8, end)));
   return new Frame(header, target, offset, end - offset);
 }
 
@@ -185,9 +185,9 @@ export function readFrames(source: Buffer): Frame[] {
 
 const TWO_POW_32 = 2 ** 32;
 
-function writeSafeInteger(target: Buffer, value: number, offset: number): void {
-  writeUint32(target, value, offset);
-  writeUint32(target, value < TWO_POW_32 ? 0 : Math.floor(value / TWO_POW_32), offset + 4);
+function writeSafeInteger(target: Buffer, offset: number, value: number): void {
+  writeUint32(target, offset, value);
+  writeUint32(target, offset + 4, value < TWO_POW_32 ? 0 : Math.floor(value / TWO_POW_32));
 }
 
 function readSafeInteger(source: Buffer, offset: number): number {

@@ -8,7 +8,7 @@ export function readUint32(source: Uint8Array, at: number): number {
 }
 
 /** Writes the low 32 bits of `value`. */
-export function writeUint32(target: Uint8Array, value: number, at: number): void {
+export function writeUint32(target: Uint8Array, at: number, value: number): void {
   target[at] = value;
   target[at + 1] = value >>> 8;
   target[at + 2] = value >>> 16;

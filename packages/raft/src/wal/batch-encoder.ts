@@ -62,10 +62,10 @@ export class BatchEncoder {
     header.writeUInt32LE(BATCH_MAGIC, 0);
     header.writeUInt32LE(length, 8);
     header.writeUInt32LE(this.#records, 12);
-    writeInteger(header, fields.number, 16);
-    writeInteger(header, fields.epoch, 24);
-    writeInteger(header, fields.offset, 32);
-    writeInteger(header, fields.lastSeq, 40);
+    writeInteger(header, 16, fields.number);
+    writeInteger(header, 24, fields.epoch);
+    writeInteger(header, 32, fields.offset);
+    writeInteger(header, 40, fields.lastSeq);
     this.#digest.clear();
     this.#digest.add(header, BATCH_CHECKED_FROM, BATCH_HEADER_BYTES);
     for (const part of parts) {

@@ -1,7 +1,7 @@
 const TWO_POW_32 = 2 ** 32;
 
 /** Writes a safe integer as eight bytes, little-endian. */
-export function writeInteger(target: Buffer, value: number, offset: number): void {
+export function writeInteger(target: Buffer, offset: number, value: number): void {
   target.writeUInt32LE(value % TWO_POW_32, offset);
   target.writeUInt32LE(Math.floor(value / TWO_POW_32), offset + 4);
 }

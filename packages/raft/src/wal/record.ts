@@ -80,7 +80,7 @@ export function writeRecordHeader(target: Buffer, offset: number, header: Record
 export function encodeHardState(group: GroupId, hardState: HardState): Buffer {
   const voted = hardState.votedFor === null ? null : Buffer.from(hardState.votedFor, "utf8");
   const record = allocateRecord(HARD_STATE, group, 9 + (voted?.length ?? 0));
-  writeInteger(record, hardState.currentTerm, RECORD_HEADER_BYTES);
+  writeInteger(record, RECORD_HEADER_BYTES, hardState.currentTerm);
   record[RECORD_HEADER_BYTES + 8] = voted === null ? 0 : 1;
   voted?.copy(record, RECORD_HEADER_BYTES + 9);
   return record;
@@ -97,9 +97,9 @@ export function decodeHardState(body: Buffer): HardState {
 export function encodeBase(group: GroupId, base: LogBase, lastIndex: LogIndex): Buffer {
   const configuration = Buffer.from(JSON.stringify(base.configuration), "utf8");
   const record = allocateRecord(BASE, group, 24 + configuration.length);
-  writeInteger(record, base.index, RECORD_HEADER_BYTES);
-  writeInteger(record, base.term, RECORD_HEADER_BYTES + 8);
-  writeInteger(record, lastIndex, RECORD_HEADER_BYTES + 16);
+  writeInteger(record, RECORD_HEADER_BYTES, base.index);
+  writeInteger(record, RECORD_HEADER_BYTES + 8, base.term);
+  writeInteger(record, RECORD_HEADER_BYTES + 16, lastIndex);
   configuration.copy(record, RECORD_HEADER_BYTES + 24);
   return record;
 }

@@ -82,8 +82,8 @@ function encodeSegmentHeader(number: number, epoch: number, format: number): Buf
   const header = Buffer.alloc(SEGMENT_HEADER_BYTES);
   MAGIC.copy(header, 0);
   header.writeUInt32LE(format, 12);
-  writeInteger(header, number, 16);
-  writeInteger(header, epoch, 24);
+  writeInteger(header, 16, number);
+  writeInteger(header, 24, epoch);
   randomBytes(IDENTITY_BYTES).copy(header, 32);
   header.writeUInt32LE(crc32(header.subarray(12)), 8);
   return header;
