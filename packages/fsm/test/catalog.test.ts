@@ -85,8 +85,8 @@ describe("The catalog", () => {
   it("that is none is refused, saying what is wrong", () => {
     const whole = Buffer.from(encodeCatalog(FIRST_CATALOG)).toString("latin1");
     const cases: [string, RegExp][] = [
-      ["", /no JSON/],
-      ["null", /null where fields are expected/],
+      ["", /not valid JSON/],
+      ["null", /null where an object is expected/],
       ["{}", /no list of routes/],
       [whole.replace('"version":1', '"version":0'), /version in the catalog is 0/],
       [whole.replace('"nextRouteId":2', '"nextRouteId":"2"'), /nextRouteId in the catalog is "2"/],

@@ -170,18 +170,18 @@ describe("A command's bytes", () => {
   it("that are none are refused, saying what is wrong", () => {
     const stamp = [0, 0, 0, 0, 0, 0];
     const cases: [number[], RegExp][] = [
-      [[], /it ends after 0 bytes/],
-      [[0, 1], /no command: format 0/],
-      [[1, 0], /kind 0 is none of 1 to 25/],
-      [[1, 26], /kind 26 is none of 1 to 25/],
-      [[1, 1, ...stamp, 0, 0, 9, 1], /9 bytes are announced at byte 11 of 12/],
-      [[1, 12, ...stamp, 0, 1], /1 bytes follow behind its end at byte 9/],
+      [[], /the input ends after 0 bytes/],
+      [[0, 1], /invalid command: format 0/],
+      [[1, 0], /kind 0 is not in the range 1 to 25/],
+      [[1, 26], /kind 26 is not in the range 1 to 25/],
+      [[1, 1, ...stamp, 0, 0, 9, 1], /a field of 9 bytes does not fit at byte 11 of 12/],
+      [[1, 12, ...stamp, 0, 1], /1 extra bytes at byte 9/],
       [[1, 10, ...stamp, 0, 255, 255, 255, 255, 255, 255, 255, 255, 1], /above 2\^53 - 1/],
-      [[1, 13, ...stamp, 0, 1, 99, 1], /setting 99 is none of 1 to 12/],
-      [[1, 2, ...stamp, 0, 0, 3, 0], /range of form 3/],
+      [[1, 13, ...stamp, 0, 1, 99, 1], /setting 99 is not in the range 1 to 12/],
+      [[1, 2, ...stamp, 0, 0, 3, 0], /unknown range tag 3/],
       [[1, 3, ...stamp, 0, 1, 5, 0, 0, 0, 0], /target 5/],
       [[1, 3, ...stamp, 0, 1, 0, 4, 0, 0, 0], /relation 4/],
-      [[1, 3, ...stamp, 0, 0, 1, 7], /operation 7 is none of 1 to 6/],
+      [[1, 3, ...stamp, 0, 0, 1, 7], /operation 7 is not in the range 1 to 6/],
     ];
     for (const [bytes, message] of cases) {
       expect(() => decode(Uint8Array.from(bytes)), String(bytes))

@@ -88,14 +88,14 @@ describe("A command is judged before it is proposed", () => {
 
   it("is refused when it makes no sense", () => {
     const refused: [Command, RegExp][] = [
-      [{ kind: "leaseGrant", ttlMs: 9 }, /a time to live of 9 ms: allowed are 10 .* to 100/],
+      [{ kind: "leaseGrant", ttlMs: 9 }, /the TTL must be from 10 ms .* to 100 ms .*, got 9 ms/],
       [{ kind: "leaseGrant", ttlMs: 101 }, /101 ms/],
       [{ kind: "sessionOpen", ttlMs: Number.NaN }, /NaN ms/],
       [{ kind: "sessionOpen", ttlMs: 10.5 }, /10\.5 ms/],
-      [{ kind: "settingsChange", settings: { leasesMax: 0 } }, /leasesMax is 0: a whole number from 1/],
-      [{ kind: "settingsChange", settings: { leasesMax: 1.5 } }, /leasesMax is 1\.5/],
-      [{ kind: "catalogChange", expectedVersion: 1, routes: [] }, /the last route has an end/],
-      [{ kind: "catalogChange", expectedVersion: 1, routes: [route("a", null)] }, /begins elsewhere/],
+      [{ kind: "settingsChange", settings: { leasesMax: 0 } }, /leasesMax must be a positive integer, got 0/],
+      [{ kind: "settingsChange", settings: { leasesMax: 1.5 } }, /leasesMax .* got 1\.5/],
+      [{ kind: "catalogChange", expectedVersion: 1, routes: [] }, /the last route must be unbounded/],
+      [{ kind: "catalogChange", expectedVersion: 1, routes: [route("a", null)] }, /leave a gap/],
     ];
     for (const [command, message] of refused) {
       expect(() => validate(command))

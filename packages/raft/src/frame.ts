@@ -136,13 +136,13 @@ export function readFrame(source: Buffer, offset: number): Frame {
   const expected = readUint32(source, offset + 4);
   const found = crc32(source.subarray(offset + 8, end));
   if (expected !== found)
-    throw new FrameError(`a frame's checksum is ${hex(found)}, it says ${hex(expected)}`);
+    throw new FrameError(`a frame's checksum is ${hex(found)}, but its header says ${hex(expected)}`);
   const format = source[offset + 8];
   if (format !== FRAME_FORMAT)
     throw new FrameError(`frame format ${format}, this version reads ${FRAME_FORMAT}`, { isWhole: true });
   const kind = KINDS[source[offset + 9] ?? 0];
   if (kind === undefined)
-    throw new FrameError(`frame kind ${source[offset + 9]} is none of 1, 2, 3`, { isWhole: true });
+    throw new FrameError(`frame kind ${source[offset + 9]} is not 1, 2 or 3`, { isWhole: true });
   return frameOf(source, offset, kind);
 }
 

@@ -99,7 +99,7 @@ describe("one writer at a time, with processes of their own (W6)", () => {
     const stale = start();
     expect(await stale.ended()).to.equal(DAMAGED);
     expect(stale.output()).to.match(
-      /0000000000000099\.wal is of writer epoch 1, behind a segment of epoch 2; .*raftkv snapshot restore.*\(WAL_EPOCH\)/,
+      /0000000000000099\.wal has writer epoch 1, but follows a segment of epoch 2; .*raftkv snapshot restore.*\(WAL_EPOCH\)/,
     );
     const verified = await raftkv(["wal", "verify", "d"], { cwd: cwd() });
     expect(verified.err).to.contain("(WAL_EPOCH)");

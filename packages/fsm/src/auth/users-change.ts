@@ -67,7 +67,7 @@ export function readUsersChange(reader: ByteReader): UsersChange {
     case "roleDeny":
       return { kind, name: readName(reader), range: readRange(reader) };
     default:
-      return reader.fail(`a change of users is none of 1 to ${KINDS.length}`);
+      return reader.fail(`the kind of a user change is not in the range 1 to ${KINDS.length}`);
   }
 }
 
@@ -95,7 +95,7 @@ export function writePermission(writer: ByteWriter, { access, range }: Permissio
 }
 
 export function readPermission(reader: ByteReader): Permission {
-  const access = ACCESSES[reader.byte() - 1] ?? reader.fail("an access is none of 1 to 3");
+  const access = ACCESSES[reader.byte() - 1] ?? reader.fail("the access mode is not in the range 1 to 3");
   return { access, range: readRange(reader) };
 }
 

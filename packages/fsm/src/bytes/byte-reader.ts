@@ -25,7 +25,7 @@ export class ByteReader {
   }
 
   byte(): number {
-    if (this.at >= this.#to) throw this.#error(`it ends after ${this.#to - this.#from} bytes`);
+    if (this.at >= this.#to) throw this.#error(`the input ends after ${this.#to - this.#from} bytes`);
     this.at += 1;
     return this.bytes[this.at - 1] ?? 0;
   }
@@ -74,7 +74,7 @@ export class ByteReader {
     const length = this.varint();
     if (length > this.#to - this.at) {
       const [at, bytes] = [this.at - this.#from, this.#to - this.#from];
-      throw this.#error(`${length} bytes are announced at byte ${at} of ${bytes}`);
+      throw this.#error(`a field of ${length} bytes does not fit at byte ${at} of ${bytes}`);
     }
     this.at += length;
     return length;
@@ -83,7 +83,7 @@ export class ByteReader {
   /** Throws if any input is left. */
   end(): void {
     const left = this.#to - this.at;
-    if (left > 0) throw this.#error(`${left} bytes follow behind its end at byte ${this.at - this.#from}`);
+    if (left > 0) throw this.#error(`${left} extra bytes at byte ${this.at - this.#from}`);
   }
 
   fail(message: string): never {

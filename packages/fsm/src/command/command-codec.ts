@@ -123,7 +123,7 @@ export class CommandReader extends ByteReader implements Envelope {
 
   /** @param logFormat the newest log format to accept. */
   constructor(logFormat: number) {
-    super((message) => new CommandFormatError(`no command: ${message}`));
+    super((message) => new CommandFormatError(`invalid command: ${message}`));
     this.#logFormat = logFormat;
   }
 
@@ -135,7 +135,7 @@ export class CommandReader extends ByteReader implements Envelope {
     if (format < LOG_FORMAT_BASE) this.fail(`format ${format}`);
     const number = this.byte();
     const kind = KINDS[(number % WITH_USER) - 1];
-    if (kind === undefined) this.fail(`kind ${number} is none of 1 to ${KINDS.length}`);
+    if (kind === undefined) this.fail(`kind ${number} is not in the range 1 to ${KINDS.length}`);
     this.kind = kind;
     this.stampMs = this.uint48();
     this.user = number < WITH_USER ? 0 : this.varint();

@@ -76,5 +76,5 @@ function isNewOp(op: TxnOp): boolean {
  * @throws {NewerFormatError} if the format is newer than `known`.
  */
 export function demandKnownFormat(format: number, known: number): void {
-  if (format > known) throw new NewerFormatError("an entry of the log", { format, known });
+  if (format > known) throw new NewerFormatError("a log entry", { format, known });
 }

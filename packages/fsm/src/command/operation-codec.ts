@@ -180,7 +180,7 @@ function readOp(reader: ByteReader): TxnOp {
     case "append":
       return readAppend(reader);
     default:
-      return reader.fail(`operation ${number} is none of 1 to ${OPS.length}`);
+      return reader.fail(`operation ${number} is not in the range 1 to ${OPS.length}`);
   }
 }
 
@@ -219,7 +219,7 @@ function readGet(reader: ByteReader): TxnGet {
   };
   if ((flags & HAS_GET_EXTRA) === 0) return get;
   const revision = reader.varint();
-  const sortBy = SORT_TARGETS[reader.byte()] ?? reader.fail("the target of sorting is none of 0 to 4");
+  const sortBy = SORT_TARGETS[reader.byte()] ?? reader.fail("the sort target is not in the range 0 to 4");
   return { ...get, extra: { revision, sortBy, countAll: reader.byte() !== 0 } };
 }
 
@@ -234,10 +234,10 @@ function writeCompare(writer: ByteWriter, compare: Compare): void {
 function readCompare(reader: ByteReader): Compare {
   const targetNumber = reader.byte();
   const target = TARGETS[targetNumber];
-  if (target === undefined) reader.fail(`target ${targetNumber} of a compare is none of 0 to 4`);
+  if (target === undefined) reader.fail(`compare target ${targetNumber} is not in the range 0 to 4`);
   const relationNumber = reader.byte();
   const relation = RELATIONS[relationNumber];
-  if (relation === undefined) reader.fail(`relation ${relationNumber} of a compare is none of 0 to 3`);
+  if (relation === undefined) reader.fail(`compare relation ${relationNumber} is not in the range 0 to 3`);
   const range = readRange(reader);
   return target === "value"
     ? { range, target, relation, operand: reader.blob() }
@@ -262,6 +262,6 @@ function readRange(reader: ByteReader): KeyRange {
     case UNBOUNDED:
       return { start, end: null };
     default:
-      return reader.fail(`range of form ${form}, known are 0 to 2`);
+      return reader.fail(`unknown range tag ${form}`);
   }
 }

@@ -58,7 +58,7 @@ export function writeRefusal(writer: ByteWriter, { code, facts, key, stream }: R
 export function readRefusal(reader: ByteReader): Refused {
   const number = reader.byte();
   const code = CODES[number % WITH_KEY];
-  if (code === undefined) reader.fail(`refusal ${number} is none of 0 to ${CODES.length - 1}`);
+  if (code === undefined) reader.fail(`refusal ${number} is not in the range 0 to ${CODES.length - 1}`);
   const facts: [string, number][] = [];
   for (let left = reader.varint(); left > 0; left--) facts.push([nameOf(reader.blob()), reader.varint()]);
   const copy = (): Uint8Array => Uint8Array.from(reader.blob());

@@ -223,7 +223,7 @@ export function readResult(reader: ByteReader): CommandResult {
     case "refused":
       return readRefusal(reader);
     default:
-      return reader.fail(`result ${number} is none of 1 to ${KINDS.length}`);
+      return reader.fail(`result ${number} is not in the range 1 to ${KINDS.length}`);
   }
 }
 
@@ -293,7 +293,7 @@ function readOpResult(reader: ByteReader): OpResult {
     case "txn":
       return { kind, ...readOutcome(reader) };
     default:
-      return reader.fail(`result ${number} of an operation is none of 1 to ${OPS.length}`);
+      return reader.fail(`result ${number} of an operation is not in the range 1 to ${OPS.length}`);
   }
 }
 

@@ -70,7 +70,7 @@ export function readStreamChange(reader: ByteReader): StreamChange {
     case "delete":
       return { kind };
     default:
-      return reader.fail(`change ${number} of a stream is none of 1 to ${CHANGES.length}`);
+      return reader.fail(`change ${number} of a stream is not in the range 1 to ${CHANGES.length}`);
   }
 }
 

@@ -67,7 +67,7 @@ export function validateCommand(command: Command, limits: CommandLimits): void {
       for (const name of SETTING_NAMES) {
         const value = command.settings[name] ?? 1;
         if (Number.isSafeInteger(value) && value >= 1) continue;
-        throw new InvalidCommandError(`${name} is ${value}: a whole number from 1 is wanted`);
+        throw new InvalidCommandError(`${name} must be a positive integer, got ${value}`);
       }
       return;
     case "leaseRevoke":
@@ -108,7 +108,7 @@ function checkRange({ start, end }: KeyRange, limits: CommandLimits): void {
 function checkTtl(ttlMs: number, limits: CommandLimits): void {
   if (Number.isSafeInteger(ttlMs) && ttlMs >= limits.ttlMsMin && ttlMs <= limits.ttlMsMax) return;
   throw new InvalidCommandError(
-    `a time to live of ${ttlMs} ms: allowed are ${limits.ttlMsMin} (ttlMsMin) to ${limits.ttlMsMax} (ttlMsMax)`,
+    `the TTL must be from ${limits.ttlMsMin} ms (ttlMsMin) to ${limits.ttlMsMax} ms (ttlMsMax), got ${ttlMs} ms`,
   );
 }
 
@@ -122,7 +122,7 @@ function checkTxn(txn: Txn, limits: CommandLimits): void {
   countIn(txn, 1, counts);
   checkCount("operationsMax", "operations of a transaction", counts.operations, limits);
   checkCount("operationsMax", "compares of a transaction", counts.compares, limits);
-  checkCount("nestingMax", "transactions in one another", counts.nesting, limits);
+  checkCount("nestingMax", "nesting depth of a transaction", counts.nesting, limits);
   checkParts(txn, limits);
   checkWrites(txn);
 }
@@ -231,5 +231,5 @@ function isDeleted(name: string, writes: Writes): boolean {
 }
 
 function duplicate(name: string, what: string): InvalidCommandError {
-  return new InvalidCommandError(`a transaction in which the key ${JSON.stringify(name)} ${what}`);
+  return new InvalidCommandError(`the key ${JSON.stringify(name)} ${what} in one transaction`);
 }

@@ -10,15 +10,15 @@ export function routesProblem(routes: readonly RouteChange[]): string | null {
   let next: Uint8Array | null = new Uint8Array();
   const ids = new Set<number>();
   for (const { routeId, start, end, groupId } of routes) {
-    if (next === null) return "a route follows the one that has no end";
-    if (compareBytes(start, next) !== 0) return "a route begins elsewhere than where the one before ends";
-    if (isEmptyRange({ start, end })) return "a route ends where it begins, or before";
+    if (next === null) return "only the last route may be unbounded";
+    if (compareBytes(start, next) !== 0) return "the routes leave a gap or overlap";
+    if (isEmptyRange({ start, end })) return "a route has an empty range";
     if (groupId < 1) return "a route names no group";
-    if (routeId !== 0 && ids.has(routeId)) return `route ${routeId} stands there twice`;
+    if (routeId !== 0 && ids.has(routeId)) return `route ${routeId} is listed twice`;
     ids.add(routeId);
     next = end;
   }
-  return next === null ? null : "the last route has an end";
+  return next === null ? null : "the last route must be unbounded";
 }
 
 /**

@@ -77,7 +77,7 @@ export function decodeCatalog(bytes: Uint8Array): Catalog {
   try {
     value = JSON.parse(text);
   } catch (cause) {
-    throw new CatalogFormatError(`the catalog is no JSON: ${text.slice(0, 80)}`, { cause });
+    throw new CatalogFormatError(`the catalog is not valid JSON: ${text.slice(0, 80)}`, { cause });
   }
   const { version, nextRouteId, routes } = fieldsOf(value);
   if (!Array.isArray(routes)) throw new CatalogFormatError("the catalog has no list of routes");
@@ -101,13 +101,13 @@ function decodeRoute(value: unknown): Route {
 
 function fieldsOf(value: unknown): Record<string, unknown> {
   if (typeof value === "object" && value !== null) return value as Record<string, unknown>;
-  throw new CatalogFormatError(`the catalog has ${JSON.stringify(value)} where fields are expected`);
+  throw new CatalogFormatError(`the catalog has ${JSON.stringify(value)} where an object is expected`);
 }
 
 function count(value: unknown, field: string): number {
   if (typeof value === "number" && Number.isSafeInteger(value) && value > 0) return value;
   throw new CatalogFormatError(
-    `${field} in the catalog is ${JSON.stringify(value)}, expected a number from 1`,
+    `${field} in the catalog is ${JSON.stringify(value)}, expected a positive integer`,
   );
 }
 

@@ -195,7 +195,7 @@ export class Sessions {
 
   readOwners(reader: ByteReader): void {
     for (let left = reader.varint(); left > 0; left--) {
-      const session = this.#byId.get(reader.varint()) ?? reader.fail("it names a session that is not there");
+      const session = this.#byId.get(reader.varint()) ?? reader.fail("an owner refers to an unknown session");
       session.owner = reader.varint();
     }
   }

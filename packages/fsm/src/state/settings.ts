@@ -91,10 +91,10 @@ export function readSettings(reader: ByteReader, knownFormat: number = LOG_FORMA
   for (let left = reader.varint(); left > 0; left--) {
     const number = reader.varint();
     const name = NAMES[number - 1];
-    if (name === undefined) reader.fail(`setting ${number} is none of 1 to ${NAMES.length}`);
+    if (name === undefined) reader.fail(`setting ${number} is not in the range 1 to ${NAMES.length}`);
     const value = reader.varint();
     if (name === "logFormat" && value > knownFormat)
-      throw new NewerFormatError("the state beside the keys", { format: value, known: knownFormat });
+      throw new NewerFormatError("the checkpointed state", { format: value, known: knownFormat });
     settings[name] = value;
   }
   return settings;

@@ -30,7 +30,7 @@ export interface ChunkHead extends ChunkPosition {
   readonly count: number;
 }
 
-const reader = new ByteReader((message) => new CommandFormatError(`no records: ${message}`));
+const reader = new ByteReader((message) => new CommandFormatError(`invalid records: ${message}`));
 
 export function chunkKey(name: Uint8Array, seq: number): Uint8Array {
   const key = new Uint8Array(name.length + KEY_TAIL_BYTES);

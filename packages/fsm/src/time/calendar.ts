@@ -83,7 +83,8 @@ export class Calendar {
 
   read(reader: ByteReader): void {
     const number = reader.byte();
-    this.#state = STATES[number] ?? reader.fail(`state ${number} is none of 0 to ${STATES.length - 1}`);
+    this.#state =
+      STATES[number] ?? reader.fail(`state ${number} is not in the range 0 to ${STATES.length - 1}`);
     this.isHeld = reader.byte() !== 0;
     this.originMs = reader.varint();
     this.skippedMs = reader.varint();

@@ -100,7 +100,7 @@ describe("a data directory that is not what its node left", () => {
     truncateSync(path, readFileSync(path).indexOf(VALUE) + 10);
     expect((await refusal("n1")).message)
       .to.contain(path)
-      .and.to.contain("a part of the file is gone");
+      .and.to.contain("the file was truncated");
   });
 
   it("is refused as damaged, with its place, whatever is wrong with LevelDB's files", async () => {

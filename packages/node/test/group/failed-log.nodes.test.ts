@@ -55,7 +55,7 @@ describe("a log whose sync failed (W1)", () => {
     const error = await endOf(leader);
     expect(exitCodeOf(error)).to.equal(74);
     expect((error as Error).message).to.equal(
-      "the log failed and takes nothing more: EIO: i/o error, fdatasync",
+      "the log failed and accepts no more writes: EIO: i/o error, fdatasync",
     );
     const refused = await client.ask([
       getRequest(3, 0, KEY, false),

@@ -19,8 +19,8 @@ export function commitAcknowledged(state: RaftState, index: LogIndex): void {
   const { lastIndex } = state.log;
   if (index > lastIndex) {
     throw new EntriesLostError(
-      `the log ends at index ${lastIndex}, and this server had acknowledged entries up to ${index} at least: ` +
-        "its data directory is an older copy, or a part of its log is gone; it must be replaced",
+      `the log ends at index ${lastIndex}, but this server had acknowledged entries up to at least ${index}: ` +
+        "its data directory is an older copy, or part of its log is missing; it must be replaced",
     );
   }
   advanceCommit(state, index);

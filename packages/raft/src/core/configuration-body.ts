@@ -25,7 +25,7 @@ export function configurationEntryBytes(configuration: Configuration): number {
 export function decodeConfiguration(body: string): Configuration {
   const value = JSON.parse(body) as Partial<Record<keyof Configuration, unknown>> | null;
   if (typeof value?.autoLeave !== "boolean") {
-    throw new TypeError("a configuration says whether it is left automatically");
+    throw new TypeError("a configuration's autoLeave must be a boolean");
   }
   return {
     voters: servers(value.voters, "voters"),
@@ -40,7 +40,7 @@ export function decodeConfiguration(body: string): Configuration {
 
 function servers(value: unknown, name: string): ServerId[] {
   if (!Array.isArray(value) || !value.every((id) => typeof id === "string")) {
-    throw new TypeError(`a configuration's ${name} are server ids`);
+    throw new TypeError(`a configuration's ${name} must be a list of server ids`);
   }
   return value.map((id: string) => serverId(id));
 }
@@ -49,7 +49,7 @@ function lease(value: unknown): LeaseSettings | null {
   if (value === undefined || value === null) return null;
   const { electionTimeoutMicros, marginPercent } = value as Partial<Record<keyof LeaseSettings, unknown>>;
   if (typeof electionTimeoutMicros !== "number" || typeof marginPercent !== "number") {
-    throw new TypeError("a configuration's lease has a time and a margin");
+    throw new TypeError("a configuration's lease must have electionTimeoutMicros and marginPercent");
   }
   return { electionTimeoutMicros, marginPercent };
 }
@@ -57,7 +57,7 @@ function lease(value: unknown): LeaseSettings | null {
 function directory(value: unknown): Pick<Configuration, "directory"> {
   if (value === undefined || value === null) return {};
   const { members, removed } = value as Partial<Record<keyof MemberDirectory, unknown>>;
-  if (!Array.isArray(members)) throw new TypeError("a configuration's directory has members");
+  if (!Array.isArray(members)) throw new TypeError("a configuration's directory must have a list of members");
   return { directory: { members: members.map(entry), removed: servers(removed, "removed") } };
 }
 
@@ -73,7 +73,7 @@ function entry(value: unknown): MemberEntry {
     typeof willVote !== "boolean"
   ) {
     throw new TypeError(
-      "an entry of a configuration's directory has name, id, peer, client, witness and willVote",
+      "an entry of a configuration's directory must have name, id, peer, client, witness and willVote",
     );
   }
   return { name, id: id === null ? null : serverId(id), peer, client, witness, willVote };

@@ -99,7 +99,7 @@ export class WalAppender {
    */
   append(appends: readonly Append[], done: Completion): void {
     if (this.#failed !== null || this.#done !== null) {
-      const error = this.#failed ?? new Error("a batch was appended while another is under way");
+      const error = this.#failed ?? new Error("a batch was appended while another is in progress");
       queueMicrotask(() => done(error));
       return;
     }

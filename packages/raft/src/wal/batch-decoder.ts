@@ -132,7 +132,7 @@ function splitRecords(bytes: Buffer, count: number): RawRecord[] | Damage {
   for (let number = 0; number < count; number += 1) {
     const from = at + RECORD_HEADER_BYTES;
     if (from > bytes.length)
-      return new Damage(at, `${count} records`, `the end of the batch behind ${number}`);
+      return new Damage(at, `${count} records`, `the end of the batch after ${number}`);
     const to = from + bytes.readUInt32LE(at + 8);
     if (to > bytes.length) return new Damage(at + 8, "a record inside its batch", `${to - from} bytes`);
     const kind = bytes[at] ?? 0;

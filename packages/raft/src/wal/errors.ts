@@ -72,7 +72,7 @@ export class WalEpochError extends WalError {
   readonly epoch: number;
   readonly newestEpoch: number;
   constructor(file: string, epoch: number, newestEpoch: number) {
-    super(`${file} is of writer epoch ${epoch}, behind a segment of epoch ${newestEpoch}`);
+    super(`${file} has writer epoch ${epoch}, but follows a segment of epoch ${newestEpoch}`);
     this.file = file;
     this.epoch = epoch;
     this.newestEpoch = newestEpoch;
@@ -97,7 +97,7 @@ export class WalPoisonedError extends WalError {
   override readonly name = "WalPoisonedError";
   readonly code = "WAL_POISONED";
   constructor(cause: Error) {
-    super(`the log failed and takes nothing more: ${cause.message}`, { cause });
+    super(`the log failed and accepts no more writes: ${cause.message}`, { cause });
   }
 }
 
@@ -126,7 +126,7 @@ export class LogCompactedError extends WalError {
   readonly index: LogIndex;
   readonly baseIndex: LogIndex;
   constructor(group: GroupId, index: LogIndex, baseIndex: LogIndex) {
-    super(`entry ${index} of group ${group} is compacted; the log begins behind ${baseIndex}`);
+    super(`entry ${index} of group ${group} is compacted; the log starts after ${baseIndex}`);
     this.group = group;
     this.index = index;
     this.baseIndex = baseIndex;
@@ -140,7 +140,7 @@ export class LogRangeError extends WalError {
   readonly group: GroupId;
   constructor(group: GroupId, from: number, to: number, lastIndex: number) {
     super(
-      `entries [${from}, ${to}) of group ${group} are not a range of its log, which ends with ${lastIndex}`,
+      `entries [${from}, ${to}) of group ${group} are not a valid range of its log, which ends at ${lastIndex}`,
     );
     this.group = group;
   }

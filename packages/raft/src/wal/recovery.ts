@@ -126,12 +126,12 @@ export class RecoveryRun {
       if (this.#onBatch !== null) await this.#onBatch({ ...step, path });
     }
     if (step.kind === "damage" && step.damage.isWhole)
-      throw this.#damagedBefore(path, step, "its checksums are right: a later version wrote it");
+      throw this.#damagedBefore(path, step, "its checksums match, so a later version wrote it");
     const survey = await cursor.survey(step.offset);
     if (survey.batchAt !== null)
       throw this.#damagedBefore(path, step, `a whole batch follows at byte ${survey.batchAt}`);
     if (step.kind === "damage" && step.damage.isCutShort)
-      throw this.#damagedBefore(path, step, "no crash makes a segment shorter: a part of the file is gone");
+      throw this.#damagedBefore(path, step, "the file was truncated, which a crash cannot cause");
     const segment: FoundSegment = { ...header, path, fileBytes, end: step.offset };
     this.#segments.push(segment);
     if (survey.written) this.#garbage.push({ segment, step });

@@ -39,8 +39,8 @@ describe("the body of a configuration entry", () => {
   it("that is none is refused, naming what is wrong", () => {
     const good = configurationOf(["a"]);
     for (const [bad, what] of [
-      [null, "left automatically"],
-      [{ ...good, autoLeave: 1 }, "left automatically"],
+      [null, "autoLeave"],
+      [{ ...good, autoLeave: 1 }, "autoLeave"],
       [{ ...good, voters: "a" }, "voters"],
       [{ ...good, learners: [1] }, "learners"],
       [{ ...good, lease: { marginPercent: 1 } }, "lease"],

@@ -42,7 +42,7 @@ describe("a node process whose disk fails to sync the log (W1)", () => {
     }
     const { code, stderr } = await nodes.ended(name);
     expect(code).to.equal(74);
-    expect(stderr).to.equal("error: the log failed and takes nothing more: EIO: i/o error, write\n");
+    expect(stderr).to.equal("error: the log failed and accepts no more writes: EIO: i/o error, write\n");
     expect(kept.size, "only what was in flight in that moment is unknown").to.be.at.least(99);
     expect((await nodes.leader()).name).not.to.equal(name);
     rmSync(mark);
