@@ -38,7 +38,7 @@ export const PROGRAMS = {
     kubernetes: [1, "a real kube-apiserver works on raftkv (needs kube-apiserver)", bench("kubernetes/main")],
     histories: [3, "the state machine and the store agree with a model on random histories", "packages/fsm/dist-test/histories/main.js"],
     controls: [15, "jepsen-lite notices nodes and clients that are broken on purpose", jepsen("run/controls/main")],
-    readme: [3, "the commands in README.md and contrib/ work as printed", installing("./readme/check.mjs", "checkReadme")],
+    readme: [3, "the commands in the README, Getting started and contrib/ work as printed", installing("./readme/check.mjs", "checkReadme")],
     packages: [10, "raftkv installs and runs with npm, pnpm and yarn, and from git", installing("./package/check.mjs", "checkPackages")],
     "node-versions": [5, "the tarball installs and runs on each supported Node.js", installing("./package/node-versions.mjs", "checkVersions")],
   },

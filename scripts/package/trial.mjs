@@ -1,11 +1,11 @@
-// What a new user does once raftkv is installed. A `shell` is `{ cwd, env }`: the folder of a project, and its variables.
+// Uses an installed raftkv as a new user would. A `shell` is `{ cwd, env }`: a project's folder and its environment.
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { readmeBlocks, useInProject } from "../readme/readme.mjs";
 import { refuseBusyPorts } from "./fresh.mjs";
 import { Failure, step } from "./steps.mjs";
 
-/** Three nodes on free ports run while `use` does, which gets their endpoints. */
+/** Runs three nodes on free ports while `use` runs, and passes their endpoints to it. */
 export async function withCluster(shell, command, use) {
   const freePorts = ["--client-port", "0", "--peer-port", "0"];
   const start = [...command, "cluster", "start", "--detach", "--json", ...freePorts];
@@ -18,7 +18,7 @@ export async function withCluster(shell, command, use) {
   }
 }
 
-/** Three nodes, a put, a node killed, a get, and a command under a lock, which starts a program of raftkv's by its path. */
+/** Tries a put, a get after a killed node, and `raftkv lock`, which must find a helper program by its path. */
 export function tryCommand(shell, command) {
   return withCluster(shell, command, async () => {
     await step([...command, "kv", "put", "greeting", "hello"], shell);
@@ -34,7 +34,7 @@ export function runUserProgram(shell, name) {
   return step(["node", name], { ...shell, expected: /^ok$/m });
 }
 
-/** For a project that depends on `raftkv`: the commands and program of Getting started, and every entry point. */
+/** Runs the steps of Getting started and loads every entry point, in a project that has `raftkv` installed. */
 export async function tryProject(shell) {
   await refuseBusyPorts();
   await useInProject(readmeBlocks(), shell);

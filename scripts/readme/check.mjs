@@ -17,7 +17,7 @@ const PAGES = {
   },
 };
 
-/** Ends with `N passed, N failed`, and resolves with an exit code. */
+/** Prints `N passed, N failed` last, and resolves with an exit code. */
 export async function checkReadme(args) {
   if (!args.every((name) => Object.hasOwn(PAGES, name))) {
     console.error(`error: name ${Object.keys(PAGES).join(" or ")}, or nothing for both`);

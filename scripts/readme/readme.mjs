@@ -1,5 +1,4 @@
-// Follows README.md and docs/getting-started.md as a reader would, block by block.
-// A `shell` is `{ cwd, env }`.
+// Follows README.md and docs/getting-started.md block by block, as a reader would. A `shell` is `{ cwd, env }`.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Failure, Skipped, newProject, step } from "../package/steps.mjs";
@@ -15,7 +14,7 @@ const BLOCKS = {
   "Install raftkv in your project": ["pack", "fromTarball", "fromGit"],
   "Write a program": ["program", "inProject"],
 };
-/** `kv get` adds no line break where its output is no terminal. */
+/** `kv get` prints no trailing newline unless its output is a terminal. */
 const HELLO = /^hello/m;
 const LOAD_ENTRY_POINTS = 'import "raftkv"; import "raftkv/node"; import "raftkv/testing";';
 
@@ -43,10 +42,7 @@ export async function useInProject(blocks, shell) {
   }
 }
 
-/**
- * Follows the README in the fresh clone of `shell`, with its projects in `folder`.
- * `check(title, work)` runs one part, and keeps how it went.
- */
+/** Follows the README in the fresh clone `shell.cwd`. `check(title, work)` runs one part and records its result. */
 export async function followReadme(blocks, { shell, folder, check }) {
   const clone = shell.cwd;
   const install = async (name, block) => {

@@ -10,7 +10,7 @@ import { followReadme, readPages, readmeBlocks } from "./readme.mjs";
 
 const README = readPages();
 
-/** This stands in for every program of the README, and takes any argument but `--broken`. */
+/** This script replaces every program that the README runs. It accepts any argument except `--broken`. */
 const PROGRAM = `#!/bin/sh
 case "$*" in
   *--broken*) exit 1 ;;

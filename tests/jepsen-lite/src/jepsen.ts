@@ -1,4 +1,4 @@
-// `npm run jepsen`: the door of the harness.
+// The entry point of `npm run jepsen`.
 import { readFileSync } from "node:fs";
 import yargs from "yargs";
 import { addCheckCommand, check } from "./check/command.js";
@@ -47,5 +47,5 @@ try {
   process.exitCode = EXIT_USAGE;
 }
 if (chosen !== null) process.exitCode = await chosen();
-// What a run gave up may hang for good, and keeps nobody waiting.
+// An abandoned operation may hang forever, and must not keep the process alive.
 setTimeout(() => process.exit(), LEFT_MS_MAX).unref();

@@ -28,7 +28,7 @@ function report(verdict: Verdict): boolean {
   return isKept(verdict);
 }
 
-/** The directories of a cluster that broke a promise are kept. */
+/** Keeps the cluster's directories if the check fails. */
 async function onNewCluster(play: (nodes: NodeProcesses) => Promise<Verdict>): Promise<Verdict> {
   const nodes = await startCluster({ ...AS_DEPLOYED, nodes: 3 });
   let keep = true;

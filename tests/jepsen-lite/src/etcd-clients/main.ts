@@ -26,7 +26,7 @@ type Settings = Values<typeof OPTIONS>;
 
 interface Outcome {
   readonly lines: readonly string[];
-  /** Null when the program ended well. */
+  /** The reason why the program failed, or null. */
   readonly failure: string | null;
 }
 
@@ -46,13 +46,13 @@ async function runAgainst(
     const ended = once(child, "close");
     let errors = "";
     child.stderr.on("data", (data) => (errors += String(data)));
-    // A program that has ended is told by its status.
+    // If the program has exited, its exit status reports the failure.
     child.stdin.on("error", () => undefined);
     const lines: string[] = [];
     for await (const line of createInterface(child.stdout)) {
       lines.push(line);
       if (line !== KILL) continue;
-      // Should the lead have moved meanwhile, the member on which the program relies must still survive.
+      // The original leader is killed even if the leadership has moved, since the program relies on another member.
       await cluster.kill(leader);
       await leaderAmong(endpoints.slice(1));
       child.stdin.end("done\n");

@@ -22,7 +22,7 @@ function spread(times: readonly number[]): string {
   return `median ${at(0.5)} ms, p99 ${at(0.99)} ms, longest ${at(1)} ms`;
 }
 
-/** Returns whether all was kept. */
+/** Returns whether every event and lease survived. */
 async function measure(name: string, cluster: Cluster, size: Size): Promise<boolean> {
   try {
     await leaderAmong(cluster.endpoints);

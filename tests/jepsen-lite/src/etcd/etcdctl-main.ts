@@ -32,7 +32,7 @@ function show(who: string, { output, status }: Outcome): void {
   log(`  ${who}, status ${status ?? "none"}:\n${output.trimEnd().replace(/^/gm, "    ")}`);
 }
 
-/** Returns whether no difference was found that the docs lack. */
+/** Returns whether all differences are documented. */
 async function runScript(etcdctl: string, etcd: EtcdProcesses, raftkv: NodeProcesses, settings: Settings) {
   const spare = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
   const file = join(raftkv.dir, "raftkv.snapshot");

@@ -8,7 +8,7 @@ import { Requests } from "./requests.js";
 
 const SHOWN_MAX = 15;
 const NAMESPACE = Uint8Array.of(0x61, 0xff);
-/** A lease's keys, and all leases: etcd has them in no order. */
+/** etcd returns a lease's keys, and the list of leases, in no particular order. */
 const UNORDERED = new Set(["keys", "leases"]);
 
 const OPTIONS = {
@@ -19,7 +19,7 @@ const OPTIONS = {
 };
 type Settings = Values<typeof OPTIONS>;
 
-/** Whether raftkv says the same as etcd; null: it says nothing of that. */
+/** Returns whether the two answers match. A null in raftkv's answer matches anything. */
 function agree(etcd: unknown, raftkv: unknown, name = ""): boolean {
   if (raftkv === null || etcd === raftkv) return true;
   if (typeof etcd !== "object" || typeof raftkv !== "object" || etcd === null) return false;
@@ -35,7 +35,7 @@ function sorted(items: object): object {
     .sort();
 }
 
-/** Keys and values as text. */
+/** Returns JSON with the keys and values decoded from base64. */
 function readable(value: object): string {
   const isBytes = (name: string): boolean => ["key", "range_end", "value"].includes(name);
   return JSON.stringify(value, (name, field: unknown) =>
@@ -43,7 +43,7 @@ function readable(value: object): string {
   );
 }
 
-/** Whether all answers were the same. */
+/** Returns whether all answers were the same. */
 async function check(etcd: Etcd, raftkv: Raftkv, { operations, seed }: Settings) {
   const requests = new Requests(new Random(seed));
   const asked: string[] = [];
@@ -51,7 +51,7 @@ async function check(etcd: Etcd, raftkv: Raftkv, { operations, seed }: Settings)
   for (let at = 1; at <= operations; at += 1) {
     let request = requests.next();
     const found = await raftkv.answer(request);
-    // With raftkv's number for it both have the same from then on.
+    // etcd is given the lease id that raftkv chose, so that later requests can use it on both.
     if (request.path === "lease/grant")
       request = { ...request, body: { ...request.body, ID: Number(found["ID"]) } };
     const expected = await etcd.answer(request);
@@ -82,7 +82,7 @@ async function run(settings: Settings): Promise<boolean | number> {
 async function sameByOwnClient(settings: Settings): Promise<boolean> {
   const etcd = await Etcd.start(settings.etcd);
   try {
-    // Every other seed has all keys in a namespace, which must not show.
+    // With an even seed all keys are in a namespace, which must not change any answer.
     const raftkv = await Raftkv.start(settings.seed % 2 === 0 ? NAMESPACE : null);
     try {
       return await check(etcd, raftkv, settings);

@@ -7,19 +7,19 @@ import type { Latencies } from "./good-client.js";
 
 const P99_FACTOR_MAX = 5;
 const RSS_GROWTH_MAX = 768 * 1024 * 1024;
-/** Of the process itself: the data, the log, what it runs on. */
+/** The file descriptors that a process needs besides its connections. */
 const FILES_BESIDE = 512;
-/** Eleven of one kind a second, and what else goes on. */
+/** The limit allows eleven lines a second of one kind, plus unrelated lines. */
 const LINES_A_SECOND_MAX = 30;
 
-/** Short enough for each to be over within one misbehaviour; everything else as it is by default. */
+/** These timeouts are short enough to expire during one misbehaviour. */
 const ENV = {
   RAFTKV_HANDSHAKE_TIMEOUT_MS: "2000",
   RAFTKV_CLIENT_SILENCE_MS: "4000",
   RAFTKV_LOG_REPEAT_MS: "1000",
 };
 
-/** What the process may have open; null where the system does not tell. Node.js raises its own limit to the hard one. */
+/** Returns the hard limit on open files, or null if it is unknown. Node.js raises its soft limit to the hard one. */
 function filesMax(): number | null {
   try {
     const hard = /^Max open files\s+\S+\s+(\S+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1];
@@ -36,7 +36,7 @@ const OPTIONS = {
 };
 type Settings = Values<typeof OPTIONS>;
 
-/** What is wrong with how it went; empty when nothing is. */
+/** Returns the requirements that the outcome violates. */
 function faultsOf(outcome: Outcome, quiet: Latencies): string[] {
   const { ends, errors, latencies, linesLogged, logLine, misbehaviour, rssBefore, rssMax, seconds } = outcome;
   const faults = misbehaviour.mustSee.filter((end) => (ends[end] ?? 0) === 0).map((end) => `no "${end}"`);

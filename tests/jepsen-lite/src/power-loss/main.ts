@@ -77,7 +77,7 @@ async function check(options: Settings): Promise<boolean | number> {
   const under = options.dir ?? tmpdir();
   mkdirSync(under, { recursive: true });
   const dir = mkdtempSync(join(under, "raftkv-power-loss-"));
-  // The node processes end with this one.
+  // Exiting also kills the node processes.
   for (const signal of ["SIGINT", "SIGTERM"] as const)
     process.on(signal, () => process.exit(128 + constants.signals[signal]));
   const shim = join(dir, "power-loss.so");
@@ -95,7 +95,7 @@ async function check(options: Settings): Promise<boolean | number> {
     shim,
     onRound: (report) => {
       progress.add(report);
-      // A control has shown what it is there for.
+      // A run with a control stops at the first loss.
       return control === null || report.wrong.length === 0;
     },
   });

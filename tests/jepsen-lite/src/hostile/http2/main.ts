@@ -9,9 +9,9 @@ import { FAULTS, fuzz } from "./fuzz.js";
 import type { FuzzCounts } from "./fuzz.js";
 import { findH2spec, runH2spec } from "./h2spec.js";
 
-/** The first part of the frames only warms the process up. */
+/** This share of the frames only warms up the process. */
 const WARM_UP = 0.1;
-/** Compiled code and the collector's own tables grow by less. */
+/** Compiled code and the garbage collector's own tables grow by less than this. */
 const GROWTH_BYTES_MAX = 4 * 1024 * 1024;
 /** Cases of h2spec that may fail without TLS, and why. */
 const EXCUSED: Readonly<Record<string, string>> = {
@@ -45,7 +45,7 @@ async function bytesKept({ host, port }: Target): Promise<number> {
   await until("the node has no clients", async () => ((await clients()) === 0 ? true : null));
   setFlagsFromString("--expose-gc");
   const collect = runInNewContext("gc") as () => void;
-  // The memory of buffers is given back a collection later.
+  // A buffer's memory is freed only by the second collection.
   collect();
   collect();
   const { arrayBuffers, heapUsed } = process.memoryUsage();

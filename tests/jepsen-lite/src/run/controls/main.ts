@@ -28,7 +28,7 @@ interface Caught {
   readonly seed: number;
 }
 
-/** What noticed; null: nothing did. */
+/** Resolves with a description of what caught the bug, or with null. */
 function attempt(build: BrokenBuild, seed: number, dir: string): Promise<string | null> {
   const out = join(dir, `${build.name.replaceAll(" ", "-")}-${seed}`);
   mkdirSync(out, { recursive: true });
@@ -46,7 +46,7 @@ async function tryJepsen(run: JepsenRun, seed: number, out: string): Promise<str
   return run.caughtBy(JSON.parse(readFileSync(results, "utf8")) as RunVerdict);
 }
 
-/** Up to the first round that loses something. */
+/** The run stops at the first round that loses data. */
 async function tryPowerLoss(run: PowerLossRun, seed: number, out: string): Promise<string | null> {
   const args = ["--rounds", String(run.rounds), "--seed", String(seed), "--mode", run.mode];
   const said = await finished(POWER_LOSS, [...args, "--control", run.control, "--dir", out], {});
@@ -54,7 +54,7 @@ async function tryPowerLoss(run: PowerLossRun, seed: number, out: string): Promi
   return round === undefined ? null : `${round}: ${wrong}`;
 }
 
-/** What it said on its standard output. */
+/** Resolves with the program's standard output. */
 async function finished(program: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<string> {
   const child = spawn(process.execPath, [program, ...args], {
     env: { ...process.env, ...env },
