@@ -1,4 +1,5 @@
-// A chunk holds the records of one append. This file encodes its key and header (docs/internals/command-format.md).
+// A chunk holds the records of one append. This file encodes its key and header (docs/internals/command-format.md),
+// which clients decode with `chunk.ts` in the protocol package.
 import type { KeyRange } from "@raftkv/protocol/model";
 import type { KeyValue } from "@raftkv/store";
 import { ByteReader } from "../bytes/byte-reader.js";

@@ -27,7 +27,7 @@ export function handleTransferLeadership(state: RaftState, to: ServerId | null):
   startTransfer(state, target, { commanded: true });
 }
 
-/** Also ends the lease for the rest of the term, because voters ignore their promises in a transfer (R19). */
+/** A transfer ends the lease for the rest of the term, because voters then ignore their promises (R19). */
 export function startTransfer(
   state: RaftState,
   to: ServerId,

@@ -49,7 +49,7 @@ export class BatchEncoder {
   readonly #digest = new Digest();
   #records = 0;
 
-  /** Returns the buffers to write consecutively at `place.offset`. Large frames are not copied. */
+  /** Returns the buffers to write consecutively at `fields.offset`. Large frames are not copied. */
   encode(parts: readonly BatchPart[], fields: BatchFields): Buffer[] {
     let unpadded = BATCH_HEADER_BYTES;
     this.#records = 0;

@@ -12,17 +12,17 @@ import { scheduler } from "node:timers/promises";
 export interface Timer {
   ref(): this;
   unref(): this;
-  /** Starts the wait anew, also after it has fired. */
+  /** Restarts the timer, even if it has already fired. */
   refresh(): this;
 }
 
-/** Only `clearImmediate` has a use for it. */
+/** An opaque handle for `clearImmediate`. */
 export type Immediate = object;
 
 type Wait = (ms: number, options: { signal?: AbortSignal | undefined; ref?: boolean }) => Promise<void>;
 type Tick = (run: (...values: unknown[]) => void, ...values: unknown[]) => void;
 
-/** @sinonjs/fake-timers hangs its clock on each fake. The clock holds the fake as `name` and the original as `_name`. */
+/** @sinonjs/fake-timers attaches its clock to each fake. The clock keeps the original function as `_name`. */
 interface MaybeFake {
   readonly name: string;
   readonly clock?: Record<string, unknown>;
@@ -36,8 +36,8 @@ const timing: { now: () => number } = nodePerformance;
 const inheritedNow = (Object.getPrototypeOf(timing) as Partial<typeof timing>).now ?? timing.now;
 
 /**
- * The monotonic clock. Fake timers replace the global `performance` and cover `now` of the real one, which we then pass by.
- * A test that only assigns `performance.now` means to steer this clock, and does.
+ * The monotonic clock. Fake timers replace the global `performance` and shadow `now` on the real one, so this
+ * bypasses them. A test that only assigns `performance.now` wants to control this clock, and that still works.
  */
 export const performance = {
   now(): number {
@@ -46,12 +46,12 @@ export const performance = {
   },
 };
 
-/** The scheduler calls Node's timers directly. node:test covers its `wait` with an own property, so we take the inherited one. */
+/** The scheduler calls Node's timers directly. node:test shadows its `wait`, so use the inherited method. */
 const wait: Wait = (
   (Object.getPrototypeOf(scheduler) as { wait?: Wait }).wait ?? (scheduler as { wait: Wait }).wait
 ).bind(scheduler);
 
-/** Stands in for Node's timers if they were faked before this module was loaded. A delay of `null` makes an immediate. */
+/** Replaces Node's timers if they were faked before this module was loaded. A null delay makes an immediate. */
 class ScheduledTimer implements Timer {
   readonly #run: () => void;
   readonly #delayMs: number | null;
@@ -106,13 +106,13 @@ class ScheduledTimer implements Timer {
       if (this.#repeats) this.refresh();
       this.#run();
     };
-    // The wait rejects only when it is called off.
+    // The wait rejects only when it is aborted.
     (this.#delayMs === null ? scheduler.yield() : wait(leftMs, options)).then(fire, () => {});
   }
 }
 
 const native = { ...nodeTimers };
-/** The fakes of node:test have other names than the originals, and all other fakes have a clock. */
+/** The fakes of node:test are named differently from the originals, and all other fakes have a clock. */
 const isNative = (
   ["setTimeout", "clearTimeout", "setInterval", "setImmediate", "clearImmediate"] as const
 ).every((name) => native[name].name === name && !("clock" in native[name]));
@@ -188,7 +188,7 @@ export function delay(ms: number, options: Parameters<Wait>[1] = {}): Promise<vo
   return wait(ms, options);
 }
 
-/** Resolves once the event loop has done what waits. */
+/** Resolves in the next event-loop turn, after pending I/O callbacks have run. */
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
