@@ -149,7 +149,7 @@ export function readFrame(source: Buffer, offset: number): Frame {
 /** Like `readFrame`, for bytes that have already been verified. */
 export function checkedFrame(source: Buffer, offset: number): Frame {
   const kind = KINDS[source[offset + 9] ?? 0];
-  invariant(kind !== undefined, "bytes that were checked are a frame");
+  invariant(kind !== undefined, "a verified frame has a known kind");
   return frameOf(source, offset, kind);
 }
 

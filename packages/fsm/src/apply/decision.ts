@@ -67,7 +67,7 @@ export function decide(command: LoadedCommand, context: DecisionContext, loaded:
 
 function decideDelete(command: DeleteCommand, { batch, state }: DecisionContext, loaded: Loaded): Decision {
   const found = loaded.keys.get(command);
-  invariant(found !== undefined, "what stands in a range is loaded before it is deleted");
+  invariant(found !== undefined, "a range's keys are loaded before they are deleted");
   const refusal = routeOf(command.range, state) ?? deletionTooLarge(command, found, state);
   if (refusal !== null) return { changes: [].values(), conclude: () => refusal };
   const { entries } = found;

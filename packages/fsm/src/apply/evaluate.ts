@@ -45,13 +45,13 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
       return evaluateIncrement(command, context);
     case "append": {
       const stream = state.streams.find(command.name);
-      invariant(stream !== null, "an append that creates its stream is decided");
+      invariant(stream !== null, "an append that creates its stream goes through decide()");
       const wrong = state.ownsAllKeys ? null : routeOf(streamRange(command.name), state);
       return wrong ?? evaluateAppend(command, stream, batch, state.streams);
     }
     case "streamChange":
     case "streamUpkeep":
-      throw new Error(`a ${command.kind} is always decided`);
+      throw new Error(`a ${command.kind} must go through decide()`);
     case "expire":
       return expireKeys(command.keys, context);
     case "revisionRaise":

@@ -54,7 +54,7 @@ export function decideTxn(txn: Txn, { batch, state, logTimeMs }: DecisionContext
     if (!("kind" in outcome)) yield* plan.view.changes(batch);
   }
   const conclude = (): CommandResult => {
-    invariant(outcome !== null, "a transaction is worked out before it takes effect");
+    invariant(outcome !== null, "a transaction is evaluated before it takes effect");
     if ("kind" in outcome) return outcome;
     plan.commitAppends();
     return { kind: "txn", revision: batch.revision, ...outcome };

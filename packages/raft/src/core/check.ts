@@ -15,7 +15,7 @@ export function checkInvariants(now: RaftStatus, before: RaftStatus | null): voi
 }
 
 function checkPointers(now: RaftStatus): void {
-  invariant(now.base.index === now.firstIndex - 1, "the log begins right behind its base");
+  invariant(now.base.index === now.firstIndex - 1, "the log starts right after its base");
   invariant(now.base.index <= now.appliedIndex, "what is compacted was applied (S4)");
   invariant(now.appliedIndex <= now.commitIndex, "only committed entries are applied (§3.6.3)");
   invariant(now.commitIndex <= now.lastIndex, "only entries of the log are committed");
@@ -26,21 +26,21 @@ function checkPointers(now: RaftStatus): void {
   if (now.durableTerm === now.currentTerm && now.durableVote !== null) {
     invariant(now.votedFor === now.durableVote, "a vote that is on disk is not forgotten (R1)");
   }
-  invariant(now.uncommittedBytes >= 0, "no more bytes are committed than were appended (R14)");
+  invariant(now.uncommittedBytes >= 0, "the uncommitted bytes are not negative (R14)");
 }
 
 function checkConfiguration({ base, configuration, configurationIndex, lastIndex }: RaftStatus): void {
   const { voters, outgoing, learners, witnesses } = configuration;
   invariant(
     configurationIndex >= base.index && configurationIndex <= lastIndex,
-    "the configuration in force stands in the log or under it (R21)",
+    "the current configuration is in the log or its base (R21)",
   );
   invariant(
     voters.length > 0 || outgoing.length === 0,
     "both halves of a joint configuration have voters (§4.3)",
   );
   for (const ids of [voters, outgoing, learners, witnesses]) {
-    invariant(new Set(ids).size === ids.length, "a member stands once in each list");
+    invariant(new Set(ids).size === ids.length, "a member appears once in each list");
   }
   invariant(!learners.some((id) => voters.includes(id)), "a member is a voter or a learner");
   invariant(
@@ -61,7 +61,7 @@ function checkRole(now: RaftStatus): void {
     invariant(now.leader === null, "a candidate knows no leader of its term (§3.4)");
   }
   if (now.incomingSnapshot !== null) {
-    invariant(now.role !== "leader", "a leader takes no snapshot in (R23)");
+    invariant(now.role !== "leader", "a leader receives no snapshot (R23)");
   }
 }
 
@@ -93,7 +93,7 @@ function checkLeader(now: RaftStatus): void {
 function checkProgress(now: RaftStatus, progress: ProgressStatus): void {
   invariant(progress.matchIndex < progress.nextIndex, "matchIndex < nextIndex (R11)");
   invariant(progress.matchIndex <= now.lastIndex, "nobody matches beyond the leader's log");
-  invariant(progress.nextIndex <= now.lastIndex + 1, "nextIndex is at most one behind the end");
+  invariant(progress.nextIndex <= now.lastIndex + 1, "nextIndex is at most lastIndex + 1");
   if (progress.id === now.id) {
     invariant(progress.matchIndex <= now.durableIndex, "a leader counts its own copy after its fsync (R1)");
   }
@@ -102,9 +102,9 @@ function checkProgress(now: RaftStatus, progress: ProgressStatus): void {
   }
   invariant(
     (progress.state === "snapshot") === progress.snapshotIndex > 0,
-    "a snapshot is under way exactly in the state of that name (§5.3)",
+    "snapshotIndex is set exactly in the snapshot state (§5.3)",
   );
-  invariant(progress.inflightBytes >= 0, "no more arrived than was sent");
+  invariant(progress.inflightBytes >= 0, "the bytes in flight are not negative");
 }
 
 function checkTransition(now: RaftStatus, before: RaftStatus): void {

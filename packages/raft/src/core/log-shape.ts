@@ -88,7 +88,7 @@ export class LogShape {
   /** Discards the entries up to `index`, which becomes the base (§5.1). */
   compact(index: LogIndex): void {
     const base = this.baseAt(index);
-    invariant(base !== null && index >= this.#base.index, "the log is compacted inside itself");
+    invariant(base !== null && index >= this.#base.index, "the compaction index is in the log");
     this.#base = base;
     while ((this.#runs[1]?.from ?? Infinity) <= index + 1) this.#runs.shift();
     if (index >= this.#lastIndex) this.#runs.length = 0;
@@ -114,7 +114,7 @@ export class LogShape {
 
   /** Sizes of old committed entries are approximate, here and in the other methods. */
   sizeAt(index: LogIndex): number {
-    invariant(index > this.#base.index && index <= this.#lastIndex, "a size is asked for inside the log");
+    invariant(index > this.#base.index && index <= this.#lastIndex, "the index is in the log");
     return this.#sizes.at(index);
   }
 
@@ -179,7 +179,7 @@ export class LogShape {
   }
 
   bytesIn(from: LogIndex, to: LogIndex): number {
-    invariant(from > this.#base.index && to <= this.#lastIndex + 1, "sizes are asked for inside the log");
+    invariant(from > this.#base.index && to <= this.#lastIndex + 1, "the range is in the log");
     return this.#sizes.bytesIn(from, to);
   }
 

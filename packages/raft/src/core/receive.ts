@@ -23,7 +23,7 @@ import type { LogIndex } from "./types.js";
 
 /** Compares the message's term with the current term (§3.3), then dispatches the message. */
 export function receive(state: RaftState, message: Message): void {
-  invariant(message.to === state.options.id, "a message is stepped by the server that it names");
+  invariant(message.to === state.options.id, "a message is stepped by its addressee");
   if (message.term < state.currentTerm) {
     answerOutdated(state, message);
     return;

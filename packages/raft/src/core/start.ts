@@ -16,7 +16,7 @@ export function startState<P extends Proposal>(options: RaftOptions, restart: Ra
   if (restart.entries.to > restart.entries.from) log.restore(restart.entries);
   invariant(
     restart.appliedIndex >= restart.base.index,
-    "what was applied covers the base under the log (S3)",
+    "the applied index is at or above the log's base (S3)",
   );
   invariant(restart.appliedIndex <= log.lastIndex, "the log reaches what was applied (S3)");
   const { currentTerm, votedFor } = restart.hardState;

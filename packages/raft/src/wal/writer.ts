@@ -226,7 +226,7 @@ export class LogWriter {
   ): Promise<DeletedSegments> {
     this.#checkOpen();
     const tail = this.#tails.get(group);
-    invariant(tail?.holds(base) === true, `the log of group ${group} is compacted inside itself`);
+    invariant(tail?.holds(base) === true, `the log of group ${group} contains the new base`);
     await this.#durable(this.append({ group, hardState: null, base, entries: [] }));
     try {
       return await this.#compaction.run(() => this.#ended !== null || this.#closing !== null, sparesMax);
