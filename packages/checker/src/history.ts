@@ -20,9 +20,7 @@ interface Base {
   readonly key: string;
   /** The position of the call in the total order of all calls and returns. It is a counter, not a timestamp. */
   readonly call: number;
-  /**
-   * The position of the response in the same order. It is null if there was no response or the outcome is `unknown`.
-   */
+  /** The position of the response in the same order, or null if the outcome is `unknown`. */
   readonly return: number | null;
   readonly outcome: Outcome;
 }

@@ -199,9 +199,7 @@ export class Search<O extends Operation, State> {
     return false;
   }
 
-  /**
-   * Returns the values that some possible successor needs an open operation to leave, or null if any value may help.
-   */
+  /** Returns the values that a possible successor needs an open operation to leave, or null if any may help. */
   #usefulLeavings(): ReadonlySet<Identity> | null {
     if (this.#openFinds.has(ANYTHING)) return null;
     const useful = new Set(this.#openFinds);
@@ -213,9 +211,7 @@ export class Search<O extends Operation, State> {
     return useful;
   }
 
-  /**
-   * Returns the state after `operation`, or undefined if it is invalid or makes the preceding open operation redundant.
-   */
+  /** Returns the next state, or undefined if `operation` is invalid or makes the last open operation redundant. */
   #tryStep(operation: O): State | undefined {
     this.#steps += 1;
     const next = this.#model.step(this.#state, operation);

@@ -187,9 +187,7 @@ class DeadEnds {
   }
 }
 
-/**
- * Binary search for the first index in [from, to) where the monotonic predicate holds. Returns `to` if there is none.
- */
+/** Returns the first index in [from, to) where the monotonic predicate holds, or `to` if there is none. */
 function lowest(from: number, to: number, holds: (at: number) => boolean): number {
   let low = from;
   let high = to;

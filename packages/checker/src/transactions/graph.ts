@@ -1,6 +1,4 @@
-/**
- * Adya's dependencies. The target overwrites (`ww`) or reads (`wr`) the source's write, or overwrites its read (`rw`).
- */
+/** The target overwrites (`ww`) or reads (`wr`) the source's write, or overwrites the source's read (`rw`). */
 export type DependencyKind = "ww" | "wr" | "rw" | "realtime";
 
 export interface Edge {

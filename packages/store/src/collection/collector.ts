@@ -175,9 +175,7 @@ export class Collector {
     return true;
   }
 
-  /**
-   * Returns null while a snapshot is open, because LevelDB would rewrite the removed records instead of dropping them.
-   */
+  /** Returns null while a snapshot is open, because LevelDB could not drop the removed records yet. */
   #nextMerge(): Revisions | null {
     if (this.#source.pins.hasSnapshot) return null;
     if (this.#lacksRoom) return null;

@@ -4,9 +4,7 @@ import type { DatabaseBatch } from "./database.js";
 import { StoreCorruptError } from "../bytes/errors.js";
 import { readUint32, writeUint32 } from "../bytes/uint32.js";
 
-/**
- * The first byte of a notes record. No version record starts with it (see record.ts). Three bytes of padding follow.
- */
+/** The first byte of a notes record, followed by three bytes of padding. No version record starts with it. */
 const NOTED = 0x81;
 const HEAD_BYTES = 4;
 const NUMBER_BYTES = 4;

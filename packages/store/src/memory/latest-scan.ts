@@ -14,9 +14,7 @@ import { performance } from "../bytes/timers.js";
 
 /** The maximum number of keys that a scan visits in one step. */
 const KEYS_PER_STEP = 256;
-/**
- * A scan checks the clock after this many keys, since reading a value from LevelDB makes a key 50 times slower (C5).
- */
+/** A scan checks the clock this often, because a key whose value is in LevelDB takes 50 times as long (C5). */
 const KEYS_PER_LOOK = 16;
 
 export type Order = "ascending" | "descending";

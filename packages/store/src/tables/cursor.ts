@@ -5,9 +5,7 @@ import type { Table } from "./table.js";
 
 /** The usual maximum size of one read from a table. */
 const READ_BYTES_MAX = 64 * 1024;
-/**
- * A long scan reads a range up to this size in one call, because each asynchronous read costs as much as 200 entries.
- */
+/** A long scan reads a range up to this size in one call, because each read costs as much as 200 entries. */
 const WHOLE_BYTES_MAX = 512 * 1024;
 
 /** The keys in [from, to), in ascending or descending order. */
@@ -89,9 +87,7 @@ export class MemoryCursor extends EntryCursor {
   }
 }
 
-/**
- * A cursor over a table. A short scan starts by reading one block, and its reads then grow. A long scan starts large.
- */
+/** A cursor over a table. A short scan reads one block first and then more, while a long scan starts large. */
 export class TableCursor extends EntryCursor {
   readonly #table: Table;
   readonly #span: Span;

@@ -3,9 +3,7 @@ import { StoreCorruptError, StoreError } from "../bytes/errors.js";
 import { BloomFilter } from "./bloom-filter.js";
 import { EntryPlace } from "./entries.js";
 
-/**
- * A table consists of blocks of entries, an index, a Bloom filter and a footer. See docs/internals/storage-format.md.
- */
+/** A table has blocks of entries, an index, a Bloom filter and a footer (see docs/internals/storage-format.md). */
 export const TABLE_FORMAT = 1;
 /** A block ends once it reaches this size. */
 export const BLOCK_BYTES = 4_096;
