@@ -49,7 +49,7 @@ export function checkAppenders(history: readonly AppenderOperation[]): AppenderR
     reads += logs.length;
     for (const [appender, submits] of appenders) checkAnswers(key, appender, submits, findings);
     const certain = new CertainElements(appenders, logs);
-    for (const log of logs) judgeLog({ key, log, appenders, certain, findings });
+    for (const log of logs) checkLog({ key, log, appenders, certain, findings });
   }
   return { ok: findings.length === 0 && reads > 0, findings, submitted, reads };
 }
@@ -104,7 +104,7 @@ class CertainElements {
   }
 }
 
-interface Judging {
+interface LogCheck {
   readonly key: string;
   readonly log: ReadLog;
   readonly appenders: ReadonlyMap<string, readonly Submit[]>;
@@ -112,7 +112,7 @@ interface Judging {
   readonly findings: AppenderFinding[];
 }
 
-function judgeLog({ appenders, certain, findings, key, log }: Judging): void {
+function checkLog({ appenders, certain, findings, key, log }: LogCheck): void {
   const present = new Set<string>();
   const latest = new Map<string, number>();
   const find = (kind: AppenderFinding["kind"], appender: string, sequence: number, reason: string): void => {
@@ -134,15 +134,15 @@ function judgeLog({ appenders, certain, findings, key, log }: Judging): void {
     if (sequence < before) find("out of order", appender, sequence, `it stands behind ${before}`);
     latest.set(appender, Math.max(before, sequence));
   }
-  const told = new Set<string>();
+  const reported = new Set<string>();
   for (const { appender, sequence, why } of certain.missing(log.call, present)) {
     find("lost", appender, sequence, why);
-    told.add(nameOf(appender, sequence));
+    reported.add(nameOf(appender, sequence));
   }
   for (const [appender, highest] of latest) {
     for (const { outcome, sequence } of appenders.get(appender) ?? []) {
       const name = nameOf(appender, sequence);
-      if (sequence >= highest || outcome === "fail" || present.has(name) || told.has(name)) continue;
+      if (sequence >= highest || outcome === "fail" || present.has(name) || reported.has(name)) continue;
       find("gap", appender, sequence, `it is missing, though ${highest} is there`);
     }
   }

@@ -40,7 +40,7 @@ export function checkBank(history: readonly BankOperation[], opening: OpeningBal
     for (const read of operations) {
       if (read.op !== "balances" || read.outcome !== "ok" || read.balances === null) continue;
       reads += 1;
-      const found = judgeRead(read, opening) ?? bounds.judge(read);
+      const found = checkRead(read, opening) ?? bounds.check(read);
       if (found !== null) findings.push({ key, read, ...found });
     }
   }
@@ -49,7 +49,7 @@ export function checkBank(history: readonly BankOperation[], opening: OpeningBal
 
 type Found = Pick<BankFinding, "kind" | "reason"> | null;
 
-function judgeRead(read: ReadBalances, opening: OpeningBalances): Found {
+function checkRead(read: ReadBalances, opening: OpeningBalances): Found {
   const balances = read.balances ?? {};
   const accounts = Object.keys(opening).sort().join(", ");
   const shown = Object.keys(balances).sort().join(", ");
@@ -85,7 +85,7 @@ class Bounds {
     this.#must.sort((a, b) => a.at - b.at);
   }
 
-  judge(read: ReadBalances): Found {
+  check(read: ReadBalances): Found {
     const least = new Map(Object.entries(this.#opening));
     const most = new Map(least);
     const add = (row: Map<string, number>, account: string, amount: number): void => {

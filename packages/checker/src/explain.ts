@@ -43,11 +43,11 @@ export function explain<O extends Operation, State>(
   configurations: number,
 ): Violation<O> {
   const limit = { steps: EXPLAIN_STEPS, configurations };
-  const judge = new Judge(model, limit);
+  const search = new BudgetedSearch(model, limit);
   const found = findWrongWindow(operations, model, limit).window ?? { operations, isFromStart: true };
-  const { part, at } = shortestWrongBeginning(found, judge);
-  const rest = latestWrongEnd(part, judge);
-  const window = cutDown(rest, judge);
+  const { part, at } = shortestWrongPrefix(found, search);
+  const rest = shortestWrongSuffix(part, search);
+  const window = minimize(rest, search);
   const prefix = cutAt(operations, endOf(at));
   const { order } = searchPart({ operations: prefix, isFromStart: true }, model, limit, [1]);
   const placed = new Set<Operation>(order);
@@ -57,7 +57,7 @@ export function explain<O extends Operation, State>(
     key,
     at,
     window,
-    isMinimal: !judge.isTired,
+    isMinimal: !search.isInconclusive,
     since: rest.isFromStart ? null : (window[0]?.call ?? null),
     others: rest.operations.length - window.length,
     placed: order,
@@ -67,12 +67,12 @@ export function explain<O extends Operation, State>(
 }
 
 /** Runs searches against a shared step budget. */
-class Judge<O extends Operation, State> {
+class BudgetedSearch<O extends Operation, State> {
   readonly #model: Model<O, State>;
   readonly #limit: SearchLimit;
   #steps = 0;
   /** True if a search was inconclusive, so the window may not be minimal. */
-  isTired = false;
+  isInconclusive = false;
 
   constructor(model: Model<O, State>, limit: SearchLimit) {
     this.#model = model;
@@ -84,15 +84,15 @@ class Judge<O extends Operation, State> {
     const limit = { ...this.#limit, steps: this.#limit.steps - this.#steps };
     const { verdict, steps } = searchPart(part, this.#model, limit);
     this.#steps += steps;
-    if (verdict === "unknown") this.isTired = true;
+    if (verdict === "unknown") this.isInconclusive = true;
     return verdict === "not linearizable";
   }
 }
 
 /** Finds the shortest non-linearizable prefix by binary search. All prefixes of a valid history are valid. */
-function shortestWrongBeginning<O extends Operation, State>(
+function shortestWrongPrefix<O extends Operation, State>(
   whole: Part<O>,
-  judge: Judge<O, State>,
+  search: BudgetedSearch<O, State>,
 ): { part: Part<O>; at: O } {
   const { operations, isFromStart } = whole;
   const answered = operations.filter((operation) => operation.outcome === "ok");
@@ -102,7 +102,7 @@ function shortestWrongBeginning<O extends Operation, State>(
   while (low < high) {
     const middle = (low + high) >>> 1;
     const beginning = cutAt(operations, endOf(answered[middle] as O));
-    if (judge.isWrong({ operations: beginning, isFromStart })) high = middle;
+    if (search.isWrong({ operations: beginning, isFromStart })) high = middle;
     else low = middle + 1;
   }
   const at = answered[high] as O;
@@ -110,7 +110,10 @@ function shortestWrongBeginning<O extends Operation, State>(
 }
 
 /** Returns the shortest suffix that is non-linearizable from any state, or the whole part if there is none. */
-function latestWrongEnd<O extends Operation, State>(part: Part<O>, judge: Judge<O, State>): Part<O> {
+function shortestWrongSuffix<O extends Operation, State>(
+  part: Part<O>,
+  search: BudgetedSearch<O, State>,
+): Part<O> {
   const calls = part.operations
     .filter((operation) => operation.outcome === "ok")
     .map((operation) => operation.call);
@@ -122,14 +125,14 @@ function latestWrongEnd<O extends Operation, State>(part: Part<O>, judge: Judge<
   let high = calls.length - 1;
   while (low < high) {
     const middle = (low + high + 1) >>> 1;
-    if (judge.isWrong(endFrom(middle))) low = middle;
+    if (search.isWrong(endFrom(middle))) low = middle;
     else high = middle - 1;
   }
   return low < 0 ? part : endFrom(low);
 }
 
 /** Drops responses as long as the rest stays non-linearizable, in chunks that halve in size (delta debugging). */
-function cutDown<O extends Operation, State>(part: Part<O>, judge: Judge<O, State>): O[] {
+function minimize<O extends Operation, State>(part: Part<O>, search: BudgetedSearch<O, State>): O[] {
   const { operations, isFromStart } = part;
   let kept = new Set<O>(operations.filter((operation) => operation.outcome === "ok"));
   for (let size = kept.size >>> 1; size >= 1; size >>>= 1) {
@@ -138,7 +141,7 @@ function cutDown<O extends Operation, State>(part: Part<O>, judge: Judge<O, Stat
       const fewer = new Set(kept);
       for (const operation of all.slice(start, start + size)) fewer.delete(operation);
       const weakened = operations.map((operation) => (fewer.has(operation) ? operation : weaken(operation)));
-      if (fewer.size > 0 && judge.isWrong({ operations: weakened, isFromStart })) kept = fewer;
+      if (fewer.size > 0 && search.isWrong({ operations: weakened, isFromStart })) kept = fewer;
     }
   }
   return [...kept];

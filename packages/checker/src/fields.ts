@@ -26,7 +26,7 @@ const steps: Check = [
   (v) => Array.isArray(v) && v.every(isStep),
   'an array of ["append", key, element] and ["read", key, elements or null]',
 ];
-const stepsTold: Check = [
+const answeredSteps: Check = [
   (v) => steps[0](v) && (v as unknown[][]).every(([kind, , read]) => kind !== "read" || read !== null),
   "an array of steps in which every read has its elements",
 ];
@@ -57,48 +57,53 @@ const records: Check = [
 
 export interface Fields {
   /** The request fields, which are required for every outcome. */
-  readonly asked: Readonly<Record<string, Check>>;
+  readonly request: Readonly<Record<string, Check>>;
   /** The response fields, which are validated only if the outcome is `ok`. */
-  readonly told: Readonly<Record<string, Check>>;
+  readonly response: Readonly<Record<string, Check>>;
 }
 
 /** The fields of each kind of operation, in addition to the fields that all operations share. */
 export const operationFields: Readonly<Record<Operation["op"], Fields>> = {
-  read: { asked: {}, told: { value: scalar } },
-  write: { asked: { value: scalar }, told: {} },
-  cas: { asked: { expected: scalar, value: scalar }, told: { swapped: flag } },
+  read: { request: {}, response: { value: scalar } },
+  write: { request: { value: scalar }, response: {} },
+  cas: { request: { expected: scalar, value: scalar }, response: { swapped: flag } },
   get: {
-    asked: {},
-    told: { value: textOrNull, modRevision: countOrNull, createRevision: countOrNull, version: countOrNull },
+    request: {},
+    response: {
+      value: textOrNull,
+      modRevision: countOrNull,
+      createRevision: countOrNull,
+      version: countOrNull,
+    },
   },
-  put: { asked: { value: text }, told: { revision: countOrNull } },
-  delete: { asked: {}, told: { deleted: flagOrNull, revision: countOrNull } },
-  add: { asked: { value: element }, told: {} },
-  members: { asked: {}, told: { values: elements } },
-  increment: { asked: { by: step }, told: { total: integerOrNull } },
-  total: { asked: {}, told: { total: integer } },
-  append: { asked: { value: text }, told: {} },
-  txn: { asked: { steps }, told: { steps: stepsTold } },
-  transfer: { asked: { from: text, to: text, amount }, told: { done: flagOrNull } },
-  balances: { asked: {}, told: { balances } },
-  submit: { asked: { appender: text, sequence: amount }, told: {} },
-  log: { asked: {}, told: { entries } },
-  acquire: { asked: {}, told: { token: countOrNull } },
-  release: { asked: { token: count }, told: {} },
-  guarded: { asked: { token: count }, told: { accepted: flag } },
-  grant: { asked: { ttlMs: amount, callMs: milliseconds }, told: { returnMs: milliseconds } },
-  renew: { asked: { callMs: milliseconds }, told: { found: flagOrNull, returnMs: millisecondsOrNull } },
-  revoke: { asked: { callMs: milliseconds }, told: { returnMs: millisecondsOrNull } },
-  alive: { asked: { callMs: milliseconds }, told: { alive: flag, returnMs: milliseconds } },
-  change: { asked: { changes }, told: { revision: countOrNull } },
-  watch: { asked: { watcher: text, start: text, end: textOrNull, from: count }, told: { received } },
+  put: { request: { value: text }, response: { revision: countOrNull } },
+  delete: { request: {}, response: { deleted: flagOrNull, revision: countOrNull } },
+  add: { request: { value: element }, response: {} },
+  members: { request: {}, response: { values: elements } },
+  increment: { request: { by: step }, response: { total: integerOrNull } },
+  total: { request: {}, response: { total: integer } },
+  append: { request: { value: text }, response: {} },
+  txn: { request: { steps }, response: { steps: answeredSteps } },
+  transfer: { request: { from: text, to: text, amount }, response: { done: flagOrNull } },
+  balances: { request: {}, response: { balances } },
+  submit: { request: { appender: text, sequence: amount }, response: {} },
+  log: { request: {}, response: { entries } },
+  acquire: { request: {}, response: { token: countOrNull } },
+  release: { request: { token: count }, response: {} },
+  guarded: { request: { token: count }, response: { accepted: flag } },
+  grant: { request: { ttlMs: amount, callMs: milliseconds }, response: { returnMs: milliseconds } },
+  renew: { request: { callMs: milliseconds }, response: { found: flagOrNull, returnMs: millisecondsOrNull } },
+  revoke: { request: { callMs: milliseconds }, response: { returnMs: millisecondsOrNull } },
+  alive: { request: { callMs: milliseconds }, response: { alive: flag, returnMs: milliseconds } },
+  change: { request: { changes }, response: { revision: countOrNull } },
+  watch: { request: { watcher: text, start: text, end: textOrNull, from: count }, response: { received } },
   publish: {
-    asked: { bodies: texts, writer: textOrNull, matchSeq: countOrNull, fence: textOrNull },
-    told: { first: countOrNull },
+    request: { bodies: texts, writer: textOrNull, matchSeq: countOrNull, fence: textOrNull },
+    response: { first: countOrNull },
   },
-  consume: { asked: { from: count, toTail: flag }, told: { records } },
-  trim: { asked: { seq: count }, told: {} },
-  fence: { asked: { fence: text }, told: {} },
+  consume: { request: { from: count, toTail: flag }, response: { records } },
+  trim: { request: { seq: count }, response: {} },
+  fence: { request: { fence: text }, response: {} },
 };
 
 function isNumber(value: unknown): value is number {

@@ -72,7 +72,7 @@ export class HistoryParser {
       if (current === undefined) throw new HistoryError(`${who} waits for no answer`, this.#line);
       this.#running.delete(process);
       if (type === "unknown" || type === "info") return;
-      const answer = type === "ok" ? withoutAsked(rename(fields), current.operation) : {};
+      const answer = type === "ok" ? responseFields(rename(fields), current.operation) : {};
       Object.assign(current.operation, answer, { return: this.#line, outcome: type });
     } else {
       throw new HistoryError(
@@ -106,8 +106,8 @@ function complete(record: Fields): Fields {
   const fields = operationFields[renamed["op"] as Operation["op"]] as
     | (typeof operationFields)[Operation["op"]]
     | undefined;
-  const told = Object.keys(fields?.told ?? {}).map((name) => [name, null] as const);
-  return { ...Object.fromEntries(told), key: "", ...renamed };
+  const response = Object.keys(fields?.response ?? {}).map((name) => [name, null] as const);
+  return { ...Object.fromEntries(response), key: "", ...renamed };
 }
 
 /** Translates Jepsen's field names and value shapes to the ones used here. */
@@ -137,10 +137,10 @@ function renameStep(step: unknown): unknown {
 }
 
 /** Keeps only the response fields, so that a response event cannot overwrite the request. */
-function withoutAsked(answer: Fields, operation: Fields): Fields {
+function responseFields(answer: Fields, operation: Fields): Fields {
   const fields = operationFields[operation["op"] as Operation["op"]] as
     | (typeof operationFields)[Operation["op"]]
     | undefined;
-  const told = Object.keys(fields?.told ?? {});
-  return Object.fromEntries(Object.entries(answer).filter(([name]) => told.includes(name)));
+  const response = Object.keys(fields?.response ?? {});
+  return Object.fromEntries(Object.entries(answer).filter(([name]) => response.includes(name)));
 }

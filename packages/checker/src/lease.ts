@@ -29,7 +29,7 @@ export interface LeaseResult {
 }
 
 /** An observation of whether a lease exists, made by `alive` or `renew`. */
-interface Look {
+interface Observation {
   readonly operation: Alive | Renew;
   readonly isThere: boolean;
   readonly callMs: number;
@@ -49,18 +49,20 @@ export function checkLeases(history: readonly LeaseOperation[], options: LeaseOp
   for (const [key, operations] of splitByKey(history)) {
     const happened = operations.filter(({ outcome }) => outcome !== "fail");
     const lease = new LeaseFacts(happened, options);
-    const found = happened.flatMap(lookOf);
+    const found = happened.flatMap(observationOf);
     looks += found.length;
     if (found.some(({ isThere }) => !isThere) && !happened.some(({ op }) => op === "revoke")) expired += 1;
-    for (const look of found) {
-      const finding = look.isThere ? lease.judgeThere(look, found) : lease.judgeGone(look);
-      if (finding !== null) findings.push({ key, operation: look.operation, ...finding });
+    for (const observation of found) {
+      const finding = observation.isThere
+        ? lease.checkAlive(observation, found)
+        : lease.checkGone(observation);
+      if (finding !== null) findings.push({ key, operation: observation.operation, ...finding });
     }
   }
   return { ok: findings.length === 0 && looks > 0, findings, looks, expired };
 }
 
-function lookOf(operation: LeaseOperation): Look[] {
+function observationOf(operation: LeaseOperation): Observation[] {
   if (operation.outcome !== "ok" || operation.op === "grant" || operation.op === "revoke") return [];
   const isThere = operation.op === "alive" ? operation.alive : operation.found;
   const { callMs, returnMs } = operation;
@@ -86,7 +88,7 @@ class LeaseFacts {
   }
 
   /** A lease may be gone only if it may have been revoked, or its TTL has passed since the last grant or renewal. */
-  judgeGone({ operation, returnMs }: Look): Found {
+  checkGone({ operation, returnMs }: Observation): Found {
     if (this.#revokes.some(({ call }) => call < endOf(operation))) return null;
     const ttlMs = Math.min(...this.#grants.map((grant) => grant.ttlMs));
     let last: Grant | Renew | null = null;
@@ -100,8 +102,8 @@ class LeaseFacts {
     return { kind: "expired early", reason };
   }
 
-  judgeThere(look: Look, looks: readonly Look[]): Found {
-    const { operation } = look;
+  checkAlive(observation: Observation, looks: readonly Observation[]): Found {
+    const { operation } = observation;
     const begun = this.#grants.filter(({ call }) => call < endOf(operation));
     if (begun.length === 0) return { kind: "never granted", reason: "nobody had asked for it yet" };
     const gone = looks.find(({ isThere, operation: other }) => !isThere && endOf(other) < operation.call);
@@ -113,10 +115,10 @@ class LeaseFacts {
         kind: "came back",
         reason: `process ${gone.operation.process} had seen it gone (call ${gone.operation.call})`,
       };
-    return this.#judgeLate(look, begun);
+    return this.#checkLate(observation, begun);
   }
 
-  #judgeLate({ callMs, operation }: Look, begun: readonly Grant[]): Found {
+  #checkLate({ callMs, operation }: Observation, begun: readonly Grant[]): Found {
     const { graceMs } = this.#options;
     if (graceMs === null) return null;
     const given = [...begun, ...this.#renewals.filter(({ call }) => call < endOf(operation))];

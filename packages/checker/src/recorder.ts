@@ -39,7 +39,7 @@ export interface Answer {
 }
 
 /** The default response fields for each kind of operation. */
-const untold: Readonly<Record<Operation["op"], Answer>> = {
+const defaultAnswers: Readonly<Record<Operation["op"], Answer>> = {
   read: { value: null },
   write: {},
   cas: { swapped: false },
@@ -99,7 +99,7 @@ export class HistoryRecorder {
       outcome: "unknown",
       ended: false,
       fields: invocation,
-      answer: untold[invocation.op],
+      answer: defaultAnswers[invocation.op],
     });
     return this.#slots.length - 1;
   }

@@ -89,7 +89,7 @@ function checkRealTime(ordered: readonly KvOperation[], findings: RevisionFindin
     for (; ended < byEnd.length; ended += 1) {
       const earlier = byEnd[ended] as KvOperation;
       if ((earlier.return ?? 0) >= operation.call) break;
-      const revision = toldBy(earlier);
+      const revision = reportedRevision(earlier);
       if (revision !== null && (highest === null || revision > highest.revision))
         highest = { revision, operation: earlier };
     }
@@ -102,6 +102,6 @@ function checkRealTime(ordered: readonly KvOperation[], findings: RevisionFindin
 }
 
 /** Returns the largest revision that this response proves to exist. */
-function toldBy(operation: KvOperation): number | null {
+function reportedRevision(operation: KvOperation): number | null {
   return operation.op === "get" ? operation.modRevision : operation.revision;
 }

@@ -68,7 +68,7 @@ export class Search<O extends Operation, State> {
   readonly #limit: SearchLimit;
   readonly #openRunMax: number;
   readonly #done: readonly O[];
-  readonly #isLook: Uint8Array;
+  readonly #isReadOnly: Uint8Array;
   readonly #list: OrderList;
   readonly #configurations: Configurations;
 
@@ -102,7 +102,7 @@ export class Search<O extends Operation, State> {
     this.#limit = options.limit;
     this.#openRunMax = options.openRunMax;
     this.#done = operations.filter((operation) => operation.outcome === "ok");
-    this.#isLook = Uint8Array.from(this.#done, (operation) => Number(model.isLook(operation)));
+    this.#isReadOnly = Uint8Array.from(this.#done, (operation) => Number(model.isLook(operation)));
     this.#list = new OrderList(this.#done);
     this.#configurations = new Configurations(this.#done.length);
     const classes = new Map<string, number>();
@@ -148,16 +148,16 @@ export class Search<O extends Operation, State> {
    * the next operation, or null if the configuration was already visited or nothing is left.
    */
   #arrive(): Cursor | null {
-    while (this.#placeLook());
+    while (this.#placeReadOnly());
     const first = this.#list.first();
     if (first < 0) return null;
     const isNew = this.#configurations.enter(first, this.#last, this.#stateId(this.#state), this.#used);
     return isNew ? { node: first, open: 0 } : null;
   }
 
-  #placeLook(): boolean {
+  #placeReadOnly(): boolean {
     for (let node = this.#list.first(); node >= 0 && this.#list.isCall(node); node = this.#list.after(node)) {
-      if (this.#isLook[node] === 0) continue;
+      if (this.#isReadOnly[node] === 0) continue;
       const next = this.#tryStep(this.#done[node] as O);
       if (next === undefined || !this.#isSame(next, this.#state)) continue;
       this.#placeDone(node, this.#state, null);
@@ -181,7 +181,7 @@ export class Search<O extends Operation, State> {
   /** Like `#placeFrom`, for the open operations from index `from`. `node` is the earliest unplaced return. */
   #placeOpenFrom(from: number, node: number): boolean {
     const deadline = endOf(this.#done[this.#list.operationOf(node)] as O);
-    const isUseful = this.#usefulLeavings();
+    const isUseful = this.#usefulValues();
     for (let index = from; index < this.#open.length; index += 1) {
       const operation = this.#open[index] as O;
       if (operation.call > deadline) break;
@@ -200,7 +200,7 @@ export class Search<O extends Operation, State> {
   }
 
   /** Returns the values that a possible successor needs an open operation to leave, or null if any may help. */
-  #usefulLeavings(): ReadonlySet<Identity> | null {
+  #usefulValues(): ReadonlySet<Identity> | null {
     if (this.#openFinds.has(ANYTHING)) return null;
     const useful = new Set(this.#openFinds);
     for (let node = this.#list.first(); node >= 0 && this.#list.isCall(node); node = this.#list.after(node)) {

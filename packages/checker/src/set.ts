@@ -42,7 +42,7 @@ export function checkSet(history: readonly SetOperation[]): SetResult {
     const elements = new Map<string | number, Element>();
     for (const add of added) noteAdd(elements, add);
     for (const members of read) noteRead(elements, members);
-    for (const members of read) judgeRead(key, members, elements, findings);
+    for (const members of read) checkRead(key, members, elements, findings);
     const seen = new Set(read.flatMap((members) => members.values));
     recovered += added.filter((add) => add.outcome === "unknown" && seen.has(add.value)).length;
   }
@@ -80,7 +80,7 @@ function noteRead(elements: ReadonlyMap<string | number, Element>, read: Members
   }
 }
 
-function judgeRead(
+function checkRead(
   key: string,
   read: Members,
   elements: ReadonlyMap<string | number, Element>,

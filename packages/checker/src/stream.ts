@@ -120,7 +120,7 @@ class StreamCheck {
 
   /** Returns a function that maps a history position to the tail that the stream had certainly reached by then. */
   #tails(): (position: number) => number {
-    const told = [
+    const observed = [
       ...this.#publishes.flatMap((each) =>
         each.outcome === "ok" && each.first !== null
           ? [{ at: endOf(each), tail: each.first + each.bodies.length }]
@@ -129,15 +129,15 @@ class StreamCheck {
       ...this.#consumes.map((each) => ({ at: endOf(each), tail: (each.records?.at(-1)?.[0] ?? -1) + 1 })),
     ].sort((a, b) => a.at - b.at);
     let tail = 0;
-    for (const each of told) each.tail = tail = Math.max(tail, each.tail);
+    for (const each of observed) each.tail = tail = Math.max(tail, each.tail);
     return (position) => {
-      let [low, high] = [0, told.length];
+      let [low, high] = [0, observed.length];
       while (low < high) {
         const middle = (low + high) >> 1;
-        if ((told[middle]?.at ?? 0) < position) low = middle + 1;
+        if ((observed[middle]?.at ?? 0) < position) low = middle + 1;
         else high = middle;
       }
-      return told[low - 1]?.tail ?? 0;
+      return observed[low - 1]?.tail ?? 0;
     };
   }
 

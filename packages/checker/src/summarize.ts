@@ -19,14 +19,14 @@ export function describeOperation(operation: Operation): string {
 
 /** Formats an operation's request and response. */
 export function summarize(operation: Operation): string {
-  const isTold = operation.outcome === "ok";
+  const isAnswered = operation.outcome === "ok";
   const answer = (text: string): string =>
-    isTold ? ` -> ${text}` : operation.outcome === "fail" ? " failed" : " -> ?";
+    isAnswered ? ` -> ${text}` : operation.outcome === "fail" ? " failed" : " -> ?";
   switch (operation.op) {
     case "read":
       return `read${answer(operation.value === null ? "unset" : JSON.stringify(operation.value))}`;
     case "write":
-      return `write ${JSON.stringify(operation.value)}${isTold ? "" : answer("")}`;
+      return `write ${JSON.stringify(operation.value)}${isAnswered ? "" : answer("")}`;
     case "cas": {
       const asked = `cas ${JSON.stringify(operation.expected)} to ${JSON.stringify(operation.value)}`;
       return asked + answer(operation.swapped === true ? "swapped" : "refused");
@@ -41,14 +41,14 @@ export function summarize(operation: Operation): string {
     }
     case "put": {
       const facts = told({ revision: operation.revision });
-      return `put ${JSON.stringify(operation.value)}${isTold ? facts : answer("")}`;
+      return `put ${JSON.stringify(operation.value)}${isAnswered ? facts : answer("")}`;
     }
     case "delete": {
       const found = operation.deleted === null ? "done" : operation.deleted ? "deleted" : "nothing there";
       return `delete${answer(found + told({ revision: operation.revision }))}`;
     }
     case "add":
-      return `add ${JSON.stringify(operation.value)}${isTold ? "" : answer("")}`;
+      return `add ${JSON.stringify(operation.value)}${isAnswered ? "" : answer("")}`;
     case "members":
       return `members${answer(`${operation.values.length} elements`)}`;
     case "increment":
@@ -56,9 +56,9 @@ export function summarize(operation: Operation): string {
     case "total":
       return `total${answer(String(operation.total))}`;
     case "append":
-      return `append ${JSON.stringify(operation.value)}${isTold ? "" : answer("")}`;
+      return `append ${JSON.stringify(operation.value)}${isAnswered ? "" : answer("")}`;
     case "txn":
-      return `${operation.steps.map((step) => summarizeStep(step)).join(", ")}${isTold ? "" : answer("")}`;
+      return `${operation.steps.map((step) => summarizeStep(step)).join(", ")}${isAnswered ? "" : answer("")}`;
     default:
       return summarizeRecipe(operation);
   }
@@ -80,10 +80,10 @@ type Recipe =
 
 /** Formats the operations of the higher-level workloads: banks, logs, locks, leases, watches and streams. */
 function summarizeRecipe(operation: Recipe): string {
-  const isTold = operation.outcome === "ok";
+  const isAnswered = operation.outcome === "ok";
   const answer = (text: string | null): string => {
     if (operation.outcome === "fail") return " failed";
-    return isTold ? (text === null ? "" : ` -> ${text}`) : " -> ?";
+    return isAnswered ? (text === null ? "" : ` -> ${text}`) : " -> ?";
   };
   const yesNo = (told: boolean | null, yes: string, no: string): string | null =>
     told === null ? null : told ? yes : no;

@@ -15,10 +15,10 @@ export function validateHistory(
   kinds: readonly Operation["op"][] = Object.keys(operationFields) as Operation["op"][],
   lines: readonly number[] | null = null,
 ): void {
-  const placeOf = (index: number): number => lines?.[index] ?? index + 1;
-  for (const [index, operation] of history.entries()) validateOperation(operation, kinds, placeOf(index));
+  const lineOf = (index: number): number => lines?.[index] ?? index + 1;
+  for (const [index, operation] of history.entries()) validateOperation(operation, kinds, lineOf(index));
   const busyUntil = new Map<number, { end: number; at: number }>();
-  const order = history.map((operation, index) => ({ operation, at: placeOf(index) }));
+  const order = history.map((operation, index) => ({ operation, at: lineOf(index) }));
   order.sort((a, b) => a.operation.call - b.operation.call);
   for (const { operation, at } of order) {
     const previous = busyUntil.get(operation.process);
@@ -49,9 +49,9 @@ function validateOperation(operation: Operation, kinds: readonly Operation["op"]
       throw new HistoryError(`returned at ${operation.return}, called at ${operation.call}`, at);
   }
   const fields = operationFields[operation.op];
-  for (const [name, check] of Object.entries(fields.asked)) expect(record, name, check, at);
+  for (const [name, check] of Object.entries(fields.request)) expect(record, name, check, at);
   if (operation.outcome !== "ok") return;
-  for (const [name, check] of Object.entries(fields.told)) expect(record, name, check, at);
+  for (const [name, check] of Object.entries(fields.response)) expect(record, name, check, at);
 }
 
 function expect(

@@ -57,10 +57,10 @@ export function checkWatches(history: readonly WatchOperation[]): WatchResult {
   const known = new KnownChanges(mutations);
   for (const watch of watches) {
     checkStream(watch, findings);
-    known.judgeTold(watch, findings);
+    known.checkDelivered(watch, findings);
   }
   // The first pass learned the changes of all streams, so this pass also checks the streams against each other.
-  for (const watch of watches) known.judgeComplete(watch, findings);
+  for (const watch of watches) known.checkComplete(watch, findings);
   checkResumes(watches, findings);
   const messages = watches.flatMap(({ received }) => received ?? []);
   const events = messages.filter((message) => "revision" in message).length;
@@ -145,10 +145,10 @@ class KnownChanges {
   constructor(mutations: readonly (Mutation | Watch)[]) {
     for (const operation of mutations) {
       if (operation.op === "watch" || operation.outcome === "fail") continue;
-      const isTold = operation.outcome === "ok" && operation.revision !== null;
+      const hasRevision = operation.outcome === "ok" && operation.revision !== null;
       // A delete of a missing key changes nothing, and reports the revision of some other change.
       if (operation.op === "delete" && operation.outcome === "ok" && operation.deleted === false) continue;
-      const isCertain = isTold && (operation.op !== "delete" || operation.deleted === true);
+      const isCertain = hasRevision && (operation.op !== "delete" || operation.deleted === true);
       for (const change of changesOf(operation)) {
         const source = `process ${operation.process} was told so (call ${operation.call})`;
         if (isCertain) this.#learn(operation.revision, change, source);
@@ -161,7 +161,7 @@ class KnownChanges {
   }
 
   /** Checks that each change in the stream matches a write, and records it as known. */
-  judgeTold(watch: Watch, findings: WatchFinding[]): void {
+  checkDelivered(watch: Watch, findings: WatchFinding[]): void {
     const find = (kind: WatchFinding["kind"], revision: number, reason: string): void => {
       findings.push({ kind, watch, revision, reason });
     };
@@ -170,13 +170,13 @@ class KnownChanges {
       for (const change of message.changes) {
         const { revision } = message;
         const known = this.#byRevision.get(revision)?.get(change[0]);
-        const told = summarizeChange(change);
+        const delivered = summarizeChange(change);
         if (known !== undefined) {
           if (known.change[1] !== change[1])
             find(
               "disagree",
               revision,
-              `it tells ${told}, but ${summarizeChange(known.change)}: ${known.source}`,
+              `it tells ${delivered}, but ${summarizeChange(known.change)}: ${known.source}`,
             );
           continue;
         }
@@ -187,9 +187,13 @@ class KnownChanges {
         );
         const [first] = makers;
         if (first === undefined)
-          find("unexpected", revision, `it tells ${told}, which nobody did at this revision`);
+          find("unexpected", revision, `it tells ${delivered}, which nobody did at this revision`);
         else if (makers.every(({ call }) => call > endOf(watch)))
-          find("from the future", revision, `it tells ${told}, which was asked for at ${first.call} only`);
+          find(
+            "from the future",
+            revision,
+            `it tells ${delivered}, which was asked for at ${first.call} only`,
+          );
         const source = `the watch ${watch.watcher} told so (call ${watch.call})`;
         this.#learn(revision, change, source);
         if (first === undefined || makers.length > 1) continue;
@@ -201,19 +205,19 @@ class KnownChanges {
   }
 
   /** Checks that the stream delivered every known change in the revisions that it covered. */
-  judgeComplete(watch: Watch, findings: WatchFinding[]): void {
-    const told = new Map<number, Set<string>>();
+  checkComplete(watch: Watch, findings: WatchFinding[]): void {
+    const delivered = new Map<number, Set<string>>();
     for (const message of watch.received ?? []) {
       if ("progress" in message) continue;
-      const keys = told.get(message.revision) ?? new Set();
-      told.set(message.revision, keys);
+      const keys = delivered.get(message.revision) ?? new Set();
+      delivered.set(message.revision, keys);
       for (const [key] of message.changes) keys.add(key);
     }
     const reached = reachedBy(watch);
     for (const [revision, changes] of this.#byRevision) {
       if (revision < watch.from || revision > reached) continue;
       for (const [key, { change, source }] of changes) {
-        if (!isWatched(watch, key) || told.get(revision)?.has(key) === true) continue;
+        if (!isWatched(watch, key) || delivered.get(revision)?.has(key) === true) continue;
         const reason = `${summarizeChange(change)}: ${source}; the stream reached ${reached}`;
         findings.push({ kind: "missing", watch, revision, reason });
       }

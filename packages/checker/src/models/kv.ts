@@ -22,7 +22,7 @@ export interface KvState {
 }
 
 /** The facts that this key's responses report. States omit all other facts, so that more of them are equal. */
-interface Told {
+interface Observed {
   readonly values: ReadonlySet<string>;
   /** The largest reported version, or 0. No response can distinguish between larger versions. */
   readonly versionMax: number;
@@ -49,7 +49,7 @@ export const kvModel: Model<KvOperation, KvState> = {
   name: "kv",
   kinds: ["get", "put", "delete"],
   forKey(operations): KeyModel<KvOperation, KvState> {
-    const told = collectTold(operations);
+    const observed = collectObserved(operations);
     return {
       initial: missing,
       anything,
@@ -58,28 +58,28 @@ export const kvModel: Model<KvOperation, KvState> = {
           case "get":
             return operation.outcome === "ok" ? stepGet(state, operation) : state;
           case "put":
-            return stepPut(state, operation, told);
+            return stepPut(state, operation, observed);
           case "delete":
-            return stepDelete(state, operation, told);
+            return stepDelete(state, operation, observed);
         }
       },
-      identity: (state) => identity(state, told),
-      openClass: (operation) => openClass(operation, told),
+      identity: (state) => identity(state, observed),
+      openClass: (operation) => openClass(operation, observed),
       leaves(operation) {
         if (operation.op !== "put") return null;
-        return told.values.has(operation.value) ? operation.value : UNSEEN;
+        return observed.values.has(operation.value) ? operation.value : UNSEEN;
       },
-      finds: (operation) => finds(operation, told),
+      finds: (operation) => finds(operation, observed),
       // A get can fix an unknown revision, but the search treats it as read-only only where it leaves the state
       // unchanged.
       isLook: (operation) =>
         operation.op === "get" || (operation.op === "delete" && operation.deleted === false),
-      describeState: (state) => describeState(state, told),
+      describeState: (state) => describeState(state, observed),
     };
   },
 };
 
-function collectTold(operations: readonly KvOperation[]): Told {
+function collectObserved(operations: readonly KvOperation[]): Observed {
   const values = new Set<string>();
   let versionMax = 0;
   let createRevisions = false;
@@ -135,13 +135,13 @@ function settleCreated(state: KvState, revision: number): KvState | undefined {
   return { ...state, createRevision: revision, revisionFloor: Math.max(state.revisionFloor, floor) };
 }
 
-function stepPut(state: KvState, put: Put, told: Told): KvState | undefined {
+function stepPut(state: KvState, put: Put, observed: Observed): KvState | undefined {
   const revision = put.outcome === "ok" ? put.revision : null;
   if (revision !== null && revision <= state.revisionFloor) return undefined;
-  const version = state.version === null ? null : Math.min(state.version, told.versionMax) + 1;
+  const version = state.version === null ? null : Math.min(state.version, observed.versionMax) + 1;
   const revisionFloor = revision ?? state.revisionFloor;
   const changed = { ...missing, value: put.value, modRevision: revision, version, revisionFloor };
-  if (!told.createRevisions) return changed;
+  if (!observed.createRevisions) return changed;
   if (state.value === null)
     return { ...changed, isFirst: true, createRevision: revision, createdAfter: state.revisionFloor };
   const { createRevision, createdAfter, createdBefore } = state;
@@ -152,7 +152,7 @@ function stepPut(state: KvState, put: Put, told: Told): KvState | undefined {
   return { ...changed, isFirst: null, createdBefore: revision === null ? createdBefore : revision + 1 };
 }
 
-function stepDelete(state: KvState, operation: Delete, told: Told): KvState | undefined {
+function stepDelete(state: KvState, operation: Delete, observed: Observed): KvState | undefined {
   const { deleted, revision } = operation;
   const isKnown = operation.outcome === "ok";
   // In an unknown state, the response determines whether the key existed.
@@ -160,7 +160,7 @@ function stepDelete(state: KvState, operation: Delete, told: Told): KvState | un
   let { revisionFloor } = state;
   if (isKnown) {
     if (deleted !== null && deleted !== exists) return undefined;
-    if (revision !== null && told.revisions) {
+    if (revision !== null && observed.revisions) {
       // A delete of a missing key reports the current revision, which an earlier change may have created.
       if (exists ? revision <= revisionFloor : revision < revisionFloor) return undefined;
       revisionFloor = revision;
@@ -170,12 +170,12 @@ function stepDelete(state: KvState, operation: Delete, told: Told): KvState | un
   return { ...missing, revisionFloor };
 }
 
-function identity(state: KvState, told: Told): Identity {
+function identity(state: KvState, observed: Observed): Identity {
   const { value } = state;
-  const isSeen = typeof value !== "string" || told.values.has(value);
-  if (told.versionMax === 0 && !told.revisions) return isSeen ? value : UNSEEN;
+  const isSeen = typeof value !== "string" || observed.values.has(value);
+  if (observed.versionMax === 0 && !observed.revisions) return isSeen ? value : UNSEEN;
   const facts: unknown[] = [state.modRevision, state.version, state.revisionFloor];
-  if (told.createRevisions) {
+  if (observed.createRevisions) {
     facts.push(state.isFirst, state.createRevision);
     if (state.createRevision === null) facts.push(state.createdAfter, state.createdBefore);
   }
@@ -183,12 +183,12 @@ function identity(state: KvState, told: Told): Identity {
   return `${prefix}${facts.join()}${typeof value === "string" && isSeen ? `=${value}` : ""}`;
 }
 
-function finds(operation: KvOperation, told: Told): Identity | undefined {
+function finds(operation: KvOperation, observed: Observed): Identity | undefined {
   switch (operation.op) {
     case "get":
       return operation.value;
     case "put":
-      return told.versionMax > 0 || told.createRevisions ? ANYTHING : undefined;
+      return observed.versionMax > 0 || observed.createRevisions ? ANYTHING : undefined;
     case "delete":
       return operation.outcome === "ok" && (operation.deleted !== null || operation.revision !== null)
         ? ANYTHING
@@ -196,25 +196,25 @@ function finds(operation: KvOperation, told: Told): Identity | undefined {
   }
 }
 
-function openClass(operation: KvOperation, told: Told): string | null {
+function openClass(operation: KvOperation, observed: Observed): string | null {
   switch (operation.op) {
     case "get":
       return null;
     case "delete":
       return "delete";
     case "put":
-      if (told.values.has(operation.value)) return `put ${operation.value}`;
+      if (observed.values.has(operation.value)) return `put ${operation.value}`;
       // A put whose value was never read can still affect the version, the create revision or a delete's result.
-      return told.versionMax > 0 || told.createRevisions || told.removals ? "put" : null;
+      return observed.versionMax > 0 || observed.createRevisions || observed.removals ? "put" : null;
   }
 }
 
-function describeState(state: KvState, told: Told): string {
+function describeState(state: KvState, observed: Observed): string {
   if (state.value === null) return "missing";
   if (state.value === ANYTHING) return "anything";
   const facts = [
     state.modRevision === null ? "" : `revision ${state.modRevision}`,
-    state.version === null || state.version > told.versionMax ? "" : `version ${state.version}`,
+    state.version === null || state.version > observed.versionMax ? "" : `version ${state.version}`,
   ].filter((fact) => fact !== "");
   return JSON.stringify(state.value) + (facts.length === 0 ? "" : ` (${facts.join(", ")})`);
 }

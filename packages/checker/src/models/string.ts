@@ -4,10 +4,10 @@ import { ANYTHING } from "../model.js";
 import type { Identity, KeyModel, Model } from "../model.js";
 
 /** The key's value, represented as a prefix of some observed string, or `OTHER` if it is a prefix of none. */
-export type StringState = Beginning | typeof OTHER | typeof ANYTHING;
+export type StringState = Prefix | typeof OTHER | typeof ANYTHING;
 
 /** A prefix of `length` characters, shared by exactly the strings [from, to) in the sorted list of observed strings. */
-interface Beginning {
+interface Prefix {
   readonly from: number;
   readonly to: number;
   readonly length: number;
@@ -27,46 +27,50 @@ export const stringModel: Model<StringOperation, StringState> = {
   name: "string",
   kinds: ["get", "put", "append", "delete"],
   forKey(operations): KeyModel<StringOperation, StringState> {
-    const told = new Told(operations);
+    const observed = new ObservedStrings(operations);
     const deadEnds = new DeadEnds(operations);
     return {
-      initial: told.put(""),
+      initial: observed.put(""),
       anything: ANYTHING,
       step(state, operation) {
-        const next = step(state, operation, told);
+        const next = step(state, operation, observed);
         return next === OTHER && state !== OTHER && deadEnds.has(operation) ? undefined : next;
       },
       identity,
-      openClass: (operation) => openClass(operation, told),
+      openClass: (operation) => openClass(operation, observed),
       leaves: (operation) =>
         operation.op === "append" || operation.op === "get"
           ? ANYTHING
-          : identity(told.put(operation.op === "put" ? operation.value : "")),
+          : identity(observed.put(operation.op === "put" ? operation.value : "")),
       finds(operation) {
-        if (operation.op === "get") return identity(told.put(operation.value ?? ""));
+        if (operation.op === "get") return identity(observed.put(operation.value ?? ""));
         return operation.op === "append" ? ANYTHING : undefined;
       },
       isLook: (operation) => operation.op === "get" || (operation.op === "append" && operation.value === ""),
-      describeState: (state) => told.describe(state),
+      describeState: (state) => observed.describe(state),
     };
   },
 };
 
-function step(state: StringState, operation: StringOperation, told: Told): StringState | undefined {
+function step(
+  state: StringState,
+  operation: StringOperation,
+  observed: ObservedStrings,
+): StringState | undefined {
   switch (operation.op) {
     case "get": {
       if (operation.outcome !== "ok") return state;
-      const found = told.put(operation.value ?? "");
+      const found = observed.put(operation.value ?? "");
       if (state === ANYTHING) return found;
       return identity(state) === identity(found) ? state : undefined;
     }
     case "put":
-      return told.put(operation.value);
+      return observed.put(operation.value);
     case "delete":
-      return told.put("");
+      return observed.put("");
     case "append":
       if (operation.value === "" || state === OTHER || state === ANYTHING) return state;
-      return told.append(state, operation.value);
+      return observed.append(state, operation.value);
   }
 }
 
@@ -75,25 +79,25 @@ function identity(state: StringState): Identity {
   return state === OTHER ? null : `${state.from}:${state.length}`;
 }
 
-function openClass(operation: StringOperation, told: Told): string | null {
+function openClass(operation: StringOperation, observed: ObservedStrings): string | null {
   switch (operation.op) {
     case "get":
       return null;
     case "delete":
       return "put ";
     case "put":
-      return told.put(operation.value) === OTHER ? null : `put ${operation.value}`;
+      return observed.put(operation.value) === OTHER ? null : `put ${operation.value}`;
     case "append":
-      return operation.value !== "" && told.isPart(operation.value) ? `append ${operation.value}` : null;
+      return operation.value !== "" && observed.isPart(operation.value) ? `append ${operation.value}` : null;
   }
 }
 
 /** The distinct strings that one key's gets returned, in sorted order. */
-class Told {
+class ObservedStrings {
   readonly #sorted: readonly string[];
   /** The strings that are not a prefix of another. */
   readonly #longest: readonly string[];
-  readonly #places = new Map<string, Beginning | typeof OTHER>();
+  readonly #prefixes = new Map<string, Prefix | typeof OTHER>();
 
   constructor(operations: readonly StringOperation[]) {
     const values = operations.flatMap((operation) =>
@@ -104,16 +108,16 @@ class Told {
   }
 
   /** Returns the state after a put of `value`. */
-  put(value: string): Beginning | typeof OTHER {
-    let place = this.#places.get(value);
-    if (place === undefined) {
-      place = this.append({ from: 0, to: this.#sorted.length, length: 0 }, value);
-      this.#places.set(value, place);
+  put(value: string): Prefix | typeof OTHER {
+    let prefix = this.#prefixes.get(value);
+    if (prefix === undefined) {
+      prefix = this.append({ from: 0, to: this.#sorted.length, length: 0 }, value);
+      this.#prefixes.set(value, prefix);
     }
-    return place;
+    return prefix;
   }
 
-  append({ from, to, length }: Beginning, value: string): Beginning | typeof OTHER {
+  append({ from, to, length }: Prefix, value: string): Prefix | typeof OTHER {
     if (value === "") return { from, to, length };
     const end = length + value.length;
     const piece = (at: number): string => (this.#sorted[at] as string).slice(length, end);
@@ -124,7 +128,7 @@ class Told {
 
   /** Returns true if `value` is a substring of an observed string. */
   isPart(value: string): boolean {
-    return this.#longest.some((told) => told.includes(value));
+    return this.#longest.some((observed) => observed.includes(value));
   }
 
   describe(state: StringState): string {

@@ -48,14 +48,14 @@ const WALKED_MAX = 5_000_000;
  */
 export function findCycles(graph: DependencyGraph, explained: ReadonlySet<number>): Cycle[] {
   const cycles: Cycle[] = [];
-  const told = new Set(explained);
+  const reported = new Set(explained);
   for (const { name, kinds, isSingle } of CLASSES) {
     for (const component of graph.components(kinds)) {
-      if (component.some((node) => told.has(node))) continue;
+      if (component.some((node) => reported.has(node))) continue;
       const edges = shortestCycle(graph, new Set(component), kinds, isSingle);
       if (edges === null) continue;
       cycles.push({ name, edges });
-      for (const { from } of edges) told.add(from);
+      for (const { from } of edges) reported.add(from);
     }
   }
   return cycles;

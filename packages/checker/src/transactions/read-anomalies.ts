@@ -40,7 +40,7 @@ function findWrongElements(
   found: ReadAnomaly[],
 ): void {
   const { key, reads, writers } = list;
-  const told = new Set<Element>();
+  const reported = new Set<Element>();
   for (const { all, by } of widestReads(list)) {
     const reader = `${nameOf(transactions, by)} read ${show(key, all)}`;
     const once = new Set<Element>();
@@ -53,8 +53,8 @@ function findWrongElements(
       else if (transactions[writer.by]?.outcome === "fail")
         [anomaly, reason] = ["G1a", `${nameOf(transactions, writer.by)}, which appended ${element}, failed`];
       once.add(element);
-      if (anomaly === null || told.has(element)) continue;
-      told.add(element);
+      if (anomaly === null || reported.has(element)) continue;
+      reported.add(element);
       found.push({
         anomaly,
         reason: `${reader}: ${reason}`,
@@ -62,23 +62,23 @@ function findWrongElements(
       });
     }
   }
-  for (const read of reads) findIntermediate(transactions, list, { read, told, found });
+  for (const read of reads) findIntermediate(transactions, list, { read, reported, found });
 }
 
 /** Reports a read that saw only some of another transaction's appends (G1b). */
 function findIntermediate(
   transactions: readonly Transaction[],
   { appends, key, writers }: ListFacts,
-  { found, read, told }: { read: ListRead; told: Set<Element>; found: ReadAnomaly[] },
+  { found, read, reported }: { read: ListRead; reported: Set<Element>; found: ReadAnomaly[] },
 ): void {
   const { all, base, by } = read;
   const last = base.at(-1);
   const writer = last === undefined ? undefined : writers.get(last);
-  if (last === undefined || writer === undefined || writer.by === by || told.has(last)) return;
+  if (last === undefined || writer === undefined || writer.by === by || reported.has(last)) return;
   if (transactions[writer.by]?.outcome === "fail") return;
   const next = appends.get(writer.by)?.[writer.nth + 1];
   if (next === undefined || all.includes(next)) return;
-  told.add(last);
+  reported.add(last);
   const between = `${nameOf(transactions, writer.by)} appended ${last} and then ${next}`;
   const reason = `${nameOf(transactions, by)} read ${show(key, all)}: ${between}`;
   found.push({ anomaly: "G1b", reason, by: [by, writer.by] });
