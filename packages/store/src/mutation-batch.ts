@@ -23,7 +23,7 @@ export interface BatchTarget {
   readonly queue: WriteQueue;
   readonly history: History;
   readonly marks: CheckpointMarks;
-  readonly leaving: Set<string>;
+  readonly collectable: Set<string>;
   /** Called with the net change in the number of keys attached to a lease. */
   readonly onLeaseKeys: (lease: number, change: number) => void;
   /** The store's position, which the batch advances. */
@@ -192,12 +192,12 @@ export class MutationBatch {
 
   /** The caller must have loaded the version that this change replaces into `latest.before`. */
   #change(put: PlacedPut, isPut: boolean, lease: number): number {
-    const { latest, memtables, queue, marks, leaving } = this.#target;
+    const { latest, memtables, queue, marks, collectable } = this.#target;
     const position = this.#position;
     if (!this.#changedInEntry) position.revision += 1;
     else if (this.#sub === 0) this.#target.emptyRevisions.dropLast();
     this.#changedInEntry = true;
-    if (leaving.size > 0) leaving.delete(nameOf(put));
+    if (collectable.size > 0) collectable.delete(nameOf(put));
     const { lease: leaseBefore, modRevision: revisionBefore, version: versionBefore } = latest.before;
     latest.add(put, { modRevision: position.revision, sub: this.#sub, isPut, lease }, marks);
     const { last } = memtables.appended;

@@ -121,7 +121,7 @@ export abstract class ReadableStore {
   protected abstract assertServing(): void;
 
   /** Fails the store if a read error indicates corruption (S14). Returns the error to throw to the reader. */
-  protected abstract noticed(error: unknown): unknown;
+  protected abstract failIfCorrupt(error: unknown): unknown;
 
   /** Returns the group's key count for a lease, or null if the group does not track it. */
   protected abstract countedKeys(lease: number): number | null;
@@ -354,7 +354,7 @@ export abstract class ReadableStore {
     try {
       return read(this.parts, key, revision);
     } catch (error) {
-      throw this.noticed(error);
+      throw this.failIfCorrupt(error);
     }
   }
 
@@ -365,7 +365,7 @@ export abstract class ReadableStore {
     } catch (error) {
       // If the store was closed or failed during the read, that is the more useful error.
       this.assertServing();
-      throw this.noticed(error);
+      throw this.failIfCorrupt(error);
     }
   }
 

@@ -96,19 +96,19 @@ export class Store extends ReadableStore {
       { flusher: this.#flusher, directory, fileSystem, generation, sample, state, marks, onFailure },
       checkpoint,
     );
-    const leaving = new Set<string>();
+    const collectable = new Set<string>();
     const recorded = (): Checkpoint | null => this.checkpointed;
     this.#collector = new Collector({
       ...parts,
       fileSystem,
-      leaving,
+      collectable,
       collectedPerStep,
       tableBytes,
       recorded,
       onFailure,
     });
     const onLeaseKeys = (lease: number, change: number): void => this.#group?.leaseKeys?.(lease, change);
-    this.#batch = new MutationBatch({ ...parts, marks, leaving, onLeaseKeys });
+    this.#batch = new MutationBatch({ ...parts, marks, collectable, onLeaseKeys });
     this.#collector.wake();
     const { onNotRemoved } = options;
     this.#oldGenerations = new OldGenerations({ locations: old, fileSystem, onNotRemoved });
@@ -221,7 +221,7 @@ export class Store extends ReadableStore {
     try {
       mutate(batch, this.#directState, mutations);
     } catch (error) {
-      throw this.noticed(error);
+      throw this.failIfCorrupt(error);
     }
     const { revision } = batch;
     await this.#apply(true);
@@ -277,7 +277,7 @@ export class Store extends ReadableStore {
       const state = collectState(this.sampleState());
       const { collected } = this.#collector;
       const onClosed = this.parts.pins.snapshotOpened();
-      const onError = (error: unknown): unknown => this.noticed(error);
+      const onError = (error: unknown): unknown => this.failIfCorrupt(error);
       const position = { ...this.parts.position, collected };
       return new SnapshotReader({ source, position, state, onClosed, onError });
     } finally {
@@ -302,12 +302,12 @@ export class Store extends ReadableStore {
   /** Fails the store permanently, so that reads and writes throw (S9). Calls `onFailure` or `onDamage` once. */
   fail(cause: unknown): void {
     if (this.#failure !== null) return;
-    const told = levelFailure(this.parts.database.location, cause);
+    const classified = levelFailure(this.parts.database.location, cause);
     const failure = new StoreFailedError(cause);
-    this.#failure = told instanceof StoreCorruptError ? told : failure;
+    this.#failure = classified instanceof StoreCorruptError ? classified : failure;
     this.parts.queue.fail(this.#failure);
     const { onDamage, onFailure } = this.#options;
-    if (told instanceof StoreCorruptError && onDamage !== undefined) onDamage(told);
+    if (classified instanceof StoreCorruptError && onDamage !== undefined) onDamage(classified);
     else onFailure(failure);
   }
 
@@ -374,11 +374,11 @@ export class Store extends ReadableStore {
     return this.#group?.smallState() ?? new Map(this.#directState);
   }
 
-  protected override noticed(error: unknown): unknown {
-    const told = levelFailure(this.parts.database.location, error);
-    if (!(told instanceof StoreCorruptError)) return error;
-    this.fail(told);
-    return told;
+  protected override failIfCorrupt(error: unknown): unknown {
+    const classified = levelFailure(this.parts.database.location, error);
+    if (!(classified instanceof StoreCorruptError)) return error;
+    this.fail(classified);
+    return classified;
   }
 
   protected override countedKeys(lease: number): number | null {

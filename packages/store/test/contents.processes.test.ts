@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { Store, StoreError, StoreOpenError } from "@raftkv/store";
 import { byTier } from "@raftkv/kit";
 import { isPack } from "../dist/disk/change-packs.js";
-import { PACK_REVISIONS } from "../dist/record/change-place.js";
+import { PACK_REVISIONS } from "../dist/record/change-ref.js";
 import { isNote } from "../dist/disk/pack-notes.js";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 import { expectEqual } from "./support/equal.js";

@@ -12,7 +12,7 @@ export class StoreError extends Error {
 }
 
 /** The keys and revisions that are known to be affected by corruption. */
-export interface DamagedPlace {
+export interface DamageScope {
   readonly keys?: readonly Uint8Array[];
   /** An inclusive range. */
   readonly revisions?: { readonly from: number; readonly to: number } | null;
@@ -27,7 +27,7 @@ export class StoreCorruptError extends StoreError {
   readonly keys: readonly Uint8Array[];
   readonly revisions: { readonly from: number; readonly to: number } | null;
 
-  constructor(file: string, expected: string, found: string, options?: ErrorOptions & DamagedPlace) {
+  constructor(file: string, expected: string, found: string, options?: ErrorOptions & DamageScope) {
     super("STORE_CORRUPT", `${file}: expected ${expected}, found ${found}`, options);
     this.file = file;
     this.expected = expected;
@@ -44,9 +44,9 @@ export function missingChange(
   revision: number,
   found: string,
 ): StoreCorruptError {
-  const place = { keys: [Buffer.from(key)], revisions: { from: revision, to: revision } };
+  const scope = { keys: [Buffer.from(key)], revisions: { from: revision, to: revision } };
   const expected = `the change of the key ${shownKey(key)} at revision ${revision}`;
-  return new StoreCorruptError(location, expected, found, place);
+  return new StoreCorruptError(location, expected, found, scope);
 }
 
 /** Returns the error for a key that has a lease but is missing from the lease index. */

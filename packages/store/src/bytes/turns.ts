@@ -13,7 +13,7 @@ export function nextTurn(): Promise<void> {
  * Pauses background work briefly. Merely yielding would make the event loop handle incoming requests in smaller
  * batches, and a small batch costs as much as a large one.
  */
-export function rested(ms: number = REST_MS): Promise<void> {
+export function briefPause(ms: number = REST_MS): Promise<void> {
   return new Promise((resolve) => {
     setTimeout(resolve, ms);
   });

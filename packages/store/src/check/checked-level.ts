@@ -2,14 +2,8 @@ import { crc32 } from "node:zlib";
 import { StoreCorruptError, shownKey } from "../bytes/errors.js";
 import { readUint32, writeUint32 } from "../bytes/uint32.js";
 import type { DatabaseBatch, DatabaseIterator, IteratorOptions, LevelDatabase } from "../disk/database.js";
-import { PACK_REVISIONS } from "../record/change-place.js";
-import {
-  ATTACHED,
-  CHANGE,
-  CHANGE_PREFIX_BYTES,
-  keyBehindNumber,
-  revisionOfChange,
-} from "../record/record-keys.js";
+import { PACK_REVISIONS } from "../record/change-ref.js";
+import { ATTACHED, CHANGE, CHANGE_PREFIX_BYTES, userKeyOf, revisionOfChange } from "../record/record-keys.js";
 import { copyBytes } from "../tables/entries.js";
 
 const CHECKSUM_BYTES = 4;
@@ -128,7 +122,7 @@ function damagedRecord(location: string, recordKey: Buffer, how: string, found: 
   const isNumbered = recordKey.length >= CHANGE_PREFIX_BYTES;
   if (!isNumbered || (recordKey[0] !== CHANGE && recordKey[0] !== ATTACHED))
     return new StoreCorruptError(location, `the record ${shownKey(recordKey)} ${how}`, found);
-  const [number, key] = [revisionOfChange(recordKey), Buffer.from(keyBehindNumber(recordKey))];
+  const [number, key] = [revisionOfChange(recordKey), Buffer.from(userKeyOf(recordKey))];
   if (recordKey[0] === ATTACHED) {
     const expected = `the mark of lease ${number} on the key ${shownKey(key)} ${how}`;
     return new StoreCorruptError(location, expected, found, { keys: [key] });

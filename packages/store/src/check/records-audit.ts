@@ -1,7 +1,7 @@
 import { missingChange, missingMark, undoneVersion } from "../bytes/errors.js";
 import type { Position } from "../record/position.js";
 import { RecordHeader, damaged } from "../record/record.js";
-import { ATTACHED, CHANGE, keyBehindNumber, keyOfLatest, revisionOfChange } from "../record/record-keys.js";
+import { ATTACHED, CHANGE, userKeyOf, keyOfLatest, revisionOfChange } from "../record/record-keys.js";
 import type { EmptyRevisions } from "./empty-revisions.js";
 import { Fingerprints } from "./fingerprints.js";
 import { RevisionTally } from "./revision-tally.js";
@@ -28,8 +28,8 @@ export class RecordsAudit {
 
   /** @throws {StoreCorruptError} a record that should precede this one is missing. */
   add(recordKey: Buffer, record: Buffer): void {
-    if (recordKey[0] === ATTACHED) this.#marks.add(revisionOfChange(recordKey), keyBehindNumber(recordKey));
-    else if (recordKey[0] === CHANGE) this.#change(keyBehindNumber(recordKey), record);
+    if (recordKey[0] === ATTACHED) this.#marks.add(revisionOfChange(recordKey), userKeyOf(recordKey));
+    else if (recordKey[0] === CHANGE) this.#change(userKeyOf(recordKey), record);
     else this.#latest(keyOfLatest(recordKey), record);
   }
 

@@ -10,7 +10,7 @@ import {
   MARK,
   attachedKey,
   changesAfter,
-  keyBehindNumber,
+  userKeyOf,
   latestKey,
 } from "../record/record-keys.js";
 import { nextTurn } from "../bytes/turns.js";
@@ -55,7 +55,7 @@ export interface ReturnSource {
 export async function returnToCheckpoint(source: ReturnSource): Promise<number> {
   const { database, checkpoint, latest } = source;
   const { latestRevision } = database;
-  const isLatestThere = latestRevision !== null && latestRevision <= checkpoint.revision;
+  const areTablesUnchanged = latestRevision !== null && latestRevision <= checkpoint.revision;
   const iterator = database.storedChanges({
     ...changesAfter(checkpoint.revision),
     reverse: false,
@@ -72,7 +72,7 @@ export async function returnToCheckpoint(source: ReturnSource): Promise<number> 
         if (base.lease !== 0) batch.put(attachedKey(base.lease, key), MARK);
         latest.keep(base);
       };
-      if (isLatestThere) await findBases(changes, source, onBase);
+      if (areTablesUnchanged) await findBases(changes, source, onBase);
       else await restoreBases(changes, source, onBase);
       await batch.write({ sync: false });
     }
@@ -103,7 +103,7 @@ async function undoChanges(
   const undo = (recordKey: Buffer, bytes: Buffer, from: number, to: number): void => {
     const name = recordKey.toString("latin1", CHANGE_PREFIX_BYTES);
     const change = decodeRecord(name, bytes, database.location, from, to);
-    if (change.lease !== 0) batch.del(attachedKey(change.lease, keyBehindNumber(recordKey)));
+    if (change.lease !== 0) batch.del(attachedKey(change.lease, userKeyOf(recordKey)));
     if (!undone.bases.has(name)) undone.bases.set(name, baseAt(change, checkpoint.revision));
     if (change.version !== 1 && change.previous <= checkpoint.revision) undone.alive.add(name);
     undone.count += 1;

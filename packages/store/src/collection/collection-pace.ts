@@ -1,5 +1,5 @@
 import type { Position } from "../record/position.js";
-import { rested } from "../bytes/turns.js";
+import { briefPause } from "../bytes/turns.js";
 import { performance } from "../bytes/timers.js";
 
 /** The collector pauses after this many changes, which is about half a millisecond of work (C5). */
@@ -11,13 +11,13 @@ const MERGE_REST_MS = 1_000;
  * The target speeds of scanning and merging, as multiples of the write rate. Each change is scanned twice (to find
  * garbage and to remove it) and merged once, which adds up to 2/5 + 1/2.3, or about 5/6 of the time allowed.
  */
-const GONE_THROUGH = 5;
-const MERGED = 2.3;
+const SCAN_SPEED = 5;
+const MERGE_SPEED = 2.3;
 const SHARE_OF_TIME = 5 / 6;
 /** The maximum time allowed for a backlog that built up while collection was blocked. */
 const TIME_MS_MAX = 10 * 60_000;
 /** A pause is at most this multiple of the preceding work, so that a store with few writes finishes soon. */
-const TIMES_AS_LONG_MAX = 10;
+const REST_RATIO_MAX = 10;
 /** Pauses are split into steps of this length, so that closing the store is not delayed. */
 const REST_PIECE_MS = 50;
 
@@ -75,20 +75,20 @@ export class CollectionPace {
     if (!this.isDue) return;
     const done = this.#done;
     this.#done = 0;
-    await this.#rest(done / GONE_THROUGH, performance.now() - this.#sinceMs, REST_MS);
+    await this.#rest(done / SCAN_SPEED, performance.now() - this.#sinceMs, REST_MS);
   }
 
-  async restBehindMerge(changes: number, tookMs: number): Promise<void> {
-    await this.#rest(changes / MERGED, tookMs, Math.min(2 * tookMs, MERGE_REST_MS));
+  async restAfterMerge(changes: number, tookMs: number): Promise<void> {
+    await this.#rest(changes / MERGE_SPEED, tookMs, Math.min(2 * tookMs, MERGE_REST_MS));
   }
 
   /** Advances the schedule by `changes` writes, and sleeps while ahead of it, but for at least `leastMs`. */
   async #rest(changes: number, tookMs: number, leastMs: number): Promise<void> {
-    const { changesPerRevision, isStopped, position, sleep = rested, writtenPerMs } = this.#options;
+    const { changesPerRevision, isStopped, position, sleep = briefPause, writtenPerMs } = this.#options;
     const revisions = (changes * this.#allowed) / Math.max(1, changesPerRevision());
     this.#dueRevision = Math.min(this.#dueRevision + revisions, this.#lastRevision);
     const aheadMs = Math.max(0, this.#dueRevision - position.revision) / (writtenPerMs() || Infinity);
-    const restMs = Math.max(leastMs, Math.min(aheadMs, TIMES_AS_LONG_MAX * tookMs));
+    const restMs = Math.max(leastMs, Math.min(aheadMs, REST_RATIO_MAX * tookMs));
     for (let leftMs = restMs; leftMs >= 1 && !isStopped(); leftMs -= REST_PIECE_MS)
       await sleep(Math.min(leftMs, REST_PIECE_MS));
     this.#sinceMs = performance.now();

@@ -1,12 +1,12 @@
 import { isPack, packKey, readPacked } from "../disk/change-packs.js";
-import { ChangePlace, PACK_REVISIONS } from "../record/change-place.js";
+import { ChangeRef, PACK_REVISIONS } from "../record/change-ref.js";
 import type { CollectionPace } from "./collection-pace.js";
 import type { Database, DatabaseBatch, DatabaseIterator } from "../disk/database.js";
 import { DeadChanges } from "./dead-changes.js";
 import type { Garbage } from "./garbage.js";
 import { NotedPacks, isNote } from "../disk/pack-notes.js";
 import { RecordHeader, damaged } from "../record/record.js";
-import { changesIn, isMark, keyBehindNumber, revisionOfChange } from "../record/record-keys.js";
+import { changesIn, isMark, userKeyOf, revisionOfChange } from "../record/record-keys.js";
 
 /** A window spans this many revisions per removal allowed in a batch. Larger windows delete more packs whole. */
 const REVISIONS_PER_REMOVAL = 256;
@@ -69,7 +69,7 @@ export class CollectionWindow {
   readonly #notedMin: number;
   /** The keys of all notes seen in this window. */
   readonly #notes: Buffer[] = [];
-  readonly #place = new ChangePlace();
+  readonly #ref = new ChangeRef();
   readonly #header = new RecordHeader();
   /** The key at which the next window starts if this one stops now. Null means after `#last`. */
   next: Buffer | null = null;
@@ -115,10 +115,10 @@ export class CollectionWindow {
    * of the window.
    * @throws {StoreCorruptError} a record is malformed.
    */
-  async look(count: number): Promise<Map<string, number> | null> {
+  async scan(count: number): Promise<Map<string, number> | null> {
     const deletions = new Map<string, number>();
-    if (this.#noted !== null) await this.#lookAtNoted(this.#noted, deletions);
-    else if (!(await this.#lookAtStored(count, deletions))) return null;
+    if (this.#noted !== null) await this.#scanNoted(this.#noted, deletions);
+    else if (!(await this.#scanStored(count, deletions))) return null;
     await this.#pace.rest();
     return deletions;
   }
@@ -137,7 +137,7 @@ export class CollectionWindow {
   }
 
   /** Returns false at the end of the window. */
-  async #lookAtStored(count: number, deletions: Map<string, number>): Promise<boolean> {
+  async #scanStored(count: number, deletions: Map<string, number>): Promise<boolean> {
     this.#stored ??= this.#database.storedChanges({
       gte: this.next ?? packKey(this.#first),
       lt: changesIn(this.#last, this.#last + 1).lt,
@@ -148,15 +148,15 @@ export class CollectionWindow {
     this.#recordsPerRead = RECORDS_PER_READ;
     const last = records.at(-1);
     if (last === undefined) {
-      this.next = await this.#nextBehind();
+      this.next = await this.#keyAfterWindow();
       return false;
     }
     for (const [key, record] of records) {
       if (isNote(key, record)) {
         if (await this.#beginNoted(key, record)) return true;
-      } else if (isPack(key, record)) this.#lookInto(record, deletions);
+      } else if (isPack(key, record)) this.#scanPack(record, deletions);
       else if (!isMark(record) && revisionOfChange(key) >= this.#first)
-        this.#pass(record, { headerFrom: 0, to: record.length, key: keyBehindNumber(key) }, deletions);
+        this.#pass(record, { headerFrom: 0, to: record.length, key: userKeyOf(key) }, deletions);
     }
     this.next = this.#isAtEnd ? null : Buffer.concat([last[0], Buffer.alloc(1)]);
     return true;
@@ -166,7 +166,7 @@ export class CollectionWindow {
    * Returns the key of the next change after this window, or the end key of the run. A restore can raise the revision
    * by any amount, and stepping through that gap window by window could take years.
    */
-  async #nextBehind(): Promise<Buffer | null> {
+  async #keyAfterWindow(): Promise<Buffer | null> {
     if (this.#isAtEnd || this.#last === this.#to) return null;
     const range = changesIn(this.#last + 1, this.#to + 1);
     const iterator = this.#database.storedChanges({ ...range, reverse: false, highWaterMarkBytes: 1 });
@@ -194,7 +194,7 @@ export class CollectionWindow {
   }
 
   /** Processes noted packs. A pack is read only if its keys are needed, see `#isWithin`. */
-  async #lookAtNoted(noted: NotedPacks, deletions: Map<string, number>): Promise<void> {
+  async #scanNoted(noted: NotedPacks, deletions: Map<string, number>): Promise<void> {
     const from = this.#notedAt;
     const to = Math.min(this.#notedEnd, from + NOTED_PACKS_PER_READ);
     const unsure: Buffer[] = [];
@@ -213,7 +213,7 @@ export class CollectionWindow {
       }
       const pack = packs[looked++];
       // A missing pack was removed by an interrupted window, which had already removed the versions it superseded.
-      if (pack !== undefined) this.#lookInto(pack, deletions);
+      if (pack !== undefined) this.#scanPack(pack, deletions);
     }
     this.#notedAt = to;
     this.next = packKey(noted.first + to * PACK_REVISIONS);
@@ -228,8 +228,8 @@ export class CollectionWindow {
    */
   #isWithin(noted: NotedPacks, index: number): boolean {
     if (noted.packBytes(index) === 0) return false;
-    for (let place = 0; place < PACK_REVISIONS; place++) {
-      const superseded = noted.superseded(index, place);
+    for (let i = 0; i < PACK_REVISIONS; i++) {
+      const superseded = noted.superseded(index, i);
       if (superseded !== 0 && !this.#dead.isPacked(superseded)) return false;
     }
     return true;
@@ -237,30 +237,30 @@ export class CollectionWindow {
 
   #passNoted(noted: NotedPacks, index: number): void {
     const bytes = noted.packBytes(index) / PACK_REVISIONS;
-    for (let place = 0; place < PACK_REVISIONS; place++) {
-      this.#garbage.passed(noted.first + index * PACK_REVISIONS + place, bytes);
-      const superseded = noted.superseded(index, place);
+    for (let i = 0; i < PACK_REVISIONS; i++) {
+      this.#garbage.passed(noted.first + index * PACK_REVISIONS + i, bytes);
+      const superseded = noted.superseded(index, i);
       if (superseded !== 0) this.#dead.add(superseded, PACKED_CHANGE);
     }
     this.#pace.passed(PACK_REVISIONS);
   }
 
-  #lookInto(pack: Buffer, deletions: Map<string, number>): void {
-    const place = this.#place;
-    for (let at = 0; at < pack.length; at = place.to) {
-      readPacked(pack, at, place, this.#database.location);
-      const revision = place.modRevision;
+  #scanPack(pack: Buffer, deletions: Map<string, number>): void {
+    const ref = this.#ref;
+    for (let at = 0; at < pack.length; at = ref.to) {
+      readPacked(pack, at, ref, this.#database.location);
+      const revision = ref.modRevision;
       if (revision > this.#last) this.#isAtEnd = true;
       if (revision < this.#first || revision > this.#last) continue;
       this.#dead.addPacked(revision);
-      this.#pass(pack, place, deletions);
+      this.#pass(pack, ref, deletions);
     }
   }
 
   /** Records the versions that a change makes obsolete. `change.key` allocates, so it is read only when needed. */
   #pass(
     bytes: Buffer,
-    change: Pick<ChangePlace, "headerFrom" | "to" | "key">,
+    change: Pick<ChangeRef, "headerFrom" | "to" | "key">,
     deletions: Map<string, number>,
   ): void {
     this.#pace.passed(1);

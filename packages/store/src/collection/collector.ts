@@ -4,11 +4,11 @@ import { CollectionPace } from "./collection-pace.js";
 import { CollectionWindow } from "./collection-window.js";
 import type { DatabaseBatch } from "../disk/database.js";
 import { Garbage } from "./garbage.js";
-import type { Revisions } from "./garbage.js";
-import { lookAtHistory } from "./history-look.js";
-import type { HistoryLook } from "./history-look.js";
+import type { MergeRange } from "./garbage.js";
+import { sampleHistory } from "./history-sample.js";
+import type { HistorySample } from "./history-sample.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
-import { writeApart } from "../disk/make-durable.js";
+import { writeIsolated } from "../disk/make-durable.js";
 import type { DurabilityTarget } from "../disk/make-durable.js";
 import { decodeRecord } from "../record/record.js";
 import { changesIn, latestKey } from "../record/record-keys.js";
@@ -20,14 +20,14 @@ import { performance } from "../bytes/timers.js";
 /** Limits the tombstones per window, because their latest versions are removed in one event-loop turn. */
 const TOMBSTONES_PER_STEP = 4_096;
 /** The sample reported for history that was skipped because the collector stopped. */
-const UNSEEN: HistoryLook = { changes: 0, bytes: 0, diskBytes: 0 };
+const UNSEEN: HistorySample = { changes: 0, bytes: 0, diskBytes: 0 };
 
 export interface CollectorSource extends DurabilityTarget {
   readonly latest: LatestVersions;
   readonly position: Position;
   readonly pins: RevisionPins;
   /** The keys whose tombstones are about to be collected. Writing a key removes it from this set. */
-  readonly leaving: Set<string>;
+  readonly collectable: Set<string>;
   readonly collectedPerStep: number;
   readonly tableBytes: number;
   /** Returns the last durable checkpoint. */
@@ -50,7 +50,7 @@ export class Collector {
   readonly #source: CollectorSource;
   readonly #garbage: Garbage;
   /** The next range to merge. It may be waiting for disk space or for a snapshot to close. */
-  #due: Revisions | null = null;
+  #due: MergeRange | null = null;
   #surveyed = false;
   #collected: number;
   /** The key at which the next window starts, if the last window stopped early. */
@@ -62,7 +62,7 @@ export class Collector {
   /** The revision up to which the current run collects. */
   #goal = 0;
   /** True if the garbage beyond `#goal` is not worth collecting yet. Only a checkpoint or idleness resets it. */
-  #isPutOff = false;
+  #isDeferred = false;
   /** True if the pending merge lacked disk space. Only a checkpoint or idleness resets it. */
   #lacksRoom = false;
   #isWoken = false;
@@ -72,7 +72,7 @@ export class Collector {
     this.#garbage = new Garbage(source);
     this.#collected = source.recorded()?.collected ?? 0;
     source.pins.onRelease = () => this.wake();
-    this.#when = new CollectionDue({ ...source, onQuiet: () => this.#lookAgain() });
+    this.#when = new CollectionDue({ ...source, onQuiet: () => this.#recheck() });
     this.#pace = new CollectionPace({
       position: source.position,
       writtenPerMs: () => this.#when.writtenPerMs,
@@ -89,13 +89,13 @@ export class Collector {
   checkpointed(): void {
     if (this.#stopped) return;
     this.#when.checkpointed();
-    this.#lookAgain();
+    this.#recheck();
     // Records removed before the store was opened may still use disk space. The survey waits until startup is over.
     if (!this.#surveyed) this.#running ??= this.#run();
   }
 
-  #lookAgain(): void {
-    this.#isPutOff = false;
+  #recheck(): void {
+    this.#isDeferred = false;
     this.#lacksRoom = false;
     this.wake();
   }
@@ -117,7 +117,7 @@ export class Collector {
   /** Returns the highest revision that may be collected now. */
   #limit(): number {
     const { pins, recorded } = this.#source;
-    return Math.min(recorded()?.floor ?? 0, pins.lowest, this.#isPutOff ? this.#goal : Infinity);
+    return Math.min(recorded()?.floor ?? 0, pins.lowest, this.#isDeferred ? this.#goal : Infinity);
   }
 
   async #run(): Promise<void> {
@@ -131,7 +131,7 @@ export class Collector {
           if (await this.#when.isDue(this.#collected, limit)) {
             this.#goal = limit;
             this.#pace.begin(limit - this.#collected);
-          } else this.#isPutOff = true;
+          } else this.#isDeferred = true;
         const to = Math.min(limit, this.#goal);
         if (to > this.#collected) await this.#step(to);
         else if (!(await this.#mergeNext()) && !this.#isWoken) break;
@@ -139,7 +139,7 @@ export class Collector {
     } catch (error) {
       this.#source.onFailure(asError(error));
     } finally {
-      this.#source.leaving.clear();
+      this.#source.collectable.clear();
       this.#running = null;
     }
   }
@@ -153,9 +153,9 @@ export class Collector {
         const { gte, lt } = changesIn(from, to);
         return database.approximateSize(gte, lt);
       },
-      look: async (from, to) => {
+      sample: async (from, to) => {
         if (this.#stopped) return UNSEEN;
-        const found = await lookAtHistory(database, from, to);
+        const found = await sampleHistory(database, from, to);
         this.#pace.passed(found.changes);
         await this.#pace.rest();
         return found;
@@ -171,12 +171,12 @@ export class Collector {
     if (this.#lacksRoom) return false;
     const beginMs = performance.now();
     await this.#merge(due);
-    await this.#pace.restBehindMerge(due.records, performance.now() - beginMs);
+    await this.#pace.restAfterMerge(due.records, performance.now() - beginMs);
     return true;
   }
 
   /** Returns null while a snapshot is open, because LevelDB could not drop the removed records yet. */
-  #nextMerge(): Revisions | null {
+  #nextMerge(): MergeRange | null {
     if (this.#source.pins.hasSnapshot) return null;
     if (this.#lacksRoom) return null;
     this.#due ??= this.#garbage.takeDue();
@@ -184,13 +184,13 @@ export class Collector {
   }
 
   /** A merge temporarily needs twice the size of its range (W12). */
-  async #hasRoomFor({ bytes }: Revisions): Promise<boolean> {
+  async #hasRoomFor({ bytes }: MergeRange): Promise<boolean> {
     const { database, fileSystem } = this.#source;
     return 2 * bytes <= (await fileSystem.freeBytes(database.location));
   }
 
   /** Reclaims the disk space of the removed records in one range. */
-  async #merge({ from, to }: Revisions): Promise<void> {
+  async #merge({ from, to }: MergeRange): Promise<void> {
     const { database, pins } = this.#source;
     const { gte, lt } = changesIn(from, to);
     for await (const batch of database.repackedChanges(gte, lt, () => database.batch())) {
@@ -203,7 +203,7 @@ export class Collector {
   }
 
   async #step(to: number): Promise<void> {
-    const { database, leaving, collectedPerStep, recorded } = this.#source;
+    const { database, collectable, collectedPerStep, recorded } = this.#source;
     const window = new CollectionWindow(database, this.#garbage, {
       collected: this.#collected,
       next: this.#next,
@@ -214,14 +214,14 @@ export class Collector {
       isStopped: () => this.#stopped,
     });
     try {
-      while (!window.isFull && leaving.size < TOMBSTONES_PER_STEP) {
-        const deletions = await window.look(collectedPerStep);
+      while (!window.isFull && collectable.size < TOMBSTONES_PER_STEP) {
+        const deletions = await window.scan(collectedPerStep);
         if (deletions === null) break;
-        await this.#keepLeaving(deletions);
+        await this.#addCollectable(deletions);
         for (const batch of window.removalsBefore()) await this.#remove(batch);
         if (this.#stopped) return;
       }
-      if (leaving.size > 0) await this.#removeLeaving();
+      if (collectable.size > 0) await this.#removeCollectable();
       for await (const batch of window.removals()) {
         await this.#remove(batch);
         if (this.#stopped) return;
@@ -236,40 +236,40 @@ export class Collector {
   }
 
   /**
-   * Durably removes the latest versions of the keys in `leaving`. This must precede the removal of their deletion
+   * Durably removes the latest versions of the keys in `collectable`. This must precede the removal of their deletion
    * changes, which are the only way to find them. A concurrent write is safe: an earlier one has taken its key out of
-   * `leaving`, and a later one is queued after this batch.
+   * `collectable`, and a later one is queued after this batch.
    */
-  async #removeLeaving(): Promise<void> {
-    const { database, queue, leaving } = this.#source;
+  async #removeCollectable(): Promise<void> {
+    const { database, queue, collectable } = this.#source;
     const batch = database.batch();
-    for (const name of leaving) batch.del(latestKey(Buffer.from(name, "latin1")));
-    leaving.clear();
+    for (const name of collectable) batch.del(latestKey(Buffer.from(name, "latin1")));
+    collectable.clear();
     await queue.writeAside(batch, true);
   }
 
   /** Writes the batch durably, because a later batch must not survive a crash without it. See `DeadChanges`. */
   async #remove(batch: DatabaseBatch): Promise<void> {
-    await writeApart(this.#source, batch);
+    await writeIsolated(this.#source, batch);
   }
 
-  /** Adds to `leaving` the keys whose tombstone is still their latest version. */
-  async #keepLeaving(tombstones: ReadonlyMap<string, number>): Promise<void> {
-    const { database, latest, leaving } = this.#source;
+  /** Adds to `collectable` the keys whose tombstone is still their latest version. */
+  async #addCollectable(tombstones: ReadonlyMap<string, number>): Promise<void> {
+    const { database, latest, collectable } = this.#source;
     const unknown: string[] = [];
     for (const [name, revision] of tombstones) {
       const cached = latest.peek(Buffer.from(name, "latin1"));
       if (cached === null) unknown.push(name);
-      if (cached === null || cached.modRevision === revision) leaving.add(name);
-      else leaving.delete(name);
+      if (cached === null || cached.modRevision === revision) collectable.add(name);
+      else collectable.delete(name);
     }
     if (unknown.length === 0) return;
-    // The disk is up to date for keys that are not in memory. A concurrent write takes its key out of `leaving`.
+    // The disk is up to date for keys that are not in memory. A concurrent write takes its key out of `collectable`.
     const records = await database.getMany(unknown.map((name) => latestKey(Buffer.from(name, "latin1"))));
     for (const [i, name] of unknown.entries()) {
       const record = records[i];
       const found = record === undefined ? null : decodeRecord(name, record, database.location);
-      if (found?.modRevision !== tombstones.get(name)) leaving.delete(name);
+      if (found?.modRevision !== tombstones.get(name)) collectable.delete(name);
     }
   }
 }

@@ -1,5 +1,5 @@
 import { firstOfPack, packKey } from "../disk/change-packs.js";
-import { ChangePlace, PACK_REVISIONS } from "../record/change-place.js";
+import { ChangeRef, PACK_REVISIONS } from "../record/change-ref.js";
 import type { CollectionPace } from "./collection-pace.js";
 import type { Database, DatabaseBatch } from "../disk/database.js";
 import type { Garbage } from "./garbage.js";
@@ -68,7 +68,7 @@ export class DeadChanges {
   }
 
   /** Marks a change as obsolete. `change.key` is read only if the change is not in one of the window's packs. */
-  add(revision: number, change: Pick<ChangePlace, "key">): void {
+  add(revision: number, change: Pick<ChangeRef, "key">): void {
     this.#options.garbage.removed(revision);
     const { first } = this.#options;
     if (revision >= first && this.#packed.has(revision)) {
@@ -172,13 +172,13 @@ export class DeadChanges {
 
   #removeFrom(key: Buffer, pack: Buffer | undefined, removals: Removals): void {
     if (pack === undefined) return;
-    const place = new ChangePlace();
+    const ref = new ChangeRef();
     const left: Buffer[] = [];
     const dead: Buffer[] = [];
-    for (let at = 0; at < pack.length; at = place.to) {
-      place.read(pack, at);
-      if (this.#dead.has(place.modRevision)) dead.push(pack.subarray(place.recordKeyFrom, place.headerFrom));
-      else left.push(pack.subarray(at, place.to));
+    for (let at = 0; at < pack.length; at = ref.to) {
+      ref.read(pack, at);
+      if (this.#dead.has(ref.modRevision)) dead.push(pack.subarray(ref.recordKeyFrom, ref.headerFrom));
+      else left.push(pack.subarray(at, ref.to));
     }
     if (dead.length === 0) return;
     if (left.length === 0) removals.del(key);

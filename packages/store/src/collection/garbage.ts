@@ -1,4 +1,4 @@
-import type { HistoryLook } from "./history-look.js";
+import type { HistorySample } from "./history-sample.js";
 
 /** The size of a `Block`, in LevelDB tables. */
 const TABLES_PER_BLOCK = 4;
@@ -18,7 +18,7 @@ interface Block {
 }
 
 /** The revisions in [from, to), with the disk size of their changes. */
-export interface Revisions {
+export interface MergeRange {
   readonly from: number;
   readonly to: number;
   readonly bytes: number;
@@ -27,10 +27,10 @@ export interface Revisions {
 }
 
 /** Functions that inspect the history that already existed when the store was opened. */
-export interface HistoryLooks {
+export interface HistorySampler {
   /** Returns the disk size of the changes in the revisions [from, to), including dead ones. */
   readonly sizeOf: (from: number, to: number) => Promise<number>;
-  readonly look: (from: number, to: number) => Promise<HistoryLook>;
+  readonly sample: (from: number, to: number) => Promise<HistorySample>;
 }
 
 /**
@@ -50,7 +50,7 @@ export class Garbage {
   #revisions = 0;
   #last = 0;
   /** True if `takeDue` found nothing and no block has changed since. */
-  #isLookedThrough = false;
+  #isNothingDue = false;
 
   constructor({ tableBytes }: { readonly tableBytes: number }) {
     this.#blockBytes = TABLES_PER_BLOCK * Math.max(tableBytes, 1);
@@ -60,25 +60,25 @@ export class Garbage {
    * Builds blocks for the revisions [1, to), which were collected before the store was opened. The previous process may
    * have exited before it merged them. This must be called once, before any other method.
    */
-  async survey(to: number, { look, sizeOf }: HistoryLooks): Promise<void> {
+  async survey(to: number, { sample, sizeOf }: HistorySampler): Promise<void> {
     if (to <= 1) return;
     const open = [{ from: 1, to, bytes: await sizeOf(1, to) }];
     for (let piece = open.pop(); piece !== undefined; piece = open.pop()) {
       const { from, to: end, bytes } = piece;
       const middle = from + Math.floor((end - from) / 2);
       if (bytes <= this.#blockBytes || middle === from) {
-        if (bytes > 0) this.#put(this.#blocks.length, surveyed(from, bytes, await look(from, end)));
+        if (bytes > 0) this.#put(this.#blocks.length, surveyed(from, bytes, await sample(from, end)));
         continue;
       }
       open.push({ from: middle, to: end, bytes: await sizeOf(middle, end) });
       open.push({ from, to: middle, bytes: await sizeOf(from, middle) });
     }
-    this.#isLookedThrough = false;
+    this.#isNothingDue = false;
   }
 
   /** Counts a change that the collector scanned. Calls must be in revision order. */
   passed(revision: number, bytes: number): void {
-    this.#isLookedThrough = false;
+    this.#isNothingDue = false;
     let block = this.#blocks.at(-1);
     if (block === undefined || block.bytes >= this.#blockBytes) {
       block = { from: revision, records: 0, bytes: 0, dead: 0 };
@@ -99,14 +99,14 @@ export class Garbage {
 
   /** Counts one change at `revision` as dead. */
   removed(revision: number): void {
-    this.#isLookedThrough = false;
+    this.#isNothingDue = false;
     const block = this.#blocks[this.#blockOf(revision)];
     if (block !== undefined && block.dead < block.records) block.dead += 1;
   }
 
   /** Returns the next range worth merging and counts it as merged, or returns null. It runs after every read. */
-  takeDue(): Revisions | null {
-    if (this.#isLookedThrough) return null;
+  takeDue(): MergeRange | null {
+    if (this.#isNothingDue) return null;
     const blocks = this.#blocks;
     const full = blocks.length - 1;
     for (let begin = 0; begin < full; begin++) {
@@ -119,11 +119,11 @@ export class Garbage {
       }
       if (2 * dead >= this.#blockBytes) return this.#take(begin, end);
     }
-    this.#isLookedThrough = true;
+    this.#isNothingDue = true;
     return null;
   }
 
-  #take(begin: number, end: number): Revisions {
+  #take(begin: number, end: number): MergeRange {
     const merged = this.#blocks.slice(begin, end);
     const { from } = merged[0] as Block;
     const { from: to } = this.#blocks[end] as Block;
@@ -172,7 +172,7 @@ function deadBytes({ bytes, dead, records }: Block): number {
 }
 
 /** Extrapolates the statistics of a block of `bytes` from a sample. */
-function surveyed(from: number, bytes: number, { bytes: found, changes, diskBytes }: HistoryLook): Block {
+function surveyed(from: number, bytes: number, { bytes: found, changes, diskBytes }: HistorySample): Block {
   const records = Math.ceil(changes === 0 ? bytes / CHANGE_BYTES : (bytes * changes) / found);
   const part = found >= diskBytes ? 1 : found / diskBytes;
   return { from, bytes, records, dead: Math.floor(records * (1 - part)) };

@@ -1,4 +1,4 @@
-import { PACK_REVISIONS } from "../record/change-place.js";
+import { PACK_REVISIONS } from "../record/change-ref.js";
 
 /** A bitmap of the revisions in [from, to). `from` must be the start of a pack, so that each pack is one byte. */
 export class RevisionBits {

@@ -1,4 +1,4 @@
-import { ChangePlace, LENGTHS_BYTES, PACKED, PACK_REVISIONS } from "../record/change-place.js";
+import { ChangeRef, LENGTHS_BYTES, PACKED, PACK_REVISIONS } from "../record/change-ref.js";
 import type { DatabaseBatch, DatabaseIterator, IteratorOptions, LevelDatabase, Records } from "./database.js";
 import { StoreCorruptError, invariant } from "../bytes/errors.js";
 import { isNote } from "./pack-notes.js";
@@ -61,11 +61,11 @@ export function getChange(records: Records, key: Buffer): Buffer | undefined {
 /** Finds the change with `key` in a pack, which has at most one change per revision. */
 function findPacked(pack: Buffer, key: Buffer, location: string): Buffer | undefined {
   const revision = revisionOfChange(key);
-  const place = new ChangePlace();
-  for (let at = 0; at < pack.length; at = place.to) {
-    readPacked(pack, at, place, location);
-    if (place.modRevision !== revision) continue;
-    const { recordKeyFrom, headerFrom, to } = place;
+  const ref = new ChangeRef();
+  for (let at = 0; at < pack.length; at = ref.to) {
+    readPacked(pack, at, ref, location);
+    if (ref.modRevision !== revision) continue;
+    const { recordKeyFrom, headerFrom, to } = ref;
     const isSame = compareKeys(pack, recordKeyFrom, headerFrom, key, 0, key.length) === 0;
     return isSame ? pack.subarray(headerFrom, to) : undefined;
   }
@@ -73,10 +73,10 @@ function findPacked(pack: Buffer, key: Buffer, location: string): Buffer | undef
 }
 
 /** @throws {StoreCorruptError} no valid change starts at offset `at`. */
-export function readPacked(pack: Buffer, at: number, place: ChangePlace, location: string): void {
+export function readPacked(pack: Buffer, at: number, ref: ChangeRef, location: string): void {
   if (pack[at] === PACKED && at + LENGTHS_BYTES + CHANGE_PREFIX_BYTES < pack.length) {
-    place.read(pack, at);
-    if (place.to > place.headerFrom && place.to <= pack.length) return;
+    ref.read(pack, at);
+    if (ref.to > ref.headerFrom && ref.to <= pack.length) return;
   }
   throw new StoreCorruptError(location, `a packed change at byte ${at} of ${pack.length}`, "another one");
 }
@@ -122,10 +122,10 @@ export function eachChange(
     if (!isMark(record) && !isNote(key, record)) act(key, record, 0, record.length);
     return;
   }
-  const place = new ChangePlace();
-  for (let at = 0; at < record.length; at = place.to) {
-    readPacked(record, at, place, location);
-    act(record.subarray(place.recordKeyFrom, place.headerFrom), record, place.headerFrom, place.to);
+  const ref = new ChangeRef();
+  for (let at = 0; at < record.length; at = ref.to) {
+    readPacked(record, at, ref, location);
+    act(record.subarray(ref.recordKeyFrom, ref.headerFrom), record, ref.headerFrom, ref.to);
   }
 }
 
@@ -148,7 +148,7 @@ export async function* repacked(
     while (blocks.isLoaded || (await blocks.load(PACKS_PER_TURN))) {
       for (let i = 0; i < PACKS_PER_TURN && blocks.isLoaded; i++, blocks.pass()) {
         const { pack, records } = blocks;
-        const removals = records.filter((entry) => !isThere(entry));
+        const removals = records.filter((entry) => !isLive(entry));
         if (removals.length === 0) continue;
         batch ??= newBatch();
         for (const [key] of removals) {
@@ -185,10 +185,10 @@ function unpack(
   removals: readonly Entry[] = [],
 ): [key: Buffer, record: Buffer, whole: Buffer][] {
   const found: [Buffer, Buffer, Buffer][] = [];
-  const place = new ChangePlace();
-  for (let at = 0; at < pack.length; at = place.to) {
-    readPacked(pack, at, place, location);
-    const { recordKeyFrom, headerFrom, to } = place;
+  const ref = new ChangeRef();
+  for (let at = 0; at < pack.length; at = ref.to) {
+    readPacked(pack, at, ref, location);
+    const { recordKeyFrom, headerFrom, to } = ref;
     const key = pack.subarray(recordKeyFrom, headerFrom);
     if (removals.some(([removed]) => removed.equals(key))) continue;
     found.push([key, pack.subarray(headerFrom, to), pack.subarray(at, to)]);
@@ -196,7 +196,7 @@ function unpack(
   return found;
 }
 
-function isThere([key, record]: Entry): boolean {
+function isLive([key, record]: Entry): boolean {
   return key[0] !== CHANGE || !isMark(record);
 }
 
@@ -255,11 +255,11 @@ class Blocks {
   take(): Entry[] {
     const { pack, records } = this;
     this.pass();
-    const there = records.filter(isThere);
-    if (pack === null) return there;
+    const live = records.filter(isLive);
+    if (pack === null) return live;
     const changes = unpack(pack[1], this.#location, records).map(([key, record]): Entry => [key, record]);
     // After a power loss, live unpacked records can exist in a pack's revisions (S1).
-    return there.length === 0 ? changes : [...changes, ...there].sort(([a], [b]) => a.compare(b));
+    return live.length === 0 ? changes : [...changes, ...live].sort(([a], [b]) => a.compare(b));
   }
 
   /** Sets `#end` to the end of the current block, or to `#at` if the block is not fully loaded yet. */

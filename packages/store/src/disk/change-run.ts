@@ -1,4 +1,4 @@
-import { ChangePlace, LENGTHS_BYTES, PACK_REVISIONS } from "../record/change-place.js";
+import { ChangeRef, LENGTHS_BYTES, PACK_REVISIONS } from "../record/change-ref.js";
 import type { DatabaseBatch } from "./database.js";
 import { PackNotes } from "./pack-notes.js";
 import { putFollowed } from "../record/record.js";
@@ -17,7 +17,7 @@ const PACK_BYTES_MAX = 8 * 1024;
 export class ChangeRun {
   readonly #notes = new PackNotes();
   readonly #key = new Scratch();
-  readonly #place = new ChangePlace();
+  readonly #ref = new ChangeRef();
   /** The held-back bytes are [#from, #to): an incomplete pack, or a change that may still need `FOLLOWED` (S13). */
   #bytes: Buffer = Buffer.alloc(0);
   #from = 0;
@@ -34,13 +34,13 @@ export class ChangeRun {
    * `sub` is its index within its revision. `superseded` is the revision of the version it replaces, 0 for none, or
    * UNNOTED.
    */
-  add(batch: DatabaseBatch, place: ChangePlace, revision: number, sub: number, superseded: number): void {
-    const { bytes, from, to } = place;
+  add(batch: DatabaseBatch, ref: ChangeRef, revision: number, sub: number, superseded: number): void {
+    const { bytes, from, to } = ref;
     // A change of the empty key cannot be packed, because its record key could collide with the pack's key.
-    const canBePacked = sub === 0 && place.keyFrom < place.headerFrom;
-    if (canBePacked && this.#goesOnWith(revision, to - from)) {
+    const canBePacked = sub === 0 && ref.keyFrom < ref.headerFrom;
+    if (canBePacked && this.#canExtendPack(revision, to - from)) {
       if (bytes === this.#bytes && from === this.#to) this.#to = to;
-      else this.#join(place);
+      else this.#join(ref);
       this.#superseded[this.#revisions] = superseded;
       this.#revisions += 1;
       this.#last = revision;
@@ -79,7 +79,7 @@ export class ChangeRun {
   }
 
   /** Copies the incomplete pack and the next change into one buffer, because the change is in a different slab. */
-  #join({ bytes, from, to }: ChangePlace): void {
+  #join({ bytes, from, to }: ChangeRef): void {
     const joined = this.#joined;
     const length = this.#to - this.#from;
     if (this.#bytes !== joined) copyBytes(this.#bytes, this.#from, this.#to, joined, 0);
@@ -89,7 +89,7 @@ export class ChangeRun {
     this.#to = length + to - from;
   }
 
-  #goesOnWith(revision: number, bytes: number): boolean {
+  #canExtendPack(revision: number, bytes: number): boolean {
     return (
       this.#mayBePack &&
       this.#revisions > 0 &&
@@ -103,18 +103,14 @@ export class ChangeRun {
   #putEach(batch: DatabaseBatch, isFollowed: boolean): void {
     if (this.#revisions === 0) return;
     this.#revisions = 0;
-    const place = this.#place;
-    for (let at = this.#from; at < this.#to; at = place.to) {
-      place.read(this.#bytes, at);
-      this.#put(batch, place, isFollowed && place.to === this.#to);
+    const ref = this.#ref;
+    for (let at = this.#from; at < this.#to; at = ref.to) {
+      ref.read(this.#bytes, at);
+      this.#put(batch, ref, isFollowed && ref.to === this.#to);
     }
   }
 
-  #put(
-    batch: DatabaseBatch,
-    { bytes, recordKeyFrom, headerFrom, to }: ChangePlace,
-    isFollowed: boolean,
-  ): void {
+  #put(batch: DatabaseBatch, { bytes, recordKeyFrom, headerFrom, to }: ChangeRef, isFollowed: boolean): void {
     const key = this.#key.take(headerFrom - recordKeyFrom);
     copyBytes(bytes, recordKeyFrom, headerFrom, key, 0);
     const record = bytes.subarray(headerFrom, to);

@@ -10,7 +10,7 @@ import { ReusedBatches, isReusable } from "./reused-batches.js";
 import type { NativeBatch } from "./reused-batches.js";
 import type { EntryFiller } from "../tables/merge-tables.js";
 import { SplitDatabase } from "./split-database.js";
-import type { EntryPlace, EntrySource } from "../tables/entries.js";
+import type { EntryOffsets, EntrySource } from "../tables/entries.js";
 import { SortedTables } from "../tables/sorted-tables.js";
 
 const OPEN_FILES_MAX = 1_000;
@@ -91,8 +91,8 @@ export interface LatestOptions extends Omit<IteratorOptions, "highWaterMarkBytes
 export interface LatestRecords {
   /** True if `current` is valid. Otherwise the caller must await `load` first. */
   readonly isLoaded: boolean;
-  /** The current record (removals included), or null at the end. `advance` overwrites `place`, but not `bytes`. */
-  readonly current: { readonly bytes: Buffer; readonly place: Readonly<EntryPlace> } | null;
+  /** The current record (removals included), or null at the end. `advance` overwrites `offsets`, but not `bytes`. */
+  readonly current: { readonly bytes: Buffer; readonly offsets: Readonly<EntryOffsets> } | null;
   load(): Promise<void>;
   advance(): void;
   /** Reports how many values the scan had to look up, which `filler` could inline. Call it before `close`. */

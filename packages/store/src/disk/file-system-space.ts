@@ -32,8 +32,8 @@ const asked = new Map<string, { readonly unit: Promise<number | null>; readonly 
  * this falls back to running stat(1).
  */
 export async function fileSystemSpace(path: string): Promise<FileSystemSpace> {
-  const told: StatsFs & { readonly frsize?: number } = await statfs(path);
-  const { bavail, blocks, bsize, frsize = 0, type } = told;
+  const stats: StatsFs & { readonly frsize?: number } = await statfs(path);
+  const { bavail, blocks, bsize, frsize = 0, type } = stats;
   if (process.platform !== "linux" || (frsize === 0 && bsize === USUAL_BLOCK_BYTES && LOCAL_TYPES.has(type)))
     return { bsize, blocks, bavail };
   const unit = frsize > 0 ? frsize : await unitOf(path, bsize);

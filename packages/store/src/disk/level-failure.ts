@@ -1,6 +1,6 @@
 import { StoreCorruptError, StoreFailedError, isError } from "../bytes/errors.js";
 
-const OF_THE_SYSTEM = /^IO error: /;
+const IO_ERROR = /^IO error: /;
 /** Matches the I/O errors that LevelDB reports for a truncated or missing file. */
 const MISSING_BYTES = /: (Invalid argument|No such file or directory)$/;
 
@@ -9,14 +9,15 @@ const MISSING_BYTES = /: (Invalid argument|No such file or directory)$/;
  * corruption only while reading a table, and does not always give such errors a code.
  */
 export function levelFailure(location: string, error: unknown): unknown {
-  const told = error instanceof StoreFailedError ? error.cause : error;
-  if (!isError(told)) return error;
+  const original = error instanceof StoreFailedError ? error.cause : error;
+  if (!isError(original)) return error;
   // Corruption that the store detected itself is unwrapped, because unlike an I/O failure it survives a restart.
-  if (told instanceof StoreCorruptError) return told;
-  const isOfTheSystem = OF_THE_SYSTEM.test(told.message);
+  if (original instanceof StoreCorruptError) return original;
+  const isIoError = IO_ERROR.test(original.message);
   const isDamage =
-    ("code" in told && told.code === "LEVEL_CORRUPTION") ||
-    (isOfTheSystem && MISSING_BYTES.test(told.message));
-  if (isDamage) return new StoreCorruptError(location, "an undamaged LevelDB", told.message, { cause: told });
-  return isOfTheSystem && told === error ? new StoreFailedError(told) : error;
+    ("code" in original && original.code === "LEVEL_CORRUPTION") ||
+    (isIoError && MISSING_BYTES.test(original.message));
+  if (isDamage)
+    return new StoreCorruptError(location, "an undamaged LevelDB", original.message, { cause: original });
+  return isIoError && original === error ? new StoreFailedError(original) : error;
 }

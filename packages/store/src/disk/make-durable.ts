@@ -17,9 +17,9 @@ export async function makeDurable(target: DurabilityTarget): Promise<void> {
   await confirmLevelFlush(target);
 }
 
-/** Durably writes a batch whose keys fall among old records. See `WriteQueue.writeApart`. */
-export async function writeApart(target: DurabilityTarget, batch: DatabaseBatch): Promise<void> {
-  await target.queue.writeApart(batch);
+/** Durably writes a batch whose keys fall among old records. See `WriteQueue.writeIsolated`. */
+export async function writeIsolated(target: DurabilityTarget, batch: DatabaseBatch): Promise<void> {
+  await target.queue.writeIsolated(batch);
   await confirmLevelFlush(target);
 }
 

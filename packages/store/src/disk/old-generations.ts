@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { latestPath } from "./database.js";
 import type { FileSystem } from "./file-system.js";
-import { rested } from "../bytes/turns.js";
+import { briefPause } from "../bytes/turns.js";
 
 export interface OldGenerationsOptions {
   /** The directories of the generations that were replaced. */
@@ -46,7 +46,7 @@ export class OldGenerations {
   async #remove(directory: string): Promise<void> {
     const { fileSystem } = this.#options;
     for (const name of await fileSystem.list(directory)) {
-      await rested();
+      await briefPause();
       if (this.#stopped) return;
       const path = join(directory, name);
       if (path === latestPath(directory)) await this.#remove(path);

@@ -1,5 +1,5 @@
 import { CHANGE_PREFIX_BYTES, CHANGE, changeKey, revisionOfChange } from "../record/record-keys.js";
-import { PACK_REVISIONS } from "../record/change-place.js";
+import { PACK_REVISIONS } from "../record/change-ref.js";
 import type { DatabaseBatch } from "./database.js";
 import { StoreCorruptError } from "../bytes/errors.js";
 import { readUint32, writeUint32 } from "../bytes/uint32.js";
@@ -95,9 +95,9 @@ export class NotedPacks {
   }
 
   /** Returns the revision that a change in a pack replaces, or 0 for none. */
-  superseded(index: number, place: number): number {
-    const at = HEAD_BYTES + index * NOTE_BYTES + NUMBER_BYTES * (1 + place);
+  superseded(index: number, change: number): number {
+    const at = HEAD_BYTES + index * NOTE_BYTES + NUMBER_BYTES * (1 + change);
     const distance = readUint32(this.#note, at);
-    return distance === 0 ? 0 : this.first + index * PACK_REVISIONS + place - distance;
+    return distance === 0 ? 0 : this.first + index * PACK_REVISIONS + change - distance;
   }
 }

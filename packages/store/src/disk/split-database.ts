@@ -10,7 +10,7 @@ import type {
   Records,
 } from "./database.js";
 import { invariant } from "../bytes/errors.js";
-import { EMPTY_RANGE, LATEST_BEGIN, isChange, isOfLatest } from "../record/record-keys.js";
+import { EMPTY_RANGE, LATEST_BEGIN, isChange, isLatestKey } from "../record/record-keys.js";
 import type { EntrySource } from "../tables/entries.js";
 import type { SortedTables } from "../tables/sorted-tables.js";
 
@@ -53,7 +53,7 @@ export class SplitDatabase implements Database {
   }
 
   iterator(options: IteratorOptions): DatabaseIterator {
-    if (isOfLatest(options.gte)) return this.#latest.iterator(options);
+    if (isLatestKey(options.gte)) return this.#latest.iterator(options);
     if (options.lt.compare(LATEST_BEGIN) <= 0) return unpacked(this.#changes, options);
     invariant(!options.reverse, "a range over both kinds is read in ascending order");
     const changes = unpacked(this.#changes, { ...options, lt: LATEST_BEGIN });
@@ -105,7 +105,7 @@ export class SplitDatabase implements Database {
   }
 
   #of(key: Buffer): Records {
-    return isOfLatest(key) ? this.#latest : this.#changes;
+    return isLatestKey(key) ? this.#latest : this.#changes;
   }
 }
 

@@ -1,5 +1,5 @@
 import { barrierKey } from "./change-packs.js";
-import type { ChangePlace } from "../record/change-place.js";
+import type { ChangeRef } from "../record/change-ref.js";
 import { ChangeRun } from "./change-run.js";
 import type { Database, DatabaseBatch } from "./database.js";
 import { asError, invariant } from "../bytes/errors.js";
@@ -14,7 +14,7 @@ const WRITE_BYTES_MIN = 256 * 1024;
 const WRITE_DELAY_MS = 40;
 
 /** Complete entries that are written to LevelDB as one batch (S5). */
-class Group {
+class PendingBatch {
   readonly batch: DatabaseBatch;
   /** The lease index keys added by this batch, by lease. */
   readonly attached = new Map<number, Buffer[]>();
@@ -23,7 +23,7 @@ class Group {
   lastRevision: number | null = null;
   sync = false;
   /** True if the batch must end up in its own LevelDB table. */
-  isApart = false;
+  isIsolated = false;
   /** Settles when the batch is written. It is created on demand. */
   done: Promise<void> | null = null;
   settle: ((error: Error | null) => void) | null = null;
@@ -51,10 +51,10 @@ export class WriteQueue {
   onFailure: (error: Error) => void = () => undefined;
   /** Packs the changes of `#filling`. */
   readonly #changes = new ChangeRun();
-  #filling: Group | null = null;
-  #writing: Group | null = null;
+  #filling: PendingBatch | null = null;
+  #writing: PendingBatch | null = null;
   /** Batches that belong to no log entry. They are written in order, before `#filling`. */
-  readonly #aside: Group[] = [];
+  readonly #aside: PendingBatch[] = [];
   /** True between `open` and `handOver`, when `#filling` may end with an incomplete entry. */
   #entryOpen = false;
   /** The callers of `handedOver` that are waiting for the open entry. */
@@ -99,7 +99,7 @@ export class WriteQueue {
   /** Adds a record to the lease index. The queue keeps `key`, so the caller must not modify it. */
   attach(lease: number, key: Buffer): void {
     invariant(this.#entryOpen, "a record belongs to an entry that was begun (S5)");
-    const { attached, batch } = this.#group();
+    const { attached, batch } = this.#pending();
     batch.put(key, MARK);
     const others = attached.get(lease);
     if (others === undefined) attached.set(lease, [key]);
@@ -108,22 +108,22 @@ export class WriteQueue {
 
   /** Returns the lease's index keys that are not in LevelDB yet. Some may have been detached again since. */
   attachedTo(lease: number): Buffer[] {
-    return [this.#writing, this.#filling].flatMap((group) => group?.attached.get(lease) ?? []);
+    return [this.#writing, this.#filling].flatMap((pending) => pending?.attached.get(lease) ?? []);
   }
 
   delete(key: Buffer): void {
     invariant(this.#entryOpen, "a record is removed by an entry that was begun (S5)");
-    this.#group().batch.del(key);
+    this.#pending().batch.del(key);
   }
 
   /** Adds the next change. See `ChangeRun.add`. */
-  change(place: ChangePlace, revision: number, sub: number, superseded: number): void {
+  change(ref: ChangeRef, revision: number, sub: number, superseded: number): void {
     invariant(this.#entryOpen, "a change belongs to an entry that was begun (S5)");
-    const group = this.#group();
-    this.#changes.add(group.batch, place, revision, sub, superseded);
-    group.lastRevision = revision;
+    const pending = this.#pending();
+    this.#changes.add(pending.batch, ref, revision, sub, superseded);
+    pending.lastRevision = revision;
     this.#takenRevision = revision;
-    group.bytes += place.to - place.from;
+    pending.bytes += ref.to - ref.from;
   }
 
   /** Ends the current pack, because a checkpoint may be taken here and a pack must not span a checkpoint (S3). */
@@ -139,10 +139,10 @@ export class WriteQueue {
   handOver(sync: boolean): Promise<void> | null {
     this.#endEntry();
     if (this.#failure !== null) throw this.#failure;
-    const group = this.#filling;
-    if (group === null) return null;
-    group.sync ||= sync;
-    const done = sync ? group.whenDone() : null;
+    const pending = this.#filling;
+    if (pending === null) return null;
+    pending.sync ||= sync;
+    const done = sync ? pending.whenDone() : null;
     this.#schedule();
     if (sync) return done;
     return this.unwrittenBytes > this.#unwrittenBytesMax ? this.#room() : null;
@@ -158,9 +158,9 @@ export class WriteQueue {
 
   /** Writes a batch without change records, ahead of all entries that are handed over later. */
   writeAside(batch: DatabaseBatch, sync: boolean): Promise<void> {
-    const group = new Group(batch);
-    group.sync = sync;
-    return this.#putAside(group);
+    const pending = new PendingBatch(batch);
+    pending.sync = sync;
+    return this.#putAside(pending);
   }
 
   /**
@@ -168,10 +168,10 @@ export class WriteQueue {
    * shared a table with the newest changes, LevelDB would compact all tables in between, which is most of its data.
    * LevelDB reports a flush error only on the next write (S2).
    */
-  writeApart(batch: DatabaseBatch): Promise<void> {
-    const group = new Group(batch);
-    group.isApart = true;
-    return this.#putAside(group);
+  writeIsolated(batch: DatabaseBatch): Promise<void> {
+    const pending = new PendingBatch(batch);
+    pending.isIsolated = true;
+    return this.#putAside(pending);
   }
 
   /**
@@ -180,8 +180,8 @@ export class WriteQueue {
    */
   async barrier(): Promise<void> {
     while (this.#entryOpen) await this.handedOver();
-    const group = this.#group();
-    if (group.lastRevision === null) group.batch.del(barrierKey(this.#takenRevision));
+    const pending = this.#pending();
+    if (pending.lastRevision === null) pending.batch.del(barrierKey(this.#takenRevision));
     await this.handOver(true);
   }
 
@@ -190,14 +190,14 @@ export class WriteQueue {
     this.#failure ??= error;
     this.#stopTimer();
     this.#endEntry();
-    for (const group of [this.#writing, ...this.#aside, this.#filling]) group?.settle?.(error);
+    for (const pending of [this.#writing, ...this.#aside, this.#filling]) pending?.settle?.(error);
   }
 
   /** Discards unwritten batches. Call it after `drained` has resolved or the store has failed. */
   async close(): Promise<void> {
     this.#stopTimer();
     await this.#filling?.batch.close();
-    for (const group of this.#aside) await group.batch.close();
+    for (const pending of this.#aside) await pending.batch.close();
     this.#filling = null;
     this.#aside.length = 0;
   }
@@ -207,15 +207,15 @@ export class WriteQueue {
     if (this.#waiting.length > 0) for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
-  #putAside(group: Group): Promise<void> {
+  #putAside(pending: PendingBatch): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
-    this.#aside.push(group);
+    this.#aside.push(pending);
     this.#schedule();
-    return group.whenDone();
+    return pending.whenDone();
   }
 
-  #group(): Group {
-    this.#filling ??= new Group(this.#database.batch());
+  #pending(): PendingBatch {
+    this.#filling ??= new PendingBatch(this.#database.batch());
     return this.#filling;
   }
 
@@ -226,9 +226,9 @@ export class WriteQueue {
       this.#writeNext();
       return;
     }
-    const group = this.#filling;
-    if (group === null || this.#entryOpen) return;
-    const due = group.done !== null || group.bytes >= Math.min(WRITE_BYTES_MIN, this.#unwrittenBytesMax);
+    const pending = this.#filling;
+    if (pending === null || this.#entryOpen) return;
+    const due = pending.done !== null || pending.bytes >= Math.min(WRITE_BYTES_MIN, this.#unwrittenBytesMax);
     if (due) this.#writeNext();
     else this.#timer ??= setTimeout(() => this.#delayPassed(), WRITE_DELAY_MS);
   }
@@ -246,30 +246,30 @@ export class WriteQueue {
   #writeNext(): void {
     this.#stopTimer();
     if (this.#failure !== null) return;
-    let group = this.#aside.shift() ?? null;
-    if (group === null && !this.#entryOpen) {
-      group = this.#filling;
+    let pending = this.#aside.shift() ?? null;
+    if (pending === null && !this.#entryOpen) {
+      pending = this.#filling;
       this.#filling = null;
-      if (group !== null) this.#changes.end(group.batch);
+      if (pending !== null) this.#changes.end(pending.batch);
     }
-    if (group === null) return;
-    this.#writing = group;
-    this.#write(group).then(
-      () => this.#written(group),
+    if (pending === null) return;
+    this.#writing = pending;
+    this.#write(pending).then(
+      () => this.#written(pending),
       (error: unknown) => this.onFailure(asError(error)),
     );
   }
 
-  async #write({ batch, isApart, sync }: Group): Promise<void> {
-    if (isApart) await this.#database.flushChanges();
+  async #write({ batch, isIsolated, sync }: PendingBatch): Promise<void> {
+    if (isIsolated) await this.#database.flushChanges();
     await batch.write({ sync });
-    if (isApart) await this.#database.flushChanges();
+    if (isIsolated) await this.#database.flushChanges();
   }
 
-  #written(group: Group): void {
-    this.#writtenRevision = group.lastRevision ?? this.#writtenRevision;
+  #written(pending: PendingBatch): void {
+    this.#writtenRevision = pending.lastRevision ?? this.#writtenRevision;
     this.#writing = null;
-    group.settle?.(null);
+    pending.settle?.(null);
     this.#schedule();
   }
 

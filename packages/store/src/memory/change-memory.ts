@@ -1,4 +1,4 @@
-import { ChangePlace, LENGTHS_BYTES } from "../record/change-place.js";
+import { ChangeRef, LENGTHS_BYTES } from "../record/change-ref.js";
 import type { NextVersion, Predecessor } from "../record/predecessor.js";
 import { decodeRecord } from "../record/record.js";
 import { CHANGE_PREFIX_BYTES, writeChangePrefix } from "../record/record-keys.js";
@@ -41,7 +41,7 @@ export class ChangeMemory {
   #addresses = new Float64Array(ADDRESSES_MIN);
   #count = 0;
   /** The location of the last appended change, and the number of its slab. */
-  readonly last = new ChangePlace();
+  readonly last = new ChangeRef();
   lastSlab = 0;
 
   /** Changes are stored in the slabs of `values`, which double as the value cache. `location` is used in errors. */
@@ -71,11 +71,11 @@ export class ChangeMemory {
     return this.#note(slab, at);
   }
 
-  /** Points `place` at the change with this address. The bytes are valid until `drop`, unless `lend` was called. */
-  locate(address: number, place: ChangePlace): void {
+  /** Points `ref` at the change with this address. The bytes are valid until `drop`, unless `lend` was called. */
+  locate(address: number, ref: ChangeRef): void {
     const slab = Math.floor(address / ADDRESSES_PER_SLAB);
     // `| 0` keeps V8 from representing all derived offsets as doubles, which would halve the speed of key comparisons.
-    place.read((this.#slabs[slab] as Slab).bytes, (address - slab * ADDRESSES_PER_SLAB) | 0);
+    ref.read((this.#slabs[slab] as Slab).bytes, (address - slab * ADDRESSES_PER_SLAB) | 0);
   }
 
   /** Prefetches the start of a change, which usually includes its key and header, into the CPU cache. */
@@ -108,36 +108,36 @@ export class ChangeMemory {
   }
 
   version(address: number): Version {
-    return this.#versionAt(address, PLACE);
+    return this.#versionAt(address, REF);
   }
 
   /** Yields the versions from `revision` on, in order. Nothing may be appended during the iteration. */
   *since(revision: number): Generator<Version, void, void> {
-    const place = new ChangePlace();
-    for (let i = this.#firstFrom(revision, place); i < this.#count; i++) {
-      yield this.#versionAt(this.#addresses[i] ?? 0, place);
+    const ref = new ChangeRef();
+    for (let i = this.#firstFrom(revision, ref); i < this.#count; i++) {
+      yield this.#versionAt(this.#addresses[i] ?? 0, ref);
     }
   }
 
   /** Returns the version of `key` written at `revision`, or null if it is not stored here. */
   find(key: Buffer, revision: number): Version | null {
-    const place = new ChangePlace();
-    for (let i = this.#firstFrom(revision, place); i < this.#count; i++) {
+    const ref = new ChangeRef();
+    for (let i = this.#firstFrom(revision, ref); i < this.#count; i++) {
       const address = this.#addresses[i] ?? 0;
-      this.locate(address, place);
-      if (place.modRevision !== revision) return null;
-      const { bytes, keyFrom, headerFrom } = place;
+      this.locate(address, ref);
+      if (ref.modRevision !== revision) return null;
+      const { bytes, keyFrom, headerFrom } = ref;
       if (compareKeys(bytes, keyFrom, headerFrom, key, 0, key.length) === 0)
-        return this.#versionAt(address, place);
+        return this.#versionAt(address, ref);
     }
     return null;
   }
 
   /** The returned version refers to the slab, so the slab is marked as lent. */
-  #versionAt(address: number, place: ChangePlace): Version {
-    this.locate(address, place);
+  #versionAt(address: number, ref: ChangeRef): Version {
+    this.locate(address, ref);
     (this.#slabs[Math.floor(address / ADDRESSES_PER_SLAB)] as Slab).isLent = true;
-    const { bytes, keyFrom, headerFrom, to } = place;
+    const { bytes, keyFrom, headerFrom, to } = ref;
     return decodeRecord(bytes.toString("latin1", keyFrom, headerFrom), bytes, this.#location, headerFrom, to);
   }
 
@@ -159,17 +159,17 @@ export class ChangeMemory {
   }
 
   /** Returns the index of the first change at or above `revision`. */
-  #firstFrom(revision: number, place: ChangePlace): number {
+  #firstFrom(revision: number, ref: ChangeRef): number {
     let low = 0;
     let high = this.#count;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      this.locate(this.#addresses[middle] ?? 0, place);
-      if (place.modRevision < revision) low = middle + 1;
+      this.locate(this.#addresses[middle] ?? 0, ref);
+      if (ref.modRevision < revision) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 }
 
-const PLACE = new ChangePlace();
+const REF = new ChangeRef();

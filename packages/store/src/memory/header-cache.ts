@@ -1,4 +1,4 @@
-import type { OwnPlace, ValuePlace } from "./key-value-list.js";
+import type { MutableValueRef, ValueRef } from "./key-value-list.js";
 import { decodeRecord, markValueElsewhere, modRevisionOf } from "../record/record.js";
 import { PREFETCHED } from "../bytes/prefetch.js";
 import type { ValueSlabs } from "./value-slabs.js";
@@ -11,12 +11,12 @@ import type { Version } from "../record/version.js";
  */
 const WAYS = 16;
 /** A cell has two words: the key's hash and the position of its entry (see `#cells`). */
-const PLACE_WORDS = 2;
-const BUCKET_WORDS = WAYS * PLACE_WORDS;
+const CELL_WORDS = 2;
+const BUCKET_WORDS = WAYS * CELL_WORDS;
 /** Longer keys are not cached: they are rare, and each would evict many others. */
 export const KEY_BYTES_MAX = 1_024;
 /** The table has one cell per this many bytes of cache. With 16-byte keys, a third of the cells are in use. */
-const BYTES_PER_PLACE = 32;
+const BYTES_PER_CELL = 32;
 /** Positions have 32 bits. A ring of this size wraps at least twice before a position does. */
 export const CACHE_BYTES_MAX = 2 ** 30;
 /** `HeaderIndex` uses the low bits of a hash to choose the cache, so the bucket is chosen by the higher bits. */
@@ -69,7 +69,7 @@ export class Entry {
 }
 
 /** Every call of `value` returns this one object, so that a scan allocates nothing. */
-const VALUE: OwnPlace = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0, isHeld: true };
+const VALUE: MutableValueRef = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0, isHeld: true };
 
 /**
  * Caches the header of the latest version for one partition of the keys. `HeaderIndex` hashes the keys and spreads them
@@ -90,7 +90,7 @@ export class HeaderCache {
    * position counts bytes as if the ring never wrapped. Only its low 32 bits are stored, so the cells of overwritten
    * entries are freed each time the ring wraps, before they could look valid again.
    */
-  readonly #places: Uint32Array;
+  readonly #cells: Uint32Array;
   readonly #buckets: number;
   readonly #directory: string;
   /** The position of the next entry. */
@@ -101,15 +101,15 @@ export class HeaderCache {
   #deadBytes = 0;
   #lostRevision = 0;
   /** The result of the last `find`: its index in `#cells` (-1 for a miss) and its offset in the ring. */
-  #place = -1;
+  #cell = -1;
   #at = 0;
 
   /** `bytes` is at most CACHE_BYTES_MAX. `directory` is used in error messages. */
   constructor(bytes: number, directory: string) {
     this.bytes = bytes;
-    this.#buckets = Math.ceil(this.bytes / (WAYS * BYTES_PER_PLACE));
+    this.#buckets = Math.ceil(this.bytes / (WAYS * BYTES_PER_CELL));
     const ringWords = Math.max(0, Math.floor(this.bytes / WORD_BYTES) - this.#buckets * BUCKET_WORDS);
-    this.#places = new Uint32Array(this.#buckets * BUCKET_WORDS);
+    this.#cells = new Uint32Array(this.#buckets * BUCKET_WORDS);
     this.#ring = Buffer.allocUnsafeSlow(ringWords * WORD_BYTES);
     this.#words = new Uint32Array(this.#ring.buffer, 0, ringWords);
     this.#directory = directory;
@@ -118,12 +118,12 @@ export class HeaderCache {
   }
 
   clear(): void {
-    this.#places.fill(0);
+    this.#cells.fill(0);
     this.#head = this.#ring.length;
     this.#lapStart = this.#ring.length;
     this.#deadBytes = 0;
     this.#lostRevision = 0;
-    this.#place = -1;
+    this.#cell = -1;
   }
 
   /** No version above this revision was evicted or rejected, so a key that misses has no version above it. */
@@ -132,7 +132,7 @@ export class HeaderCache {
   }
 
   /** Returns true if storing the entry would wrap the ring for the first time. `copyTo` must be called before that. */
-  isAboutToTurn({ keyFrom, headerFrom, headerTo }: Entry): boolean {
+  isAboutToWrap({ keyFrom, headerFrom, headerTo }: Entry): boolean {
     if (headerFrom - keyFrom > KEY_BYTES_MAX) return false;
     const ringBytes = this.#ring.length;
     return this.#head < 2 * ringBytes && this.#head + bytesFor(headerTo - keyFrom) >= 2 * ringBytes;
@@ -146,32 +146,32 @@ export class HeaderCache {
   copyTo(other: HeaderCache, newest: number): void {
     other.#lostRevision = this.#lostRevision;
     const ring = this.#ring;
-    const places = this.#places;
-    for (let place = 0; place < places.length; place += PLACE_WORDS) {
-      const start = places[place + 1] ?? 0;
-      if (!this.#isThere(start)) continue;
+    const cells = this.#cells;
+    for (let cell = 0; cell < cells.length; cell += CELL_WORDS) {
+      const start = cells[cell + 1] ?? 0;
+      if (!this.#isLive(start)) continue;
       const at = this.#atOf(start);
       const entryBytes = this.#entryBytes(at);
       const to = other.#take(entryBytes, newest);
       ring.copy(other.#ring, other.#atOf(to), at, at + entryBytes);
-      other.#claim((places[place] ?? 0) | 0, to);
+      other.#claim((cells[cell] ?? 0) | 0, to);
     }
   }
 
   /** Prefetches the bucket for a hash into the CPU cache. */
   prefetchBucket(hash: number): void {
     if (this.#buckets === 0) return;
-    const first = this.#firstPlace(hash);
-    PREFETCHED[0] = (this.#places[first] as number) | (this.#places[first + BUCKET_WORDS / 2] as number);
+    const first = this.#firstCell(hash);
+    PREFETCHED[0] = (this.#cells[first] as number) | (this.#cells[first + BUCKET_WORDS / 2] as number);
   }
 
   /** Prefetches the first entry with this hash into the CPU cache. */
   prefetchEntry(hash: number): void {
-    const first = this.#firstPlace(hash);
-    const places = this.#places;
-    for (let place = first; place < first + BUCKET_WORDS; place += PLACE_WORDS) {
-      if (((places[place] ?? 0) | 0) !== hash) continue;
-      const at = this.#atOf(places[place + 1] ?? 0);
+    const first = this.#firstCell(hash);
+    const cells = this.#cells;
+    for (let cell = first; cell < first + BUCKET_WORDS; cell += CELL_WORDS) {
+      if (((cells[cell] ?? 0) | 0) !== hash) continue;
+      const at = this.#atOf(cells[cell + 1] ?? 0);
       PREFETCHED[0] = (this.#ring[at] ?? 0) | (this.#ring[at + 2 * PREFIX_BYTES] ?? 0);
       return;
     }
@@ -179,19 +179,19 @@ export class HeaderCache {
 
   /** Looks up the key in source[from, to). The getters below describe its entry until the next `set`. */
   find(source: Uint8Array, from: number, to: number, hash: number): boolean {
-    const first = this.#firstPlace(hash);
-    const places = this.#places;
-    for (let place = first; place < first + BUCKET_WORDS; place += PLACE_WORDS) {
-      if (((places[place] ?? 0) | 0) !== hash) continue;
-      const start = places[place + 1] ?? 0;
-      if (!this.#isThere(start)) continue;
+    const first = this.#firstCell(hash);
+    const cells = this.#cells;
+    for (let cell = first; cell < first + BUCKET_WORDS; cell += CELL_WORDS) {
+      if (((cells[cell] ?? 0) | 0) !== hash) continue;
+      const start = cells[cell + 1] ?? 0;
+      if (!this.#isLive(start)) continue;
       const at = this.#atOf(start);
-      if (!this.#isOf(at, source, from, to)) continue;
-      this.#place = place;
+      if (!this.#hasKey(at, source, from, to)) continue;
+      this.#cell = cell;
       this.#at = at;
       return true;
     }
-    this.#place = -1;
+    this.#cell = -1;
     return false;
   }
 
@@ -232,7 +232,7 @@ export class HeaderCache {
   }
 
   /** Returns the found entry's value, or null if it is not in memory. The next call overwrites the result. */
-  value(slabs: ValueSlabs): ValuePlace | null {
+  value(slabs: ValueSlabs): ValueRef | null {
     const source = slabs.get(this.slab);
     if (source === undefined) return null;
     VALUE.source = source;
@@ -245,13 +245,13 @@ export class HeaderCache {
   set(entry: Entry, hash: number, newest: number): void {
     const { keyFrom, headerFrom, headerTo } = entry;
     const bytes = headerTo - keyFrom;
-    if (this.#place >= 0) {
+    if (this.#cell >= 0) {
       if (bytes <= (this.#word(this.#at, ROOM_AT) & LOWER)) {
         this.#fill(this.#at, entry, headerFrom);
         return;
       }
       this.#deadBytes += this.#entryBytes(this.#at);
-      this.#places[this.#place + 1] = 0;
+      this.#cells[this.#cell + 1] = 0;
     }
     const entryBytes = bytesFor(bytes);
     if (headerFrom - keyFrom > KEY_BYTES_MAX || entryBytes > this.#ring.length) {
@@ -284,7 +284,7 @@ export class HeaderCache {
   }
 
   /** Whether the entry at `at` has the key in source[from, to). */
-  #isOf(at: number, source: Uint8Array, from: number, to: number): boolean {
+  #hasKey(at: number, source: Uint8Array, from: number, to: number): boolean {
     const ring = this.#ring;
     if ((this.#word(at, 0) & LOWER) !== to - from) return false;
     const moved = at + PREFIX_BYTES - from;
@@ -298,29 +298,29 @@ export class HeaderCache {
 
   /** Points a cell of the hash's bucket to `start`. A full bucket evicts its oldest entry. */
   #claim(hash: number, start: number): void {
-    const first = this.#firstPlace(hash);
-    const places = this.#places;
+    const first = this.#firstCell(hash);
+    const cells = this.#cells;
     let [oldest, oldestAge] = [first, -1];
-    for (let place = first; place < first + BUCKET_WORDS; place += PLACE_WORDS) {
-      const before = places[place + 1] ?? 0;
-      const age = this.#isThere(before) ? this.#ageOf(before) : Infinity;
-      if (age > oldestAge) [oldest, oldestAge] = [place, age];
+    for (let cell = first; cell < first + BUCKET_WORDS; cell += CELL_WORDS) {
+      const before = cells[cell + 1] ?? 0;
+      const age = this.#isLive(before) ? this.#ageOf(before) : Infinity;
+      if (age > oldestAge) [oldest, oldestAge] = [cell, age];
     }
     if (oldestAge < Infinity) {
-      const at = this.#atOf(places[oldest + 1] ?? 0);
+      const at = this.#atOf(cells[oldest + 1] ?? 0);
       this.#deadBytes += this.#entryBytes(at);
       this.#lost(modRevisionOf(this.#ring, at + PREFIX_BYTES + (this.#word(at, 0) & LOWER)));
     }
-    places[oldest] = hash;
-    places[oldest + 1] = start | TAKEN;
+    cells[oldest] = hash;
+    cells[oldest + 1] = start | TAKEN;
   }
 
-  #firstPlace(hash: number): number {
+  #firstCell(hash: number): number {
     return ((hash >>> BUCKET_BITS_FROM) % this.#buckets) * BUCKET_WORDS;
   }
 
   /** Whether the position belongs to an entry that has not been overwritten. */
-  #isThere(start: number): boolean {
+  #isLive(start: number): boolean {
     return start !== 0 && this.#ageOf(start) < this.#ring.length;
   }
 
@@ -357,9 +357,9 @@ export class HeaderCache {
   }
 
   #forgetOverwritten(): void {
-    const places = this.#places;
-    for (let place = 0; place < places.length; place += PLACE_WORDS)
-      if (!this.#isThere(places[place + 1] ?? 0)) places[place + 1] = 0;
+    const cells = this.#cells;
+    for (let cell = 0; cell < cells.length; cell += CELL_WORDS)
+      if (!this.#isLive(cells[cell + 1] ?? 0)) cells[cell + 1] = 0;
   }
 
   #lost(revision: number): void {

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { CACHE_BYTES_MAX, HeaderCache } from "./header-cache.js";
 import type { Entry } from "./header-cache.js";
-import type { ValuePlace } from "./key-value-list.js";
+import type { ValueRef } from "./key-value-list.js";
 import type { Predecessor } from "../record/predecessor.js";
 import type { ValueSlabs } from "./value-slabs.js";
 import type { Version } from "../record/version.js";
@@ -99,13 +99,13 @@ export class HeaderIndex {
   }
 
   /** Returns the found key's value, or null if it was evicted. The result is valid until the next `find`. */
-  value(slabs: ValueSlabs): ValuePlace | null {
+  value(slabs: ValueSlabs): ValueRef | null {
     return this.#part.value(slabs);
   }
 
   /** Stores the latest version for the key of the last `find`. `newest` is the newest revision of any key. */
   set(entry: Entry, newest: number): void {
-    if (this.#part.isAboutToTurn(entry)) this.#renew(entry, newest);
+    if (this.#part.isAboutToWrap(entry)) this.#renew(entry, newest);
     this.#part.set(entry, this.#hash, newest);
   }
 

@@ -1,6 +1,6 @@
-import { ChangePlace } from "../record/change-place.js";
+import { ChangeRef } from "../record/change-ref.js";
 import type { ChangeMemory } from "./change-memory.js";
-import { compareKeyPlaces } from "./sort-by-key.js";
+import { compareKeyRefs } from "./sort-by-key.js";
 import type { Memtable } from "./memtable.js";
 import type { Version } from "../record/version.js";
 
@@ -11,7 +11,7 @@ export class ImmutableMemtableView {
   readonly #changes: ChangeMemory;
   readonly #addresses: Iterator<number, void, void>;
   #address: number | undefined;
-  readonly place = new ChangePlace();
+  readonly ref = new ChangeRef();
 
   constructor({ changes, slots }: Memtable) {
     changes.lend();
@@ -32,7 +32,7 @@ export class ImmutableMemtableView {
 
   pass(): void {
     this.#address = this.#addresses.next().value ?? undefined;
-    if (this.#address !== undefined) this.#changes.locate(this.#address, this.place);
+    if (this.#address !== undefined) this.#changes.locate(this.#address, this.ref);
   }
 
   *versions(): Generator<Version, void, void> {
@@ -46,7 +46,7 @@ export function* merged(
   older: ImmutableMemtableView,
 ): Generator<Version, void, void> {
   while (newer.hasMore && older.hasMore) {
-    const order = compareKeyPlaces(newer.place, older.place);
+    const order = compareKeyRefs(newer.ref, older.ref);
     if (order === 0) older.pass();
     yield order > 0 ? older.take() : newer.take();
   }

@@ -1,4 +1,4 @@
-import type { KeyPlace } from "./sort-by-key.js";
+import type { KeyRef } from "./sort-by-key.js";
 import { PREFETCHED } from "../bytes/prefetch.js";
 import { copyBytes } from "../tables/entries.js";
 
@@ -8,7 +8,7 @@ const KEYS_MIN = 1_024;
 const SLABS_KEPT_MAX = 64;
 
 /** The location of a key. Instances are reused to avoid allocations. */
-export class KeySpot implements KeyPlace {
+export class MutableKeyRef implements KeyRef {
   bytes: Buffer = Buffer.alloc(0);
   keyFrom = 0;
   headerFrom = 0;
@@ -25,7 +25,7 @@ export class KeyList {
   #used = SLAB_BYTES + 1;
   #count = 0;
   /** Three numbers per key: its slab, its start offset and its end offset. */
-  #places = new Uint32Array(3 * KEYS_MIN);
+  #bounds = new Uint32Array(3 * KEYS_MIN);
 
   add(source: Buffer, from: number, to: number): void {
     const length = to - from;
@@ -42,15 +42,15 @@ export class KeyList {
     const start = this.#used;
     copyBytes(source, from, to, bytes, start);
     this.#used = start + length;
-    const place = 3 * this.#count;
-    if (place === this.#places.length) {
-      const larger = new Uint32Array(2 * place);
-      larger.set(this.#places);
-      this.#places = larger;
+    const at = 3 * this.#count;
+    if (at === this.#bounds.length) {
+      const larger = new Uint32Array(2 * at);
+      larger.set(this.#bounds);
+      this.#bounds = larger;
     }
-    this.#places[place] = slab;
-    this.#places[place + 1] = start;
-    this.#places[place + 2] = this.#used;
+    this.#bounds[at] = slab;
+    this.#bounds[at + 1] = start;
+    this.#bounds[at + 2] = this.#used;
     this.#count += 1;
   }
 
@@ -65,15 +65,15 @@ export class KeyList {
 
   /** Prefetches a key into the CPU cache. */
   prefetch(number: number): void {
-    const places = this.#places;
-    const bytes = this.#slabs[places[3 * number] as number] as Buffer;
-    PREFETCHED[0] = bytes[places[3 * number + 1] as number] ?? 0;
+    const bounds = this.#bounds;
+    const bytes = this.#slabs[bounds[3 * number] as number] as Buffer;
+    PREFETCHED[0] = bytes[bounds[3 * number + 1] as number] ?? 0;
   }
 
-  locate(number: number, spot: KeySpot): void {
-    const place = 3 * number;
-    spot.bytes = this.#slabs[this.#places[place] ?? 0] as Buffer;
-    spot.keyFrom = this.#places[place + 1] ?? 0;
-    spot.headerFrom = this.#places[place + 2] ?? 0;
+  locate(number: number, ref: MutableKeyRef): void {
+    const at = 3 * number;
+    ref.bytes = this.#slabs[this.#bounds[at] ?? 0] as Buffer;
+    ref.keyFrom = this.#bounds[at + 1] ?? 0;
+    ref.headerFrom = this.#bounds[at + 2] ?? 0;
   }
 }

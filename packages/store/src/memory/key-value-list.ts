@@ -18,7 +18,7 @@ const COPIES_BYTES = 16 * 1024;
 const COPIED_BYTES_MAX = 1_024;
 
 /** The metadata of a key. See `KeyValue`. */
-export interface EntryFacts {
+export interface KeyMetadata {
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
@@ -26,7 +26,7 @@ export interface EntryFacts {
 }
 
 /** A value, as a byte range of `source`. */
-export interface ValuePlace {
+export interface ValueRef {
   /** True if `source` is immutable and stays in memory anyway, so that a reference to it costs nothing. */
   readonly isHeld?: boolean;
   readonly source: Buffer;
@@ -34,8 +34,8 @@ export interface ValuePlace {
   readonly valueEnd: number;
 }
 
-/** A mutable `ValuePlace`, for reuse. */
-export type OwnPlace = { -readonly [Field in keyof ValuePlace]: ValuePlace[Field] };
+/** A mutable `ValueRef`, for reuse. */
+export type MutableValueRef = { -readonly [Field in keyof ValueRef]: ValueRef[Field] };
 
 /**
  * A list of keys and values, stored as byte ranges so that a range of 1,000 keys does not allocate 4,000 objects.
@@ -62,7 +62,7 @@ export class KeyValueList {
   }
 
   /** Adds an entry without its value. Call `setValue` to complete it. */
-  add(scanned: ScannedKey, facts: EntryFacts): void {
+  add(scanned: ScannedKey, facts: KeyMetadata): void {
     let { bytes, keyFrom, keyTo } = scanned;
     if (!scanned.isHeld && !this.#holds(scanned)) {
       keyFrom = this.#copy(bytes, keyFrom, keyTo);
@@ -85,7 +85,7 @@ export class KeyValueList {
     this.length = length + 1;
   }
 
-  setValue(entry: number, value: ValuePlace): void {
+  setValue(entry: number, value: ValueRef): void {
     let { source, valueStart, valueEnd } = value;
     if (value.isHeld !== true && source !== this.#read && valueEnd - valueStart <= COPIED_BYTES_MAX) {
       valueStart = this.#copy(source, valueStart, valueEnd);

@@ -1,10 +1,10 @@
-import { ChangePlace } from "../record/change-place.js";
+import { ChangeRef } from "../record/change-ref.js";
 import type { ChangeMemory } from "./change-memory.js";
 import { LATEST } from "../record/record-keys.js";
 import { markValueElsewhere } from "../record/record.js";
 import type { SlotCursor } from "./slot-cursor.js";
 import type { SortedSlots } from "./sorted-slots.js";
-import { EntryPlace, LENGTHS_BYTES_MAX, copyBytes, withRoom, writeVarint } from "../tables/entries.js";
+import { EntryOffsets, LENGTHS_BYTES_MAX, copyBytes, withRoom, writeVarint } from "../tables/entries.js";
 import type { EntrySource } from "../tables/entries.js";
 import type { Memtable } from "./memtable.js";
 
@@ -15,14 +15,14 @@ const AHEAD = 32;
 /** Produces the `L` records of an immutable memtable in key order, directly from the bytes of its changes. */
 export class LatestEntries implements EntrySource {
   readonly countMax: number;
-  readonly place = new EntryPlace();
+  readonly offsets = new EntryOffsets();
   bytes: Buffer = Buffer.alloc(0);
   readonly from = 0;
   readonly #changes: ChangeMemory;
   readonly #slots: SortedSlots;
   readonly #ascending: SlotCursor;
   readonly #inlineValueBytesMax: number;
-  readonly #change = new ChangePlace();
+  readonly #change = new ChangeRef();
   /** The addresses of the next changes are #ahead[#aheadFrom, #aheadTo). */
   readonly #ahead = new Float64Array(AHEAD);
   #aheadFrom = 0;
@@ -60,20 +60,20 @@ export class LatestEntries implements EntrySource {
     return count > 0;
   }
 
-  #write({ bytes: source, keyFrom, headerFrom, valueFrom, to }: ChangePlace): void {
+  #write({ bytes: source, keyFrom, headerFrom, valueFrom, to }: ChangeRef): void {
     const isInline = to - valueFrom <= this.#inlineValueBytesMax;
     const end = isInline ? to : valueFrom;
     const keyBytes = 1 + headerFrom - keyFrom;
     const bytes = withRoom(this.bytes, 0, LENGTHS_BYTES_MAX + 1 + end - keyFrom);
     this.bytes = bytes;
-    const { place } = this;
-    place.keyFrom = writeVarint(bytes, writeVarint(bytes, 0, keyBytes), end - headerFrom + 1);
-    place.keyTo = place.keyFrom + keyBytes;
-    place.to = place.keyTo + end - headerFrom;
-    place.isRemoval = false;
-    bytes[place.keyFrom] = LATEST;
+    const { offsets } = this;
+    offsets.keyFrom = writeVarint(bytes, writeVarint(bytes, 0, keyBytes), end - headerFrom + 1);
+    offsets.keyTo = offsets.keyFrom + keyBytes;
+    offsets.to = offsets.keyTo + end - headerFrom;
+    offsets.isRemoval = false;
+    bytes[offsets.keyFrom] = LATEST;
     // A change and a table entry have the same layout: key, header, value.
-    copyBytes(source, keyFrom, end, bytes, place.keyFrom + 1);
-    if (!isInline) markValueElsewhere(bytes, place.keyTo);
+    copyBytes(source, keyFrom, end, bytes, offsets.keyFrom + 1);
+    if (!isInline) markValueElsewhere(bytes, offsets.keyTo);
   }
 }

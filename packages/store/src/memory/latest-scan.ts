@@ -15,7 +15,7 @@ import { performance } from "../bytes/timers.js";
 /** The maximum number of keys that a scan visits in one step. */
 const KEYS_PER_STEP = 256;
 /** A scan checks the clock this often, because a key whose value is in LevelDB takes 50 times as long (C5). */
-const KEYS_PER_LOOK = 16;
+const KEYS_PER_CLOCK_CHECK = 16;
 
 export type Order = "ascending" | "descending";
 
@@ -81,11 +81,11 @@ export class ScannedKey {
  * the version that was its latest when the scan began, or with a newer one. For a consistent result, the caller uses
  * `History` to step back from newer versions to its read revision.
  *
- *     while (await scan.goOn()) for (; scan.isAtKey; scan.advance()) …
+ *     while (await scan.nextStep()) for (; scan.isAtKey; scan.advance()) …
  */
 export class LatestScan {
   readonly at: ScannedKey;
-  /** True if `at` holds the next key. Otherwise the caller must await `goOn`. */
+  /** True if `at` holds the next key. Otherwise the caller must await `nextStep`. */
   isAtKey = false;
   readonly #records: LatestRecords;
   readonly #sign: 1 | -1;
@@ -94,7 +94,7 @@ export class LatestScan {
   /** The number of keys that this step may still visit, including removed ones. */
   #left = 0;
   /** The scan checks the clock when `#left` falls to this value. */
-  #lookAt = 0;
+  #checkClockAt = 0;
   /** The total time that the scan spent waiting in `scanTurn`. */
   waitedMs = 0;
   #hasEnded = false;
@@ -114,13 +114,13 @@ export class LatestScan {
    * Starts a step at the next key, or returns false at the end of the range. `advance` then visits up to `keysMax`
    * keys, or fewer if the time slice runs out.
    */
-  async goOn(keysMax = KEYS_PER_STEP): Promise<boolean> {
+  async nextStep(keysMax = KEYS_PER_STEP): Promise<boolean> {
     while (!this.#hasEnded) {
       if (!this.#records.isLoaded) await this.#records.load();
       // Without this check, a loop over small in-memory ranges would never yield to the event loop (C5).
       if (!isTimeLeft()) await this.#wait();
       this.#left = keysMax;
-      this.#lookAt = keysMax - KEYS_PER_LOOK;
+      this.#checkClockAt = keysMax - KEYS_PER_CLOCK_CHECK;
       this.#step();
       if (this.isAtKey) return true;
     }
@@ -131,8 +131,8 @@ export class LatestScan {
     this.#left -= 1;
     this.isAtKey = false;
     if (this.#left <= 0) return;
-    if (this.#left <= this.#lookAt) {
-      this.#lookAt = this.#left - KEYS_PER_LOOK;
+    if (this.#left <= this.#checkClockAt) {
+      this.#checkClockAt = this.#left - KEYS_PER_CLOCK_CHECK;
       if (!isTimeLeft()) return;
     }
     this.#step();
@@ -172,11 +172,11 @@ export class LatestScan {
         this.isAtKey = true;
         return;
       }
-      if (record === null || record.place.isRemoval) {
+      if (record === null || record.offsets.isRemoval) {
         this.#left -= 1;
         continue;
       }
-      const { keyFrom, keyTo, to } = record.place;
+      const { keyFrom, keyTo, to } = record.offsets;
       this.at.read(record.bytes, keyFrom + LATEST_PREFIX_BYTES, keyTo, to);
       this.at.isHeld = false;
       records.advance();
@@ -189,7 +189,7 @@ export class LatestScan {
   #orderOf(record: LatestRecords["current"], inMemory: ReturnType<MemtableScan["head"]>): number {
     if (record === null) return 1;
     if (inMemory === null) return -1;
-    const { keyFrom, keyTo } = record.place;
+    const { keyFrom, keyTo } = record.offsets;
     return (
       this.#sign *
       compareKeys(

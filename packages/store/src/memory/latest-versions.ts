@@ -5,7 +5,7 @@ import type { Database } from "../disk/database.js";
 import { Entry, KEY_BYTES_MAX } from "./header-cache.js";
 import { HeaderIndex } from "./header-index.js";
 import { Predecessor } from "../record/predecessor.js";
-import type { ValuePlace } from "./key-value-list.js";
+import type { ValueRef } from "./key-value-list.js";
 import type { ScannedKey } from "./latest-scan.js";
 import type { NextVersion } from "../record/predecessor.js";
 import { ROOT_NUMBERS_MAX, decodeRecord, encodeHeader, headerBytesMax } from "../record/record.js";
@@ -24,7 +24,7 @@ const RECORD_KEY = new Scratch();
 /** A numbered key, such as the key of a stream chunk, ends with a zero byte and 16 digits. */
 const NUMBER_BYTES = 17;
 const NO_SLOT = 0;
-const NO_PLACE = { slab: 0, start: 0 };
+const NO_SLAB = { slab: 0, start: 0 };
 
 /**
  * Finds the latest version of each key, in memory if possible and otherwise in the tables.
@@ -221,7 +221,7 @@ export class LatestVersions {
   }
 
   /** Returns the key's value at `modRevision` if it is cached. The result is valid until the next lookup. */
-  findValue(source: Buffer, from: number, to: number, modRevision: number, hash: number): ValuePlace | null {
+  findValue(source: Buffer, from: number, to: number, modRevision: number, hash: number): ValueRef | null {
     const index = this.#index;
     if (!index.findHashed(source, from, to, hash) || index.modRevision !== modRevision) return null;
     return index.value(this.#slabs);
@@ -255,7 +255,7 @@ export class LatestVersions {
     entry.modRevision = modRevision;
     entry.valueBytes = from < 0 ? 0 : valueEnd - from;
     entry.isEmpty = from === valueEnd;
-    const { slab, start } = entry.valueBytes === 0 ? NO_PLACE : this.#slabs.copy(source, from, valueEnd);
+    const { slab, start } = entry.valueBytes === 0 ? NO_SLAB : this.#slabs.copy(source, from, valueEnd);
     entry.slab = slab;
     entry.valueStart = start;
     entry.slot = NO_SLOT;

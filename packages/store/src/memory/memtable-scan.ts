@@ -1,4 +1,4 @@
-import { ChangePlace } from "../record/change-place.js";
+import { ChangeRef } from "../record/change-ref.js";
 import type { ChangeMemory } from "./change-memory.js";
 import type { Order } from "./latest-scan.js";
 import { compareKeys } from "../tables/key-order.js";
@@ -36,8 +36,8 @@ export class MemtableScan {
   }
 
   /** Returns the location of the current version, or null at the end. The result is valid until `pass`. */
-  head(): ChangePlace | null {
-    return this.#first === null ? null : this.#first.place;
+  head(): ChangeRef | null {
+    return this.#first === null ? null : this.#first.ref;
   }
 
   /** Moves past the key that `head` returned. */
@@ -48,7 +48,7 @@ export class MemtableScan {
     for (let i = scans.length - 1; i >= 0; i--) {
       const scan = scans[i] as SingleScan;
       // Only scans listed after `first` can be at the same key. They are compared with it, so it advances last.
-      if (scan !== first && compare(scan.place, first.place) !== 0) continue;
+      if (scan !== first && compare(scan.ref, first.ref) !== 0) continue;
       if (!scan.next()) scans.splice(i, 1);
       if (scan === first) break;
     }
@@ -60,19 +60,19 @@ export class MemtableScan {
     let first = scans.length === 0 ? null : (scans[0] as SingleScan);
     for (let i = 1; first !== null && i < scans.length; i++) {
       const scan = scans[i] as SingleScan;
-      if (this.#sign * compare(scan.place, first.place) < 0) first = scan;
+      if (this.#sign * compare(scan.ref, first.ref) < 0) first = scan;
     }
     this.#first = first;
   }
 }
 
-function compare(a: ChangePlace, b: ChangePlace): number {
+function compare(a: ChangeRef, b: ChangeRef): number {
   return compareKeys(a.bytes, a.keyFrom, a.headerFrom, b.bytes, b.keyFrom, b.headerFrom);
 }
 
 class SingleScan {
   /** The location of the current version. */
-  readonly place = new ChangePlace();
+  readonly ref = new ChangeRef();
   readonly #changes: ChangeMemory;
   readonly #slots: SortedSlots;
   readonly #cursor: SlotCursor;
@@ -91,7 +91,7 @@ class SingleScan {
   next(): boolean {
     if (this.#at === this.#length) this.#fetch();
     if (this.#length === 0) return false;
-    this.#changes.locate(this.#chunk[this.#at] as number, this.place);
+    this.#changes.locate(this.#chunk[this.#at] as number, this.ref);
     this.#at += 1;
     return true;
   }

@@ -1,4 +1,4 @@
-import { KeySpot } from "./key-list.js";
+import { MutableKeyRef } from "./key-list.js";
 import type { KeyList } from "./key-list.js";
 import { compareKeys } from "../tables/key-order.js";
 
@@ -26,7 +26,7 @@ export class SlotCursor {
     this.#heads = parts
       .map((part) => new RunCursor(keys, part, sign))
       .filter((cursor) => cursor.next())
-      .sort((a, b) => this.#compare(a.spot, b.spot));
+      .sort((a, b) => this.#compare(a.keyRef, b.keyRef));
   }
 
   /** Returns the next slot, or -1 at the end. */
@@ -42,14 +42,14 @@ export class SlotCursor {
     let at = 1;
     for (; at < heads.length; at++) {
       const other = heads[at] as RunCursor;
-      if (this.#compare(first.spot, other.spot) < 0) break;
+      if (this.#compare(first.keyRef, other.keyRef) < 0) break;
       heads[at - 1] = other;
     }
     heads[at - 1] = first;
     return slot;
   }
 
-  #compare(a: KeySpot, b: KeySpot): number {
+  #compare(a: MutableKeyRef, b: MutableKeyRef): number {
     const shared = this.#sharedBytes;
     const order = compareKeys(
       a.bytes,
@@ -66,7 +66,7 @@ export class SlotCursor {
 class RunCursor {
   /** The current slot and the location of its key. */
   slot = -1;
-  readonly spot = new KeySpot();
+  readonly keyRef = new MutableKeyRef();
   readonly #keys: KeyList;
   readonly #run: Uint32Array;
   readonly #step: 1 | -1;
@@ -89,7 +89,7 @@ class RunCursor {
     if (this.#left % AHEAD === 0)
       for (let i = 0; i < AHEAD; i++) this.#keys.prefetch(run[at + i * this.#step] as number);
     this.slot = (run[at] as number) | 0;
-    this.#keys.locate(this.slot, this.spot);
+    this.#keys.locate(this.slot, this.keyRef);
     this.#at = at + this.#step;
     this.#left -= 1;
     return true;

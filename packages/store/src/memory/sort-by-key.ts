@@ -2,14 +2,14 @@ import { endianness } from "node:os";
 import { compareKeys } from "../tables/key-order.js";
 
 /** The location of a key, which is bytes[keyFrom, headerFrom). */
-export interface KeyPlace {
+export interface KeyRef {
   readonly bytes: Buffer;
   readonly keyFrom: number;
   readonly headerFrom: number;
 }
 
-/** Stores the location of the key with this id in `place`. */
-export type Locate<Place extends KeyPlace> = (id: number, place: Place) => void;
+/** Stores the location of the key with this id in `ref`. */
+export type Locate<Ref extends KeyRef> = (id: number, ref: Ref) => void;
 
 /**
  * Keys are sorted as 64-bit integers. Each integer holds five bytes of the key, the key's remaining length capped at
@@ -17,11 +17,11 @@ export type Locate<Place extends KeyPlace> = (id: number, place: Place) => void;
  */
 const WINDOW_BYTES = 5;
 const MORE = WINDOW_BYTES + 1;
-const PLACE_BITS = 21;
+const INDEX_BITS = 21;
 const LENGTH_BITS = 3;
-const PLACE_MASK = 2 ** PLACE_BITS - 1;
+const INDEX_MASK = 2 ** INDEX_BITS - 1;
 /** Parts with fewer keys than this use insertion sort. */
-const FEW = 24;
+const INSERTION_SORT_BELOW = 24;
 const LOWER = endianness() === "LE" ? 0 : 1;
 const UPPER = 1 - LOWER;
 
@@ -37,49 +37,49 @@ interface Part {
  * times. This sort reads a key once per five bytes that it shares with others, usually just once, and lets V8 sort the
  * resulting integers natively, without a comparison callback.
  */
-export function sortByKey<Place extends KeyPlace>(
+export function sortByKey<Ref extends KeyRef>(
   ids: Uint32Array,
-  locate: Locate<Place>,
-  places: readonly [Place, Place],
+  locate: Locate<Ref>,
+  refs: readonly [Ref, Ref],
 ): void {
   const open: Part[] = [{ from: 0, to: ids.length, shared: 0 }];
   for (let part = open.pop(); part !== undefined; part = open.pop()) {
-    if (part.to - part.from < FEW) insertEach(ids, part, locate, places);
-    else sortPart(ids, part, locate, places, open);
+    if (part.to - part.from < INSERTION_SORT_BELOW) insertEach(ids, part, locate, refs);
+    else sortPart(ids, part, locate, refs, open);
   }
 }
 
-function sortPart<Place extends KeyPlace>(
+function sortPart<Ref extends KeyRef>(
   ids: Uint32Array,
   part: Part,
-  locate: Locate<Place>,
-  places: readonly [Place, Place],
+  locate: Locate<Ref>,
+  refs: readonly [Ref, Ref],
   open: Part[],
 ): void {
   const { from, to } = part;
   const unsorted = ids.slice(from, to);
-  const shared = sharedBytes(unsorted, part.shared, locate, places);
-  const [place] = places;
+  const shared = sharedBytes(unsorted, part.shared, locate, refs);
+  const [ref] = refs;
   const numbers = new BigUint64Array(unsorted.length);
   const words = new Uint32Array(numbers.buffer);
   for (let i = 0; i < unsorted.length; i++) {
-    locate(unsorted[i] ?? 0, place);
-    const { bytes, headerFrom: end } = place;
-    const at = place.keyFrom + shared;
+    locate(unsorted[i] ?? 0, ref);
+    const { bytes, headerFrom: end } = ref;
+    const at = ref.keyFrom + shared;
     const byteAt = (k: number): number => (at + k < end ? (bytes[at + k] ?? 0) : 0);
     const length = Math.min(end - at, MORE);
     words[2 * i + UPPER] = (byteAt(0) << 24) | (byteAt(1) << 16) | (byteAt(2) << 8) | byteAt(3);
-    words[2 * i + LOWER] = (byteAt(4) << (PLACE_BITS + LENGTH_BITS)) | (length << PLACE_BITS) | i;
+    words[2 * i + LOWER] = (byteAt(4) << (INDEX_BITS + LENGTH_BITS)) | (length << INDEX_BITS) | i;
   }
   numbers.sort();
   let alikeFrom = 0;
   for (let i = 0; i < unsorted.length; i++) {
     const lower = words[2 * i + LOWER] ?? 0;
-    ids[from + i] = unsorted[lower & PLACE_MASK] ?? 0;
+    ids[from + i] = unsorted[lower & INDEX_MASK] ?? 0;
     const isLast =
       i + 1 === unsorted.length ||
       words[2 * i + UPPER] !== words[2 * i + 2 + UPPER] ||
-      lower >>> PLACE_BITS !== (words[2 * i + 2 + LOWER] ?? 0) >>> PLACE_BITS;
+      lower >>> INDEX_BITS !== (words[2 * i + 2 + LOWER] ?? 0) >>> INDEX_BITS;
     if (!isLast) continue;
     if (i > alikeFrom) open.push({ from: from + alikeFrom, to: from + i + 1, shared: shared + WINDOW_BYTES });
     alikeFrom = i + 1;
@@ -87,11 +87,11 @@ function sortPart<Place extends KeyPlace>(
 }
 
 /** Returns the length of the keys' common prefix, which is at least `known`. */
-function sharedBytes<Place extends KeyPlace>(
+function sharedBytes<Ref extends KeyRef>(
   ids: Uint32Array,
   known: number,
-  locate: Locate<Place>,
-  [first, other]: readonly [Place, Place],
+  locate: Locate<Ref>,
+  [first, other]: readonly [Ref, Ref],
 ): number {
   locate(ids[0] ?? 0, first);
   let shared = first.headerFrom - first.keyFrom;
@@ -105,11 +105,11 @@ function sharedBytes<Place extends KeyPlace>(
   return shared;
 }
 
-function insertEach<Place extends KeyPlace>(
+function insertEach<Ref extends KeyRef>(
   ids: Uint32Array,
   { from, to }: Part,
-  locate: Locate<Place>,
-  [inserted, before]: readonly [Place, Place],
+  locate: Locate<Ref>,
+  [inserted, before]: readonly [Ref, Ref],
 ): void {
   for (let next = from + 1; next < to; next++) {
     const id = ids[next] ?? 0;
@@ -117,13 +117,13 @@ function insertEach<Place extends KeyPlace>(
     let at = next;
     for (; at > from; at--) {
       locate(ids[at - 1] ?? 0, before);
-      if (compareKeyPlaces(before, inserted) < 0) break;
+      if (compareKeyRefs(before, inserted) < 0) break;
       ids[at] = ids[at - 1] ?? 0;
     }
     ids[at] = id;
   }
 }
 
-export function compareKeyPlaces(a: KeyPlace, b: KeyPlace): number {
+export function compareKeyRefs(a: KeyRef, b: KeyRef): number {
   return compareKeys(a.bytes, a.keyFrom, a.headerFrom, b.bytes, b.keyFrom, b.headerFrom);
 }

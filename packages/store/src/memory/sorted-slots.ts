@@ -1,5 +1,5 @@
-import { KeyList, KeySpot } from "./key-list.js";
-import { compareKeyPlaces, sortByKey } from "./sort-by-key.js";
+import { KeyList, MutableKeyRef } from "./key-list.js";
+import { compareKeyRefs, sortByKey } from "./sort-by-key.js";
 import { SlotCursor } from "./slot-cursor.js";
 import { compareKeys, sharedBytes } from "../tables/key-order.js";
 
@@ -127,7 +127,7 @@ export class SortedSlots {
     const run = new Uint32Array(this.#size - this.#openFrom);
     for (let i = 0; i < run.length; i++) run[i] = this.#openFrom + i;
     if (!this.#isAscending(run))
-      sortByKey(run, (slot, spot: KeySpot) => this.#keys.locate(slot, spot), [A, B]);
+      sortByKey(run, (slot, keyRef: MutableKeyRef) => this.#keys.locate(slot, keyRef), [A, B]);
     this.#openFrom = this.#size;
     this.#openKeyBytes = 0;
     let last: Uint32Array = run;
@@ -158,7 +158,7 @@ export class SortedSlots {
     this.#keys.locate(a[0] ?? 0, A);
     this.#keys.locate(b[0] ?? 0, B);
     while (fromA < a.length && fromB < b.length) {
-      if (compareKeyPlaces(A, B) < 0) {
+      if (compareKeyRefs(A, B) < 0) {
         both[to++] = a[fromA++] ?? 0;
         if (fromA < a.length) this.#keys.locate(a[fromA] ?? 0, A);
       } else {
@@ -186,9 +186,9 @@ export class SortedSlots {
   #compare(slotA: number, slotB: number): number {
     this.#keys.locate(slotA, A);
     this.#keys.locate(slotB, B);
-    return compareKeyPlaces(A, B);
+    return compareKeyRefs(A, B);
   }
 }
 
-const A = new KeySpot();
-const B = new KeySpot();
+const A = new MutableKeyRef();
+const B = new MutableKeyRef();

@@ -8,7 +8,7 @@ const SPARE_SHARE = 1 / 4;
 const SHARED_BYTES_MAX = SLAB_BYTES / 8;
 
 /** A slab that is being filled, with its number and the bytes used. */
-class Filling {
+class OpenSlab {
   slab: Slab;
   number = 0;
   used = 0;
@@ -19,7 +19,7 @@ class Filling {
 }
 
 /** The location of a value in the slabs. */
-export interface Place {
+export interface SlabPosition {
   /** The slab's number, 1 or more. */
   readonly slab: number;
   readonly start: number;
@@ -41,14 +41,14 @@ export class ValueSlabs {
   #first = 1;
   #next = 1;
   #bytes = 0;
-  readonly #written: Filling;
-  readonly #read: Filling;
+  readonly #written: OpenSlab;
+  readonly #read: OpenSlab;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
     this.#pool = new SlabPool({ spareBytesMax: SPARE_SHARE * bytesMax });
-    this.#written = new Filling(this.#pool.take(0));
-    this.#read = new Filling(this.#pool.take(0));
+    this.#written = new OpenSlab(this.#pool.take(0));
+    this.#read = new OpenSlab(this.#pool.take(0));
   }
 
   get bytes(): number {
@@ -69,18 +69,18 @@ export class ValueSlabs {
   }
 
   /** Copies a value that was read from disk into the cache, so that its read buffer can be freed. */
-  copy(source: Buffer, start: number, end: number): Place {
+  copy(source: Buffer, start: number, end: number): SlabPosition {
     const bytes = end - start;
     if (bytes > SHARED_BYTES_MAX) {
       const slab = this.#pool.take(bytes);
       source.copy(slab.bytes, 0, start, end);
       return { slab: this.#addOwn(slab), start: 0 };
     }
-    const filling = this.#withRoom(this.#read, bytes);
-    const place = { slab: filling.number, start: filling.used };
-    source.copy(filling.slab.bytes, filling.used, start, end);
-    filling.used += bytes;
-    return place;
+    const open = this.#withRoom(this.#read, bytes);
+    const position = { slab: open.number, start: open.used };
+    source.copy(open.slab.bytes, open.used, start, end);
+    open.used += bytes;
+    return position;
   }
 
   /** Returns a slab's bytes unless it was evicted. These bytes never change. */
@@ -105,17 +105,17 @@ export class ValueSlabs {
     return 2 * number < this.#first + this.#next - 1;
   }
 
-  #withRoom(filling: Filling, bytes: number): Filling {
-    if (filling.used + bytes > filling.slab.bytes.length) {
-      this.release(filling.slab);
-      filling.slab = this.#pool.take(SLAB_BYTES);
-      filling.used = 0;
-      filling.number = this.#add(filling.slab);
-    } else if (filling.number < this.#first) {
+  #withRoom(open: OpenSlab, bytes: number): OpenSlab {
+    if (open.used + bytes > open.slab.bytes.length) {
+      this.release(open.slab);
+      open.slab = this.#pool.take(SLAB_BYTES);
+      open.used = 0;
+      open.number = this.#add(open.slab);
+    } else if (open.number < this.#first) {
       // The slab was evicted while it was being filled. Its free part is used under a new number.
-      filling.number = this.#add(filling.slab);
+      open.number = this.#add(open.slab);
     }
-    return filling;
+    return open;
   }
 
   /** Adds a dedicated slab that holds one large value. */

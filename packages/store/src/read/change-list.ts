@@ -4,7 +4,7 @@ import { changeOf } from "../record/key-value.js";
 import type { Change } from "../record/key-value.js";
 import type { ScanSource } from "../memory/latest-scan.js";
 import { decodeRecord } from "../record/record.js";
-import { changesIn, keyBehindNumber } from "../record/record-keys.js";
+import { changesIn, userKeyOf } from "../record/record-keys.js";
 
 const CHANGES_PER_TURN = 256;
 const READ_AHEAD_BYTES = 256 * 1024;
@@ -87,7 +87,7 @@ async function writtenChanges(
         return { changes: list.changes, nextRevision: revision + 1 };
       }
       for (const [recordKey, record] of records) {
-        const key = keyBehindNumber(recordKey);
+        const key = userKeyOf(recordKey);
         const version = decodeRecord(key.toString("latin1"), record, database.location);
         tally.add(version.modRevision, version.sub, record[0] ?? 0);
         if (!list.add(changeOf(version, key))) return list.cut();

@@ -59,7 +59,7 @@ export async function hashContents(
   try {
     // Time spent waiting for other scans does not count as part of the step.
     let startMs = performance.now() - scan.waitedMs;
-    while (await scan.goOn(pace === null ? undefined : PACED_KEYS)) {
+    while (await scan.nextStep(pace === null ? undefined : PACED_KEYS)) {
       for (; scan.isAtKey; scan.advance()) {
         const version = aliveAt(source, scan.at, revision);
         if (version === null) continue;

@@ -1,15 +1,15 @@
 import { findChange } from "./history.js";
-import type { ValuePlace } from "../memory/key-value-list.js";
+import type { ValueRef } from "../memory/key-value-list.js";
 import type { RangeSource } from "./range-values.js";
 import { RecordHeader, markValueInline } from "../record/record.js";
 import { LATEST_PREFIX_BYTES } from "../record/record-keys.js";
-import { EntryPlace, LENGTHS_BYTES_MAX, copyBytes, withRoom, writeVarint } from "../tables/entries.js";
+import { EntryOffsets, LENGTHS_BYTES_MAX, copyBytes, withRoom, writeVarint } from "../tables/entries.js";
 import type { EntryFiller } from "../tables/merge-tables.js";
 
 /** Adds missing values to `L` records while tables are merged, which speeds up ranges that are read often. */
 export class InlinedValues implements EntryFiller {
   bytes: Buffer = Buffer.alloc(0);
-  readonly place = new EntryPlace();
+  readonly offsets = new EntryOffsets();
   readonly #source: RangeSource;
   readonly #header = new RecordHeader();
 
@@ -17,7 +17,7 @@ export class InlinedValues implements EntryFiller {
     this.#source = source;
   }
 
-  fill(source: Buffer, { keyFrom, keyTo, to }: EntryPlace): boolean {
+  fill(source: Buffer, { keyFrom, keyTo, to }: EntryOffsets): boolean {
     const header = this.#header;
     if (header.read(source, keyTo, to) !== null || header.valueFrom >= 0) return false;
     const value = this.#valueOf(source, keyFrom + LATEST_PREFIX_BYTES, keyTo, header.modRevision);
@@ -26,18 +26,18 @@ export class InlinedValues implements EntryFiller {
     if (valueBytes > this.#source.scanValueBytesMax) return false;
     const bytes = withRoom(this.bytes, 0, LENGTHS_BYTES_MAX + to - keyFrom + valueBytes);
     this.bytes = bytes;
-    const { place } = this;
-    place.keyFrom = writeVarint(bytes, writeVarint(bytes, 0, keyTo - keyFrom), to - keyTo + valueBytes + 1);
-    place.keyTo = place.keyFrom + keyTo - keyFrom;
-    place.to = place.keyTo + to - keyTo + valueBytes;
-    copyBytes(source, keyFrom, to, bytes, place.keyFrom);
-    copyBytes(value.source, value.valueStart, value.valueEnd, bytes, place.to - valueBytes);
-    markValueInline(bytes, place.keyTo);
+    const { offsets } = this;
+    offsets.keyFrom = writeVarint(bytes, writeVarint(bytes, 0, keyTo - keyFrom), to - keyTo + valueBytes + 1);
+    offsets.keyTo = offsets.keyFrom + keyTo - keyFrom;
+    offsets.to = offsets.keyTo + to - keyTo + valueBytes;
+    copyBytes(source, keyFrom, to, bytes, offsets.keyFrom);
+    copyBytes(value.source, value.valueStart, value.valueEnd, bytes, offsets.to - valueBytes);
+    markValueInline(bytes, offsets.keyTo);
     return true;
   }
 
   /** Returns null if the change is gone, which is normal for a superseded record. Readers detect a real loss. */
-  #valueOf(source: Buffer, from: number, to: number, revision: number): ValuePlace | null {
+  #valueOf(source: Buffer, from: number, to: number, revision: number): ValueRef | null {
     const { database, latest } = this.#source;
     const cached = latest.findValue(source, from, to, revision, latest.hashOf(source, from, to));
     if (cached !== null) return cached;

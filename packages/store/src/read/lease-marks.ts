@@ -3,7 +3,7 @@ import { missingMark } from "../bytes/errors.js";
 import type { Version } from "../record/version.js";
 import type { ScanSource } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
-import { attachedKey, keyBehindNumber, revisionOfChange } from "../record/record-keys.js";
+import { attachedKey, userKeyOf, revisionOfChange } from "../record/record-keys.js";
 import { peekKey } from "./read-key.js";
 
 const MARKS_PER_TURN = 256;
@@ -57,7 +57,7 @@ export async function listLeaseMarks(
       const records = await iterator.nextv(Math.min(MARKS_PER_TURN, maxKeys + 1));
       if (records.length === 0) return { marks, more: false };
       for (const [recordKey] of records) {
-        const [lease, key] = [revisionOfChange(recordKey), keyBehindNumber(recordKey)];
+        const [lease, key] = [revisionOfChange(recordKey), userKeyOf(recordKey)];
         const header = source.latest.indexedHeader(key);
         const found =
           header !== null && header.modRevision <= revision ? header : peekKey(source, key, revision);

@@ -2,7 +2,7 @@ import type { KeyRange } from "../bytes/key-range.js";
 import { LatestScan } from "../memory/latest-scan.js";
 import type { ScanSource } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
-import { attachedTo, keyBehindNumber } from "../record/record-keys.js";
+import { attachedTo, userKeyOf } from "../record/record-keys.js";
 import type { Position } from "../record/position.js";
 import { aliveAt } from "./range.js";
 import { peekKey } from "./read-key.js";
@@ -38,7 +38,7 @@ export async function loadRange(source: ScanSource, range: KeyRange, revision: n
   const loaded: LoadedKey[] = [];
   const scan = new LatestScan(source, range, { isForEntry: true });
   try {
-    while (await scan.goOn()) {
+    while (await scan.nextStep()) {
       for (; scan.isAtKey; scan.advance()) {
         const version = aliveAt(source, scan.at, revision);
         if (version !== null) loaded.push(loadedKey(source, version, scan.at.key));
@@ -69,12 +69,12 @@ export async function loadLease(
     latest.hold(version);
     attached.set(version.key, version);
   };
-  for (const recordKey of queue.attachedTo(lease)) add(keyBehindNumber(recordKey));
+  for (const recordKey of queue.attachedTo(lease)) add(userKeyOf(recordKey));
   try {
     for (;;) {
       const records = await iterator.nextv(KEYS_PER_TURN);
       if (records.length === 0) break;
-      for (const [recordKey] of records) add(keyBehindNumber(recordKey));
+      for (const [recordKey] of records) add(userKeyOf(recordKey));
       await nextTurn();
     }
   } finally {
@@ -107,7 +107,7 @@ export async function keysOfLease(
     return true;
   };
   for (const recordKey of queue.attachedTo(lease))
-    if (!add(keyBehindNumber(recordKey))) return { keys: toKeys(names), more: true };
+    if (!add(userKeyOf(recordKey))) return { keys: toKeys(names), more: true };
   const iterator = database.iterator({
     ...attachedTo(lease),
     reverse: false,
@@ -118,7 +118,7 @@ export async function keysOfLease(
       const records = await iterator.nextv(KEYS_PER_TURN);
       if (records.length === 0) return { keys: toKeys(names), more: false };
       for (const [recordKey] of records)
-        if (!add(keyBehindNumber(recordKey))) return { keys: toKeys(names), more: true };
+        if (!add(userKeyOf(recordKey))) return { keys: toKeys(names), more: true };
       await nextTurn();
     }
   } finally {

@@ -1,5 +1,5 @@
 import { InlinedValues } from "./inlined-values.js";
-import type { KeyValueList, ValuePlace } from "../memory/key-value-list.js";
+import type { KeyValueList, ValueRef } from "../memory/key-value-list.js";
 import type { LatestScan, ScanSource } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
 
@@ -65,7 +65,7 @@ export class RangeValues {
     if (this.#small > 0) scan.lookedUp(this.#small, new InlinedValues(this.#source));
   }
 
-  #read(key: Buffer, revision: number): ValuePlace {
+  #read(key: Buffer, revision: number): ValueRef {
     const { history, latest, memtables } = this.#source;
     const read = history.change(key.toString("latin1"), key, revision);
     // The index starts empty. A scanned version is still the latest if none is in memory and no flush has happened.

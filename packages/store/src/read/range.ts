@@ -1,7 +1,7 @@
 import type { KeyRange } from "../bytes/key-range.js";
 import type { KeyValue } from "../record/key-value.js";
 import { KeyValueList } from "../memory/key-value-list.js";
-import type { EntryFacts, OwnPlace, ValuePlace } from "../memory/key-value-list.js";
+import type { KeyMetadata, MutableValueRef, ValueRef } from "../memory/key-value-list.js";
 import { LatestScan } from "../memory/latest-scan.js";
 import type { Order, ScanSource, ScannedKey } from "../memory/latest-scan.js";
 import { RangeValues, VALUES_AT_ONCE } from "./range-values.js";
@@ -36,7 +36,7 @@ export interface RangeQuery {
   readonly isWanted?: () => boolean;
 }
 
-interface RangeFacts {
+interface RangeSummary {
   /** The revision that was read. */
   readonly revision: number;
   /** True if the result was truncated, for example by `limit` or `maxBytes`. */
@@ -45,12 +45,12 @@ interface RangeFacts {
   readonly count: number | null;
 }
 
-export interface RangeResult extends RangeFacts {
+export interface RangeResult extends RangeSummary {
   readonly entries: readonly KeyValue[];
 }
 
 /** Like `RangeResult`, but without an object per entry. */
-export interface RangeList extends RangeFacts {
+export interface RangeList extends RangeSummary {
   readonly entries: KeyValueList;
 }
 
@@ -69,7 +69,7 @@ export async function readRange(
     isForEntry: onFound !== null || query.isForEntry === true,
   });
   try {
-    while (await scan.goOn()) {
+    while (await scan.nextStep()) {
       if (query.isWanted?.() === false || !reader.step(scan))
         return { revision, entries, more: true, count: null };
     }
@@ -91,7 +91,7 @@ class RangeReader {
   readonly #revision: number;
   readonly #onFound: ((found: ScannedKey) => void) | null;
   /** The revision filter, or null if every key matches. */
-  readonly #matches: ((facts: EntryFacts) => boolean) | null;
+  readonly #matches: ((facts: KeyMetadata) => boolean) | null;
   readonly #countOnly: boolean;
   readonly #keysOnly: boolean;
   readonly #maxBytes: number;
@@ -132,7 +132,7 @@ class RangeReader {
   #take(at: ScannedKey): boolean {
     const revision = this.#revision;
     const older = at.header.modRevision > revision ? aliveAt(this.#source, at, revision) : null;
-    const facts: EntryFacts = older ?? at.header;
+    const facts: KeyMetadata = older ?? at.header;
     if (facts.modRevision > revision || facts.version === 0) return true;
     const isMatch = this.#matches === null || this.#matches(facts);
     if (isMatch) this.count += 1;
@@ -140,7 +140,7 @@ class RangeReader {
     const { entries } = this;
     if (entries.length === this.limit) return false;
     entries.add(at, facts);
-    const value = this.#keysOnly ? NO_VALUE : valueAtHand(this.#source, at, older);
+    const value = this.#keysOnly ? NO_VALUE : availableValue(this.#source, at, older);
     if (value === null) this.#lacksValues = true;
     else entries.setValue(entries.length - 1, value);
     // An older version's value is read immediately and may be large, so its size is checked before continuing.
@@ -182,12 +182,16 @@ export function aliveAt(source: ScanSource, scanned: ScannedKey, revision: numbe
   return version === null || isDeletion(version) ? null : version;
 }
 
-const NO_VALUE: ValuePlace = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0, isHeld: true };
+const NO_VALUE: ValueRef = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0, isHeld: true };
 /** The reused result for a value that is stored inside its record. */
-const INLINE: OwnPlace = { ...NO_VALUE };
+const INLINE: MutableValueRef = { ...NO_VALUE };
 
 /** Returns the value of `older` if given, otherwise the scanned record's value, or null if that needs a lookup. */
-function valueAtHand({ history }: ScanSource, scanned: ScannedKey, older: Version | null): ValuePlace | null {
+function availableValue(
+  { history }: ScanSource,
+  scanned: ScannedKey,
+  older: Version | null,
+): ValueRef | null {
   if (older !== null) return history.withValue(older, scanned.key);
   if (scanned.header.valueFrom < 0) return null;
   INLINE.source = scanned.bytes;
@@ -202,13 +206,13 @@ export function valued(source: Pick<ScanSource, "history">, found: Version, key:
   return keyValueOf(found, key, source.history.valueOf(found, key));
 }
 
-export function keyValueOf(found: EntryFacts, key: Uint8Array, value: Uint8Array): KeyValue {
+export function keyValueOf(found: KeyMetadata, key: Uint8Array, value: Uint8Array): KeyValue {
   const { createRevision, modRevision, version, lease } = found;
   return { key, value, createRevision, modRevision, version, lease };
 }
 
 /** Returns the query's revision filter, or null if it has none. */
-function matcherOf(query: RangeQuery): ((facts: EntryFacts) => boolean) | null {
+function matcherOf(query: RangeQuery): ((facts: KeyMetadata) => boolean) | null {
   const { minModRevision = 0, minCreateRevision = 0 } = query;
   const { maxModRevision = Number.MAX_SAFE_INTEGER, maxCreateRevision = Number.MAX_SAFE_INTEGER } = query;
   const isOpenAbove = Math.min(maxModRevision, maxCreateRevision) >= Number.MAX_SAFE_INTEGER;

@@ -19,12 +19,12 @@ export function isTimeLeft(): boolean {
 }
 
 /**
- * Resolves in a later event-loop turn, when the caller may run one step. `isFirst` jumps the queue. It is for scans
+ * Resolves in a later event-loop turn, when the caller may run one step. `hasPriority` jumps the queue. It is for scans
  * that a log entry needs, because all writes wait behind that entry.
  */
-export function scanTurn(isFirst: boolean): Promise<void> {
+export function scanTurn(hasPriority: boolean): Promise<void> {
   return new Promise((resolve) => {
-    if (isFirst) waiting.unshift(resolve);
+    if (hasPriority) waiting.unshift(resolve);
     else waiting.push(resolve);
     if (isServing) return;
     isServing = true;

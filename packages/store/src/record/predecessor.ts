@@ -147,11 +147,11 @@ export class Predecessor {
   #baseAt(checkpointRevision: number): number {
     if (this.#previous <= checkpointRevision) return this.#previous;
     const bases = this.#bases;
-    const place = bases[0] === checkpointRevision ? 0 : 2;
+    const pair = bases[0] === checkpointRevision ? 0 : 2;
     invariant(
-      bases[place] === checkpointRevision,
+      bases[pair] === checkpointRevision,
       "a version has a base at each checkpoint that a return can lead to (S1)",
     );
-    return bases[place + 1] ?? 0;
+    return bases[pair + 1] ?? 0;
   }
 }

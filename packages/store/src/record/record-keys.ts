@@ -42,7 +42,7 @@ export const EMPTY_RANGE = { start: Buffer.from([0xff, 0x00]), end: Buffer.from(
 /** The start of the `L` keys, which sort after all other keys. */
 export const LATEST_BEGIN = Buffer.from([LATEST]);
 
-export function isOfLatest(key: Buffer): boolean {
+export function isLatestKey(key: Buffer): boolean {
   return key[0] === LATEST;
 }
 
@@ -97,7 +97,7 @@ export function keyOfLatest(record: Buffer): Buffer {
 }
 
 /** Returns a view of the user key in a change key or a lease index key. */
-export function keyBehindNumber(record: Buffer): Buffer {
+export function userKeyOf(record: Buffer): Buffer {
   return record.subarray(NUMBERED_PREFIX_BYTES);
 }
 

@@ -99,7 +99,7 @@ export function modRevisionOf(bytes: Buffer, from: number): number {
 }
 
 /** A newly decoded version, which its creator may still modify. */
-export type OwnVersion = { -readonly [Field in keyof Version]: Version[Field] };
+export type MutableVersion = { -readonly [Field in keyof Version]: Version[Field] };
 
 /** A decoded record header. Instances are reused to avoid allocations. */
 export class RecordHeader {
@@ -155,7 +155,7 @@ export function decodeRecord(
   directory: string,
   from = 0,
   to = bytes.length,
-): OwnVersion {
+): MutableVersion {
   const fault = HEADER.read(bytes, from, to);
   if (fault !== null) throw damaged(directory, key, fault);
   const { modRevision, sub, createRevision, version, lease, previous, rank } = HEADER;

@@ -5,7 +5,7 @@ import { StoreCorruptError } from "../bytes/errors.js";
 import { SnapshotDamagedError, decodeChunk, eachRecord } from "./snapshot-chunk.js";
 import type { ChunkKind } from "./snapshot-chunk.js";
 import { decodeEnd } from "./snapshot-reader.js";
-import { travels } from "./snapshot-records.js";
+import { isSnapshotKey } from "./snapshot-records.js";
 
 /** Verifies that the chunks of a snapshot are intact, in order and complete (S10). */
 export class SnapshotCheck {
@@ -68,7 +68,7 @@ export class SnapshotCheck {
 
   #eachRecord(body: Buffer, take: (key: Buffer, value: Buffer) => void): void {
     eachRecord(body, (key, value) => {
-      if (!travels(key)) throw new SnapshotDamagedError("a record's key", `0x${shown(key)}`);
+      if (!isSnapshotKey(key)) throw new SnapshotDamagedError("a record's key", `0x${shown(key)}`);
       if (this.#lastKey !== null && this.#lastKey.compare(key) >= 0) {
         throw new SnapshotDamagedError(
           `a key behind 0x${shown(this.#lastKey)}`,

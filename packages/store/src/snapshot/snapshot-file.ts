@@ -156,10 +156,10 @@ export class SnapshotFileParser {
   #take(bytes: Buffer): number {
     if (this.#announced === null) return this.#announcement(bytes);
     if (this.#about === null) return this.#aboutLine(bytes, this.#announced);
-    return this.#check.complete ? this.#behindChunks(bytes) : this.#chunk(bytes);
+    return this.#check.complete ? this.#parseTrailer(bytes) : this.#chunk(bytes);
   }
 
-  #behindChunks(bytes: Buffer): number {
+  #parseTrailer(bytes: Buffer): number {
     const trailer = this.#trailer.bytes();
     if (this.#hasTrailer || !bytes.equals(trailer.subarray(0, bytes.length)))
       throw this.#damaged("the end of the file", "bytes behind the last chunk");
@@ -209,11 +209,11 @@ export class SnapshotFileParser {
       throw this.#damaged("a chunk's length", `${length} bytes`);
     this.#wanted = length;
     if (bytes.length < length) return 0;
-    this.#judge(bytes.subarray(0, length));
+    this.#verifyChunk(bytes.subarray(0, length));
     return length;
   }
 
-  #judge(bytes: Buffer): void {
+  #verifyChunk(bytes: Buffer): void {
     const { chunk, record } = this.#listener;
     const offset = this.#offset;
     // The file offset of the next record.

@@ -3,7 +3,7 @@ import { closeSync, createReadStream, fstatSync, openSync, readSync } from "node
 import { addKey, hashSmallState, hashWhole } from "../read/contents-hash.js";
 import { invariant } from "../bytes/errors.js";
 import { decodeRecord } from "../record/record.js";
-import { ATTACHED, CHANGE, keyBehindNumber, keyOfLatest, revisionOfChange } from "../record/record-keys.js";
+import { ATTACHED, CHANGE, userKeyOf, keyOfLatest, revisionOfChange } from "../record/record-keys.js";
 import { RECORD_HEADER_BYTES } from "./snapshot-chunk.js";
 import { SNAPSHOT_FILE_FORMAT, SnapshotFileError, SnapshotFileParser } from "./snapshot-file.js";
 import type { SnapshotAbout } from "./snapshot-file.js";
@@ -152,7 +152,7 @@ class Contents {
     while (low < high) {
       const middle = (low + high) >>> 1;
       const [record, value] = this.#record(this.#offsets.at(middle));
-      const order = keyBehindNumber(record).compare(key);
+      const order = userKeyOf(record).compare(key);
       if (order === 0) return decodeRecord(name, value, this.#path);
       if (order < 0) low = middle + 1;
       else high = middle;
@@ -202,8 +202,8 @@ class ChangeOffsets {
     this.#length += 1;
   }
 
-  at(place: number): number {
-    return this.#offsets[place] ?? 0;
+  at(index: number): number {
+    return this.#offsets[index] ?? 0;
   }
 
   /** Returns the half-open range of indexes of a revision's changes. */

@@ -16,7 +16,7 @@ const RECORD_RANGE = {
   lt: Buffer.from([Math.max(...KINDS) + 1]),
 } as const;
 
-export function travels(key: Buffer): boolean {
+export function isSnapshotKey(key: Buffer): boolean {
   return KINDS.includes(key[0] ?? 0);
 }
 
@@ -62,7 +62,7 @@ export class SnapshotRecords {
     for (let bytes = 0; records.length < max && bytes < this.#bytesMax;) {
       while (!this.#readEnded && this.#readAt === this.#read.length) {
         const read = await this.#iterator.nextv(max);
-        this.#read = read.filter(([key]) => travels(key));
+        this.#read = read.filter(([key]) => isSnapshotKey(key));
         this.#readAt = 0;
         this.#readEnded = read.length === 0;
       }

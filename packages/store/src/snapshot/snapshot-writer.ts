@@ -7,7 +7,7 @@ import { createNextGeneration, databasePath } from "../disk/generations.js";
 import { makeAllDurable } from "../disk/make-durable.js";
 import { REAL_DISK, storeOptions } from "../options.js";
 import type { StoreDisk, StoreOptions } from "../options.js";
-import { isChange, isOfLatest } from "../record/record-keys.js";
+import { isChange, isLatestKey } from "../record/record-keys.js";
 import { SnapshotCheck } from "./snapshot-check.js";
 
 /**
@@ -71,7 +71,7 @@ export class SnapshotWriter {
     try {
       this.#check.add(bytes, (key, value) => {
         if (isChange(key)) this.#changes().add(batchOf(false), key, value);
-        else batchOf(isOfLatest(key)).put(key, value);
+        else batchOf(isLatestKey(key)).put(key, value);
       });
       if (this.#check.complete) this.#copied?.end(batchOf(false));
       else this.#copied?.pause();

@@ -9,8 +9,8 @@ const LINE_WORDS = LINE_BYTES / Int32Array.BYTES_PER_ELEMENT;
 /** Folding this many words blocks the event loop for about half a millisecond (C5). */
 const WORDS_PER_TURN = 256 * 1024;
 /** The number of hash bits needed to select one bit of a line. */
-const PLACE_BITS = 9;
-const PLACE_MASK = LINE_BITS - 1;
+const BIT_INDEX_BITS = 9;
+const BIT_INDEX_MASK = LINE_BITS - 1;
 
 /**
  * A blocked Bloom filter, which lets a lookup skip tables that do not have the key. The number of lines is a power of
@@ -64,25 +64,25 @@ export class BloomFilter {
 
   #hasThree(line: number, bits: number): boolean {
     return (
-      this.#has(line, bits & PLACE_MASK) &&
-      this.#has(line, (bits >>> PLACE_BITS) & PLACE_MASK) &&
-      this.#has(line, (bits >>> (2 * PLACE_BITS)) & PLACE_MASK)
+      this.#has(line, bits & BIT_INDEX_MASK) &&
+      this.#has(line, (bits >>> BIT_INDEX_BITS) & BIT_INDEX_MASK) &&
+      this.#has(line, (bits >>> (2 * BIT_INDEX_BITS)) & BIT_INDEX_MASK)
     );
   }
 
   #setThree(line: number, bits: number): void {
-    this.#set(line, bits & PLACE_MASK);
-    this.#set(line, (bits >>> PLACE_BITS) & PLACE_MASK);
-    this.#set(line, (bits >>> (2 * PLACE_BITS)) & PLACE_MASK);
+    this.#set(line, bits & BIT_INDEX_MASK);
+    this.#set(line, (bits >>> BIT_INDEX_BITS) & BIT_INDEX_MASK);
+    this.#set(line, (bits >>> (2 * BIT_INDEX_BITS)) & BIT_INDEX_MASK);
   }
 
-  #set(line: number, place: number): void {
-    const at = line + (place >>> 3);
-    this.bytes[at] = (this.bytes[at] ?? 0) | (1 << (place & 7));
+  #set(line: number, bit: number): void {
+    const at = line + (bit >>> 3);
+    this.bytes[at] = (this.bytes[at] ?? 0) | (1 << (bit & 7));
   }
 
-  #has(line: number, place: number): boolean {
-    return ((this.bytes[line + (place >>> 3)] ?? 0) & (1 << (place & 7))) !== 0;
+  #has(line: number, bit: number): boolean {
+    return ((this.bytes[line + (bit >>> 3)] ?? 0) & (1 << (bit & 7))) !== 0;
   }
 }
 

@@ -1,4 +1,4 @@
-import { EntryPlace, lowerBound } from "./entries.js";
+import { EntryOffsets, lowerBound } from "./entries.js";
 import type { EntryView } from "./entries.js";
 import { CRC_BYTES, checkBlock, readStarts } from "./table-format.js";
 import type { Table } from "./table.js";
@@ -16,13 +16,13 @@ export interface Span {
 }
 
 /**
- * A cursor over entries. While `isAtEntry` is true, `bytes`, `from` and `place` locate the current entry. Otherwise the
+ * A cursor over entries. While `isAtEntry` is true, `bytes`, `from` and `offsets` locate the current entry. Otherwise the
  * cursor has ended or the caller must await `load`.
  */
 export abstract class EntryCursor {
   bytes: Buffer = Buffer.alloc(0);
   from = 0;
-  readonly place = new EntryPlace();
+  readonly offsets = new EntryOffsets();
   isAtEntry = false;
   hasEnded = false;
   /** Cursors with a lower rank have newer entries. */
@@ -61,7 +61,7 @@ export abstract class EntryCursor {
 
   #read(): void {
     this.from = this.#starts[this.#at] ?? 0;
-    this.place.read(this.bytes, this.from, this.bytes.length);
+    this.offsets.read(this.bytes, this.from, this.bytes.length);
   }
 }
 

@@ -16,7 +16,7 @@ const SHORT_BYTES = 48;
 const { copy } = Buffer.prototype;
 
 /** The offsets of an entry's parts. Instances are reused to avoid allocations. */
-export class EntryPlace {
+export class EntryOffsets {
   keyFrom = 0;
   keyTo = 0;
   to = 0;
@@ -112,13 +112,13 @@ export interface EntryView {
 
 /** Returns the index of the first entry whose key is at or after `key`. */
 export function lowerBound({ bytes, starts, count }: EntryView, key: Buffer): number {
-  const place = new EntryPlace();
+  const offsets = new EntryOffsets();
   let low = 0;
   let high = count;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    place.read(bytes, starts[middle] ?? 0, bytes.length);
-    if (compareKeys(bytes, place.keyFrom, place.keyTo, key, 0, key.length) < 0) low = middle + 1;
+    offsets.read(bytes, starts[middle] ?? 0, bytes.length);
+    if (compareKeys(bytes, offsets.keyFrom, offsets.keyTo, key, 0, key.length) < 0) low = middle + 1;
     else high = middle;
   }
   return low;
@@ -128,20 +128,20 @@ export function lowerBound({ bytes, starts, count }: EntryView, key: Buffer): nu
 export function findEntry(view: EntryView, key: Buffer): Buffer | null | undefined {
   const at = lowerBound(view, key);
   if (at === view.count) return undefined;
-  const place = new EntryPlace();
-  place.read(view.bytes, view.starts[at] ?? 0, view.bytes.length);
-  if (compareKeys(view.bytes, place.keyFrom, place.keyTo, key, 0, key.length) !== 0) return undefined;
-  return place.isRemoval ? null : view.bytes.subarray(place.keyTo, place.to);
+  const offsets = new EntryOffsets();
+  offsets.read(view.bytes, view.starts[at] ?? 0, view.bytes.length);
+  if (compareKeys(view.bytes, offsets.keyFrom, offsets.keyTo, key, 0, key.length) !== 0) return undefined;
+  return offsets.isRemoval ? null : view.bytes.subarray(offsets.keyTo, offsets.to);
 }
 
 /** Produces entries in ascending key order, without duplicate keys. */
 export interface EntrySource {
   /** An upper bound on the number of entries. */
   readonly countMax: number;
-  /** The current entry is bytes[from, place.to). */
+  /** The current entry is bytes[from, offsets.to). */
   readonly bytes: Buffer;
   readonly from: number;
-  readonly place: EntryPlace;
+  readonly offsets: EntryOffsets;
   /** Advances to the next entry, which stays valid until the next call. Returns false at the end. */
   next(): boolean;
 }
@@ -151,7 +151,7 @@ export class ListedEntries implements EntrySource {
   readonly countMax: number;
   readonly bytes: Buffer;
   from = 0;
-  readonly place = new EntryPlace();
+  readonly offsets = new EntryOffsets();
   readonly #starts: readonly number[];
   #at = 0;
 
@@ -164,7 +164,7 @@ export class ListedEntries implements EntrySource {
   next(): boolean {
     if (this.#at === this.countMax) return false;
     this.from = this.#starts[this.#at] ?? 0;
-    this.place.read(this.bytes, this.from, this.bytes.length);
+    this.offsets.read(this.bytes, this.from, this.bytes.length);
     this.#at += 1;
     return true;
   }
@@ -207,7 +207,7 @@ export class EntryList {
     if (this.#isAscending) return;
     this.#isDense = false;
     const bytes = this.#bytes;
-    const [a, b] = [new EntryPlace(), new EntryPlace()];
+    const [a, b] = [new EntryOffsets(), new EntryOffsets()];
     const compare = (startA: number, startB: number): number => {
       a.read(bytes, startA, this.#used);
       b.read(bytes, startB, this.#used);
@@ -230,16 +230,16 @@ export class EntryList {
       this.#append(other);
       return;
     }
-    const place = new EntryPlace();
+    const offsets = new EntryOffsets();
     for (const start of other.#starts) {
-      place.read(other.#bytes, start, other.#used);
-      const bytes = withRoom(this.#bytes, this.#used, place.to - start);
+      offsets.read(other.#bytes, start, other.#used);
+      const bytes = withRoom(this.#bytes, this.#used, offsets.to - start);
       this.#bytes = bytes;
-      copyBytes(other.#bytes, start, place.to, bytes, this.#used);
+      copyBytes(other.#bytes, start, offsets.to, bytes, this.#used);
       const moved = this.#used - start;
-      this.#noteKey(place.keyFrom + moved, place.keyTo + moved);
+      this.#noteKey(offsets.keyFrom + moved, offsets.keyTo + moved);
       this.#starts.push(this.#used);
-      this.#used += place.to - start;
+      this.#used += offsets.to - start;
     }
     this.sort();
   }
@@ -248,10 +248,10 @@ export class EntryList {
   #isBefore(other: EntryList): boolean {
     if (!other.#isDense || other.count === 0) return false;
     if (this.count === 0) return true;
-    const [place, bytes] = [new EntryPlace(), other.#bytes];
-    place.read(bytes, other.#starts[0] ?? 0, other.#used);
+    const [offsets, bytes] = [new EntryOffsets(), other.#bytes];
+    offsets.read(bytes, other.#starts[0] ?? 0, other.#used);
     return (
-      compareKeys(this.#bytes, this.#lastKeyFrom, this.#lastKeyTo, bytes, place.keyFrom, place.keyTo) < 0
+      compareKeys(this.#bytes, this.#lastKeyFrom, this.#lastKeyTo, bytes, offsets.keyFrom, offsets.keyTo) < 0
     );
   }
 

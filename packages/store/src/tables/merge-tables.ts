@@ -1,6 +1,6 @@
 import type { FileSystem } from "../disk/file-system.js";
 import { TableCursor } from "./cursor.js";
-import type { EntryPlace } from "./entries.js";
+import type { EntryOffsets } from "./entries.js";
 import { compareKeys } from "./key-order.js";
 import { performance } from "../bytes/timers.js";
 import { MergedCursor } from "./merged-cursor.js";
@@ -11,7 +11,7 @@ import type { TableSize } from "./table-writer.js";
 /** Merging this many entries blocks the event loop for about a quarter of a millisecond (C5). */
 const ENTRIES_PER_TURN = 512;
 /** Filling an entry may read LevelDB, so a filling merge also checks the clock this often and yields after TURN_MS. */
-const ENTRIES_PER_LOOK = 16;
+const ENTRIES_PER_CLOCK_CHECK = 16;
 const TURN_MS = 1;
 /** This key sorts after every stored key. */
 const END = Buffer.from([0xff]);
@@ -19,11 +19,11 @@ const ALL = { from: Buffer.alloc(0), to: END, reverse: false } as const;
 
 /** Extends entries during a merge, for example by inlining their values. */
 export interface EntryFiller {
-  /** The entry that `fill` last produced is bytes[0, place.to). */
+  /** The entry that `fill` last produced is bytes[0, offsets.to). */
   readonly bytes: Buffer;
-  readonly place: EntryPlace;
+  readonly offsets: EntryOffsets;
   /** Produces an extended copy of the entry. Returns false if the entry should stay unchanged. */
-  fill(bytes: Buffer, place: EntryPlace): boolean;
+  fill(bytes: Buffer, offsets: EntryOffsets): boolean;
 }
 
 /** Asks a merge to fill the entries with keys in [from, to), adding about `bytesMax` bytes at most. */
@@ -59,14 +59,15 @@ export async function mergeTables(fileSystem: FileSystem, merge: Merge): Promise
       if (!merged.isLoaded) await merged.load();
       const entry = merged.current;
       if (entry === null) return await writer.finish();
-      if (filling !== null && fillBytes > 0 && fill(filling, entry.bytes, entry.place)) {
-        const { bytes, place } = filling.filler;
-        writer.add(bytes, 0, place);
-        fillBytes -= place.to - (entry.place.to - entry.from);
-      } else if (!isLast || !entry.place.isRemoval) writer.add(entry.bytes, entry.from, entry.place);
+      if (filling !== null && fillBytes > 0 && fill(filling, entry.bytes, entry.offsets)) {
+        const { bytes, offsets } = filling.filler;
+        writer.add(bytes, 0, offsets);
+        fillBytes -= offsets.to - (entry.offsets.to - entry.from);
+      } else if (!isLast || !entry.offsets.isRemoval) writer.add(entry.bytes, entry.from, entry.offsets);
       merged.advance();
       if (writer.isFull) await writer.writeOut();
-      const isLate = filling !== null && entries % ENTRIES_PER_LOOK === 0 && performance.now() > turnEndMs;
+      const isLate =
+        filling !== null && entries % ENTRIES_PER_CLOCK_CHECK === 0 && performance.now() > turnEndMs;
       if (entries % ENTRIES_PER_TURN !== 0 && !isLate) continue;
       if (!(await pause())) return null;
       turnEndMs = performance.now() + TURN_MS;
@@ -76,8 +77,8 @@ export async function mergeTables(fileSystem: FileSystem, merge: Merge): Promise
   }
 }
 
-function fill({ filler, from, to }: Filling, bytes: Buffer, place: EntryPlace): boolean {
-  const { isRemoval, keyFrom, keyTo } = place;
+function fill({ filler, from, to }: Filling, bytes: Buffer, offsets: EntryOffsets): boolean {
+  const { isRemoval, keyFrom, keyTo } = offsets;
   if (isRemoval || compareKeys(bytes, keyFrom, keyTo, from, 0, from.length) < 0) return false;
-  return compareKeys(bytes, keyFrom, keyTo, to, 0, to.length) < 0 && filler.fill(bytes, place);
+  return compareKeys(bytes, keyFrom, keyTo, to, 0, to.length) < 0 && filler.fill(bytes, offsets);
 }

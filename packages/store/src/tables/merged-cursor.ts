@@ -34,7 +34,7 @@ export class MergedCursor {
       const loading = this.#empty;
       this.#empty = [];
       await Promise.all(loading.map((cursor) => cursor.load()));
-      for (const cursor of loading) this.#place(cursor);
+      for (const cursor of loading) this.#insert(cursor);
     }
   }
 
@@ -65,9 +65,9 @@ export class MergedCursor {
   }
 
   /** Inserts a cursor into `#heads` in key order. If two cursors are at the same key, the older one advances. */
-  #place(placed: EntryCursor): void {
+  #insert(inserted: EntryCursor): void {
     const heads = this.#heads;
-    let cursor = placed;
+    let cursor = inserted;
     for (let i = 0; cursor.isAtEntry;) {
       const other = heads[i];
       const order = other === undefined ? -1 : this.#compare(cursor, other);
@@ -90,11 +90,11 @@ export class MergedCursor {
   #compare(a: EntryCursor, b: EntryCursor): number {
     const order = compareKeys(
       a.bytes,
-      a.place.keyFrom,
-      a.place.keyTo,
+      a.offsets.keyFrom,
+      a.offsets.keyTo,
       b.bytes,
-      b.place.keyFrom,
-      b.place.keyTo,
+      b.offsets.keyFrom,
+      b.offsets.keyTo,
     );
     return this.#sign * order;
   }

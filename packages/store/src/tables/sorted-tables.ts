@@ -7,7 +7,7 @@ import type {
 } from "../disk/database.js";
 import { StoreClosedError, StoreCorruptError, StoreOpenError, asError } from "../bytes/errors.js";
 import type { FileSystem } from "../disk/file-system.js";
-import { nextTurn, rested } from "../bytes/turns.js";
+import { nextTurn, briefPause } from "../bytes/turns.js";
 import { EntryList, ListedEntries } from "./entries.js";
 import type { EntrySource } from "./entries.js";
 import { find, findMany } from "./look-up.js";
@@ -166,7 +166,7 @@ export class SortedTables implements Records {
     // After `close`, the directory may have been reopened or removed.
     if (this.#isClosed) throw new StoreClosedError();
     await this.#step(() => this.#flush());
-    await this.#fewTables();
+    await this.#waitForMerges();
   }
 
   /**
@@ -190,12 +190,12 @@ export class SortedTables implements Records {
       await this.#take({ number, ...size }, (table) => [table, ...this.#tables]);
     });
     this.#mergeWhatIsDue();
-    await this.#fewTables();
+    await this.#waitForMerges();
   }
 
   /** Waits until there are at most TABLES_MAX tables. Waiting for all merges to finish could take minutes. */
-  async #fewTables(): Promise<void> {
-    while (this.#tables.length > TABLES_MAX && this.#merging !== null) await rested();
+  async #waitForMerges(): Promise<void> {
+    while (this.#tables.length > TABLES_MAX && this.#merging !== null) await briefPause();
   }
 
   #assertWritable(): void {
@@ -289,7 +289,7 @@ export class SortedTables implements Records {
    */
   async #pause(newest: Table | null): Promise<boolean> {
     const restMs = REST_MS_MAX - Math.floor(this.#tables.length / TABLES_PER_REST_MS);
-    await (restMs > 0 ? rested(restMs) : nextTurn());
+    await (restMs > 0 ? briefPause(restMs) : nextTurn());
     if (this.#tables[0] !== newest) await this.#merge(newest);
     return !this.#isStopped;
   }

@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
 import { StoreCorruptError, StoreError } from "../bytes/errors.js";
 import { BloomFilter } from "./bloom-filter.js";
-import { EntryPlace } from "./entries.js";
+import { EntryOffsets } from "./entries.js";
 
 /** A table has blocks of entries, an index, a Bloom filter and a footer (see docs/internals/storage-format.md). */
 export const TABLE_FORMAT = 1;
@@ -93,7 +93,7 @@ export function readStarts(bytes: Buffer, from: number, to: number, starts: numb
   }
 }
 
-const SCRATCH = new EntryPlace();
+const SCRATCH = new EntryOffsets();
 
 /** Verifies the checksum at the end of a block. `at` is the block's file offset. @throws {StoreCorruptError} */
 export function checkBlock(bytes: Buffer, at: number, path: string): void {

@@ -26,7 +26,7 @@ export class TableIterator implements DatabaseIterator {
       if (entries % ENTRIES_PER_TURN === 0) await nextTurn();
       const entry = scan.current;
       if (entry === null) break;
-      const { keyFrom, keyTo, to, isRemoval } = entry.place;
+      const { keyFrom, keyTo, to, isRemoval } = entry.offsets;
       if (!isRemoval) {
         // Copy the record, so that it does not keep the large read buffer alive.
         const record = Buffer.from(entry.bytes.subarray(keyFrom, to));

@@ -1,9 +1,9 @@
 import { crc32 } from "node:zlib";
 import type { FileSystem, WritableFile } from "../disk/file-system.js";
-import { rested } from "../bytes/turns.js";
+import { briefPause } from "../bytes/turns.js";
 import { BloomFilter } from "./bloom-filter.js";
 import { copyBytes, withRoom, writeVarint } from "./entries.js";
-import type { EntryPlace, EntrySource } from "./entries.js";
+import type { EntryOffsets, EntrySource } from "./entries.js";
 import { crcInTurns } from "./in-turns.js";
 import { hashKey, sharedBytes } from "./key-order.js";
 import { BLOCK_BYTES, CRC_BYTES, encodeFooter } from "./table-format.js";
@@ -62,23 +62,23 @@ export class TableWriter {
     return this.#blockFrom >= WRITE_BYTES;
   }
 
-  /** Adds the entry in bytes[from, place.to). */
-  add(bytes: Buffer, from: number, place: EntryPlace): void {
-    const length = place.to - from;
+  /** Adds the entry in bytes[from, offsets.to). */
+  add(bytes: Buffer, from: number, offsets: EntryOffsets): void {
+    const length = offsets.to - from;
     // A block that was enlarged because of a long separator ends early once a short separator is possible.
     const open = this.#used - this.#blockFrom;
-    if (open >= BLOCK_BYTES && BYTES_PER_INDEX_BYTE * this.#separatorLength(bytes, place) < open)
+    if (open >= BLOCK_BYTES && BYTES_PER_INDEX_BYTE * this.#separatorLength(bytes, offsets) < open)
       this.#endBlock();
-    if (this.#used === this.#blockFrom) this.#separate(bytes, place);
+    if (this.#used === this.#blockFrom) this.#separate(bytes, offsets);
     const out = withRoom(this.#out, this.#used, length + CRC_BYTES);
     this.#out = out;
-    copyBytes(bytes, from, place.to, out, this.#used);
-    this.#lastKeyFrom = this.#used + place.keyFrom - from;
-    this.#lastKeyTo = this.#used + place.keyTo - from;
+    copyBytes(bytes, from, offsets.to, out, this.#used);
+    this.#lastKeyFrom = this.#used + offsets.keyFrom - from;
+    this.#lastKeyTo = this.#used + offsets.keyTo - from;
     this.#used += length;
     this.#entries += 1;
-    if (place.isRemoval) this.#removals += 1;
-    this.#filter.add(hashKey(bytes, place.keyFrom, place.keyTo));
+    if (offsets.isRemoval) this.#removals += 1;
+    this.#filter.add(hashKey(bytes, offsets.keyFrom, offsets.keyTo));
     if (this.#used - this.#blockFrom >= this.#blockBytes) this.#endBlock();
   }
 
@@ -129,7 +129,7 @@ export class TableWriter {
    * Computes the separator for a new block. It must run before the block's first entry is copied, which may overwrite
    * the previous key. That key survives `writeOut`, which moves fewer bytes than it has written.
    */
-  #separate(bytes: Buffer, { keyFrom, keyTo }: EntryPlace): void {
+  #separate(bytes: Buffer, { keyFrom, keyTo }: EntryOffsets): void {
     this.#separator = Buffer.from(
       bytes.subarray(keyFrom, keyFrom + this.#separatorLength(bytes, { keyFrom, keyTo })),
     );
@@ -140,7 +140,7 @@ export class TableWriter {
     );
   }
 
-  #separatorLength(bytes: Buffer, { keyFrom, keyTo }: Pick<EntryPlace, "keyFrom" | "keyTo">): number {
+  #separatorLength(bytes: Buffer, { keyFrom, keyTo }: Pick<EntryOffsets, "keyFrom" | "keyTo">): number {
     const shared = sharedBytes(this.#out, this.#lastKeyFrom, this.#lastKeyTo, bytes, keyFrom, keyTo);
     return Math.min(keyTo - keyFrom, shared + 1);
   }
@@ -171,9 +171,9 @@ export async function writeTable(
   const writer = await TableWriter.create(fileSystem, path, source.countMax);
   try {
     for (let entries = 1; source.next(); entries++) {
-      writer.add(source.bytes, source.from, source.place);
+      writer.add(source.bytes, source.from, source.offsets);
       if (writer.isFull) await writer.writeOut();
-      if (entries % ENTRIES_PER_TURN === 0) await rested();
+      if (entries % ENTRIES_PER_TURN === 0) await briefPause();
     }
     return await writer.finish();
   } finally {

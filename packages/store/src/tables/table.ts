@@ -1,7 +1,7 @@
 import { StoreCorruptError, isError } from "../bytes/errors.js";
 import type { FileSystem, ReadableFile } from "../disk/file-system.js";
 import { BloomFilter } from "./bloom-filter.js";
-import { EntryPlace } from "./entries.js";
+import { EntryOffsets } from "./entries.js";
 import { crcInTurns, inTurns } from "./in-turns.js";
 import { compareKeys } from "./key-order.js";
 import { CRC_BYTES, FOOTER_BYTES, checkBlock, decodeFooter, hex } from "./table-format.js";
@@ -9,7 +9,7 @@ import type { Footer } from "./table-format.js";
 import type { TableSize } from "./table-writer.js";
 
 const SCRATCH_BYTES = 16 * 1024;
-const PLACE = new EntryPlace();
+const OFFSETS = new EntryOffsets();
 /** Decoding the index entries of this many blocks takes about 1 ms of one event-loop turn (C5). */
 const BLOCKS_PER_TURN = 4_096;
 
@@ -119,12 +119,13 @@ export class Table {
     if (number < 0) return undefined;
     const block = scratch?.get(number) ?? this.#readBlock(number, scratch ?? SCRATCH);
     const end = block.length - CRC_BYTES;
-    for (let at = 0; at < end; at = PLACE.to) {
-      if (!PLACE.read(block, at, end))
+    for (let at = 0; at < end; at = OFFSETS.to) {
+      if (!OFFSETS.read(block, at, end))
         throw new StoreCorruptError(this.path, "whole entries", `block ${number}`);
-      const order = compareKeys(block, PLACE.keyFrom, PLACE.keyTo, key, 0, key.length);
+      const order = compareKeys(block, OFFSETS.keyFrom, OFFSETS.keyTo, key, 0, key.length);
       if (order > 0) return undefined;
-      if (order === 0) return PLACE.isRemoval ? null : Buffer.from(block.subarray(PLACE.keyTo, PLACE.to));
+      if (order === 0)
+        return OFFSETS.isRemoval ? null : Buffer.from(block.subarray(OFFSETS.keyTo, OFFSETS.to));
     }
     return undefined;
   }
@@ -195,19 +196,19 @@ async function readChecked(
 
 /** Decodes the index. Each entry is a separator length, a block length and the separator. It overwrites `index`. */
 async function readIndex(index: Buffer, footer: Footer, path: string): Promise<Omit<TableParts, "filter">> {
-  const place = new EntryPlace();
+  const offsets = new EntryOffsets();
   const firstKeyEnds = new Uint32Array(footer.blocks);
   const blockStarts = new Float64Array(footer.blocks + 1);
   let at = 0;
   let keysEnd = 0;
   const read = (from: number, to: number): void => {
     for (let block = from; block < to; block++) {
-      // An index entry starts with two varints like a table entry, so `EntryPlace` can decode it.
-      place.read(index, at, index.length);
-      const blockBytes = place.to - place.keyTo + 1;
-      index.copyWithin(keysEnd, place.keyFrom, place.keyTo);
-      keysEnd += place.keyTo - place.keyFrom;
-      at = place.keyTo;
+      // An index entry starts with two varints like a table entry, so `EntryOffsets` can decode it.
+      offsets.read(index, at, index.length);
+      const blockBytes = offsets.to - offsets.keyTo + 1;
+      index.copyWithin(keysEnd, offsets.keyFrom, offsets.keyTo);
+      keysEnd += offsets.keyTo - offsets.keyFrom;
+      at = offsets.keyTo;
       firstKeyEnds[block] = keysEnd;
       blockStarts[block + 1] = (blockStarts[block] ?? 0) + blockBytes;
     }

@@ -17,7 +17,7 @@ function begun(revisions: number, settings: { writtenPerMs?: number; changesPerR
   /** How long it rests behind a merge of so many changes that took 20 ms: at least 40, and 200 at most. */
   const merged = async (changes: number): Promise<number> => {
     const before = slept.length;
-    await pace.restBehindMerge(changes, 20);
+    await pace.restAfterMerge(changes, 20);
     return Math.round(slept.slice(before).reduce((sum, ms) => sum + ms, 0));
   };
   const stopAfter = (rests: number): void => void (stopsAfter = rests);
@@ -69,7 +69,7 @@ describe("The pace of the collection", () => {
     expect(slept.length).to.be.above(0);
     stopAfter(slept.length + 1);
     const before = slept.length;
-    await pace.restBehindMerge(2_300, 1_000);
+    await pace.restAfterMerge(2_300, 1_000);
     expect(slept.length).to.equal(before + 1);
   });
 });

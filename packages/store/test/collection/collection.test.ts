@@ -3,7 +3,7 @@ import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { byTier, itLong, until } from "@raftkv/kit";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
-import { PACK_REVISIONS } from "../../dist/record/change-place.js";
+import { PACK_REVISIONS } from "../../dist/record/change-ref.js";
 import { readCheckpoint, writeCheckpoint } from "../../dist/checkpoint/checkpoint-file.js";
 import { openLevel } from "../../dist/disk/database.js";
 import { nodeFileSystem } from "../../dist/disk/file-system.js";

@@ -98,7 +98,7 @@ describe("Garbage of the collection", () => {
     const sizeOf = (from: number, to: number): number => CHANGE_BYTES * changesIn(from, to, 501, 629);
     await garbage.survey(1_001, {
       sizeOf: async (from, to) => sizeOf(from, to),
-      look: async (from, to) => {
+      sample: async (from, to) => {
         const changes = changesIn(from, to, 565, 629);
         return { changes, bytes: CHANGE_BYTES * changes, diskBytes: sizeOf(from, to) };
       },

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
 import { isPack } from "../../dist/disk/change-packs.js";
-import { PACK_REVISIONS } from "../../dist/record/change-place.js";
+import { PACK_REVISIONS } from "../../dist/record/change-ref.js";
 import { openDatabase, openLevel } from "../../dist/disk/database.js";
 import type { Database, Records } from "../../dist/disk/database.js";
 import { StoreCorruptError } from "../../dist/bytes/errors.js";
@@ -131,13 +131,13 @@ describe("Changes in packs", () => {
   });
 
   // A removal is written under the key of its change. That of the empty key is the pack's own at place 0, and that of its notes at place 1.
-  for (const place of [0, 1, PACK_REVISIONS - 1]) {
-    it(`S7: stay whole when a change of the empty key at place ${place} among their revisions is collected`, async () => {
+  for (const ref of [0, 1, PACK_REVISIONS - 1]) {
+    it(`S7: stay whole when a change of the empty key at place ${ref} among their revisions is collected`, async () => {
       const directory = join(await makeDirectory(), "1");
       const last = 4 * PACK_REVISIONS;
       const entries = Array.from({ length: last }, (_, i): Operation => {
         const revision = i + 1;
-        const isOfEmptyKey = revision === PACK_REVISIONS + place || revision === last;
+        const isOfEmptyKey = revision === PACK_REVISIONS + ref || revision === last;
         return { kind: "put", key: Buffer.from(isOfEmptyKey ? "" : `key-${i}`), value: Buffer.from(`${i}`) };
       });
       entries.push({ kind: "compact", behind: 0 });

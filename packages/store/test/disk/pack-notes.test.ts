@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { PACK_REVISIONS } from "../../dist/record/change-place.js";
+import { PACK_REVISIONS } from "../../dist/record/change-ref.js";
 import type { DatabaseBatch } from "../../dist/disk/database.js";
 import { StoreCorruptError } from "../../dist/bytes/errors.js";
 import { NotedPacks, PackNotes, UNNOTED, isNote } from "../../dist/disk/pack-notes.js";
@@ -42,7 +42,7 @@ describe("Notes of what packs make useless", () => {
     for (let i = 0; i < packs; i++) {
       const first = (i + 1) * PACK_REVISIONS;
       expect(noted?.packBytes(i)).to.equal(PACK_BYTES + i + 1);
-      const superseded = Array.from({ length: PACK_REVISIONS }, (_, place) => noted?.superseded(i, place));
+      const superseded = Array.from({ length: PACK_REVISIONS }, (_, ref) => noted?.superseded(i, ref));
       expect(superseded).to.deep.equal([...supersededFrom(first)]);
     }
   });

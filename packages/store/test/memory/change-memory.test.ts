@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { ImmutableMemtableView } from "../../dist/memory/immutable-memtable-view.js";
-import { ChangePlace } from "../../dist/record/change-place.js";
+import { ChangeRef } from "../../dist/record/change-ref.js";
 import { MemtableScan } from "../../dist/memory/memtable-scan.js";
 import { ValueSlabs } from "../../dist/memory/value-slabs.js";
 import { TestMemtable } from "../support/memtable.js";
@@ -13,9 +13,9 @@ const CHANGES = 20_000;
 function lookedAt({ changes }: TestMemtable, act: () => void): number {
   let count = 0;
   const locate = changes.locate.bind(changes);
-  changes.locate = (address, place) => {
+  changes.locate = (address, ref) => {
     count += 1;
-    locate(address, place);
+    locate(address, ref);
   };
   act();
   changes.locate = locate;
@@ -60,7 +60,7 @@ describe("Changes in memory", () => {
     expect(isWholeToV8(Number("7.5") - 0.5)).to.equal(false);
     const places: boolean[] = [];
     // A field of a real one is floating-point from then on once any of them was, as after reading what is damaged.
-    class Place extends ChangePlace {
+    class Place extends ChangeRef {
       override read(_bytes: Buffer, at: number): void {
         places.push(isWholeToV8(at));
       }
@@ -106,9 +106,9 @@ describe("Changes in memory", () => {
       const later = new TestMemtable(values);
       for (let i = 1; i <= 8_000; i++) later.put("later", 2_000 + i, Buffer.alloc(300, 255));
       for (let i = 1; i <= 2_000; i++) {
-        const place = reader instanceof ImmutableMemtableView ? reader.place : reader.head();
-        expect(place?.bytes.toString("latin1", place.keyFrom, place.headerFrom)).to.equal(`k${10_000 + i}`);
-        expect(place?.bytes.subarray(place.valueFrom, place.to).equals(Buffer.alloc(300, i))).to.equal(true);
+        const ref = reader instanceof ImmutableMemtableView ? reader.ref : reader.head();
+        expect(ref?.bytes.toString("latin1", ref.keyFrom, ref.headerFrom)).to.equal(`k${10_000 + i}`);
+        expect(ref?.bytes.subarray(ref.valueFrom, ref.to).equals(Buffer.alloc(300, i))).to.equal(true);
         reader.pass();
       }
     });

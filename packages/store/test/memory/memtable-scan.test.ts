@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import type { ChangePlace } from "../../dist/record/change-place.js";
+import type { ChangeRef } from "../../dist/record/change-ref.js";
 import type { Order } from "../../dist/memory/latest-scan.js";
 import { MemtableScan } from "../../dist/memory/memtable-scan.js";
 import { TestMemtable } from "../support/memtable.js";
@@ -15,14 +15,14 @@ class CountingMemtable extends TestMemtable {
     super();
     const { changes } = this;
     const locate = changes.locate.bind(changes);
-    changes.locate = (address, place) => {
+    changes.locate = (address, ref) => {
       this.taken += 1;
-      locate(address, place);
+      locate(address, ref);
     };
   }
 }
 
-function nameAt({ bytes, keyFrom, headerFrom }: ChangePlace): string {
+function nameAt({ bytes, keyFrom, headerFrom }: ChangeRef): string {
   return bytes.toString("latin1", keyFrom, headerFrom);
 }
 
@@ -53,14 +53,14 @@ describe("A scan of the memtables", () => {
       const scan = new MemtableScan([active, immutable], keys, order);
       const came: string[] = [];
       for (;;) {
-        const place = scan.head();
+        const ref = scan.head();
         const [record] = records;
-        const inMemory = place === null ? undefined : nameAt(place);
+        const inMemory = ref === null ? undefined : nameAt(ref);
         const name = [inMemory, record].filter((each) => each !== undefined).sort();
         const next = order === "ascending" ? name[0] : name.at(-1);
         if (next === undefined) break;
         if (record === next) records.shift();
-        const found = inMemory === next && place !== null ? place.modRevision : 0;
+        const found = inMemory === next && ref !== null ? ref.modRevision : 0;
         if (found > 0) scan.pass();
         const before = expected.get(next);
         expect(found, next).to.satisfy((at: number) => at === before || at > begun);

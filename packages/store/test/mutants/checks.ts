@@ -50,7 +50,7 @@ export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
       "",
     ]),
     mutant("S14", "damage that a read found is told to that reader alone", "store.ts", [
-      "    this.fail(told);\n",
+      "    this.fail(classified);\n",
       "",
     ]),
   ),

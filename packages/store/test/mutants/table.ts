@@ -51,7 +51,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...noticedBy(
     "disk/change-packs",
     mutant("S7", "a change of the empty key is packed", "disk/change-run.ts", [
-      "sub === 0 && place.keyFrom < place.headerFrom",
+      "sub === 0 && ref.keyFrom < ref.headerFrom",
       "sub === 0",
     ]),
   ),
@@ -116,7 +116,7 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("S3", "runs of a memtable's keys are put together out of order", "memory/sorted-slots.ts", [
-    "      if (compareKeyPlaces(A, B) < 0) {",
+    "      if (compareKeyRefs(A, B) < 0) {",
     "      if ((a[fromA] ?? 0) < (b[fromB] ?? 0)) {",
   ]),
   mutant("S7", "keys that are alike for some bytes stay as they came", "memory/sort-by-key.ts", [
@@ -131,7 +131,7 @@ export const MUTANTS: readonly Mutant[] = [
     ]),
   ),
   mutant("S3", "a header stays that a later one had no room to take the place of", "memory/header-cache.ts", [
-    "      this.#places[this.#place + 1] = 0;\n",
+    "      this.#cells[this.#cell + 1] = 0;\n",
     "",
   ]),
   mutant("S2", "a checkpoint does not flush LevelDB", "disk/make-durable.ts", [
@@ -190,7 +190,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...noticedBy(
     "checkpoint/return-to-checkpoint",
     mutant("S3", "the return leaves the index of leases as it is", "checkpoint/return-to-checkpoint.ts", [
-      "    if (change.lease !== 0) batch.del(attachedKey(change.lease, keyBehindNumber(recordKey)));\n",
+      "    if (change.lease !== 0) batch.del(attachedKey(change.lease, userKeyOf(recordKey)));\n",
       "",
     ]),
   ),
@@ -216,7 +216,7 @@ export const MUTANTS: readonly Mutant[] = [
     "const recorded = (): Checkpoint | null => (this.checkpointed === null ? null : { ...this.checkpointed, floor: position.floor });",
   ]),
   mutant("S4", "a step of the collection is not durable before the next", "collection/collector.ts", [
-    "    await writeApart(this.#source, batch);\n",
+    "    await writeIsolated(this.#source, batch);\n",
     "    await this.#source.queue.writeAside(batch, false);\n",
   ]),
   mutant("S4", "the cursor in the D file runs ahead of what is collected", "store.ts", [
@@ -286,11 +286,11 @@ export const MUTANTS: readonly Mutant[] = [
     ["    changes.lend();\n", ""],
   ),
   mutant("S4", "a deletion is collected although its key was put meanwhile", "mutation-batch.ts", [
-    "    if (leaving.size > 0) leaving.delete(nameOf(put));\n",
+    "    if (collectable.size > 0) collectable.delete(nameOf(put));\n",
     "",
   ]),
   mutant("S4", "a deletion is collected although a later version is the latest", "collection/collector.ts", [
-    "      if (found?.modRevision !== tombstones.get(name)) leaving.delete(name);\n",
+    "      if (found?.modRevision !== tombstones.get(name)) collectable.delete(name);\n",
     "",
   ]),
   mutant("S4", "deletions are never collected", "collection/collection-window.ts", [
@@ -319,8 +319,8 @@ export const MUTANTS: readonly Mutant[] = [
     "    if (this.#aside",
   ]),
   mutant("S5", "a batch is written with half an entry in it", "disk/write-queue.ts", [
-    "    group.bytes += place.to - place.from;\n",
-    "    group.bytes += place.to - place.from;\n    this.#entryOpen = false;\n    this.#writeNext();\n    this.#entryOpen = true;\n",
+    "    pending.bytes += ref.to - ref.from;\n",
+    "    pending.bytes += ref.to - ref.from;\n    this.#entryOpen = false;\n    this.#writeNext();\n    this.#entryOpen = true;\n",
   ]),
   mutant("S5", "what an entry writes ahead is seen before it takes effect", "mutation-batch.ts", [
     "    this.#position = { ...this.#target.position };\n",
@@ -414,7 +414,7 @@ export const MUTANTS: readonly Mutant[] = [
   ]),
   mutant("S9", "a write that fails in the background is forgotten", "disk/write-queue.ts", [
     "(error: unknown) => this.onFailure(asError(error)),",
-    "() => this.#written(group),",
+    "() => this.#written(pending),",
   ]),
   mutant("S9", "a checkpoint that fails leaves the store in service", "checkpoint/checkpointer.ts", [
     "      this.#source.onFailure(failure);\n",

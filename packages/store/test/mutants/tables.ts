@@ -15,7 +15,7 @@ export const MUTANTS_OF_TABLES: readonly Mutant[] = [
     "S8",
     "a value is put into a table, and its record says that it is elsewhere",
     "read/inlined-values.ts",
-    ["markValueInline(bytes, place.keyTo);", "markValueInline(Buffer.alloc(1), 0);"],
+    ["markValueInline(bytes, offsets.keyTo);", "markValueInline(Buffer.alloc(1), 0);"],
   ),
   mutant("S2", "the manifest's name is not synced", "tables/manifest.ts", [
     "  await fileSystem.syncDirectory(location);\n",

@@ -103,14 +103,14 @@ describe("The collection of history beside several readers (S8)", () => {
 
   it("waits for a page that is being read, although the hold that it came from is released", async () => {
     const held = store.hold(2);
-    const goOn = disk.holdScans();
+    const nextStep = disk.holdScans();
     const page = held.range({ range });
     held.release();
     try {
       await compact();
       await expectCollected(2);
     } finally {
-      goOn();
+      nextStep();
     }
     expect((await page).entries).to.deep.equal(model.range({ range, revision: 2 }));
     await expectCollected(REVISIONS);

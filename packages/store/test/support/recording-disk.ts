@@ -1,6 +1,6 @@
 import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { PACK_REVISIONS } from "../../dist/record/change-place.js";
+import { PACK_REVISIONS } from "../../dist/record/change-ref.js";
 import { decodeCheckpoint } from "../../dist/checkpoint/checkpoint-file.js";
 import { openDatabase } from "../../dist/disk/database.js";
 import type { Database, DatabaseBatch, DatabaseIterator, OpenDatabase } from "../../dist/disk/database.js";
@@ -11,7 +11,7 @@ import {
   CHANGE_PREFIX_BYTES,
   isChange,
   isMark,
-  isOfLatest,
+  isLatestKey,
   revisionOfChange,
 } from "../../dist/record/record-keys.js";
 import { EntryList, ListedEntries } from "../../dist/tables/entries.js";
@@ -147,16 +147,16 @@ export class RecordingDisk implements StoreDisk {
     await effect({
       countMax: entries.countMax,
       from: entries.from,
-      place: entries.place,
+      offsets: entries.offsets,
       get bytes() {
         return entries.bytes;
       },
       next: () => {
         const isThere = entries.next();
-        const { bytes, place } = entries;
+        const { bytes, offsets } = entries;
         const [key, value] = [
-          bytes.subarray(place.keyFrom, place.keyTo),
-          bytes.subarray(place.keyTo, place.to),
+          bytes.subarray(offsets.keyFrom, offsets.keyTo),
+          bytes.subarray(offsets.keyTo, offsets.to),
         ];
         if (isThere) batch.operations.push({ key: Buffer.from(key), value: Buffer.from(value) });
         return isThere;
@@ -238,7 +238,7 @@ export function isBarrier(key: Buffer): boolean {
 }
 
 function isLatest({ operations: [first] }: RecordedBatch): boolean {
-  return first !== undefined && isOfLatest(first.key);
+  return first !== undefined && isLatestKey(first.key);
 }
 
 /** Puts what a power loss left into a directory, as LevelDB and the D file would be found there. */

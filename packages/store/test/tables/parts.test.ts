@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
 import { expect } from "chai";
 import { BloomFilter } from "../../dist/tables/bloom-filter.js";
-import { EntryList, EntryPlace, findEntry } from "../../dist/tables/entries.js";
+import { EntryList, EntryOffsets, findEntry } from "../../dist/tables/entries.js";
 import { crcInTurns } from "../../dist/tables/in-turns.js";
 import { compareKeys, hashKey } from "../../dist/tables/key-order.js";
 import { planMerge } from "../../dist/tables/merge-plan.js";
@@ -93,14 +93,14 @@ describe("The parts of sorted tables", () => {
       const list = new EntryList();
       list.put(Buffer.alloc(bytes, 1), Buffer.alloc(bytes, 2));
       const view = list.view();
-      const place = new EntryPlace();
-      expect(place.read(view.bytes, 0, list.byteLength)).to.equal(true);
-      expect([place.keyTo - place.keyFrom, place.to - place.keyTo, place.to]).to.deep.equal([
+      const offsets = new EntryOffsets();
+      expect(offsets.read(view.bytes, 0, list.byteLength)).to.equal(true);
+      expect([offsets.keyTo - offsets.keyFrom, offsets.to - offsets.keyTo, offsets.to]).to.deep.equal([
         bytes,
         bytes,
         list.byteLength,
       ]);
-      expect(place.read(view.bytes, 0, list.byteLength - 1)).to.equal(false);
+      expect(offsets.read(view.bytes, 0, list.byteLength - 1)).to.equal(false);
     }
   });
 

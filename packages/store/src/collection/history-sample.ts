@@ -4,10 +4,10 @@ import { changesIn } from "../record/record-keys.js";
 const CHANGES_PER_READ = 256;
 const READ_AHEAD_BYTES = 64 * 1024;
 /** The sample size, which is about a thirtieth of a block of the default size. */
-const LOOK_BYTES = 256 * 1024;
+const SAMPLE_BYTES = 256 * 1024;
 
 /** A sample taken from the start of a range of history. */
-export interface HistoryLook {
+export interface HistorySample {
   /** The number of live changes in the sample. `bytes` is their size. */
   readonly changes: number;
   readonly bytes: number;
@@ -16,13 +16,13 @@ export interface HistoryLook {
 }
 
 /** Samples the changes at the start of the revisions [from, to). */
-export async function lookAtHistory(database: Database, from: number, to: number): Promise<HistoryLook> {
+export async function sampleHistory(database: Database, from: number, to: number): Promise<HistorySample> {
   const { gte, lt } = changesIn(from, to);
   const range = { gte, lt, reverse: false, highWaterMarkBytes: READ_AHEAD_BYTES };
   const iterator = database.iterator(range);
   let [changes, bytes, end] = [0, 0, lt];
   try {
-    while (bytes < LOOK_BYTES) {
+    while (bytes < SAMPLE_BYTES) {
       const found = await iterator.nextv(CHANGES_PER_READ);
       const last = found.at(-1)?.[0];
       // If the iterator is exhausted, the sample covers the whole range, including any removed changes at its end.

@@ -19,7 +19,7 @@ export const PACKED = 0x80;
 const HEADER_SHIFT = 8;
 
 /** The offsets of a change's parts: lengths, record key (ending in the user key), header and value. It is reusable. */
-export class ChangePlace {
+export class ChangeRef {
   bytes: Buffer = Buffer.alloc(0);
   from = 0;
   recordKeyFrom = 0;
