@@ -142,7 +142,10 @@ export class MutationBatch {
    */
   compact(floor: number): void {
     const { position } = this.#target;
-    invariant(floor > position.floor && floor <= position.revision, "the floor rises, up to the revision");
+    invariant(
+      floor > position.floor && floor <= position.revision,
+      "a new floor is above the old one and not above the revision",
+    );
     position.floor = floor;
   }
 
@@ -174,7 +177,10 @@ export class MutationBatch {
   raiseRevision(revision: number): void {
     const { emptyRevisions, position } = this.#target;
     invariant(!this.#changedInEntry, "the revision is raised by an entry that changes no key");
-    invariant(revision > position.revision && Number.isSafeInteger(revision), "the revision rises");
+    invariant(
+      revision > position.revision && Number.isSafeInteger(revision),
+      "a raised revision is a safe integer above the current one",
+    );
     emptyRevisions.add(position.revision + 1, revision);
     position.revision = revision;
   }

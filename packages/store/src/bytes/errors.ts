@@ -57,7 +57,7 @@ export function missingMark(location: string, key: Uint8Array, lease: number): S
 
 /** Returns the error for a latest version that the rollback missed because its change record was lost (S13). */
 export function undoneVersion(location: string, key: Uint8Array, revision: number): StoreCorruptError {
-  return missingChange(location, key, revision, "only a latest version of it, which was not undone");
+  return missingChange(location, key, revision, "only a latest version that the rollback missed");
 }
 
 const SHOWN_KEY_BYTES = 128;
@@ -103,7 +103,7 @@ export class GroupAttachedError extends StoreError {
   override readonly name = "GroupAttachedError";
 
   constructor() {
-    super("GROUP_ATTACHED", "a group is attached to the store: every write comes out of its log");
+    super("GROUP_ATTACHED", "direct writes are not allowed while a group is attached to the store");
   }
 }
 

@@ -56,7 +56,7 @@ export class CheckedLevel implements LevelDatabase {
           record[1] = this.#verified(key, stored);
           // A corrupt table index can point to blocks that are intact but out of order.
           if (last !== null && key.compare(last) !== direction)
-            throw damagedRecord(this.location, key, "in the order of keys", "it out of order");
+            throw damagedRecord(this.location, key, "in key order", "it out of order");
           last = key;
         }
         return records;

@@ -173,7 +173,7 @@ export function decodeCheckpoint(bytes: Buffer, path: string, formatMax = CHECKP
     throw new StoreCorruptError(path, "the head of a checkpoint", found);
   }
   const format = Number(head[1]);
-  if (format < 1) throw new StoreCorruptError(path, "a format from 1", `${format}`);
+  if (format < 1) throw new StoreCorruptError(path, "a format of at least 1", `${format}`);
   const body = bytes.subarray(headEnd + 1);
   // The checksum covers the format number, which distinguishes a flipped bit from a newer format.
   const isFlipped =
@@ -183,7 +183,7 @@ export function decodeCheckpoint(bytes: Buffer, path: string, formatMax = CHECKP
     throw new StoreCorruptError(path, `format ${CHECKPOINT_FORMAT}, as its checksum says`, `${format}`);
   if (format > formatMax) throw new CheckpointFormatError(path, format, formatMax);
   if (body.length !== Number(head[3])) {
-    throw new StoreCorruptError(path, `${head[3]} bytes behind its head`, `${body.length}`);
+    throw new StoreCorruptError(path, `${head[3]} bytes after its header`, `${body.length}`);
   }
   const crc = crc32(body, crcOfFormat(format)).toString(16).padStart(8, "0");
   if (crc !== head[2]) throw new StoreCorruptError(path, `a checksum of ${head[2]}`, crc);
@@ -201,7 +201,7 @@ function crcOfFormat(format: number): number {
 function decodeBody(body: Buffer, path: string): Checkpoint {
   const factsEnd = body.indexOf(NEWLINE);
   const facts: unknown = JSON.parse(body.toString("utf8", 0, factsEnd));
-  if (!isFacts(facts)) throw new StoreCorruptError(path, "the facts of a checkpoint", JSON.stringify(facts));
+  if (!isFacts(facts)) throw new StoreCorruptError(path, "the fields of a checkpoint", JSON.stringify(facts));
   const state = new Map<string, Uint8Array>();
   let offset = factsEnd + 1;
   for (const [name, length] of facts.state) {

@@ -70,7 +70,7 @@ export class Checkpointer {
         return this.#orFail(() => this.sample());
       });
       if (sampled === null) {
-        invariant(this.#recorded !== null, "a checkpoint that was made before is recorded");
+        invariant(this.#recorded !== null, "a checkpoint is skipped only if an earlier one exists");
         return this.#recorded;
       }
       sample = sampled;

@@ -78,7 +78,7 @@ export function readPacked(pack: Buffer, at: number, ref: ChangeRef, location: s
     ref.read(pack, at);
     if (ref.to > ref.headerFrom && ref.to <= pack.length) return;
   }
-  throw new StoreCorruptError(location, `a packed change at byte ${at} of ${pack.length}`, "another one");
+  throw new StoreCorruptError(location, `a packed change at byte ${at} of ${pack.length}`, "other bytes");
 }
 
 /**

@@ -55,7 +55,7 @@ export class SplitDatabase implements Database {
   iterator(options: IteratorOptions): DatabaseIterator {
     if (isLatestKey(options.gte)) return this.#latest.iterator(options);
     if (options.lt.compare(LATEST_BEGIN) <= 0) return unpacked(this.#changes, options);
-    invariant(!options.reverse, "a range over both kinds is read in ascending order");
+    invariant(!options.reverse, "a range over changes and latest versions is read in ascending order");
     const changes = unpacked(this.#changes, { ...options, lt: LATEST_BEGIN });
     return new SplitIterator(changes, this.#latest.iterator({ ...options, gte: LATEST_BEGIN }));
   }
@@ -137,7 +137,7 @@ class SplitBatch implements DatabaseBatch {
   #batchOf(key: Buffer): DatabaseBatch {
     const database = this.#of(key);
     this.#database ??= database;
-    invariant(database === this.#database, "a batch is of latest versions or of others");
+    invariant(database === this.#database, "a batch does not mix latest versions with other records");
     this.#batch ??= database.batch();
     return this.#batch;
   }

@@ -83,7 +83,7 @@ export class WriteQueue {
 
   /** Begins an entry. The current batch is held until `handOver`, so that LevelDB never gets part of an entry. */
   open(): void {
-    invariant(!this.#entryOpen, "entries are handed over before others are begun (S5)");
+    invariant(!this.#entryOpen, "an open entry is handed over before the next one begins (S5)");
     this.#entryOpen = true;
   }
 

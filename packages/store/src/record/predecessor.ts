@@ -150,7 +150,7 @@ export class Predecessor {
     const pair = bases[0] === checkpointRevision ? 0 : 2;
     invariant(
       bases[pair] === checkpointRevision,
-      "a version has a base at each checkpoint that a return can lead to (S1)",
+      "a version has a base for each checkpoint that a crash can roll back to (S1)",
     );
     return bases[pair + 1] ?? 0;
   }

@@ -71,8 +71,8 @@ export class SnapshotCheck {
       if (!isSnapshotKey(key)) throw new SnapshotDamagedError("a record's key", `0x${shown(key)}`);
       if (this.#lastKey !== null && this.#lastKey.compare(key) >= 0) {
         throw new SnapshotDamagedError(
-          `a key behind 0x${shown(this.#lastKey)}`,
-          `0x${shown(key)}: records come in order`,
+          `a key after 0x${shown(this.#lastKey)}`,
+          `0x${shown(key)}: records must be in key order`,
         );
       }
       this.#lastKey = key;

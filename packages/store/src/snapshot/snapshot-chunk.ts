@@ -88,7 +88,7 @@ export function encodeRecords(number: number, records: readonly (readonly [Buffe
  */
 export function decodeChunk(bytes: Buffer): Chunk {
   if (bytes.length < CHUNK_HEADER_BYTES || bytes.readUInt32LE(0) !== MAGIC) {
-    throw new SnapshotDamagedError("a chunk", `${bytes.length} bytes that begin otherwise`);
+    throw new SnapshotDamagedError("a chunk", `${bytes.length} bytes without a chunk header`);
   }
   if (bytes.readUInt32LE(8) !== bytes.length) {
     throw new SnapshotDamagedError(`a chunk of ${bytes.readUInt32LE(8)} bytes`, `${bytes.length}`);
@@ -101,7 +101,7 @@ export function decodeChunk(bytes: Buffer): Chunk {
   if (format > SNAPSHOT_FORMAT) throw new SnapshotFormatError(format);
   const kind = KINDS[bytes.readUInt8(13) - 1];
   if (kind === undefined || format < 1) {
-    throw new SnapshotDamagedError("a chunk of a kind that is known", `kind ${bytes.readUInt8(13)}`);
+    throw new SnapshotDamagedError("a known kind of chunk", `kind ${bytes.readUInt8(13)}`);
   }
   return { kind, number: bytes.readUInt32LE(16), body: bytes.subarray(CHUNK_HEADER_BYTES) };
 }

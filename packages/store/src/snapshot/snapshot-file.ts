@@ -145,7 +145,7 @@ export class SnapshotFileParser {
   /** Signals the end of the file. @throws {SnapshotFileError} the file is incomplete. */
   end(): void {
     if (this.#check.complete && this.#pieceBytes === 0) return;
-    if (this.#check.complete) throw this.#damaged("the end of the file", "bytes behind the last chunk");
+    if (this.#check.complete) throw this.#damaged("the end of the file", "bytes after the last chunk");
     throw this.#damaged(
       this.#about === null ? "the head of a saved snapshot" : "a whole chunk",
       this.#pieceBytes === 0 ? "the end of the file" : `${this.#pieceBytes} bytes to the end of the file`,
@@ -162,7 +162,7 @@ export class SnapshotFileParser {
   #parseTrailer(bytes: Buffer): number {
     const trailer = this.#trailer.bytes();
     if (this.#hasTrailer || !bytes.equals(trailer.subarray(0, bytes.length)))
-      throw this.#damaged("the end of the file", "bytes behind the last chunk");
+      throw this.#damaged("the end of the file", "bytes after the last chunk");
     this.#hasTrailer = bytes.length === trailer.length;
     return this.#hasTrailer ? bytes.length : 0;
   }
@@ -203,7 +203,10 @@ export class SnapshotFileParser {
     if (bytes.length < CHUNK_HEADER_BYTES) return 0;
     const length = chunkBytes(bytes);
     if (length === null) {
-      throw this.#damaged("a chunk", `0x${bytes.subarray(0, 4).toString("hex")}, with which none begins`);
+      throw this.#damaged(
+        "a chunk",
+        `0x${bytes.subarray(0, 4).toString("hex")}, which is not a chunk's magic number`,
+      );
     }
     if (length < CHUNK_HEADER_BYTES || length > CHUNK_BYTES_MAX)
       throw this.#damaged("a chunk's length", `${length} bytes`);

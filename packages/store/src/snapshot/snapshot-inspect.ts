@@ -78,7 +78,7 @@ async function summary(
   const { about, chunks, digest, head } = parser;
   invariant(
     about !== null && head !== null && digest !== null,
-    "a snapshot that was read to its end is whole",
+    "a fully parsed snapshot has a header and a digest",
   );
   const { index, term, revision, floor, state } = head;
   const { attached, changes, keys, keyValueBytes } = contents;

@@ -61,7 +61,7 @@ export async function settleSnapshot(
   }
   if (isDamaged) throw checkpoint;
   if (beyond && checkpoint === null) {
-    const expected = `a checkpoint, since the log begins behind index ${base.index}`;
+    const expected = `a checkpoint, since the log begins after index ${base.index}`;
     throw new StoreCorruptError(checkpointPath(directory), expected, "none");
   }
   if (incoming !== null) await discardSnapshot(directory, disk);

@@ -95,7 +95,7 @@ export class SnapshotReader {
   }
 
   async #chunk(number: number): Promise<Buffer | null> {
-    invariant(number >= this.#released, "a chunk that was released is not asked for again");
+    invariant(number >= this.#released, "a released chunk is not requested again");
     // Records read before the error are lost. Continuing would produce an incomplete snapshot that looks valid.
     if (this.#failure !== null) throw this.#failure;
     while (number >= this.#made && !this.#ended && !this.#closed) {

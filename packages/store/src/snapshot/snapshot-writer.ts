@@ -59,7 +59,7 @@ export class SnapshotWriter {
    * @throws {SnapshotDamagedError} the chunk is corrupt or out of order. Call `abort` and start again.
    */
   async add(bytes: Buffer): Promise<void> {
-    invariant(!this.complete && !this.#closed, "chunks are added until the last one came");
+    invariant(!this.complete && !this.#closed, "no chunk is added to a complete or closed snapshot");
     const { database } = this.#target;
     /** A batch cannot mix `L` records (key true) with other records (key false). */
     const batches = new Map<boolean, DatabaseBatch>();
@@ -88,7 +88,7 @@ export class SnapshotWriter {
    */
   async finish(change: (head: Checkpoint) => Checkpoint = (same) => same): Promise<Checkpoint> {
     const { database, directory, disk, generation } = this.#target;
-    invariant(this.complete && this.#check.head !== null, "a snapshot is finished when its last chunk came");
+    invariant(this.complete && this.#check.head !== null, "a snapshot is finished only after its last chunk");
     const changed = change(this.#check.head);
     const empty = this.#changes().emptyUpTo(changed.revision);
     const head = { ...changed, generation, ...empty.ofCheckpoint(changed.floor) };

@@ -68,7 +68,8 @@ function decodeManifest(bytes: Buffer, path: string): Manifest {
   if (found !== crc) throw new StoreCorruptError(path, `the checksum ${crc}`, found);
   // Earlier releases did not write `revision`.
   const manifest: unknown = { revision: null, ...(JSON.parse(body.toString("latin1")) as object) };
-  if (!isManifest(manifest)) throw new StoreCorruptError(path, "the fields of a manifest", "others");
+  if (!isManifest(manifest))
+    throw new StoreCorruptError(path, "the fields of a manifest", "missing or invalid fields");
   return manifest;
 }
 

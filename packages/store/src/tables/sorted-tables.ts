@@ -90,7 +90,7 @@ export class SortedTables implements Records {
     const manifest = await readManifest(fileSystem, location);
     if (manifest === null && !options.create)
       throw new StoreCorruptError(location, "the tables that the checkpoint names", "none");
-    if (manifest !== null && options.create) throw new StoreOpenError(location, "there are tables in it");
+    if (manifest !== null && options.create) throw new StoreOpenError(location, "it already contains tables");
     // If the previous process was killed right after renaming the manifest, the rename may not be durable yet (W11).
     await fileSystem.syncDirectory(location);
     const kept = manifest?.tables ?? [];

@@ -75,7 +75,7 @@ export function decodeFooter(bytes: Buffer, fileBytes: number, path: string): Fo
   };
   const end = footer.indexAt + footer.indexBytes + footer.filterBytes + FOOTER_BYTES;
   if (end !== fileBytes || !BloomFilter.isLength(footer.filterBytes))
-    throw new StoreCorruptError(path, `${end} bytes, as its footer tells`, String(fileBytes));
+    throw new StoreCorruptError(path, `${end} bytes, according to its footer`, String(fileBytes));
   return footer;
 }
 
@@ -86,8 +86,8 @@ export function decodeFooter(bytes: Buffer, fileBytes: number, path: string): Fo
 export function readStarts(bytes: Buffer, from: number, to: number, starts: number[], path: string): void {
   for (let at = from; at < to; at = SCRATCH.to) {
     if (!SCRATCH.read(bytes, at, to)) {
-      const found = `one of up to ${SCRATCH.to - from}`;
-      throw new StoreCorruptError(path, "entries that end with their block", found);
+      const found = `an entry that ends at byte ${SCRATCH.to - from} of the block`;
+      throw new StoreCorruptError(path, "entries that fit their block", found);
     }
     starts.push(at);
   }

@@ -78,7 +78,7 @@ describe("A saved snapshot (S10)", () => {
       expect((await inspectSnapshot(path)).index).to.equal(20);
       const otherDigest = Buffer.concat([padded.subarray(0, -32), Buffer.alloc(32)]);
       for (const bad of [padded.subarray(0, -1), otherDigest, Buffer.concat([padded, Buffer.alloc(1)])])
-        expect(damageOf(bad, random).found).to.equal("bytes behind the last chunk");
+        expect(damageOf(bad, random).found).to.equal("bytes after the last chunk");
     });
   });
 

@@ -258,7 +258,7 @@ describe("A snapshot stream (S10)", () => {
       await refused(encodeChunk("records", 2, record("La").subarray(0, -1)), /expected a record inside/);
       await refused(
         encodeChunk("records", 2, Buffer.concat([record("Lb"), record("La")])),
-        /expected a key behind 0x4c62, found 0x4c61/,
+        /expected a key after 0x4c62, found 0x4c61/,
       );
     });
 

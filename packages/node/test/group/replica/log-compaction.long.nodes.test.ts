@@ -96,7 +96,7 @@ describe("the log is cut after a checkpoint (W5, S4)", () => {
     rmSync(join(nodes.option(name).dataDir, "groups", "1", "checkpoint"));
     const node = await nodes.launch(name);
     expect(await until("it heals", async () => (await node.status({ hash: false })).healing)).to.match(
-      /checkpoint.*: expected a checkpoint, since the log begins behind index \d+, found none/,
+      /checkpoint.*: expected a checkpoint, since the log begins after index \d+, found none/,
     );
     for (const other of nodes.names.slice(1)) await nodes.launch(other);
     await equal();
