@@ -1,7 +1,4 @@
-/**
- * The history is malformed and cannot be checked. For example, a line does not parse, an operation returned before it
- * was called, or a response lacks a required field.
- */
+/** The history is malformed, for example because a line does not parse or a response lacks a required field. */
 export class HistoryError extends Error {
   override readonly name = "HistoryError";
   readonly code = "BAD_HISTORY";

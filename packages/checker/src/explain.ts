@@ -18,10 +18,7 @@ export interface Violation<O extends Operation = Operation> {
    */
   readonly window: readonly O[];
   readonly isMinimal: boolean;
-  /**
-   * The position from which the window is non-linearizable regardless of the key's earlier state. It is null if the
-   * violation depends on the key's initial state.
-   */
+  /** The position from which the window fails in any state, or null if it fails only in the key's initial state. */
   readonly since: number | null;
   /** The number of other operations that overlap or follow `since`. Their responses are ignored. */
   readonly others: number;

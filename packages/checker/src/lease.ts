@@ -10,10 +10,7 @@ export interface LeaseFinding {
 }
 
 export interface LeaseOptions {
-  /**
-   * How long a lease may outlive its TTL, or null for no limit. Elections, pauses and a new leader that restarts every
-   * TTL can all extend a lease (F5).
-   */
+  /** How long a lease may outlive its TTL through elections, pauses and leader changes (F5). Null means no limit. */
   readonly graceMs: number | null;
   /** The fraction by which the servers' clocks may run faster than the history's clock. The default is 0. */
   readonly driftRatio?: number;

@@ -15,10 +15,7 @@ export interface LockFinding {
 }
 
 export interface LockOptions {
-  /**
-   * True if a lock can expire with its lease. Two clients may then both believe that they hold it, and only the tokens
-   * protect the resource. If false, overlapping holders are also reported as "held twice".
-   */
+  /** True if a lock can expire with its lease. Overlapping holders are then allowed, and only tokens are checked. */
   readonly expires: boolean;
 }
 

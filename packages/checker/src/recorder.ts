@@ -81,10 +81,7 @@ interface Slot {
   answer: Answer;
 }
 
-/**
- * Records a history as it happens, assigning positions in the order of its method calls. Record each call before
- * sending the request, and each response before the same process sends its next request.
- */
+/** Records a history. Record a call before sending its request, and a response before the process's next request. */
 export class HistoryRecorder {
   readonly #slots: Slot[] = [];
   #position = 0;

@@ -143,10 +143,7 @@ export class Search<O extends Operation, State> {
     return this.#result("linearizable");
   }
 
-  /**
-   * Places all read-only operations that fit and records the configuration. Returns a cursor at the first candidate for
-   * the next operation, or null if the configuration was already visited or nothing is left.
-   */
+  /** Places read-only operations, then returns the first candidate, or null if the configuration is not new. */
   #arrive(): Cursor | null {
     while (this.#placeReadOnly());
     const first = this.#list.first();

@@ -42,10 +42,7 @@ export interface Cycle {
 /** The number of edges to visit per component while looking for a short cycle. It affects only the report. */
 const WALKED_MAX = 5_000_000;
 
-/**
- * Returns a short cycle from each strongly connected component, named after its most severe class. Components that
- * contain a transaction in `explained` are skipped, because an anomaly has already been reported for them.
- */
+/** Returns a short cycle from each strongly connected component that has no transaction in `explained`. */
 export function findCycles(graph: DependencyGraph, explained: ReadonlySet<number>): Cycle[] {
   const cycles: Cycle[] = [];
   const reported = new Set(explained);

@@ -20,10 +20,7 @@ export interface Change {
   readonly sub: number;
   readonly kind: "put" | "delete";
   readonly key: Uint8Array;
-  /**
-   * The value, which is empty for a delete. It may be a view of a larger buffer: do not modify it, and copy it to keep
-   * it.
-   */
+  /** The value, or empty for a delete. It may be a view of a shared buffer, so copy it to modify or keep it. */
   readonly value: Uint8Array;
   /** This field, `version` and `lease` are 0 for a delete. */
   readonly createRevision: number;
