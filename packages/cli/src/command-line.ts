@@ -71,13 +71,10 @@ async function buildParser(
   }
   return (
     parser
-      .completion(
-        "completion",
-        "print the completion script of bash or zsh: put it into your .bashrc or .zshrc",
-      )
+      .completion("completion", "print a completion script for bash or zsh")
       .demandCommand(
         1,
-        `say which command: ${Object.keys(COMMANDS).join(", ")} or completion; \`raftkv --help\` tells more`,
+        `missing command: use ${Object.keys(COMMANDS).join(", ")} or completion; see \`raftkv --help\``,
       )
       .strict()
       .help()
@@ -102,7 +99,7 @@ function checkFlags(args: readonly string[]): void {
     const secret = /^--(?:new-)?(?:user-)?password(?==|$)/.exec(arg)?.[0];
     if (secret !== undefined)
       throw usageError(
-        `there is no ${secret}, since other processes can read arguments: give --password-file or --new-password-file, or be asked`,
+        `there is no ${secret}, since other processes can read arguments: use --password-file, --new-password-file or the prompt`,
       );
     const match = /^--([a-z-]+)=(.*)$/s.exec(arg);
     if (match === null || !FLAGS.has(match[1] ?? "") || match[2] === "true" || match[2] === "false") continue;
@@ -132,16 +129,14 @@ function missingNames(message: string, usage: string): string {
 /** Returns a hint for mistakes that users of other tools are likely to make, or null. */
 function instead(command: string, unknown: string): string | null {
   const [first = ""] = unknown.split(", ");
-  if (command === "raftkv" && KEY_COMMANDS.has(first)) return `; say \`raftkv kv ${first}\``;
+  if (command === "raftkv" && KEY_COMMANDS.has(first)) return `; use \`raftkv kv ${first}\``;
   if (
     command === "raftkv kv get" &&
     (!first.startsWith("-") || RANGE_OPTIONS.has(first.replace(/=.*$/s, "")))
   )
-    return "; `raftkv kv range` takes it";
+    return "; use `raftkv kv range` for that";
   const isWord = unknown.split(", ").some((argument) => !argument.startsWith("-"));
-  return command === "raftkv lock" && isWord
-    ? "; COMMAND goes behind --: raftkv lock NAME -- COMMAND…"
-    : null;
+  return command === "raftkv lock" && isWord ? "; COMMAND goes after --: raftkv lock NAME -- COMMAND…" : null;
 }
 
 /** Returns the subcommands that a help text lists. */
@@ -155,7 +150,7 @@ function explain(message: string, help: string, args: readonly string[]): string
   // The help text of `completion` is the script itself and has no usage line.
   const usage = first.startsWith("raftkv") ? first : "raftkv completion";
   const command = usage.replace(/ [<[].*$/, "");
-  const more = `; \`${command} --help\` shows what there is`;
+  const more = `; see \`${command} --help\``;
   const unknown = /^Unknown (?:argument|command)s?: (.*)$/s.exec(message)?.[1];
   if (unknown !== undefined) {
     const typed = typedAs(unknown, args);
@@ -164,10 +159,10 @@ function explain(message: string, help: string, args: readonly string[]): string
     // After an unknown command the other arguments are meaningless, so only the command is reported.
     if (word !== undefined && known.length > 0) {
       const allowed = known.join(", ").replace(/, ([^,]*)$/, " or $1");
-      return `unknown command: ${word}${instead(command, word) ?? `; say ${allowed}`}`;
+      return `unknown command: ${word}${instead(command, word) ?? `; use ${allowed}`}`;
     }
     if (word !== undefined && /^raftkv (?:user (?:add|passwd)|auth reset-root)$/.test(command))
-      return "there is an argument too many: a password is asked for, or read from --new-password-file";
+      return "too many arguments: enter the password at the prompt, or use --new-password-file";
     return `unknown argument: ${typed}${instead(command, typed) ?? more}`;
   }
   const valueless = /^Not enough arguments following: (.*)$/s.exec(message)?.[1];
@@ -183,7 +178,7 @@ function explain(message: string, help: string, args: readonly string[]): string
   if (!message.startsWith("Not enough non-option arguments")) return message;
   const dashed = args.find((arg) => /^-[^-]/.test(arg));
   const hint =
-    dashed === undefined ? "" : ` (a key or value that begins with a dash, as ${dashed}, goes behind --)`;
+    dashed === undefined ? "" : ` (a key or value that starts with a dash, such as ${dashed}, goes after --)`;
   return `${missingNames(message, usage)} missing: ${usage}${hint}`;
 }
 

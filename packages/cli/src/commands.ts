@@ -27,39 +27,39 @@ function single(usage: string, describe: string, load: Command["load"]): Command
 
 /** The top-level commands. Each module is loaded only when its command is used. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
-  cluster: group("cluster", "start, stop and break a cluster on this machine", async () => {
+  cluster: group("cluster", "start, stop and test a local cluster", async () => {
     const { clusterCommands } = await import("./commands/cluster.js");
     return clusterCommands;
   }),
-  node: group("node", "run one node in this process", async () => {
+  node: group("node", "run one node", async () => {
     const { nodeCommands } = await import("./commands/node.js");
     return nodeCommands;
   }),
-  kv: group("kv", "put, get, delete, count up, list and watch keys; transactions", async () => {
+  kv: group("kv", "read, write and watch keys, and run transactions", async () => {
     const { kvCommands } = await import("./commands/kv.js");
     return kvCommands;
   }),
-  stream: group("stream", "append to streams of records, read and follow them", async () => {
+  stream: group("stream", "append, read and follow streams of records", async () => {
     const { streamCommands } = await import("./commands/stream.js");
     return streamCommands;
   }),
-  lease: group("lease", "leases, with which keys end", async () => {
+  lease: group("lease", "manage leases, whose keys are deleted when they expire", async () => {
     const { leaseCommands } = await import("./commands/lease.js");
     return leaseCommands;
   }),
-  lock: single("lock <name>", "run the command behind -- while a lock is held", async () => {
+  lock: single("lock <name>", "run a command while holding a lock", async () => {
     const { lockCommand } = await import("./commands/lock.js");
     return lockCommand;
   }),
-  elect: single("elect <name> [value]", "lead, one at a time; or look who does", async () => {
+  elect: single("elect <name> [value]", "campaign in a leader election, or observe it", async () => {
     const { electCommand } = await import("./commands/elect.js");
     return electCommand;
   }),
-  member: group("member", "the members: list, add, promote, update, remove", async () => {
+  member: group("member", "list, add, promote, update and remove members", async () => {
     const { memberCommands } = await import("./commands/member.js");
     return memberCommands;
   }),
-  leader: group("leader", "hand leadership over", async () => {
+  leader: group("leader", "transfer Raft leadership", async () => {
     const { leaderCommands } = await import("./commands/leader.js");
     return leaderCommands;
   }),
@@ -67,59 +67,47 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     const { authCommands } = await import("./commands/auth/auth.js");
     return authCommands;
   }),
-  user: group("user", "users, their passwords and their roles", async () => {
+  user: group("user", "manage users, their passwords and their roles", async () => {
     const { userCommands } = await import("./commands/auth/user.js");
     return userCommands;
   }),
-  role: group("role", "roles, and which keys they may read and write", async () => {
+  role: group("role", "manage roles and their permissions", async () => {
     const { roleCommands } = await import("./commands/auth/role.js");
     return roleCommands;
   }),
-  routes: group("routes", "which group holds which keys", async () => {
+  routes: group("routes", "show which Raft group holds each key range", async () => {
     const { routesCommands } = await import("./commands/routes.js");
     return routesCommands;
   }),
-  export: single(
-    "export [key] [end]",
-    "write keys and values as JSON lines, all at one revision",
-    async () => {
-      const { exportCommand } = await import("./commands/export.js");
-      return exportCommand;
-    },
-  ),
-  import: single("import [file]", "put what an export has", async () => {
+  export: single("export [key] [end]", "export keys and streams as JSON lines, at one revision", async () => {
+    const { exportCommand } = await import("./commands/export.js");
+    return exportCommand;
+  }),
+  import: single("import [file]", "import an export, or copy an etcd cluster", async () => {
     const { importCommand } = await import("./commands/import.js");
     return importCommand;
   }),
-  status: single("status", "every node: role, term, commit, applied, revision, hash", async () => {
+  status: single("status", "show each node's role, term, log position and hash", async () => {
     const { statusCommand } = await import("./commands/status.js");
     return statusCommand;
   }),
-  health: single("health", "whether every node lives, and serves", async () => {
+  health: single("health", "check that every node is healthy and ready", async () => {
     const { healthCommand } = await import("./commands/health.js");
     return healthCommand;
   }),
-  top: single(
-    "top",
-    "a live view of the cluster: throughput, latency, role and lag of each node",
-    async () => {
-      const { topCommand } = await import("./commands/top.js");
-      return topCommand;
-    },
-  ),
-  admin: group("admin", "checkpoint, compact, hash, leases; a new cluster of a survivor", async () => {
+  top: single("top", "show live throughput, latency and lag for each node", async () => {
+    const { topCommand } = await import("./commands/top.js");
+    return topCommand;
+  }),
+  admin: group("admin", "run maintenance and disaster recovery tasks", async () => {
     const { adminCommands } = await import("./commands/admin.js");
     return adminCommands;
   }),
-  snapshot: group(
-    "snapshot",
-    "save a cluster into a file, look at that, make a new cluster of it",
-    async () => {
-      const { snapshotCommands } = await import("./commands/snapshot.js");
-      return snapshotCommands;
-    },
-  ),
-  wal: group("wal", "look into a node's log on this machine", async () => {
+  snapshot: group("snapshot", "save, inspect and restore backups", async () => {
+    const { snapshotCommands } = await import("./commands/snapshot.js");
+    return snapshotCommands;
+  }),
+  wal: group("wal", "inspect a node's write-ahead log", async () => {
     const { walCommands } = await import("./commands/wal.js");
     return walCommands;
   }),

@@ -43,7 +43,7 @@ async function command(...args: readonly string[]): Promise<void> {
   process.stdout.write(`\n$ raftkv ${args.join(" ")}\n`);
   const code = await runCommandLine(args, context);
   if (code !== EXIT.done)
-    throw new CliError("DEMO_FAILED", EXIT.refused, `that ended with exit code ${code}`);
+    throw new CliError("DEMO_FAILED", EXIT.refused, `the command exited with code ${code}`);
   if (stopping.signal.aborted) throw new CliError("DEMO_STOPPED", EXIT.unavailable, "interrupted");
 }
 
@@ -69,7 +69,7 @@ async function findLeader(): Promise<string> {
     },
     { limitMs: CONVERGE_LIMIT_MS },
   );
-  return leader ?? fail("no node leads");
+  return leader ?? fail("there is no leader");
 }
 
 /** Checks that all nodes are reachable and have the same applied index and hash. */
@@ -90,7 +90,7 @@ async function putAndKill(): Promise<string> {
     );
 
     const leader = await findLeader();
-    tell(`${leader} leads. It gets no chance to say goodbye:`);
+    tell(`${leader} is the leader. Kill it without warning:`);
     await command("cluster", "kill", leader, "--signal", "SIGKILL");
 
     const killedAt = performance.now();

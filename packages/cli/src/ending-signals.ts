@@ -36,7 +36,7 @@ export async function untilToldToEnd<T>(body: (signal: AbortSignal) => Promise<T
   const told: { signal: NodeJS.Signals | null } = { signal: null };
   const onSignal = (signal: NodeJS.Signals): void => {
     told.signal ??= signal;
-    ending.abort(new Error(`the process was told to end with ${signal}`));
+    ending.abort(new Error(`the process received ${signal}`));
   };
   for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
   try {

@@ -78,12 +78,11 @@ export const LINE_FIELDS: Readonly<Record<ExportLine["kind"], readonly string[]>
 export function parseExportLine(fields: Fields, number: number, isFirst: boolean): ExportLine {
   const { end, format, keys, lease, revision, version } = fields;
   if (isFirst) {
-    if (format !== FORMAT)
-      throw badLine(number, `is not the head of one: {"format":"${FORMAT}",…} is wanted`);
+    if (format !== FORMAT) throw badLine(number, `is not a header: expected {"format":"${FORMAT}",…}`);
     if (!VERSIONS.includes(version as number))
       throw badLine(
         number,
-        `is of version ${JSON.stringify(version)}, this raftkv reads ${VERSIONS.join(" and ")}`,
+        `has version ${JSON.stringify(version)}, this raftkv reads ${VERSIONS.join(" and ")}`,
       );
     if (typeof keys !== "number" || typeof revision !== "number")
       throw badLine(number, "must have numbers, without quotes, in `revision` and `keys`");
@@ -100,9 +99,9 @@ export function parseExportLine(fields: Fields, number: number, isFirst: boolean
     };
   }
   if (fields["key"] === undefined && fields["keyBase64"] === undefined) {
-    if (format === FORMAT) throw badLine(number, "is the head of another export: import one at a time");
+    if (format === FORMAT) throw badLine(number, "is the header of another export: import one at a time");
     if (end !== undefined)
-      throw badLine(number, `is not the end of one: ${endLine(7).trim()} is wanted, with the number of keys`);
+      throw badLine(number, `is not an end line: expected ${endLine(7).trim()}, with the number of keys`);
     const ofStream = parseStreamLine(fields, number);
     if (ofStream !== null) return ofStream;
   }

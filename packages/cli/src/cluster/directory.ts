@@ -90,7 +90,7 @@ export function readCluster(directory: string): ClusterState | null {
   const { format, nodes, stopRequested } = content;
   if (format !== FORMAT)
     throw damaged(path, `its format is ${JSON.stringify(format)}, this raftkv reads ${FORMAT}`);
-  if (!Array.isArray(nodes) || nodes.length === 0) throw damaged(path, "it names no nodes");
+  if (!Array.isArray(nodes) || nodes.length === 0) throw damaged(path, "it lists no nodes");
   return { nodes: nodes.map((node) => nodeIn(path, node)), stopRequested: stopRequested === true };
 }
 
@@ -107,14 +107,14 @@ export function readIfSound(directory: string): ClusterState | null {
 export function requireCluster(directory: string): ClusterState {
   const state = readCluster(directory);
   if (state !== null) return state;
-  throw usageError(`there is no cluster in ${directory}; \`raftkv cluster start\` makes one`, "NO_CLUSTER");
+  throw usageError(`there is no cluster in ${directory}; \`raftkv cluster start\` creates one`, "NO_CLUSTER");
 }
 
 export function requireNode(state: ClusterState, name: string): ClusterNode {
   const node = state.nodes.find((candidate) => candidate.name === name);
   if (node !== undefined) return node;
   const names = state.nodes.map((candidate) => candidate.name).join(", ");
-  throw usageError(`there is no node "${name}" in this cluster; there are ${names}`, "NO_SUCH_NODE");
+  throw usageError(`there is no node "${name}" in this cluster; its nodes are ${names}`, "NO_SUCH_NODE");
 }
 
 /** Replaces the cluster file atomically, because another command may read it at any time. */

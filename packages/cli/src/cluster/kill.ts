@@ -34,7 +34,7 @@ export async function killNode(directory: string, name: string, signal: NodeJS.S
       throw new CliError(
         "STILL_RUNNING",
         EXIT.unavailable,
-        `${name} (pid ${node.pid}) got ${signal}, but still runs after ${GONE_LIMIT_MS} ms`,
+        `${name} (pid ${node.pid}) got ${signal}, but is still running after ${GONE_LIMIT_MS} ms`,
       );
     }
   }

@@ -25,7 +25,7 @@ export function makeDirectory(path: string): readonly string[] {
   const missing: string[] = [];
   for (let at = path; !isThere(at) && dirname(at) !== at; at = dirname(at)) missing.unshift(at);
   if (missing.length === 0 && !isDirectory(path)) {
-    throw usageError(`${path} is a file and no directory: name another --dir`, "NOT_EMPTY");
+    throw usageError(`${path} is a file, not a directory: choose another --dir`, "NOT_EMPTY");
   }
   const made: string[] = [];
   for (const directory of missing) {
@@ -37,7 +37,7 @@ export function makeDirectory(path: string): readonly string[] {
       // Another command created the directory first.
       if (code === "EEXIST" && isDirectory(directory)) continue;
       removeEmpty(made);
-      throw usageError(`${path} cannot be made: mkdir ${directory} fails with ${code}`, "BAD_DIRECTORY");
+      throw usageError(`${path} cannot be created: mkdir ${directory} fails with ${code}`, "BAD_DIRECTORY");
     }
   }
   return made;

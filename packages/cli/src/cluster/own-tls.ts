@@ -16,7 +16,7 @@ export function tlsOfNodes({ clientCertificates }: NodeOptions, env: Environment
   const tls = findTls(NOTHING_TYPED, { env, cwd: process.cwd() });
   if (clientCertificates.ca !== null && tls?.cert === undefined)
     throw usageError(
-      "the nodes take clients with a certificate only, and this command is one: RAFTKV_CERT and RAFTKV_KEY name its own",
+      "the nodes require a client certificate: set RAFTKV_CERT and RAFTKV_KEY for this command",
     );
   // The command recognizes its own nodes by the pid in their status, so it need not verify their certificates.
   return { ...tls, rejectUnauthorized: false };

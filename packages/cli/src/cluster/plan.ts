@@ -28,7 +28,7 @@ function requirePort(option: string, first: number, count: number): void {
   const last = PORT_MAX - count + 1;
   if (Number.isInteger(first) && first >= 0 && first <= last) return;
   const why = count === 1 ? "" : `, since ${count} nodes take ${count} consecutive ports up to ${PORT_MAX}`;
-  throw usageError(`${option} is ${first}, but must be from 1 to ${last}, or 0 for any free ones${why}`);
+  throw usageError(`${option} is ${first}, but must be from 1 to ${last}, or 0 for any free ports${why}`);
 }
 
 /** @throws {CliError} USAGE if a number is out of range. */
@@ -80,8 +80,8 @@ export function checkResumed(directory: string, state: ClusterState, wish: Clust
   for (const [option, wished, has] of recorded) {
     if (wished === null || wished === has) continue;
     throw usageError(
-      `${option} is ${wished}, but the cluster in ${directory} was made with ${has}: ` +
-        `leave ${option} out to resume it, or make another one with --dir`,
+      `${option} is ${wished}, but the cluster in ${directory} was created with ${has}: ` +
+        `omit ${option} to resume it, or create another cluster with --dir`,
     );
   }
 }

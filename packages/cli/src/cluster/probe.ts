@@ -37,7 +37,7 @@ export async function httpRequest(
 ): Promise<Probe<HttpAnswer>> {
   const { login = null, method = "GET", timeoutMs, tls } = question;
   const parts = splitAddress(address);
-  if (parts === null) return { ok: false, reason: `${address} is no HOST:PORT` };
+  if (parts === null) return { ok: false, reason: `${address} is not HOST:PORT` };
   const startRequest = await requestOver(tls);
   return new Promise((resolve) => {
     const fail = async (error: NodeJS.ErrnoException): Promise<Probe<HttpAnswer>> => ({
@@ -90,7 +90,9 @@ export function denialOf({ statusCode }: IncomingMessage, body: string): Denial 
 function whyNoRoom({ statusCode, statusMessage }: IncomingMessage, body: string): string | null {
   if (statusCode !== 503) return null;
   if (statusMessage === "Too Many Connections") return "it has too many connections (HTTP 503)";
-  return body.startsWith("too many HTTP requests") ? "too many HTTP requests are under way (HTTP 503)" : null;
+  return body.startsWith("too many HTTP requests")
+    ? "too many HTTP requests are in progress (HTTP 503)"
+    : null;
 }
 
 function looksLikeStatus(value: unknown): value is NodeStatus {
@@ -125,7 +127,7 @@ export async function probeStatus(
   const answer = await httpRequest(address, `/v1/status${query}`, { timeoutMs, tls, login });
   if (!answer.ok) return answer;
   const { status, body } = answer.value;
-  if (status === 421) return { ok: false, reason: "it is a node's address for other nodes" };
+  if (status === 421) return { ok: false, reason: "it is a node's peer address, not its client address" };
   if (status !== 200) {
     const said = status === 503 ? probeReason(body) : null;
     return { ok: false, reason: said ?? `it answered HTTP ${status}` };
@@ -136,7 +138,7 @@ export async function probeStatus(
   } catch {
     // A body that is not JSON is reported below.
   }
-  return { ok: false, reason: `what listens on ${address} is no raftkv node` };
+  return { ok: false, reason: `the server at ${address} is not a raftkv node` };
 }
 
 /** Fetches a node's metrics in the Prometheus text format. */
@@ -215,7 +217,7 @@ export async function postCheckpoint(
   } catch {
     // A body that is not JSON is reported below.
   }
-  return { ok: false, reason: `what listens on ${address} is no raftkv node` };
+  return { ok: false, reason: `the server at ${address} is not a raftkv node` };
 }
 
 /** Extracts the reason from a node's JSON error response. */

@@ -94,7 +94,7 @@ export function spawnNode(
 /** Describes how a process exited, as in `exit code 75: the data directory is in use (node)`. */
 export function describeEnding({ code, signal }: Ending): string {
   if (signal === "SIGBUS")
-    return "killed by SIGBUS, as when a table of its store cannot be read: check the disk; the next start names the table, and heals the store if other members run";
+    return "killed by SIGBUS, probably because a store file is unreadable: check the disk; the next start reports the file, and repairs the store if other members are running";
   if (signal !== null) return `killed by ${signal}`;
   if (code === null) return "could not be started";
   // Codes 1 and 3 to 5 have a meaning only for client commands. From a node, 1 means that Node.js crashed.
@@ -118,8 +118,8 @@ export function describeEnd(directory: string, node: ClusterNode, started: Start
   // The node has lost its votes and its log, so it must not rejoin under its old identity (R25).
   if (ending !== null && isWiped(directory, node)) {
     return (
-      `${node.name}'s data directory is empty: what it promised is gone; it can come back as a new member only: ` +
-      `\`raftkv member remove ${node.name}\`, then \`raftkv member add ${node.name} --peer ${node.peer}\`, which says how to start it`
+      `${node.name}'s data directory is empty: its votes and log are lost, so it can only rejoin as a new member: ` +
+      `\`raftkv member remove ${node.name}\`, then \`raftkv member add ${node.name} --peer ${node.peer}\`, which prints the command to start it`
     );
   }
   const how = ending === null ? "it is still starting" : describeEnding(ending);

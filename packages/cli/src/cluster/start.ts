@@ -36,8 +36,8 @@ const PROBE_EVERY_MS = 50;
 const ENDING_LIMIT_MS = 5_000;
 
 /** The hints that end a PORT_IN_USE error, for a new and for an existing cluster. */
-const CHOOSE_PORTS = "--client-port and --peer-port choose others, 0 any that are free";
-const FREE_PORTS = "the cluster is known by these ports: end what holds them";
+const CHOOSE_PORTS = "choose other ports with --client-port and --peer-port; 0 picks free ones";
+const FREE_PORTS = "this cluster must use these ports: stop the processes that hold them";
 
 /** A cluster whose processes have been spawned but may not be serving yet. */
 export interface StartedCluster {
@@ -63,7 +63,7 @@ function refuseRunning(directory: string, state: ClusterState): void {
   const down = state.nodes.filter((node) => !running.includes(node)).map((node) => node.name);
   const hint =
     down.length === 0 ? "" : `; \`raftkv cluster start-node ${down[0]}\` starts a node that is down`;
-  throw usageError(`the cluster in ${directory} is running already: ${names}${hint}`, "ALREADY_RUNNING");
+  throw usageError(`the cluster in ${directory} is already running: ${names}${hint}`, "ALREADY_RUNNING");
 }
 
 function refuseForeign(directory: string): void {
@@ -73,7 +73,7 @@ function refuseForeign(directory: string): void {
     : [];
   if (content.length === 0) return;
   throw usageError(
-    `${directory} holds no cluster, but it is not empty (${content[0]} …): name another --dir`,
+    `${directory} holds no cluster, but it is not empty (${content[0]} …): choose another --dir`,
     "NOT_EMPTY",
   );
 }
@@ -224,12 +224,12 @@ export async function waitUntilServing(
   );
   if (serving || signal.aborted) return lateLine(recoveries);
   if (dead().length === 0) {
-    const message = `no leader serves, and no node came further within ${formatDuration(limitMs)}`;
+    const message = `no leader is serving, and no node made progress within ${formatDuration(limitMs)}`;
     const logs = nodeLogPath(directory, "n*");
     throw new CliError("START_FAILED", EXIT.unavailable, `${message}; their logs are ${logs}`);
   }
   const ends = endedNodes({ directory, state, started }).map(({ node, how }) => `${node.name}: ${how}`);
-  throw new CliError("START_FAILED", exitCodeOf(dead()), `no leader serves: ${ends.join(" | ")}`);
+  throw new CliError("START_FAILED", exitCodeOf(dead()), `no leader is serving: ${ends.join(" | ")}`);
 }
 
 /** Returns the nodes of a newly started cluster that have already exited. */
@@ -263,7 +263,7 @@ export async function startNode(
     const state: ClusterState = { ...requireCluster(directory), stopRequested: false };
     const found = requireNode(state, name);
     if (isRunning(directory, found)) {
-      throw usageError(`${name} is running already (pid ${found.pid})`, "ALREADY_RUNNING");
+      throw usageError(`${name} is already running (pid ${found.pid})`, "ALREADY_RUNNING");
     }
     await waitUntilGone(directory, [found], ENDING_LIMIT_MS);
     const options = await readNodeOptions(directory, state, found, env);
@@ -285,7 +285,7 @@ export async function startNode(
   );
   if (!recovery.listens) {
     const how = describeEnd(directory, node, process);
-    throw new CliError("START_FAILED", exitCodeOf([process]), `${name} does not listen: ${how}`);
+    throw new CliError("START_FAILED", exitCodeOf([process]), `${name} did not start: ${how}`);
   }
   const state = await updateCluster(directory, (current) => withNode(current, name, { created: true }));
   return requireNode(state, name);

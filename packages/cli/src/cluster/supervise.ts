@@ -47,7 +47,7 @@ export async function watchNodes(
       // The command line of a child disappears before its exit event arrives, so wait for the exit status.
       if (now === null && started.some((own) => own.pid === before && own.ended() === null)) continue;
       pids.set(node.name, now);
-      if (now !== null) tell(`${node.name} runs again, pid ${now}`);
+      if (now !== null) tell(`${node.name} is running again, pid ${now}`);
       else if (!state.stopRequested) tell(goneMessage(directory, node.name, before, started));
     }
     if (state.stopRequested && [...pids.values()].every((pid) => pid === null))

@@ -55,7 +55,7 @@ function demandAll(
   throw new CliError(
     "UNAVAILABLE",
     EXIT.unavailable,
-    `not done by ${names}${hint === null ? "" : `; ${hint}`}`,
+    `failed on ${names}${hint === null ? "" : `; ${hint}`}`,
   );
 }
 
@@ -113,7 +113,8 @@ interface HashRow {
 }
 
 function hashRow({ endpoint, name, reason, status }: NodeRow): HashRow {
-  const noData = "it gave no hash: it has not formed, takes in a snapshot, or has no such revision";
+  const noData =
+    "it returned no hash: it has not joined a cluster, is receiving a snapshot, or does not have that revision";
   return {
     name,
     endpoint,
@@ -149,7 +150,9 @@ async function hash(
   if (different !== null) throw new CliError("HASHES_DIFFER", EXIT.negative, different);
   demandAll(context, argv, rows);
   if (indexes.size > 1)
-    context.err.write("not all at one index, so not comparable: ask again when fewer writes come in\n");
+    context.err.write(
+      "the nodes are at different indexes, so their hashes cannot be compared: retry when there are fewer writes\n",
+    );
   return EXIT.done;
 }
 
@@ -168,14 +171,14 @@ async function compact(
 
 export function adminCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
   return resumeExpiryCommand(leasesCommand(parser, context, chosen), context, chosen)
-    .usage("$0 admin <command>\n\nWhat an operator does to a running cluster.")
+    .usage("$0 admin <command>\n\nMaintenance and disaster recovery.")
     .command(
       "checkpoint",
-      "have every node make its store durable up to now, and shorten its log",
+      "sync every node's store to disk and truncate its log",
       (command) =>
         clusterOptions(command, "how long to wait for each node").example(
           "$0 admin checkpoint",
-          "before a planned stop of the machine, or to free what the log takes",
+          "before a planned shutdown, or to free log space",
         ),
       (argv) => {
         chosen.action = () => checkpoint(context, argv);
@@ -183,55 +186,49 @@ export function adminCommands(parser: Argv, context: Context, chosen: Chosen): A
     )
     .command(
       "compact <revision>",
-      "let the cluster forget what was before a revision",
+      "discard the history before a revision",
       (command) =>
         clusterOptions(command)
           .positional("revision", {
             type: "string",
             demandOption: true,
-            describe: "the oldest that shall still be read",
+            describe: "the oldest revision to keep",
           })
-          .example("$0 admin compact 1000", "reads and watches of revisions below 1000 fail from then on"),
+          .example("$0 admin compact 1000", "reads and watches of revisions below 1000 will fail"),
       (argv) => {
         chosen.action = () => compact(context, argv);
       },
     )
     .command(
       "hash",
-      "every node's hash of all that it holds; exit code 1 when two differ at one index",
+      "compare the nodes' data hashes; exits with 1 if they differ",
       (command) =>
         clusterOptions(command)
           .option("timeout", timeoutOption("10m", "how long to wait for each node"))
-          .option(
-            "revision",
-            textOption("of the keys as they stood at that revision", "all that is there now"),
-          )
-          .epilogue("Each node reads its whole store for it.")
-          .example("$0 admin hash", "one row a node; equal hashes at one index mean equal state")
-          .example(
-            "$0 admin hash --revision 1000",
-            "while writes go on: equal at one revision means equal keys",
-          )
-          .example("$0 admin hash --json", "one array with an object a node"),
+          .option("revision", textOption("hash the keys at this revision", "the current state"))
+          .epilogue("Each node reads its whole store to compute the hash.")
+          .example("$0 admin hash", "equal hashes at the same index mean equal state")
+          .example("$0 admin hash --revision 1000", "compare the keys at one revision, while writes continue")
+          .example("$0 admin hash --json", "an array with one object per node"),
       (argv) => {
         chosen.action = () => hash(context, argv);
       },
     )
     .command(
       "force-new-cluster",
-      "make a cluster of one out of a survivor, when the majority is lost for good",
+      "turn a surviving node into a new cluster after the majority is lost",
       (command) =>
         command
           .option("data-dir", {
-            ...textOption("the survivor's data directory; its node must not run"),
+            ...textOption("the surviving node's data directory; the node must be stopped"),
             demandOption: true,
           } as const)
-          .option("yes", flagOption("do it: without, it only tells what would be kept and lost"))
+          .option("yes", flagOption("make the change; without this, only show what would be kept and lost"))
           .option("json", jsonOption)
-          .example("$0 admin force-new-cluster --data-dir /var/lib/raftkv", "what there is")
+          .example("$0 admin force-new-cluster --data-dir /var/lib/raftkv", "preview the change")
           .example(
             "$0 admin force-new-cluster --data-dir /var/lib/raftkv --yes",
-            "then start the node as before",
+            "then start the node as usual",
           ),
       (argv) => {
         chosen.action = async () => {
@@ -241,5 +238,8 @@ export function adminCommands(parser: Argv, context: Context, chosen: Chosen): A
         };
       },
     )
-    .demandCommand(1, "admin: say checkpoint, compact, hash, leases, resume-expiry or force-new-cluster");
+    .demandCommand(
+      1,
+      "admin needs a command: checkpoint, compact, hash, leases, resume-expiry or force-new-cluster",
+    );
 }

@@ -72,11 +72,11 @@ async function stop(context: Context, directory: string, limitMs: number, json: 
   throw new CliError("STILL_RUNNING", EXIT.unavailable, `${result.left.join(", ")} could not be stopped`);
 }
 
-const NODE = { type: "string", demandOption: true, describe: "the node's name, as in n1" } as const;
+const NODE = { type: "string", demandOption: true, describe: "the node's name, such as n1" } as const;
 
 export function clusterCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser
-    .usage("$0 cluster <command>\n\nKeeps a cluster of real node processes on this machine.")
+    .usage("$0 cluster <command>\n\nManages a cluster of node processes on this machine.")
     .command(
       "start",
       "start a new cluster, or resume the one in --dir",
@@ -85,34 +85,37 @@ export function clusterCommands(parser: Argv, context: Context, chosen: Chosen):
           .option("nodes", {
             type: "string",
             requiresArg: true,
-            describe: "how many",
+            describe: "the number of nodes",
             defaultDescription: "3",
           })
           .option("dir", newDirectoryOption)
           .option("client-port", {
             type: "string",
             requiresArg: true,
-            describe: "of n1, the others follow; 0 finds free ones",
+            describe: "the port of n1; the other nodes count up from it, and 0 picks free ports",
             defaultDescription: "7401",
           })
           .option("peer-port", {
             type: "string",
             requiresArg: true,
-            describe: "of n1, the others follow; 0 finds free ones",
+            describe: "the port of n1; the other nodes count up from it, and 0 picks free ports",
             defaultDescription: "7501",
           })
           .option("detach", {
             type: "boolean",
             default: false,
-            describe: "leave the nodes running and return",
+            describe: "run the nodes in the background",
           })
-          .option("timeout", timeoutOption("30s", "how long a start may stand still, and nodes take to stop"))
+          .option(
+            "timeout",
+            timeoutOption("30s", "how long to wait for startup progress, or for nodes to stop"),
+          )
           .option("json", jsonOption)
           .example("$0 cluster start", "three nodes in .raftkv; Ctrl-C stops them")
           .example("$0 cluster start --detach", "the same, in the background")
           .example(
             "$0 cluster start --nodes 5 --dir /tmp/five --client-port 7601 --peer-port 7701",
-            "another cluster",
+            "a second cluster",
           ),
       (argv) => {
         chosen.action = () =>
@@ -131,25 +134,28 @@ export function clusterCommands(parser: Argv, context: Context, chosen: Chosen):
     )
     .command(
       "status",
-      "which nodes run, with their pids and addresses",
+      "show which nodes are running, with their pids and addresses",
       (command) =>
         command
           .option("dir", directoryOption)
           .option("json", jsonOption)
-          .example("$0 cluster status --json", "an array with name, pid, client, peer, running of each"),
+          .example(
+            "$0 cluster status --json",
+            "an array with each node's name, pid, client, peer and running",
+          ),
       (argv) => {
         chosen.action = () => status(context, existing(context, argv.dir), argv.json);
       },
     )
     .command(
       "stop",
-      "stop every node; returns when all processes are gone",
+      "stop all nodes and wait for them to exit",
       (command) =>
         command
           .option("dir", directoryOption)
-          .option("timeout", timeoutOption("30s", "how long a node may take before it is killed"))
+          .option("timeout", timeoutOption("30s", "how long to wait before killing a node"))
           .option("json", jsonOption)
-          .example("$0 cluster stop", "the data stays; `cluster start` resumes it"),
+          .example("$0 cluster stop", "keeps the data; `cluster start` resumes the cluster"),
       (argv) => {
         chosen.action = () =>
           stop(context, existing(context, argv.dir), parseDuration("--timeout", argv.timeout), argv.json);
@@ -161,11 +167,16 @@ export function clusterCommands(parser: Argv, context: Context, chosen: Chosen):
       (command) =>
         command
           .positional("node", NODE)
-          .option("signal", { type: "string", requiresArg: true, default: "SIGKILL", describe: "which" })
+          .option("signal", {
+            type: "string",
+            requiresArg: true,
+            default: "SIGKILL",
+            describe: "the signal to send",
+          })
           .option("dir", directoryOption)
           .option("json", jsonOption)
-          .example("$0 cluster kill n2", "SIGKILL, as a crash would; returns when the process is gone")
-          .example("$0 cluster kill n2 --signal SIGSTOP", "a pause; SIGCONT ends it"),
+          .example("$0 cluster kill n2", "simulate a crash, and wait for the process to exit")
+          .example("$0 cluster kill n2 --signal SIGSTOP", "pause the node; SIGCONT resumes it"),
       (argv) => {
         chosen.action = async () => {
           const name = unescapeText(argv.node);
@@ -179,12 +190,12 @@ export function clusterCommands(parser: Argv, context: Context, chosen: Chosen):
     )
     .command(
       "start-node <node>",
-      "start a node that is down; returns once it listens, quorum or not",
+      "start a stopped node and wait until it listens",
       (command) =>
         command
           .positional("node", NODE)
           .option("dir", directoryOption)
-          .option("timeout", timeoutOption("30s", "how long it may stand still before it listens"))
+          .option("timeout", timeoutOption("30s", "how long to wait for startup progress"))
           .option("json", jsonOption)
           .example("$0 cluster start-node n2", "after `cluster kill n2`"),
       (argv) => {
@@ -201,5 +212,5 @@ export function clusterCommands(parser: Argv, context: Context, chosen: Chosen):
         };
       },
     )
-    .demandCommand(1, "cluster: say start, status, stop, kill or start-node");
+    .demandCommand(1, "cluster needs a command: start, status, stop, kill or start-node");
 }

@@ -49,7 +49,7 @@ async function run(context: Context, argv: ElectArguments): Promise<ExitCode> {
   const ttlSeconds = parseDuration("--ttl", argv.ttl) / 1000;
   const marginPercent = marginOf(argv.margin);
   if (argv.listen === (argv.value !== undefined))
-    throw usageError("give a VALUE to lead with, or --listen to look who leads");
+    throw usageError("give either a VALUE to campaign with, or --listen to observe the leader");
   const value = textArgument("VALUE", argv.value ?? "");
   if (argv.listen) endWithReader(context);
   await withClient(context, argv, async (client) => {
@@ -77,18 +77,18 @@ export function electCommand(parser: Argv, context: Context, chosen: Chosen, hea
     heading.usage,
     heading.describe,
     (command) =>
-      clusterOptions(command, "how long to try to connect; an election has no end")
-        .positional("name", { type: "string", demandOption: true, describe: "of the election" })
-        .positional("value", { type: "string", describe: "what others are told of this leader" })
-        .option("listen", flagOption("print who leads, now and after each change, until Ctrl-C"))
-        .option("ttl", timeoutOption("10s", "how long a leader stays that has fallen silent"))
+      clusterOptions(command, "how long to try to connect; the election itself has no time limit")
+        .positional("name", { type: "string", demandOption: true, describe: "the name of the election" })
+        .positional("value", { type: "string", describe: "the value to publish while leading" })
+        .option("listen", flagOption("print the current leader and every change, until Ctrl-C"))
+        .option("ttl", timeoutOption("10s", "how long an unresponsive leader keeps the leadership"))
         .option("margin", marginOption("the leadership"))
         .epilogue(
-          "A line is the fencing token and the leader's value, with a tab between; with --json an object. It stands there when this one leads, which it " +
-            "does until Ctrl-C. When the leadership is lost it ends with 5 (LEASE_NOT_FOUND).",
+          "Once elected, the command prints the fencing token and the value, separated by a tab, and leads " +
+            "until Ctrl-C. If it loses the leadership, it exits with 5 (LEASE_NOT_FOUND).",
         )
-        .example("$0 elect scheduler 10.0.0.7:9000", "waits until it leads, and leads until Ctrl-C")
-        .example("$0 elect scheduler --listen", "who leads, and who does next"),
+        .example("$0 elect scheduler 10.0.0.7:9000", "wait to be elected, then lead until Ctrl-C")
+        .example("$0 elect scheduler --listen", "follow the current leader"),
     (argv) => {
       chosen.action = () => run(context, argv);
     },

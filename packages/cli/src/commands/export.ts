@@ -25,7 +25,7 @@ const SHOWN_FROM_KEYS = 10_000;
 async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   const { key } = argv;
   if (key === undefined && (argv.prefix || argv.fromKey))
-    throw usageError("KEY is missing: --prefix and --from-key are about it");
+    throw usageError("KEY is missing: --prefix and --from-key require it");
   const keys = key === undefined ? { prefix: Buffer.alloc(0) } : keyRangeOf({ ...argv, key });
   const asked = argv.revision === undefined ? 0 : wholeNumber("--revision", argv.revision, 1);
   // The progress bar is disabled when the export itself goes to the terminal.
@@ -48,7 +48,7 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   });
   const { leftOut } = done.counts;
   if (leftOut > 0)
-    context.err.write(`warning: left out ${counted(leftOut, "chunk")} whose stream does not exist now\n`);
+    context.err.write(`warning: left out ${counted(leftOut, "chunk")} whose stream has been deleted\n`);
   context.err.write(`exported ${contentsOf(done.counts)} at revision ${done.revision}\n`);
   return EXIT.done;
 }
@@ -58,19 +58,20 @@ export function exportCommand(parser: Argv, context: Context, chosen: Chosen, he
     heading.usage,
     heading.describe,
     (command) =>
-      keyRangeOptions(clusterOptions(command, "how long to try, for each page"))
+      keyRangeOptions(clusterOptions(command, "the time limit for each page"))
         .positional("key", {
           type: "string",
-          describe: "a key, or with END, --prefix or --from-key where a range starts; every key without it",
+          describe: "a key, or the start of a range; omit it for all keys",
         })
-        .positional("end", { type: "string", describe: "the first key that is left out" })
-        .option("revision", textOption("as it stood at that revision", "now"))
+        .positional("end", { type: "string", describe: "the end of the range (exclusive)" })
+        .option("revision", textOption("read at this revision", "the latest"))
         .option("key-encoding", encodingOption("KEY and END"))
         .epilogue(
-          "Streams whose names are in the range come with it. Revisions and versions begin anew where it is imported, and keys with a lease are left out there.",
+          "Streams whose names are in the range are included. An import assigns new revisions and versions, and " +
+            "skips keys that have a lease.",
         )
-        .example("$0 export > all.jsonl", "every key, while writes go on")
-        .example("$0 export user/ --prefix | gzip > users.jsonl.gz", "a part of them"),
+        .example("$0 export > all.jsonl", "export all keys, without blocking writes")
+        .example("$0 export user/ --prefix | gzip > users.jsonl.gz", "export one prefix"),
     (argv) => {
       chosen.action = () => run(context, argv);
     },

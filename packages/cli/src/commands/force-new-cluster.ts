@@ -20,14 +20,14 @@ function forceDescription({
 }: Survivor): string {
   const behind = lastIndex - committedIndex;
   return [
-    `${name}, of a cluster of ${members.join(", ")}`,
-    ...(removed ? [`${name} was removed from that cluster, which went on without it`] : []),
-    `the log on this disk ends with index ${lastIndex}, of term ${lastTerm}`,
-    `up to index ${committedIndex}, revision ${revision}, it is known here that entries were committed`,
-    `kept:  all of it; the ${behind} ${behind === 1 ? "entry" : "entries"} behind that too, of which the last may never have been acknowledged to anybody`,
-    "lost:  whatever the others acknowledged behind that index. Nobody can tell from here whether there is anything: of several survivors",
-    "       take the one with the highest last term, and among several with that term the one with the highest last index",
-    "after: a cluster of one, with an id of its own. No old member can join it, but with an empty directory, as a new one",
+    `${name}, from a cluster of ${members.join(", ")}`,
+    ...(removed ? [`${name} was removed from that cluster, which continued without it`] : []),
+    `the log on this disk ends at index ${lastIndex}, term ${lastTerm}`,
+    `entries are known to be committed up to index ${committedIndex}, revision ${revision}`,
+    `kept:  the whole log, including the ${behind} later ${behind === 1 ? "entry" : "entries"}, which may never have been acknowledged`,
+    "lost:  any writes that the other members acknowledged beyond this log. This node cannot tell whether there are any.",
+    "       If several nodes survived, choose the one with the highest last term, and then the highest last index",
+    "after: a single-node cluster with a new id. Old members can join it only as new members, with empty directories",
   ].join("\n");
 }
 
@@ -49,7 +49,7 @@ export async function forceCluster(context: Context, argv: ForceArguments): Prom
   );
   if (forced === null) {
     if (argv.json) sayJson(context, found);
-    throw new CliError("NOT_CONFIRMED", EXIT.usage, "nothing was changed: --yes does it");
+    throw new CliError("NOT_CONFIRMED", EXIT.usage, "nothing was changed: add --yes to proceed");
   }
   if (argv.json) sayJson(context, forced);
   else say(context, `done:  ${forced.name} is cluster ${forced.newClusterId}; start it as before`);

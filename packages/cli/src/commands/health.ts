@@ -70,10 +70,10 @@ export function healthCommand(parser: Argv, context: Context, chosen: Chosen, he
     (command) =>
       clusterOptions(command, "how long to wait for each node")
         .epilogue(
-          "Exit code 0: every member serves, and a node at each address of --endpoints. 1: some do not; they are named. 3: no node answers.",
+          "Exits with 0 if every member and every given endpoint is ready, 1 if some are not, and 3 if no node answers.",
         )
-        .example("$0 health", "one row a node")
-        .example("$0 health --endpoints 127.0.0.1:7401 --json", "every member, through one address"),
+        .example("$0 health", "one row per node")
+        .example("$0 health --endpoints 127.0.0.1:7401 --json", "check all members through one address"),
     (argv) => {
       chosen.action = () => run(context, argv);
     },

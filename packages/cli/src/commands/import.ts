@@ -143,20 +143,20 @@ export function importCommand(parser: Argv, context: Context, chosen: Chosen, he
         .positional("file", {
           type: "string",
           default: "-",
-          describe: "what `export` wrote; - is standard input",
+          describe: "a file written by `export`, or - for standard input",
         })
-        .option("batch", textOption("most keys of one transaction", String(BATCH_KEYS)))
+        .option("batch", textOption("the maximum number of keys per transaction", String(BATCH_KEYS)))
         .epilogue(
-          "Keys that are there are overwritten, others are left alone. Keys with a lease are left out: they end with whoever keeps that alive. " +
-            "It may be repeated: an import that failed has put a part of the keys.",
+          "Existing keys with the same names are overwritten, and other keys are left alone. Keys with a lease " +
+            "are skipped. A failed import may have written some of the keys, and it is safe to run it again.",
         )
-        .example("$0 import all.jsonl", "what `raftkv export > all.jsonl` wrote")
+        .example("$0 import all.jsonl", "import the output of `raftkv export`")
         .example("gunzip -c users.jsonl.gz | $0 import --json", '{"keys":1042}')
-        .example("$0 import --from-etcd 10.0.0.1:2379 --follow", "copy an etcd, and follow it until Ctrl-C")
         .example(
-          "$0 import --from-etcd 10.0.0.1:2379 --from-prefix /service/",
-          "only the keys of one program",
-        ),
+          "$0 import --from-etcd 10.0.0.1:2379 --follow",
+          "copy an etcd cluster and follow its changes until Ctrl-C",
+        )
+        .example("$0 import --from-etcd 10.0.0.1:2379 --from-prefix /service/", "copy one prefix only"),
     (argv) => {
       chosen.action = () => run(context, argv);
     },

@@ -12,5 +12,5 @@ export function kvCommands(parser: Argv, context: Context, chosen: Chosen): Argv
   const commands = [putCommand, getCommand, delCommand, incrCommand, rangeCommand, watchCommand, txnCommand];
   let built = parser.usage("$0 kv <command>\n\nReads, writes and watches keys.");
   for (const command of commands) built = command(built, context, chosen);
-  return built.demandCommand(1, "kv: say put, get, del, incr, range, watch or txn");
+  return built.demandCommand(1, "kv needs a command: put, get, del, incr, range, watch or txn");
 }

@@ -23,17 +23,17 @@ async function transfer(
 
 export function leaderCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser
-    .usage("$0 leader <command>\n\nWho leads the cluster.")
+    .usage("$0 leader <command>\n\nManages the cluster's Raft leader.")
     .command(
       "transfer",
-      "hand leadership over to another member",
+      "transfer leadership to another member",
       (command) =>
         clusterOptions(command)
-          .option("to", textOption("the member that is to lead", "whoever is best placed"))
-          .example("$0 leader transfer --to n2", "before the leader's machine is looked after"),
+          .option("to", textOption("the member that should become leader", "chosen by the leader"))
+          .example("$0 leader transfer --to n2", "before maintenance on the leader's machine"),
       (argv) => {
         chosen.action = () => transfer(context, argv);
       },
     )
-    .demandCommand(1, "leader: say transfer");
+    .demandCommand(1, "leader needs a command: transfer");
 }

@@ -19,7 +19,7 @@ interface LeaseArguments extends ClusterOptions {
 const ID = {
   type: "string",
   demandOption: true,
-  describe: "the lease's number, as `lease grant` printed it",
+  describe: "the lease id that `lease grant` printed",
 } as const;
 
 async function grant(context: Context, argv: ClusterOptions & { readonly ttl: string }): Promise<ExitCode> {
@@ -101,21 +101,21 @@ async function list(context: Context, argv: ClusterOptions): Promise<ExitCode> {
 
 export function leaseCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser
-    .usage("$0 lease <command>\n\nLeases: keys that are put with one end when it does.")
+    .usage("$0 lease <command>\n\nManages leases. When a lease expires, its keys are deleted.")
     .command(
       "grant <ttl>",
-      "make a lease, and print its number",
+      "create a lease and print its id",
       (command) =>
         clusterOptions(command)
           .positional("ttl", {
             type: "string",
             demandOption: true,
-            describe: "how long it lasts when nobody keeps it alive: 30s, 5m",
+            describe: "how long the lease lasts without renewal: 30s, 5m",
           })
-          .example("$0 lease grant 30s", "its number")
+          .example("$0 lease grant 30s", "prints the lease id")
           .example(
             "LEASE=$($0 lease grant 30s); $0 kv put me here --lease $LEASE",
-            "a key that ends with it",
+            "put a key that expires with the lease",
           ),
       (argv) => {
         chosen.action = () => grant(context, argv);
@@ -123,47 +123,47 @@ export function leaseCommands(parser: Argv, context: Context, chosen: Chosen): A
     )
     .command(
       "revoke <id>",
-      "end a lease now, and its keys with it",
+      "revoke a lease and delete its keys",
       (command) =>
         clusterOptions(command)
           .positional("id", ID)
-          .example("$0 lease revoke 42", "also one that somebody keeps alive"),
+          .example("$0 lease revoke 42", "works even while a client keeps the lease alive"),
       (argv) => {
         chosen.action = () => revoke(context, argv);
       },
     )
     .command(
       "keep-alive <id>",
-      "keep a lease alive until Ctrl-C; fails when it is lost",
+      "renew a lease until Ctrl-C",
       (command) =>
         clusterOptions(command)
           .positional("id", ID)
-          .option("once", flagOption("once, not until Ctrl-C"))
-          .example("$0 lease keep-alive 42", "ends with an error when the lease does")
-          .example("$0 lease keep-alive 42 --once", "it lasts its whole time again"),
+          .option("once", flagOption("renew once and exit"))
+          .example("$0 lease keep-alive 42", "exits with an error if the lease is lost")
+          .example("$0 lease keep-alive 42 --once", "reset the lease to its full time to live"),
       (argv) => {
         chosen.action = () => keepAlive(context, argv);
       },
     )
     .command(
       "ttl <id>",
-      "how long a lease still lasts, and its keys",
+      "show a lease's remaining time and its keys",
       (command) =>
         clusterOptions(command)
           .positional("id", ID)
           .option("key-encoding", encodingOption("keys"))
-          .example("$0 lease ttl 42 --json", "with its keys"),
+          .example("$0 lease ttl 42 --json", "the same as JSON"),
       (argv) => {
         chosen.action = () => ttl(context, argv);
       },
     )
     .command(
       "list",
-      "all leases of the cluster",
-      (command) => clusterOptions(command).example("$0 lease list", "one row a lease"),
+      "list all leases",
+      (command) => clusterOptions(command).example("$0 lease list", "one row per lease"),
       (argv) => {
         chosen.action = () => list(context, argv);
       },
     )
-    .demandCommand(1, "lease: say grant, revoke, keep-alive, ttl or list");
+    .demandCommand(1, "lease needs a command: grant, revoke, keep-alive, ttl or list");
 }

@@ -32,7 +32,8 @@ async function run(context: Context, argv: LockArguments, behind: readonly strin
   const graceMs = parseDuration("--grace", argv.grace);
   const marginPercent = marginOf(argv.margin);
   const wait = argv.wait === undefined ? {} : { timeoutMs: parseDuration("--wait", argv.wait) };
-  if (argv.noWait && argv.wait !== undefined) throw usageError("--wait and --no-wait exclude each other");
+  if (argv.noWait && argv.wait !== undefined)
+    throw usageError("--wait and --no-wait cannot be used together");
   return withClient(context, argv, async (client) => {
     // On a signal the waiter removes its key from the queue, so that later waiters are not blocked by it.
     const lock = await untilToldToEnd<Lock | null>((signal) =>
@@ -41,7 +42,7 @@ async function run(context: Context, argv: LockArguments, behind: readonly strin
         : client.lock(name, { ttlSeconds, marginPercent, ...wait, signal }),
     );
     if (lock === null) {
-      throw new CliError("LOCK_HELD", EXIT.refused, `somebody has lock ${JSON.stringify(name)}`);
+      throw new CliError("LOCK_HELD", EXIT.refused, `lock ${JSON.stringify(name)} is held by another client`);
     }
     const code = await runHolding(lock, command, context, {
       graceMs,
@@ -50,7 +51,7 @@ async function run(context: Context, argv: LockArguments, behind: readonly strin
     });
     if (lock.signal.aborted) {
       const { message } = lock.signal.reason as Error;
-      const said = `the lock was lost while ${command[0]} ran, which ended with ${code}: ${message}`;
+      const said = `the lock was lost while ${command[0]} was running (it exited with ${code}): ${message}`;
       throw new CliError("LOCK_LOST", EXIT.refused, said);
     }
     // A failed release is only a warning: the command has finished, and the lock expires with its lease.
@@ -67,33 +68,27 @@ export function lockCommand(parser: Argv, context: Context, chosen: Chosen, head
     heading.describe,
     (command) =>
       clusterOptions(command, "how long to try to connect; see --wait")
-        .usage("$0 lock <name> -- COMMAND…\n\nRuns a command while a lock is held.")
-        .positional("name", { type: "string", demandOption: true, describe: "of the lock" })
-        .option(
-          "wait",
-          textOption("how long to wait until the lock is free: 500ms, 5s, 1m", "as long as it takes"),
-        )
-        .option("no-wait", flagOption("end at once, with 5 (LOCK_HELD), when somebody has the lock"))
-        .option("ttl", timeoutOption("10s", "how long the lock outlives its holder when that falls silent"))
+        .usage("$0 lock <name> -- COMMAND…\n\nRuns a command while holding a lock.")
+        .positional("name", { type: "string", demandOption: true, describe: "the name of the lock" })
+        .option("wait", textOption("how long to wait for the lock: 500ms, 5s, 1m", "no limit"))
+        .option("no-wait", flagOption("exit immediately with 5 (LOCK_HELD) if the lock is taken"))
+        .option("ttl", timeoutOption("10s", "how long an unresponsive holder keeps the lock"))
         .option("margin", marginOption("the lock"))
-        .option(
-          "grace",
-          timeoutOption("10s", "how long the command may go on after SIGTERM, before it is killed"),
-        )
-        .option(
-          "command-only",
-          flagOption("neither wait for nor signal the processes that the command starts"),
-        )
+        .option("grace", timeoutOption("10s", "how long to wait between SIGTERM and SIGKILL"))
+        .option("command-only", flagOption("do not wait for or signal the command's child processes"))
         .epilogue(
-          "The command has the fencing token in RAFTKV_LOCK_TOKEN, the key that stands for the lock in RAFTKV_LOCK_KEY, and its " +
-            "name in RAFTKV_LOCK_NAME. The exit code is the command's own, 128 and the signal's number when one ended it, 127 when " +
-            "there is no such command, 126 when it cannot be run. " +
-            "The lock is held until the command and all that it started have ended; signals are handed on to all of them. " +
-            "When the lock is lost they get SIGTERM, and this one ends with 5 (LOCK_LOST).",
+          "The command receives the fencing token in RAFTKV_LOCK_TOKEN, the lock's key in RAFTKV_LOCK_KEY, and " +
+            "the lock's name in RAFTKV_LOCK_NAME. The lock is held until the command and all of its child " +
+            "processes have exited, and signals are forwarded to all of them. If the lock is lost, they get " +
+            "SIGTERM and raftkv exits with 5 (LOCK_LOST). Otherwise the exit code is the command's own: 128 plus " +
+            "the signal number if it was killed, 127 if it was not found, or 126 if it could not be run.",
         )
-        .example("$0 lock backup -- ./backup.sh --full", "one at a time, over all machines")
-        .example("$0 lock job --wait 5s -- sh -c 'echo $RAFTKV_LOCK_TOKEN'", "the fencing token")
-        .example("$0 lock nightly --no-wait -- ./nightly.sh", "on one machine, of all that try"),
+        .example("$0 lock backup -- ./backup.sh --full", "run one backup at a time across all machines")
+        .example("$0 lock job --wait 5s -- sh -c 'echo $RAFTKV_LOCK_TOKEN'", "print the fencing token")
+        .example(
+          "$0 lock nightly --no-wait -- ./nightly.sh",
+          "skip the job if another machine is running it",
+        ),
     (argv) => {
       chosen.action = () => run(context, argv, chosen.behind);
     },

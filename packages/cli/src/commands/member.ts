@@ -19,9 +19,12 @@ interface MemberArguments extends ClusterOptions {
 }
 
 const NAME = { type: "string", demandOption: true, describe: "the member's name" } as const;
-const force = () => flagOption("also when too few of the voters that there would be are alive");
+const force = () => flagOption("proceed even if too few of the resulting voters are alive");
 const peer = () =>
-  ({ ...textOption("where the other members reach it, HOST:PORT"), demandOption: true }) as const;
+  ({
+    ...textOption("the address at which the other members reach it, as HOST:PORT"),
+    demandOption: true,
+  }) as const;
 
 async function list(
   context: Context,
@@ -94,7 +97,7 @@ async function add(context: Context, argv: AddArguments): Promise<ExitCode> {
     const known = members.find((member) => member.name === name)?.serverId ?? null;
     // The other members would reject a known member that restarts with an empty directory (R25).
     if (known !== null)
-      return `${name} is a member already, as server ${known}. If its directory is lost, \`raftkv member remove ${name}\` comes first`;
+      return `${name} is already a member, as server ${known}. If its directory is lost, run \`raftkv member remove ${name}\` first`;
     const start = startLine(name, address, { witness, tls });
     return `${name} is added, ${vote(members)}. Start it with an empty directory:\n${start}`;
   };
@@ -138,61 +141,61 @@ function remove(context: Context, argv: MemberArguments & { readonly force: bool
     context,
     argv,
     (client, timeoutMs) => client.members.remove(name, { force: forced, timeoutMs }),
-    () => `${name} is removed: its process ends, and its directory may be deleted`,
+    () => `${name} is removed: its process exits, and its directory may be deleted`,
   );
 }
 
 export function memberCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser
-    .usage("$0 member <command>\n\nThe members of a cluster, changed while it runs.")
+    .usage("$0 member <command>\n\nChanges the membership of a running cluster.")
     .command(
       "list",
-      "the members: what they are, where they are, who is alive, how far each is behind",
+      "list the members with their roles, addresses and lag",
       (command) =>
         clusterOptions(command)
           .option("consistency", {
             choices: ["linearizable", "serializable"] as const,
             requiresArg: true,
             default: "linearizable" as const,
-            describe: "linearizable asks the leader; serializable any node, also without a majority",
+            describe: "linearizable asks the leader; serializable works without a majority",
           })
-          .example("$0 member list", "one row a member"),
+          .example("$0 member list", "one row per member"),
       (argv) => {
         chosen.action = () => list(context, argv);
       },
     )
     .command(
       "add <name>",
-      "expect a new node, which is then started with --join",
+      "add a member, which you then start with --join",
       (command) =>
         clusterOptions(command)
           .positional("name", { ...NAME, describe: "the new node's name" })
           .option("peer", peer())
-          .option("learner", flagOption("it gets the log and no vote, until it is promoted"))
-          .option("witness", flagOption("it votes and stores the log, without data"))
+          .option("learner", flagOption("replicate to it, but give it no vote until it is promoted"))
+          .option("witness", flagOption("add a witness, which votes and stores the log but no data"))
           .epilogue(
-            "The new node gets everything as a learner, and its vote by itself once it is nearly caught up.",
+            "The new node starts as a learner, and becomes a voter automatically once it has nearly caught up.",
           )
-          .example("$0 member add n4 --peer 10.0.0.4:7501", "and how to start it"),
+          .example("$0 member add n4 --peer 10.0.0.4:7501", "also prints the command that starts the node"),
       (argv) => {
         chosen.action = () => add(context, argv);
       },
     )
     .command(
       "promote <name>",
-      "give a learner a vote; refused while it is far behind",
+      "make a learner a voter; fails if it is far behind",
       (command) =>
         clusterOptions(command)
           .positional("name", NAME)
           .option("force", force())
-          .example("$0 member promote n4", "it counts for the majority from now on"),
+          .example("$0 member promote n4", "n4 then counts towards the majority"),
       (argv) => {
         chosen.action = () => promote(context, argv);
       },
     )
     .command(
       "update <name>",
-      "tell the others where a member is from now on",
+      "change a member's peer address",
       (command) =>
         clusterOptions(command)
           .positional("name", NAME)
@@ -204,15 +207,15 @@ export function memberCommands(parser: Argv, context: Context, chosen: Chosen): 
     )
     .command(
       "remove <name>",
-      "take a member out; a leader hands over first",
+      "remove a member; a leader transfers its leadership first",
       (command) =>
         clusterOptions(command)
           .positional("name", NAME)
           .option("force", force())
-          .example("$0 member remove n2", "its process ends by itself"),
+          .example("$0 member remove n2", "the node then exits by itself"),
       (argv) => {
         chosen.action = () => remove(context, argv);
       },
     )
-    .demandCommand(1, "member: say list, add, promote, update or remove");
+    .demandCommand(1, "member needs a command: list, add, promote, update or remove");
 }

@@ -161,5 +161,5 @@ export function nodeCommands(parser: Argv, context: Context, chosen: Chosen): Ar
         chosen.action = startAction(context, argv);
       },
     )
-    .demandCommand(1, "node: say start");
+    .demandCommand(1, "node needs a command: start");
 }

@@ -5,22 +5,22 @@ import { DEFAULT_DIRECTORY } from "../cluster/directory.js";
 export const jsonOption = {
   type: "boolean",
   default: false,
-  describe: "print JSON, errors included",
+  describe: "print results and errors as JSON",
 } as const;
 
 export const newDirectoryOption = {
   type: "string",
   requiresArg: true,
   default: DEFAULT_DIRECTORY,
-  describe: "where the cluster is kept",
+  describe: "the cluster's directory",
 } as const;
 
 /** `--dir` for an existing cluster, which by default is searched for in the working directory and its parents. */
 export const directoryOption = {
   type: "string",
   requiresArg: true,
-  describe: "where the cluster is kept",
-  defaultDescription: `the ${DEFAULT_DIRECTORY} here or above`,
+  describe: "the cluster's directory",
+  defaultDescription: `the nearest ${DEFAULT_DIRECTORY}`,
 } as const;
 
 export function timeoutOption(value: string, describe: string) {
@@ -34,25 +34,28 @@ export function timeoutOption(value: string, describe: string) {
 
 /** Adds the endpoint, TLS and login options, named as in etcdctl. Users type `tls-key` as `--key` (key-option.ts). */
 export function endpointOptions<T>(parser: Argv<T>) {
-  const local = "else the cluster in .raftkv here or above";
+  const local = "or the nearest .raftkv cluster";
   return parser
     .option("endpoints", textOption("client addresses, HOST:PORT,…", `$RAFTKV_ENDPOINTS, ${local}`))
     .option(
       "cluster-id",
-      textOption("talk to no other cluster; `status --json` shows the id", "$RAFTKV_CLUSTER_ID"),
+      textOption("connect only to this cluster; `status --json` shows its id", "$RAFTKV_CLUSTER_ID"),
     )
-    .option("cacert", textOption("talk over TLS, and trust this CA: a file in PEM", "$RAFTKV_CACERT"))
-    .option("cert", textOption("the certificate to show to nodes that want one", "$RAFTKV_CERT"))
-    .option("tls-key", textOption("its private key", "$RAFTKV_KEY"))
+    .option("cacert", textOption("use TLS and trust the CA in this PEM file", "$RAFTKV_CACERT"))
+    .option("cert", textOption("the client certificate (PEM), for nodes that require one", "$RAFTKV_CERT"))
+    .option("tls-key", textOption("the certificate's private key (PEM)", "$RAFTKV_KEY"))
     .option("user", textOption("log in as this user", "$RAFTKV_USER"))
     .option(
       "password-file",
-      textOption("a file with the password; - is standard input", "$RAFTKV_PASSWORD_FILE, else ask"),
+      textOption(
+        "a file containing the password, or - for standard input",
+        "$RAFTKV_PASSWORD_FILE, or prompt",
+      ),
     );
 }
 
 /** Adds the options that `withClient` needs. */
-export function clusterOptions<T>(parser: Argv<T>, limit = "how long to try, connecting included") {
+export function clusterOptions<T>(parser: Argv<T>, limit = "the time limit, including connecting") {
   return endpointOptions(parser).option("timeout", timeoutOption("5s", limit)).option("json", jsonOption);
 }
 
@@ -74,6 +77,6 @@ export function encodingOption(what: string) {
     choices: ENCODINGS,
     requiresArg: true,
     default: "raw",
-    describe: `how ${what} are typed and printed`,
+    describe: `the encoding of ${what} in input and output`,
   } as const;
 }

@@ -8,14 +8,14 @@ import { clusterOptions, encodingOption } from "./options.js";
 
 export function routesCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser
-    .usage("$0 routes <command>\n\nThe catalog: which group holds which range of keys.")
+    .usage("$0 routes <command>\n\nShows which Raft group holds each key range.")
     .command(
       "list",
-      "every route: the range of keys, and the group that holds them",
+      "list each key range and its group",
       (command) =>
         clusterOptions(command)
           .option("key-encoding", encodingOption("keys"))
-          .example("$0 routes list", "one row a route; no end: to the last key"),
+          .example("$0 routes list", "one row per route; a route without an end is unbounded"),
       (argv) => {
         chosen.action = async () => {
           const { routes, version } = await withClient(context, argv, (client, timeoutMs) =>
@@ -44,5 +44,5 @@ export function routesCommands(parser: Argv, context: Context, chosen: Chosen): 
         };
       },
     )
-    .demandCommand(1, "routes: say list");
+    .demandCommand(1, "routes needs a command: list");
 }

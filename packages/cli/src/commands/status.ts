@@ -87,11 +87,11 @@ export function statusCommand(parser: Argv, context: Context, chosen: Chosen, he
     (command) =>
       endpointOptions(command)
         .option("timeout", timeoutOption("5s", "how long to wait for each node"))
-        .option("hash", flagOption("have each node read its whole store for the hash, however large it is"))
+        .option("hash", flagOption("hash every store, however large it is"))
         .option("json", jsonOption)
-        .example("$0 status", "one row a node; equal hashes at one revision mean equal contents")
+        .example("$0 status", "equal hashes at the same revision mean equal data")
         .example("$0 status --endpoints 127.0.0.1:7401", "one address is enough to see every member")
-        .example("$0 status --json", "one array with an object a node"),
+        .example("$0 status --json", "an array with one object per node"),
     (argv) => {
       chosen.action = async (): Promise<ExitCode> => {
         const timeoutMs = parseDuration("--timeout", argv.timeout);
@@ -109,8 +109,8 @@ export function statusCommand(parser: Argv, context: Context, chosen: Chosen, he
             // Older nodes do not report these fields.
             const failure = status?.failure ?? null;
             const hashAlarm = status?.hashAlarm ?? null;
-            if (failure !== null) context.err.write(`${name} does not serve: ${failure.message}\n`);
-            if (status?.healing) context.err.write(`${name} does not serve for now: ${status.healing}\n`);
+            if (failure !== null) context.err.write(`${name} is not serving: ${failure.message}\n`);
+            if (status?.healing) context.err.write(`${name} is temporarily not serving: ${status.healing}\n`);
             if (hashAlarm !== null) context.err.write(`alarm of ${name}: ${hashAlarm}\n`);
             if (status?.clockAlarm) context.err.write(`alarm of ${name}: ${status.clockAlarm}\n`);
           }

@@ -18,7 +18,10 @@ const COMMANDS = [
 ];
 
 export function streamCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
-  let built = parser.usage("$0 stream <command>\n\nStreams: ordered lists of records, numbered from 0.");
+  let built = parser.usage("$0 stream <command>\n\nA stream is an ordered list of records, numbered from 0.");
   for (const command of COMMANDS) built = command(built, context, chosen);
-  return built.demandCommand(1, "stream: say append, read, list, info, create, trim, fence or delete");
+  return built.demandCommand(
+    1,
+    "stream needs a command: append, read, list, info, create, trim, fence or delete",
+  );
 }

@@ -142,15 +142,15 @@ export function topCommand(parser: Argv, context: Context, chosen: Chosen, headi
     (command) =>
       clusterOptions(command)
         .option("timeout", timeoutOption("1s", "how long to wait for each node"))
-        .option("interval", timeoutOption("1s", "how often to look"))
-        .option("once", flagOption("look twice, an interval apart, print that, and end; as it is in a pipe"))
+        .option("interval", timeoutOption("1s", "the refresh interval"))
+        .option("once", flagOption("print one interval's figures and exit (the default in a pipe)"))
         .epilogue(
-          "q or Ctrl-C ends it. Rates and latencies are over the last interval; lag is in entries of the log, as the leader " +
-            "has it. --json prints an object a line, one each interval.",
+          "Press q or Ctrl-C to quit. Rates and latencies cover the last interval. Lag is in log entries, as " +
+            "reported by the leader. --json prints one object per interval.",
         )
         .example("$0 top", "a live view of every member")
         .example("$0 top --once --interval 5s", "averages over five seconds, printed once")
-        .example("$0 top --json | jq .writesPerSecond", "one number each second"),
+        .example("$0 top --json | jq .writesPerSecond", "one number per second"),
     (argv) => {
       chosen.action = () => run(context, argv);
     },

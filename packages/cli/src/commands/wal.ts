@@ -99,7 +99,7 @@ function verdict(inspection: Inspection): string[] {
   const { expected, file, found, offset } = tornTail;
   lines.push(
     `torn tail: ${file} at byte ${offset}, expected ${expected}, found ${found}. Nothing in it was acknowledged; ` +
-      "a node that opens the log cuts it off, and one that runs is about to finish it",
+      "a node truncates it on startup, and a running node may still be writing it",
   );
   return lines;
 }
@@ -142,29 +142,29 @@ function position(shielded: string): number {
   const text = unescapeText(shielded);
   const value = Number(text);
   if (/^\d+$/.test(text) && Number.isSafeInteger(value) && value >= 1) return value;
-  throw usageError(`--from is "${text}", but must be a position: a whole number from 1 on`);
+  throw usageError(`--from is "${text}", but must be a position: a whole number of at least 1`);
 }
 
 const dirOption = {
   type: "string",
   demandOption: true,
-  describe: "a node's data directory, or its wal",
+  describe: "a node's data directory, or its wal directory",
 } as const;
 const BESIDE =
-  "Reads only, and locks nothing: it may run beside the node, and then shows the log as it stood at one moment.";
+  "It only reads and takes no lock, so it can run while the node does, and shows the log as of one moment.";
 
 export function walCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser
-    .usage(`$0 wal <command>\n\nLooks into a node's log on this machine. ${BESIDE}`)
+    .usage(`$0 wal <command>\n\nInspects a node's write-ahead log on this machine. ${BESIDE}`)
     .command(
       "verify <dir>",
-      "check every byte of a log",
+      "verify all checksums of a log",
       (command) =>
         command
           .positional("dir", dirOption)
           .option("json", jsonOption)
           .epilogue(
-            `${BESIDE} Exit code 0: clean, or with a torn tail, which it tells of. 1: damaged; names file and offset.`,
+            `${BESIDE} Exits with 0 if the log is intact or has only a torn tail. If it is damaged, prints the file and offset and exits with 1.`,
           )
           .example("$0 wal verify .raftkv/n1", "the log of node n1"),
       (argv) => {
@@ -185,19 +185,22 @@ export function walCommands(parser: Argv, context: Context, chosen: Chosen): Arg
           .option("from", {
             type: "string",
             requiresArg: true,
-            describe: "the first position to show; the log is read from its start in any case",
+            describe: "the first position to show (the whole log is still read)",
           })
-          .option("json", { ...jsonOption, describe: "one JSON object a line, errors included" })
+          .option("json", {
+            ...jsonOption,
+            describe: "print records and errors as JSON, one object per line",
+          })
           .epilogue(BESIDE)
           .example(
             "$0 wal dump .raftkv/n1 --from 1000",
-            "one line a record: file, offset, length, position, …",
+            "one line per record: file, offset, length, position, …",
           )
-          .example("$0 wal dump .raftkv/n1/wal --json", "the same for a program"),
+          .example("$0 wal dump .raftkv/n1/wal --json", "the same as JSON"),
       (argv) => {
         chosen.action = () =>
           dump(context, argv.dir, argv.from === undefined ? 0 : position(argv.from), argv.json);
       },
     )
-    .demandCommand(1, "wal: say verify or dump");
+    .demandCommand(1, "wal needs a command: verify or dump");
 }

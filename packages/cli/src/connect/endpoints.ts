@@ -19,7 +19,9 @@ export interface Endpoint {
 export function parseEndpoints(setting: string, text: string): readonly Endpoint[] {
   // This check comes first because the error below echoes the text, which may contain a password.
   if (text.includes("@"))
-    throw usageError(`${setting} has an @, but takes addresses alone: a login has its own options`);
+    throw usageError(
+      `${setting} has an @, but takes only addresses: use the login options for a user and password`,
+    );
   // `findTls` checks the URL schemes.
   const { addresses, wrong } = parseEndpointList(text);
   if (wrong !== null || addresses.length === 0)
@@ -79,7 +81,7 @@ export function stoppedHint(...from: Parameters<typeof localCluster>): string | 
   if (directory === null || state === null || runningNodes(directory, state).length > 0) return null;
   // In a subdirectory, `cluster start` without --dir would create a new cluster.
   const dir = findCluster(dirname(resolve(from[2]))) === directory ? ` --dir ${shellWord(directory)}` : "";
-  return `no node of the cluster in ${directory} runs: \`raftkv cluster start${dir}\` resumes it`;
+  return `no node of the cluster in ${directory} is running: \`raftkv cluster start${dir}\` resumes it`;
 }
 
 /**

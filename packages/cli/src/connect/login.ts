@@ -83,7 +83,7 @@ async function readLogin(argv: LoginArguments, context: Context): Promise<Login 
   const named = given("--user", argv.user, "RAFTKV_USER", context);
   const file = passwordFileOf(argv, context);
   if (named === null && argv.passwordFile !== undefined)
-    throw usageError("--password-file goes with --user, or RAFTKV_USER");
+    throw usageError("--password-file requires --user or RAFTKV_USER");
   if (named === null) return null;
   const user = withoutPassword(named.setting, named.text);
   // This call records in `HAD_FILE` that the file is regular.
@@ -108,7 +108,7 @@ export function dataInput(argv: LoginArguments, context: Context): Readable {
   const file = passwordFileOf(argv, context);
   if (file?.text !== "-") return context.input;
   throw usageError(
-    `${file.setting} is -, and this command needs standard input for something else: name a file`,
+    `${file.setting} is -, and this command reads its data from standard input: put the password in a file`,
   );
 }
 

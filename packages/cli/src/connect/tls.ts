@@ -37,16 +37,16 @@ export function findTls(argv: TlsArguments, world: World): Tls | null {
     argv.endpoints === undefined ? (world.env["RAFTKV_ENDPOINTS"] ?? "") : unescapeText(argv.endpoints);
   const { saysTls, saysPlain } = parseEndpointList(endpoints);
   if (saysPlain) {
-    if (saysTls) throw usageError(`the endpoints ${endpoints} must all be https://, or none`);
+    if (saysTls) throw usageError(`the endpoints ${endpoints} must not mix http:// and https://`);
     if ([argv.cacert, argv.cert, argv.tlsKey].some((option) => option !== undefined))
-      throw usageError(`--cacert, --cert and --key go with https://, and the endpoints are ${endpoints}`);
+      throw usageError(`--cacert, --cert and --key require https://, but the endpoints are ${endpoints}`);
     return null;
   }
   const ca = pemOf("--cacert", argv.cacert, "RAFTKV_CACERT", "CERTIFICATE", world);
   const cert = pemOf("--cert", argv.cert, "RAFTKV_CERT", "CERTIFICATE", world);
   const key = pemOf("--key", argv.tlsKey, "RAFTKV_KEY", "PRIVATE KEY", world);
   if ((cert === null) !== (key === null))
-    throw usageError("--cert and --key go together (RAFTKV_CERT, RAFTKV_KEY)");
+    throw usageError("--cert and --key must be given together (RAFTKV_CERT, RAFTKV_KEY)");
   if (ca === null && cert === null && !saysTls) return null;
   return { ...(ca === null ? {} : { ca }), ...(cert === null || key === null ? {} : { cert, key }) };
 }
@@ -73,7 +73,7 @@ function pemOf(
   const setting = typed === undefined ? variable : option;
   // The value may be a private key, so it must not be echoed in an error message.
   if (path.includes("-----BEGIN "))
-    throw usageError(`${setting} must be the name of a file, not what is in it`);
+    throw usageError(`${setting} must be the name of a file, not its contents`);
   const given = `${setting} is "${path}", but must be`;
   const file = fileArgument({ cwd, env }, setting, path);
   let pem: Buffer;
@@ -81,7 +81,7 @@ function pemOf(
     pem = readFileSync(file);
   } catch (error) {
     const { code = "EIO" } = error as NodeJS.ErrnoException;
-    throw usageError(`${given} a file that can be read, and that fails with ${code}`);
+    throw usageError(`${given} a readable file (${code})`);
   }
   // The pattern also accepts variants such as `EC PRIVATE KEY` and `TRUSTED CERTIFICATE`.
   if (!new RegExp(`-----BEGIN (?:[A-Z0-9]+ )*${kind}-----`).test(pem.toString("latin1")))
@@ -109,7 +109,7 @@ export async function requestOver(tls: Tls | null): Promise<StartRequest> {
   try {
     secureContext = createSecureContext({ ...files, minVersion: "TLSv1.2" });
   } catch (error) {
-    throw usageError(`--cacert, --cert and --key cannot be used as they are: ${(error as Error).message}`);
+    throw usageError(`--cacert, --cert and --key cannot be used: ${(error as Error).message}`);
   }
   const dial = { secureContext, rejectUnauthorized };
   return (options, answered) => request({ ...options, ...dial }, answered);

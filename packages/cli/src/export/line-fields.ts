@@ -23,17 +23,14 @@ export function bytesIn(fields: Fields, name: string, number: number): Buffer {
   if (text !== null && base64 !== null) throw badLine(number, `has both \`${name}\` and \`${name}Base64\``);
   if (typeof text === "string") {
     if (!hasHalfPair(text)) return Buffer.from(text);
-    throw badLine(
-      number,
-      `has ${halfPairIn(text)}, in its ${name}: bytes that are no text go in \`${name}Base64\``,
-    );
+    throw badLine(number, `has ${halfPairIn(text)}, in its ${name}: binary data goes in \`${name}Base64\``);
   }
-  if (text !== null) throw badLine(number, `has a ${name} that is no text: write it in double quotes`);
+  if (text !== null) throw badLine(number, `has a ${name} that is not a string: write it in double quotes`);
   if (base64 === null)
-    throw badLine(number, `has no ${name}: a text in \`${name}\`, or base64 in \`${name}Base64\`, is wanted`);
+    throw badLine(number, `has no ${name}: expected a string in \`${name}\`, or base64 in \`${name}Base64\``);
   const bytes = typeof base64 === "string" ? Buffer.from(base64, "base64") : null;
   if (bytes !== null && bytes.toString("base64") === base64) return bytes;
-  throw badLine(number, `has a \`${name}Base64\` that is no base64 with its padding, as in AP8=`);
+  throw badLine(number, `has a \`${name}Base64\` that is not padded base64, as in AP8=`);
 }
 
 export function fieldsOf(text: string, number: number): Fields {
@@ -41,10 +38,10 @@ export function fieldsOf(text: string, number: number): Fields {
   try {
     fields = JSON.parse(text);
   } catch (error) {
-    throw badLine(number, `is no JSON: ${(error as Error).message}`);
+    throw badLine(number, `is not JSON: ${(error as Error).message}`);
   }
   if (typeof fields !== "object" || fields === null || Array.isArray(fields))
-    throw badLine(number, "is no JSON object");
+    throw badLine(number, "is not a JSON object");
   const repeated = repeatedField(text);
   if (repeated !== null) throw badLine(number, `has the field ${JSON.stringify(repeated)} twice`);
   return fields as Fields;

@@ -49,7 +49,7 @@ export function parseStreamLine(fields: Fields, number: number): StreamLine | Re
   const headers = fields["headers"] ?? {};
   const isObject = typeof headers === "object" && !Array.isArray(headers);
   if (!isObject || Object.values(headers).some((value) => typeof value !== "string"))
-    throw badLine(number, "has `headers` that are no object of texts");
+    throw badLine(number, "has `headers` that are not an object of strings");
   return {
     kind: "record",
     seq,
@@ -65,7 +65,7 @@ function streamIn(fields: Fields, number: number): StreamLine {
     throw badLine(number, "has a stream whose name is empty, or has a zero byte");
   const { fence = null, requireFence = null } = fields;
   if (fence !== null && typeof fence !== "string")
-    throw badLine(number, "has a fence that is no text: write it in double quotes");
+    throw badLine(number, "has a fence that is not a string: write it in double quotes");
   if (requireFence !== null && typeof requireFence !== "boolean")
     throw badLine(number, "must have true or false, without quotes, in `requireFence`");
   const limits = LIMITS.map((limit) => [limit, countIn(fields, limit, number)] as const);

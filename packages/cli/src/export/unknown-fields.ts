@@ -18,7 +18,7 @@ export class UnknownFields {
       this.#told.add(name);
       const ignored = `line ${line} has the field ${JSON.stringify(name)}, which is ignored here and in later lines`;
       if (this.#told.size > NAMED_MAX) this.#warn(`further fields are ignored from line ${line} on`);
-      else this.#warn(`${ignored}: such a line takes ${known.join(", ")}`);
+      else this.#warn(`${ignored}: the known fields are ${known.join(", ")}`);
     }
   }
 }

@@ -137,11 +137,11 @@ async function checkSides(
   if (keys === 0) return;
   // Stream chunks cannot be deleted as keys, so the copy would fail after compacting history and deleting other keys.
   for await (const { name } of client.streams({ prefix: prefix ?? Buffer.alloc(0) }, { limit: 1 })) {
-    const advice = "--replace deletes no streams: see `raftkv stream list`, and delete them first";
+    const advice = "--replace does not delete streams: see `raftkv stream list`, and delete them first";
     throw usageError(`the cluster has the stream ${quoted(Buffer.from(name))}, and ${advice}`, "NOT_EMPTY");
   }
   if (replace) return;
-  const hint = "--replace makes it equal to etcd, and deletes the keys that etcd lacks";
+  const hint = "--replace makes it equal to etcd, and deletes the keys that are not in etcd";
   const where = prefix === null ? "" : ` below ${quoted(prefix)}`;
   throw usageError(`the cluster has ${counted(keys, "key")}${where}; ${hint}`, "NOT_EMPTY");
 }

@@ -113,7 +113,7 @@ export class Link {
         // A single failure is not worth a warning, because reconnecting usually fixes it.
         if (!this.#isLost && failures > 1 && this.patienceMs === Infinity) {
           this.#isLost = true;
-          warn(`${text}; trying on`);
+          warn(`${text}; still trying`);
         }
         await delay(RETRY_MS);
       }
@@ -146,7 +146,7 @@ export class Link {
     const { header } = await client.call(KV.Range, probe, { metadata, signal });
     this.#clusterId ??= header?.cluster_id ?? 0;
     if (header?.cluster_id === this.#clusterId) return { client, metadata };
-    throw new StatusError({ code: STATUS.unavailable, message: `${address} is of another cluster` });
+    throw new StatusError({ code: STATUS.unavailable, message: `${address} belongs to another cluster` });
   }
 
   async #tokenOf(client: GrpcClient): Promise<{ readonly token?: string }> {

@@ -21,7 +21,7 @@ const LOOK_EVERY_MS = 1_000;
 const SILENCE_MS = 5_000;
 /** The interval is long because etcd reads the whole prefix to check that it is unchanged. */
 const SKIP_EVERY_MS = 10_000;
-const COMPACTED = "etcd has compacted what was still to be read";
+const COMPACTED = "etcd has compacted revisions that were not copied yet";
 const LOST_LEASE = "the copy of a lease has expired";
 
 export interface MirrorOptions {
@@ -158,7 +158,7 @@ export class Mirror {
       await (response === null ? this.#skipTo(last) : this.#apply(response));
       if (this.revision > before) heardMs = performance.now();
       else if (performance.now() - heardMs > SILENCE_MS)
-        throw new MustCopy(`etcd tells no change of revision ${before + 1}`);
+        throw new MustCopy(`etcd reported no change for revision ${before + 1}`);
     }
     await this.#look();
     await this.#renewLeases();
@@ -176,7 +176,7 @@ export class Mirror {
       // Without a prefix every revision has an event, so a gap means lost events. Some etcd versions silently drop the
       // deletions at the revision that they compact to.
       if (this.#others === null && kv.mod_revision > this.revision + 1)
-        throw new MustCopy(`etcd tells no change of revision ${this.revision + 1}`);
+        throw new MustCopy(`etcd reported no change for revision ${this.revision + 1}`);
       if (kv.mod_revision > this.revision) await this.#writer.endTransaction();
       this.revision = kv.mod_revision;
       await this.#leases.copy(kv.lease);
@@ -227,7 +227,7 @@ export class Mirror {
     // An expired lease also creates a revision, so rule that out first.
     await this.#renewLeases();
     const where = this.#others === null ? "to the cluster" : "below the prefix";
-    const message = `somebody else writes ${where}, so etcd is followed no further than revision ${this.revision}`;
+    const message = `another client is writing ${where}, so the import stopped following etcd at revision ${this.revision}`;
     throw new CliError("OTHER_WRITER", EXIT.refused, message);
   }
 

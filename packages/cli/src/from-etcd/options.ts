@@ -23,15 +23,21 @@ export function fromEtcdOptions<T>(parser: Argv<T>) {
     .option("from-etcd", textOption("copy the keys and leases of the etcd at HOST:PORT,… instead of a file"))
     .option(
       "from-prefix",
-      textOption("copy only the keys that begin with this, and leave all others of the cluster alone"),
+      textOption("copy only keys with this prefix, and leave the cluster's other keys alone"),
     )
-    .option("follow", flagOption("then copy etcd's changes until Ctrl-C"))
-    .option("replace", flagOption("copy etcd over a cluster with keys, and delete those that etcd lacks"))
-    .option("bump-revision", textOption("begin so many revisions above etcd's", String(BUMP_REVISION)))
-    .option("from-cacert", textOption("talk to etcd over TLS, and trust this CA"))
-    .option("from-cert", textOption("the certificate to show to etcd"))
-    .option("from-key", textOption("its private key"))
-    .option("from-user", textOption("etcd's user; $RAFTKV_FROM_PASSWORD has the password"));
+    .option("follow", flagOption("keep copying etcd's changes until Ctrl-C"))
+    .option("replace", flagOption("allow a cluster that has keys, and delete the keys that are not in etcd"))
+    .option(
+      "bump-revision",
+      textOption("how far above etcd's revision the cluster starts", String(BUMP_REVISION)),
+    )
+    .option("from-cacert", textOption("use TLS for etcd and trust the CA in this PEM file"))
+    .option("from-cert", textOption("the client certificate for etcd (PEM)"))
+    .option("from-key", textOption("the certificate's private key (PEM)"))
+    .option(
+      "from-user",
+      textOption("log in to etcd as this user, with the password in $RAFTKV_FROM_PASSWORD"),
+    );
 }
 
 /**
@@ -62,6 +68,6 @@ export function wantsEtcd(
     "--from-key": argv.fromKey,
     "--from-user": argv.fromUser,
   }).find(([, value]) => value !== undefined && value !== false);
-  if (given !== undefined) throw usageError(`${given[0]} goes with --from-etcd`);
+  if (given !== undefined) throw usageError(`${given[0]} requires --from-etcd`);
   return false;
 }

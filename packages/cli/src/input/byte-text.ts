@@ -31,7 +31,7 @@ export function argumentBytes(what: string, shielded: string, encoding: Encoding
 /** Returns an argument as text. @throws {CliError} USAGE if it is not valid UTF-8. */
 export function textArgument(what: string, shielded: string): string {
   const text = textOf(bytesOf(shielded));
-  if (text === null) throw usageError(`${what} is no UTF-8 text`);
+  if (text === null) throw usageError(`${what} is not UTF-8 text`);
   return text;
 }
 

@@ -49,7 +49,7 @@ export class ExportReader {
     const unknown = new UnknownFields(this.#warn);
     let headNumber: number | null = null;
     for await (const { text, number } of linesOf(input)) {
-      if (this.isEnded) throw badLine(number, "stands behind the export's end: import one export at a time");
+      if (this.isEnded) throw badLine(number, "follows the export's end line: import one export at a time");
       const fields = fieldsOf(text, number);
       const line = parseExportLine(fields, number, headNumber === null);
       unknown.check(fields, LINE_FIELDS[line.kind], number);
@@ -84,9 +84,12 @@ export class ExportReader {
       this.#nextSeq = line.first;
       return line;
     }
-    if (this.#nextSeq === null) throw badLine(number, "is a record, and no stream stands before it");
+    if (this.#nextSeq === null) throw badLine(number, "is a record, but no stream line precedes it");
     if (line.seq !== this.#nextSeq)
-      throw badLine(number, `has the record ${line.seq} where ${this.#nextSeq} is due: a stream has no gaps`);
+      throw badLine(
+        number,
+        `has the record ${line.seq} where ${this.#nextSeq} was expected: a stream has no gaps`,
+      );
     this.#nextSeq += 1;
     this.records += 1;
     return line;
@@ -104,7 +107,7 @@ export class ExportReader {
       throw badLine(
         number,
         `counts ${counted(said, noun)}, but the export has ${found}: if lines were ${said < found ? "added" : "removed"} ` +
-          `on purpose, write "${noun}s":${found} there${noun === "key" ? " and in the head" : ""}`,
+          `on purpose, write "${noun}s":${found} there${noun === "key" ? " and in the header" : ""}`,
       );
     }
   }
@@ -114,7 +117,7 @@ export class ExportReader {
     if (before === null) return false;
     this.#repeats += 1;
     if (this.#repeats <= REPEATS_NAMED)
-      this.#warn(`line ${number} has the same key as line ${before}: the later value counts`);
+      this.#warn(`line ${number} has the same key as line ${before}: the later value wins`);
     return true;
   }
 }

@@ -16,8 +16,8 @@ export interface KeyArguments {
 
 export function keyRangeOptions<T>(parser: Argv<T>) {
   return parser
-    .option("prefix", flagOption("all keys that begin with KEY"))
-    .option("from-key", flagOption("all keys from KEY on, in byte order"));
+    .option("prefix", flagOption("all keys that start with KEY"))
+    .option("from-key", flagOption("all keys from KEY onwards, in byte order"));
 }
 
 /** Returns the selected range, or null for a single key. @throws {CliError} USAGE if the arguments conflict. */
@@ -25,9 +25,9 @@ function rangeOf(
   { end, fromKey, keyEncoding, prefix }: KeyArguments,
   start: Buffer,
 ): Range<Uint8Array> | null {
-  if (prefix && fromKey) throw usageError("--prefix and --from-key say two things: give one of them");
+  if (prefix && fromKey) throw usageError("--prefix and --from-key cannot be used together");
   if (end !== undefined && (prefix || fromKey)) {
-    throw usageError(`END and --${prefix ? "prefix" : "from-key"} say two things: give one of them`);
+    throw usageError(`END and --${prefix ? "prefix" : "from-key"} cannot be used together`);
   }
   if (prefix) return { prefix: start };
   if (fromKey) return { start };

@@ -6,7 +6,7 @@ export function wholeNumber(option: string, shielded: string, min = 0): number {
   const text = unescapeText(shielded);
   const value = Number(text);
   if (/^\d+$/.test(text) && Number.isSafeInteger(value) && value >= min) return value;
-  const allowed = min === 0 ? "a whole number" : `a whole number from ${min} on`;
+  const allowed = min === 0 ? "a whole number" : `a whole number of at least ${min}`;
   throw usageError(`${option} is "${text}", but must be ${allowed}`);
 }
 

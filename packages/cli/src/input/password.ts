@@ -27,9 +27,7 @@ export async function readPassword(context: Context, setting: string, path: stri
     }
   } catch (error) {
     const { code = "EIO" } = error as NodeJS.ErrnoException;
-    throw usageError(
-      `${what} cannot be read (${code}): the name of a file with the password is wanted, or -`,
-    );
+    throw usageError(`${what} cannot be read (${code}): expected the name of a password file, or -`);
   }
   if (bytes.length > FILE_BYTES_MAX) throw usageError(`${what} is too long for a password`);
   const encoding = encodingOf(bytes);
@@ -37,7 +35,7 @@ export async function readPassword(context: Context, setting: string, path: stri
   if (text === null) throw usageError(`${what} ${whyNoText(encoding)}`);
   const [password = "", ...rest] = text.split(/[\r\n]/);
   if (rest.some((line) => line.trim() !== ""))
-    throw usageError(`${what} has several lines: a password is one`);
+    throw usageError(`${what} has several lines: a password is a single line`);
   if (password === "") throw usageError(`${what} is empty`);
   return password;
 }
@@ -88,6 +86,6 @@ export async function newPassword(context: Context, user: string, file: string |
   const password = await askPassword(context, `new password of ${user}: `, option);
   // readline replaces all invalid UTF-8 with this character, which would make different passwords equal.
   if (password.includes("\uFFFD")) throw usageError("the terminal does not send UTF-8: nothing was changed");
-  if (password === (await askPassword(context, "once more: ", option))) return password;
+  if (password === (await askPassword(context, "repeat the password: ", option))) return password;
   throw usageError("the two passwords differ: nothing was changed");
 }

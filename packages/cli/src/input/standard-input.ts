@@ -48,6 +48,6 @@ export async function readValue(input: Readable, bytesMax: number = VALUE_BYTES_
   throw new CliError(
     "TOO_LARGE",
     EXIT.refused,
-    `standard input has more than ${bytesMax} bytes, the most that any cluster takes`,
+    `standard input has more than ${bytesMax} bytes, the most that any cluster accepts`,
   );
 }

@@ -43,5 +43,5 @@ function fromUtf16(bytes: Buffer, isBigEndian: boolean): string | null {
 
 /** Returns the end of an error message that explains why `decodeText` returned null. */
 export function whyNoText(encoding: TextEncoding): string {
-  return `${encoding === "UTF-32" ? "is UTF-32" : `is no ${encoding} text`}: save it as UTF-8`;
+  return `${encoding === "UTF-32" ? "is UTF-32" : `is not ${encoding} text`}: save it as UTF-8`;
 }

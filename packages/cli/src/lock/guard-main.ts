@@ -68,8 +68,8 @@ async function guard(): Promise<void> {
       continue;
     }
     if (!order.isTold) work.signal("SIGTERM");
-    const what = holder.isGone ? "is gone" : "stands still";
-    say(`raftkv lock ${what}: its command is ended, since the lock is not kept`);
+    const what = holder.isGone ? "has exited" : "is stalled";
+    say(`raftkv lock ${what}: stopping its command, since the lock is not being renewed`);
     return end(work, order.untilMs, order.graceMs);
   }
 }

@@ -10,7 +10,7 @@ export function marginOption(what: string) {
     type: "string",
     requiresArg: true,
     default: "10",
-    describe: `percent of --ttl that is still left when ${what} counts as lost, 1 to ${MARGIN_PERCENT_MAX}`,
+    describe: `treat ${what} as lost when this percentage of --ttl remains, 1 to ${MARGIN_PERCENT_MAX}`,
   } as const;
 }
 

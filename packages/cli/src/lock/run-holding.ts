@@ -104,7 +104,7 @@ class Holding {
     // The signal is sent first, because writing to a terminal or a pipe may block.
     this.#work?.signal("SIGTERM");
     this.#told();
-    this.#say(`lock ${JSON.stringify(this.#lock.name)} is lost: telling ${program} with SIGTERM`);
+    this.#say(`lock ${JSON.stringify(this.#lock.name)} is lost: sending SIGTERM to ${program}`);
   }
 
   close(): void {
@@ -176,7 +176,8 @@ class Holding {
 
   /** Warns once about a process that cannot be signalled. The lock stays held while that process runs. */
   #notTold(pid: number, error: Error): void {
-    if (!this.#refused.has(pid)) this.#say(`warning: process ${pid} could not be told: ${error.message}`);
+    if (!this.#refused.has(pid))
+      this.#say(`warning: process ${pid} could not be signalled: ${error.message}`);
     this.#refused.add(pid);
   }
 

@@ -71,7 +71,7 @@ function withoutFormer(rows: readonly NodeRow[], endpoints: readonly Endpoint[])
   return rows.flatMap((row, at) => {
     if (row.reachable || members.some((member) => isPlaceOf(row, member))) return [row];
     if (endpoints[at]?.isWanted !== true) return [];
-    return [{ ...row, name: null, reason: `${row.reason}, and it is no member's address` }];
+    return [{ ...row, name: null, reason: `${row.reason}, and no member has this address` }];
   });
 }
 
@@ -143,9 +143,12 @@ export function demandOneCluster(rows: readonly NodeRow[], wanted: string | null
   }
   const parts = [...clusters].map(([id, names]) => `${names.join(", ")} of cluster ${id}`).join("; ");
   if (wanted !== null && clusters.size > 0)
-    throw new CliError("WRONG_CLUSTER", EXIT.refused, `cluster ${wanted} is wanted, and there is ${parts}`);
+    throw new CliError("WRONG_CLUSTER", EXIT.refused, `expected cluster ${wanted}, but found ${parts}`);
   if (clusters.size > 1)
-    throw usageError(`the endpoints are of ${clusters.size} clusters, not one: ${parts}`, "MIXED_CLUSTERS");
+    throw usageError(
+      `the endpoints belong to ${clusters.size} clusters, not one: ${parts}`,
+      "MIXED_CLUSTERS",
+    );
 }
 
 /**

@@ -18,11 +18,11 @@ const KEY_FIELDS = ["key", "prefix", "start", "end"].flatMap((name) => [name, `$
 
 function fieldsOf(value: unknown, where: string, allowed: readonly string[]): Fields {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
-    throw badTxn(where, `${JSON.stringify(value)} is no object`);
+    throw badTxn(where, `${JSON.stringify(value)} is not an object`);
   }
   const unknown = Object.keys(value).filter((name) => !allowed.includes(name));
   if (unknown.length > 0)
-    throw badTxn(where, `${unknown.join(", ")} is not known here: there are ${allowed.join(", ")}`);
+    throw badTxn(where, `${unknown.join(", ")} is not a known field: use ${allowed.join(", ")}`);
   return value as Fields;
 }
 
@@ -33,9 +33,9 @@ function bytesIn(fields: Fields, name: string, where: string): Buffer | null {
   if (text !== null && base64 !== null) throw badTxn(where, `give one of ${name} and ${name}Base64`);
   if (typeof text === "string") {
     if (!hasHalfPair(text)) return Buffer.from(text);
-    throw badTxn(where, `${name} has ${halfPairIn(text)}: bytes that are no text go in ${name}Base64`);
+    throw badTxn(where, `${name} has ${halfPairIn(text)}: binary data goes in ${name}Base64`);
   }
-  if (text !== null) throw badTxn(where, `${name} is ${JSON.stringify(text)}, but must be a text`);
+  if (text !== null) throw badTxn(where, `${name} is ${JSON.stringify(text)}, but must be a string`);
   if (base64 === null) return null;
   const bytes = typeof base64 === "string" ? Buffer.from(base64, "base64") : null;
   if (bytes !== null && bytes.toString("base64") === base64) return bytes;
@@ -55,7 +55,7 @@ function keysIn(fields: Fields, where: string): Keys {
   const given = [key, prefix, start].filter((bytes) => bytes !== null && bytes !== undefined);
   const [bytes] = given;
   if (given.length !== 1 || bytes === undefined) throw badTxn(where, "give one of key, prefix and start");
-  if (end && bytes !== start) throw badTxn(where, "end goes with start");
+  if (end && bytes !== start) throw badTxn(where, "end requires start");
   if (bytes === key) return bytes;
   if (bytes === prefix) return { prefix: bytes };
   return { start: bytes, ...(end ? { end } : {}) };
@@ -95,7 +95,7 @@ function compareIn(value: unknown, where: string, warn: Warn): ComparePlan {
   const keys = keysIn(fields, where);
   if (target === "value") return { target, keys, relation, operand: required(fields, "operand", where) };
   if (fields["operand"] === undefined) throw badTxn(where, "operand is missing");
-  if (fields["operand"] === null) warn(`${where}: operand is null, which is taken for 0`);
+  if (fields["operand"] === null) warn(`${where}: operand is null, which is treated as 0`);
   if ((fields["operandBase64"] ?? null) !== null)
     warn(`${where}: operandBase64 is ignored, since only a value is compared with bytes`);
   return { target, keys, relation, operand: numberIn(fields, "operand", where) };
@@ -166,12 +166,12 @@ function listIn<T>(
 ): T[] {
   const value = fields[name] ?? [];
   const path = where === "" ? name : `${where}.${name}`;
-  if (!Array.isArray(value)) throw badTxn(path, "an array is wanted");
+  if (!Array.isArray(value)) throw badTxn(path, "expected an array");
   return value.map((item, index) => each(item, `${path}[${index}]`));
 }
 
 function planIn(value: unknown, where: string, warn: Warn, more: readonly string[] = []): TxnPlan {
-  const fields = fieldsOf(value, where === "" ? "at its top" : where, ["if", "then", "else", ...more]);
+  const fields = fieldsOf(value, where === "" ? "at the top level" : where, ["if", "then", "else", ...more]);
   return {
     compares: listIn(fields, "if", where, (compare, at) => compareIn(compare, at, warn)),
     then: listIn(fields, "then", where, (operation, at) => operationIn(operation, at, warn)),

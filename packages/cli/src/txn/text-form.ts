@@ -36,7 +36,7 @@ function bytesOfWord(word: string, where: string): Buffer {
     else {
       const text = ESCAPES[escape];
       if (text === undefined)
-        throw badTxn(where, `${part} is no escape: there are \\n \\r \\t \\" \\\\ \\xHH`);
+        throw badTxn(where, `${part} is not a valid escape: use \\n \\r \\t \\" \\\\ \\xHH`);
       parts.push(Buffer.from(text));
     }
   }
@@ -66,17 +66,17 @@ function compareOf(line: string, where: string): ComparePlan {
     if (Object.hasOwn(ALLOWED, first))
       throw badTxn(
         where,
-        `${first} stands among the compares: an empty line goes before it, also without any`,
+        `${first} is in the compares section: put an empty line before it, even if there are no compares`,
       );
     throw badTxn(
       where,
-      `${line} is no compare: that is TARGET("KEY") RELATION "OPERAND", with a target of value, version, create, mod or lease ` +
+      `${line} is not a compare: expected TARGET("KEY") RELATION "OPERAND", with a target of value, version, create, mod or lease ` +
         `and a relation of ${Object.keys(RELATIONS).join(" ")}`,
     );
   }
   const facts = { keys: bytesOfWord(key, where), relation: relation as Relation };
   if (target === "value") return { ...facts, target, operand: bytesOfWord(operand, where) };
-  return { ...facts, target, operand: numberOfWord("what is compared with", operand, where) };
+  return { ...facts, target, operand: numberOfWord("the operand", operand, where) };
 }
 
 /** An operation's positional arguments and its options. */
@@ -148,16 +148,15 @@ function keysOf({ bytes, flags }: Words, where: string): Keys {
 }
 
 function operationOf(line: string, where: string): OperationPlan {
-  if (!LINE.test(line))
-    throw badTxn(where, 'a quote is not closed, or stands within a word: write "a \\" b"');
+  if (!LINE.test(line)) throw badTxn(where, 'a quote is not closed, or is inside a word: write "a \\" b"');
   const [name = "", ...given] = line.match(WORD) ?? [];
   const allowed = Object.hasOwn(ALLOWED, name) ? ALLOWED[name] : undefined;
   if (allowed === undefined)
-    throw badTxn(where, `${name} is no operation: there are put, get, del, incr and append`);
+    throw badTxn(where, `${name} is not an operation: use put, get, del, incr or append`);
   const words = wordsOf(given, allowed.usage, allowed.options, where);
   const [least, most] = allowed.words;
   if (words.bytes.length < least || words.bytes.length > most) {
-    throw badTxn(where, `${words.bytes.length} words behind ${name}, but it is ${allowed.usage}`);
+    throw badTxn(where, `wrong number of arguments for ${name}: expected ${allowed.usage}`);
   }
   const [key = Buffer.alloc(0), value = Buffer.alloc(0)] = words.bytes;
   const previous = words.flags.has("--prev");
@@ -172,7 +171,7 @@ function operationOf(line: string, where: string): OperationPlan {
     }
     case "append": {
       const stream = textOf(key);
-      if (stream === null) throw badTxn(where, "the name of the stream is no UTF-8 text");
+      if (stream === null) throw badTxn(where, "the name of the stream is not UTF-8 text");
       return { op: "append", stream, records: words.bytes.slice(1) };
     }
     case "get":
@@ -200,7 +199,7 @@ export function parseTxnText(text: string): TxnPlan {
     if (line === "") section += 1;
     else if (section === 0) compares.push(compareOf(line, where));
     else if (section <= 2) branches[section - 1]?.push(operationOf(line, where));
-    else throw badTxn(where, "there are three parts, each ended by an empty line: compares, then, else");
+    else throw badTxn(where, "too many sections: expected compares, then and else, separated by empty lines");
   }
   return { compares, then: branches[0], else: branches[1] };
 }

@@ -166,7 +166,7 @@ describe("the cluster file", () => {
       ["--peer-port", "9000"],
     ]) {
       const { code, err } = await raftkv(["cluster", "start", ...option], { cwd: directory() });
-      expect(err).to.match(/leave --.* out to resume it/);
+      expect(err).to.match(/omit --.* to resume it/);
       expect(code).to.equal(2);
     }
     expect(readFileSync(join(directory(), ".raftkv", "cluster.json"), "utf8")).to.equal(before);

@@ -24,7 +24,7 @@ describe("a cluster in the foreground", () => {
     await command.printed(/n2 is gone \(killed by SIGKILL\), was pid \d+;.*start-node n2/);
     expect(await here.runningNames(), "nobody restarts it").to.deep.equal(["n1"]);
     await here.must("cluster start-node n2");
-    await command.printed(/n2 runs again, pid \d+/);
+    await command.printed(/n2 is running again, pid \d+/);
     for (let press = 0; press < 3; press++) command.child.kill("SIGINT");
     expect(await command.ended()).to.equal(0);
     expect(command.output().match(/^stopping/gm)).to.have.length(1);

@@ -135,7 +135,7 @@ describe("nodes that recover as their cluster starts", () => {
     const failure: unknown = await waiting.catch((error: unknown) => error);
     expect(failure).to.include({ code: "START_FAILED", exitCode: 3 });
     const { message } = failure as Error;
-    expect(message).to.contain("no leader serves, and no node came further within 1ms; their logs are ");
+    expect(message).to.contain("no leader is serving, and no node made progress within 1ms; their logs are ");
   });
 
   it("do not hold up a cluster that serves without them, which says so", async () => {

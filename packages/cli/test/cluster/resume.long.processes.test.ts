@@ -44,7 +44,7 @@ describe("a cluster of real processes that was stopped", () => {
     rmSync(join(here.directory, "n3"), { recursive: true });
     const { code, err } = await here.run("cluster start-node n3");
     expect(err).to.match(
-      /^error: n3 does not listen: n3's data directory is empty: what it promised is gone; .*`raftkv member remove n3`.*`raftkv member add n3 --peer \S+`.* \(START_FAILED\)\n$/,
+      /^error: n3 did not start: n3's data directory is empty: its votes and log are lost, .*`raftkv member remove n3`.*`raftkv member add n3 --peer \S+`.* \(START_FAILED\)\n$/,
     );
     expect(code).to.equal(2);
     expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
@@ -83,7 +83,7 @@ describe("a cluster of real processes that was stopped", () => {
     closeSync(file);
     const { code, err } = await here.run("cluster start-node n2");
     expect(err).to.match(
-      /^error: n2 does not listen: exit code 76: .*; its log is .*node\.log \(START_FAILED\)\n$/,
+      /^error: n2 did not start: exit code 76: .*; its log is .*node\.log \(START_FAILED\)\n$/,
     );
     expect(err).to.contain(record.file).and.not.to.contain("listening");
     expect(code).to.equal(76);

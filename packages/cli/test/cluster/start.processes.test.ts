@@ -40,7 +40,7 @@ describe("a new cluster of real processes", () => {
     const before = here.nodes();
     const { code, err } = await here.run("cluster start");
     expect(err).to.match(
-      /is running already: n1 \(pid \d+\), n2 \(pid \d+\), n3 \(pid \d+\) \(ALREADY_RUNNING\)/,
+      /is already running: n1 \(pid \d+\), n2 \(pid \d+\), n3 \(pid \d+\) \(ALREADY_RUNNING\)/,
     );
     expect(code).to.equal(2);
     expect(here.nodes()).to.deep.equal(before);

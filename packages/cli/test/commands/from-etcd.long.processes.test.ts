@@ -108,7 +108,7 @@ describe("import --from-etcd", () => {
     await source.call(KV.Compact, { revision: await source.put("new", "2") });
     run.child.kill("SIGCONT");
     await isEqual("what was compacted arrives");
-    expect(run.said).to.include("etcd has compacted what was still to be read; copying again");
+    expect(run.said).to.include("etcd has compacted revisions that were not copied yet; copying again");
 
     await target.call(Lease.LeaseRevoke, { ID: LARGE_ID });
     await isEqual("a lease that the cluster lost comes back");
@@ -179,7 +179,7 @@ describe("import --from-etcd", () => {
       [argumentsFor(source.endpoint, "--from-user", "root"), "RAFTKV_FROM_PASSWORD"],
       [argumentsFor(source.endpoint, "--from-user", "root:secret"), "takes only a name"],
       [argumentsFor(source.endpoint, "--from-cacert", "none.pem"), '--from-cacert is "none.pem"'],
-      [["import", "--follow"], "--follow goes with --from-etcd"],
+      [["import", "--follow"], "--follow requires --from-etcd"],
     ] as const;
     for (const [args, text] of cases) {
       const { code, err } = await raftkv(args);

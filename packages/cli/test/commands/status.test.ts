@@ -178,7 +178,7 @@ describe("raftkv status", () => {
     const down = await deadEndpoint();
     members.push({ ...member, client: node.endpoint }, { ...member, name: "n2", client: down });
     const named = ["--endpoints", `${node.endpoint},${removed}`];
-    const why = "nothing listens there, and it is no member's address";
+    const why = "nothing listens there, and no member has this address";
     const health = await raftkv(["health", ...named]);
     expect(health.out.toString()).to.match(new RegExp(`^- +${removed} +no +no +${why}$`, "m"));
     expect(health.err).to.equal(`error: not ready: ${removed}, n2 (NOT_READY)\n`);
@@ -204,7 +204,7 @@ describe("raftkv status", () => {
     for (const command of [["status"], ["health"], ["admin", "hash"], ["admin", "checkpoint"]]) {
       const { code, err } = await raftkv([...command, "--endpoints", `${one.endpoint},${two.endpoint}`]);
       expect(err).to.match(
-        /the endpoints are of 2 clusters, not one: .*of cluster c2; .*of cluster c1 \(MIXED_CLUSTERS\)/,
+        /the endpoints belong to 2 clusters, not one: .*of cluster c2; .*of cluster c1 \(MIXED_CLUSTERS\)/,
       );
       expect(code).to.equal(2);
     }
@@ -216,7 +216,7 @@ describe("raftkv status", () => {
     const nodes = [await hashes("aa", 7, "n1"), await hashes("bb", 8, "n2"), await hashes("cc", 7, "n3")];
     const [one, two, three] = nodes.map(({ endpoint }) => endpoint);
     const apart = await raftkv(["admin", "hash", "--endpoints", `${one},${two}`]);
-    expect(apart.err).to.match(/not comparable/);
+    expect(apart.err).to.match(/cannot be compared/);
     expect(apart.code).to.equal(0);
     const different = await raftkv(["admin", "hash", "--endpoints", `${one},${two},${three}`]);
     expect(different.err).to.match(/n1 and n3 differ at index 7 \(HASHES_DIFFER\)/);
@@ -225,7 +225,11 @@ describe("raftkv status", () => {
 
   const busy = [
     ["Too Many Connections", "", "it has too many connections"],
-    ["Service Unavailable", "too many HTTP requests are under way\n", "too many HTTP requests are under way"],
+    [
+      "Service Unavailable",
+      "too many HTTP requests are under way\n",
+      "too many HTTP requests are in progress",
+    ],
     ["Service Unavailable", '{"error":"this node does not serve"}', "this node does not serve"],
   ] as const;
   for (const [phrase, body, says] of busy) {

@@ -250,7 +250,7 @@ describe("on one node", () => {
       const { revision } = await client.stream("deleted").append([{ body: "a" }]);
       await client.stream("deleted").delete();
       const { err } = await run(["export", "deleted", "--prefix", "--revision", String(revision)]);
-      expect(err).to.include("warning: left out 1 chunk whose stream does not exist now\n");
+      expect(err).to.include("warning: left out 1 chunk whose stream has been deleted\n");
     });
 
     it("is completed after it was cut off, and never mixed into another stream", async () => {
@@ -258,7 +258,7 @@ describe("on one node", () => {
       const at = lines.findIndex((line) => line.startsWith('{"seq":2'));
       expect((await refused("import", piped(lines.slice(0, at).join("\n")))).message).to.include("cut off");
       expect((await refused("import", piped(lines.toSpliced(at, 1).join("\n")))).message).to.include(
-        "the record 3 where 2 is due",
+        "the record 3 where 2 was expected",
       );
       expect((await refused("import", piped(lines.toSpliced(at + 1, 1).join("\n")))).message).to.include(
         "counts 3 records",

@@ -148,7 +148,7 @@ describe("raftkv auth, user and role", () => {
       await runCommandLine(args, { input, out, err, env: {}, cwd: cwd(), commandName: null }),
       said,
     ).to.equal(0);
-    expect(said).to.equal("password of root: \nnew password of ann: \nonce more: \n");
+    expect(said).to.equal("password of root: \nnew password of ann: \nrepeat the password: \n");
     expect(await run("ann", "kv put team/a 1")).to.contain("revision");
   });
 });

@@ -94,15 +94,15 @@ describe("the commands on a cluster that speaks TLS", () => {
     writeFileSync(join(cwd, "none.pem"), "");
     writeFileSync(join(cwd, "key.pem"), "-----BEGIN EC PRIVATE KEY-----\n");
     for (const [args, message] of [
-      [["--cert", pemFile("client")], /--cert and --key go together/],
-      [["--cacert", "nowhere.pem"], /--cacert is "nowhere\.pem", but must be .* ENOENT/],
+      [["--cert", pemFile("client")], /--cert and --key must be given together/],
+      [["--cacert", "nowhere.pem"], /--cacert is "nowhere\.pem", but must be .*\(ENOENT\)/],
       [["--cacert", "none.pem"], /--cacert is "none\.pem", but must be a file in PEM/],
       [["--cacert", "key.pem"], /--cacert is "key\.pem", but must be .* -----BEGIN CERTIFICATE-----/],
       [["--cert", "key.pem"], /--cert is "key\.pem", but must be .* -----BEGIN CERTIFICATE-----/],
       [["--key", pemFile("client")], /--key is ".*", but must be .* -----BEGIN PRIVATE KEY-----/],
       [["--key"], /--key needs a value/],
-      [["--endpoints", "http://127.0.0.1:1", ...CACERT], /go with https:\/\//],
-      [["--endpoints", "http://127.0.0.1:1,https://127.0.0.1:2"], /must all be https:\/\/, or none/],
+      [["--endpoints", "http://127.0.0.1:1", ...CACERT], /require https:\/\//],
+      [["--endpoints", "http://127.0.0.1:1,https://127.0.0.1:2"], /must not mix http:\/\/ and https:/],
     ] as const) {
       const { code, err } = await run(["kv", "get", "greeting", ...args]);
       expect(err).to.match(message);
@@ -121,7 +121,7 @@ describe("the commands on a cluster that speaks TLS", () => {
 
   it("explain --key under the name that it is typed by", async () => {
     const { out } = await run(["kv", "get", "--help"]);
-    expect(out.toString()).to.match(/^ +--key {2,}its private key/m);
+    expect(out.toString()).to.match(/^ +--key {2,}the certificate's private key/m);
     expect(out.toString()).not.to.contain("tls-key");
   });
 

@@ -87,14 +87,10 @@ describe("input that somebody edited or saved on Windows", () => {
       [
         "a second export",
         exportOf(good) + exportOf(entry("b", "2")),
-        "line 4 of the export stands behind the export's end",
+        "line 4 of the export follows the export's end line",
       ],
-      ["a second head", exportOf(good, head(1)), "line 3 of the export is the head of another export"],
-      [
-        "an end without its count",
-        exportOf(good, '{"end":true}'),
-        "line 3 of the export is not the end of one",
-      ],
+      ["a second head", exportOf(good, head(1)), "line 3 of the export is the header of another export"],
+      ["an end without its count", exportOf(good, '{"end":true}'), "line 3 of the export is not an end line"],
       [
         "the first half of a pair in a key",
         exportOf(good, entry("k\uD83D", "1")),
@@ -108,19 +104,19 @@ describe("input that somebody edited or saved on Windows", () => {
       [
         "half of a pair in UTF-16",
         utf16(exportOf(good, '{"key":"\uD83D","value":""}')),
-        "line 3 is no UTF-16LE text",
+        "line 3 is not UTF-16LE text",
       ],
       [
         "Latin-1",
         Buffer.from(exportOf(good, entry("ü", "1")), "latin1"),
-        "line 3 is no UTF-8 text: save it as UTF-8",
+        "line 3 is not UTF-8 text: save it as UTF-8",
       ],
       [
         "two keys in one object",
         exportOf(good, '{"key":"b","value":"2","key":"c"}'),
         'line 3 of the export has the field "key" twice',
       ],
-      ["a number for a value", exportOf(good, '{"key":"b","value":2}'), "has a value that is no text"],
+      ["a number for a value", exportOf(good, '{"key":"b","value":2}'), "has a value that is not a string"],
     ];
     for (const [what, input, says] of wrong) {
       it(`names the line of ${what}, and has put what stands before it`, async () => {
@@ -140,7 +136,7 @@ describe("input that somebody edited or saved on Windows", () => {
       const again = '{"key":null,"keyBase64":"YQ==","value":"3","lease":null}';
       expect(await run(["import", "--batch", "1"], exportOf(good, entry("b", "2"), again))).to.deep.equal({
         code: 0,
-        err: "warning: line 4 has the same key as line 2: the later value counts\n",
+        err: "warning: line 4 has the same key as line 2: the later value wins\n",
         out: "imported 2 keys\n",
       });
       expect(await stored()).to.deep.equal([entry("a", "3"), entry("b", "2")]);

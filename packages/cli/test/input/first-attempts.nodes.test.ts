@@ -52,7 +52,7 @@ describe("a first attempt that goes wrong", () => {
 
   it("is told of the newline behind a counter's number", async () => {
     await run("kv put n -", "5\n");
-    expect(await run("kv incr n")).to.match(/^5 .*no newline.*\(NOT_A_NUMBER\)/);
+    expect(await run("kv incr n")).to.match(/^5 .*not contain a newline.*\(NOT_A_NUMBER\)/);
   });
 
   it("does not see the password of a URL repeated", async () => {
@@ -75,11 +75,11 @@ describe("a first attempt that goes wrong", () => {
   });
 
   // It comes last, since it turns authentication on.
-  it("is told that * is no wildcard, and that a stream needs a prefix", async () => {
+  it("is told that * is not a wildcard, and that a stream needs a prefix", async () => {
     for (const user of ["root", "ann"]) await run(`user add ${user} --new-password-file -`, "secret");
     for (const line of ["user grant root root", "role add r", "user grant ann r"]) await run(line);
     expect(await run("role allow r read logs")).to.equal("0 role r has read on key logs\n");
-    expect(await run("role allow r read logs*")).to.match(/^0 .*\nwarning: \* is no wildcard/);
+    expect(await run("role allow r read logs*")).to.match(/^0 .*\nwarning: \* is not a wildcard/);
     await run("auth enable");
     expect(await run("stream read logs --user ann --password-file -", "secret")).to.match(
       /^5 .*may not read the stream "logs", which needs a permission on a prefix/,

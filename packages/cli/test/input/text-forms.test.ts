@@ -151,7 +151,7 @@ describe("transactions as text", () => {
   const refused = {
     "del k --prefix=false": "line 2: --prefix=false is not allowed here: del KEY",
     "put k v --prev-kv=false": "line 2: --prev-kv=false is not allowed here: put KEY VALUE",
-    "constructor k": "line 2: constructor is no operation",
+    "constructor k": "line 2: constructor is not an operation",
     "put k 'a b": "line 2: a quote is not closed",
   };
   for (const [line, says] of Object.entries(refused)) {

@@ -97,14 +97,14 @@ describe("raftkv node start --check", () => {
 
 describe("a wrong command line ends with 2 and says what is wrong:", () => {
   const wrong: readonly (readonly [string, RegExp])[] = [
-    ["", /say which command: cluster, node, kv, .* or completion/],
-    ["nope", /unknown command: nope; say cluster, node, kv, .* or completion/],
-    ["kv", /say put, get, del, incr, range, watch or txn/],
-    ["kv nope", /unknown command: nope; say put, get, del, incr, range, watch or txn/],
-    ["node stop now", /unknown command: stop; say start/],
+    ["", /missing command: use cluster, node, kv, .* or completion/],
+    ["nope", /unknown command: nope; use cluster, node, kv, .* or completion/],
+    ["kv", /kv needs a command: put, get, del, incr, range, watch or txn/],
+    ["kv nope", /unknown command: nope; use put, get, del, incr, range, watch or txn/],
+    ["node stop now", /unknown command: stop; use start/],
     ["kv put", /KEY and VALUE are missing: raftkv kv put <key> <value>/],
     ["kv put k", /error: VALUE is missing: raftkv kv put <key> <value>/],
-    ["kv put k -x", /-x, goes behind --/],
+    ["kv put k -x", /-x, goes after --/],
     ["kv put k v extra", /unknown argument: extra/],
     ["kv put k v --nope", /unknown argument: --nope/],
     ["kv put k v --nope=1", /unknown argument: --nope=1/],
@@ -118,19 +118,19 @@ describe("a wrong command line ends with 2 and says what is wrong:", () => {
     ["kv get k", /give --endpoints HOST:PORT,… or set RAFTKV_ENDPOINTS/],
     ["member add n4 --peer 0.0.0.0:7501", /--peer is "0\.0\.0\.0:7501", but .* that others can connect to/],
     ["member update n4 --peer [::]:7501", /--peer is "\[::\]:7501", but .* that others can connect to/],
-    ["wal", /say verify or dump/],
+    ["wal", /wal needs a command: verify or dump/],
     ["wal verify", /missing: raftkv wal verify <dir>/],
     ["wal verify .", /\. holds no log: give a node's data directory, or its wal/],
     ["wal dump nowhere", /nowhere holds no log/],
     ["wal dump . --from 0", /--from is "0", but must be a position/],
     ["status extra", /unknown argument: extra/],
-    ["cluster", /say start, status, stop, kill or start-node/],
+    ["cluster", /cluster needs a command: start, status, stop, kill or start-node/],
     ["cluster start --nodes 0", /--nodes is 0, but must be a whole number from 1 to 9/],
     ["cluster start --nodes 1.5", /--nodes is "1.5", but must be a whole number/],
     ["cluster start --nodes -3", /--nodes is "-3"/],
     ["cluster start --client-port 65535", /--client-port is 65535.*to 65533, or 0.*3 nodes take 3/],
     ["cluster start --nodes 1 --peer-port 70000", /--peer-port is 70000, but must be from 1 to 65535, or 0/],
-    ["cluster start --dir /proc/raftkv-x", /\/proc\/raftkv-x cannot be made/],
+    ["cluster start --dir /proc/raftkv-x", /\/proc\/raftkv-x cannot be created/],
     ["cluster start --client-port 7501", /overlap/],
     ["cluster kill n1 --signal SIGNOPE", /--signal is "SIGNOPE"/],
     ["cluster kill", /missing: raftkv cluster kill <node>/],
@@ -187,10 +187,10 @@ describe("a wrong command line ends with 2 and says what is wrong:", () => {
   it("a file where the directory should be", async () => {
     writeFileSync(join(cwd(), "mine"), "");
     const { code, err } = await raftkv(["cluster", "start", "--dir", "mine"], { cwd: cwd() });
-    expect(err).to.match(/mine is a file and no directory.*\(NOT_EMPTY\)/);
+    expect(err).to.match(/mine is a file, not a directory.*\(NOT_EMPTY\)/);
     expect(code).to.equal(2);
     const below = await raftkv(["cluster", "start", "--dir", "mine/a/b"], { cwd: cwd() });
-    expect(below.err).to.match(/b cannot be made: mkdir .*\/mine\/a fails with ENOTDIR \(BAD_DIRECTORY\)/);
+    expect(below.err).to.match(/b cannot be created: mkdir .*\/mine\/a fails with ENOTDIR \(BAD_DIRECTORY\)/);
     expect(below.code).to.equal(2);
   });
 

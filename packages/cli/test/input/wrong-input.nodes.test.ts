@@ -20,14 +20,14 @@ async function check({ args, code, exit, input, says }: WrongLine, world: World)
   expect(captured.code).to.equal(exit);
 }
 
-describe("what errors.md and command-lines.md say of wrong command lines:", () => {
+describe("what command-lines.md says of wrong command lines:", () => {
   const cwd = temporaryDirectory();
   for (const line of wrongLines("Wrong command lines")) {
     it(line.typed, () => check(line, { cwd: cwd() }));
   }
 });
 
-describe("what errors.md and command-lines.md say of refusals of a cluster:", () => {
+describe("what command-lines.md says of refusals of a cluster:", () => {
   // One refusal quotes the default times.
   const node = oneNode({ electionTimeoutMs: undefined, heartbeatMs: undefined, tickMs: undefined });
   for (const line of wrongLines("Refusals of a running cluster")) {
@@ -35,7 +35,7 @@ describe("what errors.md and command-lines.md say of refusals of a cluster:", ()
   }
 });
 
-describe("what errors.md and command-lines.md say of a cluster that is down:", () => {
+describe("what command-lines.md says of a cluster that is down:", () => {
   const cwd = temporaryDirectory();
   for (const line of wrongLines("With the cluster down")) {
     it(line.typed, async () => check(line, { cwd: cwd(), env: { RAFTKV_ENDPOINTS: await deadEndpoint() } }));

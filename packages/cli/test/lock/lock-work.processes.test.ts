@@ -170,7 +170,7 @@ describe("raftkv lock and what its command starts", () => {
       const work = await run.pid("work");
       run.child.kill("SIGKILL");
       await run.until("the work ends", () => !isRunning(work));
-      await run.printed(/raftkv lock is gone/);
+      await run.printed(/raftkv lock has exited/);
     },
   );
 
@@ -189,7 +189,7 @@ describe("raftkv lock and what its command starts", () => {
     const run = lock(STUBBORN, "--ttl", "1h", "--grace", "1h");
     const work = await run.pid("work");
     run.child.kill("SIGKILL");
-    await run.printed(/raftkv lock is gone/);
+    await run.printed(/raftkv lock has exited/);
     const [, flags = ""] = /flags:\s*(\d+)/.exec(readFileSync(`/proc/${work}/fdinfo/2`, "utf8")) ?? [];
     expect(Number.parseInt(flags, 8) & (constants.O_NONBLOCK | constants.O_RDWR)).to.equal(constants.O_RDWR);
   });

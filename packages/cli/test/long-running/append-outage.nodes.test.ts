@@ -37,7 +37,7 @@ describe("stream append from a pipe that stays open", () => {
       await nextTurn();
     }
     limited.input.write("two\n");
-    await patient.printed(/the cluster is away or full; waiting to append \d+ lines/);
+    await patient.printed(/the cluster is unavailable or overloaded; waiting to append \d+ lines/);
     expect(await limited.ended()).to.be.oneOf([3, 4]);
     expect(limited.said).to.include("the first line was appended");
     write(100);

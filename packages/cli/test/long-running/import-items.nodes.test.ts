@@ -121,7 +121,7 @@ describe("what an import says of its file", () => {
       ([, line, name]) => `${line} ${name}`,
     );
     expect(told).to.deep.equal(["1 prefix", "2 ttlSeconds", "3 keepMs", "4 keepDays", "5 header"]);
-    expect(said).to.match(/"ttlSeconds".* takes .*ttlMs/);
+    expect(said).to.match(/"ttlSeconds".* known fields are .*ttlMs/);
     expect(end).to.equal(0);
   });
 

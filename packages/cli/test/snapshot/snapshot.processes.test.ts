@@ -40,7 +40,7 @@ describe("raftkv snapshot", () => {
     expect((await run("save", "nowhere/file")).err).to.contain("BAD_OUTPUT");
     symlinkSync("/dev/null", join(directory(), "device"));
     expect((await run("save", "device", "--force")).err)
-      .to.contain("no regular file")
+      .to.contain("not a regular file")
       .and.to.contain("BAD_OUTPUT");
     expect(readlinkSync(join(directory(), "device")), "it has its name still").to.equal("/dev/null");
   });
@@ -66,7 +66,7 @@ describe("raftkv snapshot", () => {
     const done = await run("save", "broken", "--endpoints", cut.endpoint);
     await cut.close();
     expect(done).to.include({ code: 3 });
-    expect(done.err).to.contain("broke off").and.to.contain("UNAVAILABLE");
+    expect(done.err).to.contain("the download from").and.to.contain("UNAVAILABLE");
     expect(readdirSync(directory())).to.deep.equal(["whole"]);
   });
 
@@ -218,7 +218,7 @@ describe("raftkv snapshot", () => {
   it("refuses what does not go together", async () => {
     await run("save", "file");
     for (const [args, says] of [
-      [["--name", "n1"], "go together"],
+      [["--name", "n1"], "must be given together"],
       [["--name", "n9", "--data-dir", "d", "--initial-cluster", "n1=127.0.0.1:7501"], "n9"],
       [["--name", "n1", "--data-dir", "d", "--initial-cluster", "n1"], "--initial-cluster"],
       [

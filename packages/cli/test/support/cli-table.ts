@@ -13,10 +13,8 @@ export interface WrongLine {
   readonly exit: number;
 }
 
-/** The manual shows a few rows as examples, and the others stand beside the tests. Both paths count from `dist-test/support`. */
-const PAGES = ["../../../../docs/reference/errors.md", "../../test/support/command-lines.md"].map(
-  (path) => new URL(path, import.meta.url),
-);
+/** The path is relative to `dist-test/support`. */
+const PAGE = new URL("../../test/support/command-lines.md", import.meta.url);
 const ROW = /^\| `(?<typed>.*)` \| (?<says>.*) \| (?<code>[A-Z_]+) \| (?<exit>\d+) \|$/;
 
 /** `printf 'a\n'` is the one way to pipe something in; words are split at spaces, but within quotes. */
@@ -55,10 +53,8 @@ const ANSWERED_ROW = /^\| `(?<typed>.*)` \| (?:`(?<prints>.*)`)? ?\| (?<exit>\d+
 
 /** @throws {Error} there is none: nothing would be tested. */
 function rowsBelow(heading: string): string[] {
-  const lines = PAGES.flatMap((page) => {
-    const section = readFileSync(page, "utf8").split(`\n## ${heading}\n`)[1]?.split("\n#", 1)[0] ?? "";
-    return section.split("\n").filter((line) => line.startsWith("| `"));
-  });
+  const section = readFileSync(PAGE, "utf8").split(`\n## ${heading}\n`)[1]?.split("\n#", 1)[0] ?? "";
+  const lines = section.split("\n").filter((line) => line.startsWith("| `"));
   if (lines.length === 0) throw new Error(`there is no table of command lines below "${heading}"`);
   return lines;
 }

@@ -21,7 +21,7 @@ async function leases(context: Context, argv: LeasesOptions): Promise<ExitCode> 
   const wanted = argv.switch === undefined ? null : unescapeText(argv.switch);
   if (wanted !== null && wanted !== "on" && wanted !== "off")
     throw usageError(`admin leases: "${wanted}" is neither on nor off`);
-  if (argv.margin !== undefined && wanted !== "on") throw usageError("--margin goes with admin leases on");
+  if (argv.margin !== undefined && wanted !== "on") throw usageError("--margin requires admin leases on");
   const margin = argv.margin === undefined ? {} : { marginPercent: marginOf(argv.margin) };
   const now = await withClient(context, argv, async ({ leaderLeases }, timeoutMs) => {
     switch (wanted) {
@@ -64,23 +64,24 @@ function textOf({ remainingMs, settings }: LeaderLeasesStatus): string {
 export function leasesCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser.command(
     "leases [switch]",
-    "let the leader answer reads without asking a majority, or not; without a word, tells which",
+    "show or set whether the leader serves reads without contacting a majority",
     (command) =>
       clusterOptions(command)
         .positional("switch", { type: "string", describe: "on or off" })
         .option(
           "margin",
           textOption(
-            `with on: percent of the election timeout by which a lease ends earlier, 1 to ${LEASE_MARGIN_PERCENT_MAX}`,
+            `with on: the safety margin, in percent of the election timeout, 1 to ${LEASE_MARGIN_PERCENT_MAX}`,
             String(LEASE_MARGIN_PERCENT),
           ),
         )
         .epilogue(
-          "A lease is as good as the members' clocks: they must not drift apart by more than the margin, and machines must not be suspended. These are not the leases of keys: see raftkv lease.",
+          "Leader leases depend on the members' clocks: they must not drift apart by more than the margin, and " +
+            "machines must not be suspended. For the leases of keys, see raftkv lease.",
         )
-        .example("$0 admin leases", "on or off, with the figures")
-        .example("$0 admin leases on --margin 25", "stands in the log: for every leader from now on")
-        .example("$0 admin leases off", "every linearizable read asks a majority again"),
+        .example("$0 admin leases", "show the current setting")
+        .example("$0 admin leases on --margin 25", "applies to the current leader and all later ones")
+        .example("$0 admin leases off", "confirm every linearizable read with a majority"),
     (argv) => {
       chosen.action = () => leases(context, argv);
     },

@@ -22,7 +22,7 @@ async function resumeExpiry(context: Context, argv: ClusterOptions): Promise<Exi
   const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
   const access = { timeoutMs, tls: findTls(argv, context), login: await findLogin(argv, context) };
   let wasHeld = false;
-  let why = "no node leads";
+  let why = "there is no leader";
   for (const endMs = performance.now() + timeoutMs; performance.now() < endMs; await pause(ASK_AGAIN_MS)) {
     const rows = await readNodeRows(endpoints, { ...access, hash: false });
     demandAccess(rows);
@@ -34,7 +34,13 @@ async function resumeExpiry(context: Context, argv: ClusterOptions): Promise<Exi
       why = answer.ok ? (probeReason(answer.value.body) ?? "the leader has not committed it") : answer.reason;
       if (!answer.ok || answer.value.status !== 200 || isStillHeld(answer.value.body)) continue;
       if (argv.json) sayJson(context, { wasHeld });
-      else say(context, wasHeld ? "resumed: what is due expires or is trimmed now" : "nothing was held");
+      else
+        say(
+          context,
+          wasHeld
+            ? "resumed: overdue keys and leases expire now, and streams are trimmed"
+            : "nothing was held",
+        );
       return EXIT.done;
     }
   }
@@ -48,9 +54,12 @@ function isStillHeld(body: string): boolean {
 export function resumeExpiryCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser.command(
     "resume-expiry",
-    "let keys and leases expire and streams be trimmed again, after a restore with --hold-expiry",
+    "resume expiry and stream trimming after a restore with --hold-expiry",
     (command) =>
-      clusterOptions(command).example("$0 admin resume-expiry", "everything that is overdue goes at once"),
+      clusterOptions(command).example(
+        "$0 admin resume-expiry",
+        "overdue keys, leases and records are deleted immediately",
+      ),
     (argv) => {
       chosen.action = () => resumeExpiry(context, argv);
     },

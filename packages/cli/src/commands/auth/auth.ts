@@ -24,7 +24,7 @@ async function resetRoot(context: Context, argv: ResetArguments): Promise<ExitCo
   await withNodeErrors(() => prepareRootReset(dataDir, Buffer.from(password))).catch((error: unknown) => {
     throw error instanceof RangeError ? usageError(error.message) : error;
   });
-  const text = "start the node: root has the new password once it has reached a leader";
+  const text = "start the node: root gets the new password once the node reaches a leader";
   return sayDone(context, argv.json, text, { dataDir });
 }
 
@@ -32,14 +32,14 @@ export function authCommands(parser: Argv, context: Context, chosen: Chosen): Ar
   const tell = (json: boolean, status: { readonly enabled: boolean }): ExitCode =>
     sayDone(context, json, `authentication is ${status.enabled ? "on" : "off"}`, status);
   return parser
-    .usage("$0 auth <command>\n\nWhether clients must log in.")
+    .usage("$0 auth <command>\n\nControls whether clients must log in.")
     .command(
       "enable",
-      "from now on every request needs a user who may do it",
+      "require a login and a permission for every request",
       (command) =>
         clusterOptions(command)
-          .option("force", flagOption("although the members talk over a network without TLS"))
-          .example("$0 auth enable", "once there is a user root with the role root"),
+          .option("force", flagOption("enable it even if members communicate over a network without TLS"))
+          .example("$0 auth enable", "requires a user root with the role root"),
       (argv) => {
         chosen.action = async () => {
           await withAuth(context, argv, (auth, options) => auth.enable({ ...options, force: argv.force }));
@@ -49,8 +49,8 @@ export function authCommands(parser: Argv, context: Context, chosen: Chosen): Ar
     )
     .command(
       "disable",
-      "let everybody do everything; users and roles are kept",
-      (command) => clusterOptions(command).example("$0 auth disable --user root", "asks for the password"),
+      "let any client read and write every key; users and roles are kept",
+      (command) => clusterOptions(command).example("$0 auth disable --user root", "prompts for the password"),
       (argv) => {
         chosen.action = async () => {
           await withAuth(context, argv, (auth, options) => auth.disable(options));
@@ -60,8 +60,12 @@ export function authCommands(parser: Argv, context: Context, chosen: Chosen): Ar
     )
     .command(
       "status",
-      "whether authentication is on",
-      (command) => clusterOptions(command).example("$0 auth status --json", "with the count of changes"),
+      "show whether authentication is on",
+      (command) =>
+        clusterOptions(command).example(
+          "$0 auth status --json",
+          "includes the number of changes to users and roles",
+        ),
       (argv) => {
         chosen.action = async () =>
           tell(argv.json, await withAuth(context, argv, (auth, options) => auth.status(options)));
@@ -69,8 +73,12 @@ export function authCommands(parser: Argv, context: Context, chosen: Chosen): Ar
     )
     .command(
       "whoami",
-      "try a login, also while authentication is off",
-      (command) => clusterOptions(command).example("$0 auth whoami --user billing", "before auth enable"),
+      "test a login, even while authentication is off",
+      (command) =>
+        clusterOptions(command).example(
+          "$0 auth whoami --user billing",
+          "check a password before auth enable",
+        ),
       (argv) => {
         chosen.action = async () => {
           const user = await withAuth(context, argv, (auth, options) => auth.whoami(options));
@@ -83,19 +91,19 @@ export function authCommands(parser: Argv, context: Context, chosen: Chosen): Ar
     )
     .command(
       "reset-root",
-      "give root a new password through the files of a stopped node",
+      "reset root's password using the data directory of a stopped node",
       (command) =>
         command
           .option("data-dir", {
-            ...textOption("the data directory of any stopped member, which acts at its next start"),
+            ...textOption("the data directory of a stopped member; the reset happens when it starts"),
             demandOption: true,
           } as const)
           .option("new-password-file", newPasswordOption)
           .option("json", jsonOption)
-          .example("$0 auth reset-root --data-dir /var/lib/raftkv/n1", "then start the node as before"),
+          .example("$0 auth reset-root --data-dir /var/lib/raftkv/n1", "then start the node as usual"),
       (argv) => {
         chosen.action = () => resetRoot(context, argv);
       },
     )
-    .demandCommand(1, "auth: say enable, disable, status, whoami or reset-root");
+    .demandCommand(1, "auth needs a command: enable, disable, status, whoami or reset-root");
 }

@@ -10,14 +10,17 @@ import { textArgument } from "../../input/byte-text.js";
 import { say, sayJson } from "../../output/output.js";
 import { clusterOptions, textOption } from "../options.js";
 
-export const newPasswordOption = textOption("a file with the new password; - is standard input", "ask");
+export const newPasswordOption = textOption(
+  "a file containing the new password, or - for standard input",
+  "prompt",
+);
 
 /** Adds the cluster options and a NAME argument for a user or a role. */
 export function namedOptions<T>(parser: Argv<T>, what: "user" | "role") {
   return clusterOptions(parser).positional("name", {
     type: "string",
     demandOption: true,
-    describe: `of the ${what}`,
+    describe: `the ${what}'s name`,
   });
 }
 

@@ -22,8 +22,8 @@ interface RoleArguments extends ClusterOptions {
 
 function keysOptions<T>(parser: Argv<T>) {
   return keyRangeOptions(namedOptions(parser, "role"))
-    .positional("key", { type: "string", demandOption: true, describe: "the key, or the first one" })
-    .positional("end", { type: "string", describe: "the range ends before it" })
+    .positional("key", { type: "string", demandOption: true, describe: "a key, or the start of a range" })
+    .positional("end", { type: "string", describe: "the end of the range (exclusive)" })
     .option("key-encoding", encodingOption("keys"));
 }
 
@@ -77,7 +77,7 @@ async function allow(
     throw usageError(`ACCESS is "${unescapeText(argv.access)}", but must be one of ${ACCESSES.join(", ")}`);
   await withAuth(context, argv, (auth, options) => auth.allow(role, access, keys, options));
   if (argv.key.endsWith("*"))
-    context.err.write("warning: * is no wildcard; for all keys that begin alike, give --prefix and no *\n");
+    context.err.write("warning: * is not a wildcard; to match a prefix, use --prefix without *\n");
   // Printing the granted range helps the user notice a forgotten --prefix.
   const range = keyRangeOf(argv);
   const given =
@@ -105,33 +105,34 @@ async function change(
 
 export function roleCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser
-    .usage("$0 role <command>\n\nWhich keys the users of a role may read and write.")
+    .usage("$0 role <command>\n\nManages roles, which define the keys that users may read and write.")
     .command(
       "add <name>",
-      "add a role, which has no permission yet",
-      (command) => namedOptions(command, "role").example("$0 role add invoices", "one for each service"),
+      "add a role with no permissions",
+      (command) =>
+        namedOptions(command, "role").example("$0 role add invoices", "typically one role per service"),
       (argv) => {
         chosen.action = () => change(context, argv, "addRole");
       },
     )
     .command(
       "list",
-      "all roles, with their permissions",
+      "list all roles and their permissions",
       (command) =>
         clusterOptions(command)
           .option("key-encoding", encodingOption("keys"))
-          .example("$0 role list", "one row a permission"),
+          .example("$0 role list", "one row per permission"),
       (argv) => {
         chosen.action = () => show(context, argv, null);
       },
     )
     .command(
       "show <name>",
-      "one role's permissions",
+      "show a role's permissions",
       (command) =>
         namedOptions(command, "role")
           .option("key-encoding", encodingOption("keys"))
-          .example("$0 role show invoices", "a user may look at its own roles"),
+          .example("$0 role show invoices", "users may view their own roles"),
       (argv) => {
         chosen.action = () => show(context, argv, nameOf("NAME", argv.name));
       },
@@ -142,16 +143,19 @@ export function roleCommands(parser: Argv, context: Context, chosen: Chosen): Ar
       (command) =>
         keysOptions(command)
           .positional("access", { type: "string", demandOption: true, describe: ACCESSES.join(", ") })
-          .example("$0 role allow invoices readwrite invoices/ --prefix", "keys, streams and locks below it"),
+          .example(
+            "$0 role allow invoices readwrite invoices/ --prefix",
+            "covers keys, streams and locks with this prefix",
+          ),
       (argv) => {
         chosen.action = () => allow(context, argv);
       },
     )
     .command(
       "deny <name> <key> [end]",
-      "take back what allow gave for exactly these keys",
+      "revoke the permission for exactly these keys",
       (command) =>
-        keysOptions(command).example("$0 role deny invoices invoices/ --prefix", "it holds at once"),
+        keysOptions(command).example("$0 role deny invoices invoices/ --prefix", "takes effect immediately"),
       (argv) => {
         chosen.action = () => deny(context, argv);
       },
@@ -159,10 +163,14 @@ export function roleCommands(parser: Argv, context: Context, chosen: Chosen): Ar
     .command(
       "delete <name>",
       "delete a role",
-      (command) => namedOptions(command, "role").example("$0 role delete invoices", "its users lose it"),
+      (command) =>
+        namedOptions(command, "role").example(
+          "$0 role delete invoices",
+          "also revokes the role from its users",
+        ),
       (argv) => {
         chosen.action = () => change(context, argv, "deleteRole");
       },
     )
-    .demandCommand(1, "role: say add, list, show, allow, deny or delete");
+    .demandCommand(1, "role needs a command: add, list, show, allow, deny or delete");
 }

@@ -24,7 +24,7 @@ interface PasswordArguments extends UserArguments {
 function passwordOptions<T>(parser: Argv<T>) {
   return namedOptions(parser, "user")
     .option("new-password-file", newPasswordOption)
-    .option("no-password", flagOption("the user comes by a certificate with this common name only"));
+    .option("no-password", flagOption("the user logs in only with a certificate that has this common name"));
 }
 
 function roleOptions<T>(parser: Argv<T>) {
@@ -39,7 +39,7 @@ async function setPassword(context: Context, argv: PasswordArguments, isNew: boo
   const { newPasswordFile: file, noPassword } = argv;
   const user = withoutPassword("NAME", nameOf("NAME", argv.name));
   if (noPassword && file !== undefined)
-    throw usageError("--no-password and --new-password-file say two things: give one of them");
+    throw usageError("--no-password and --new-password-file cannot be used together");
   if (file !== undefined && unescapeText(file) === "-") dataInput(argv, context);
   // People expect to be asked for their own password first.
   await findLogin(argv, context);
@@ -71,19 +71,19 @@ async function sayUsers(context: Context, json: boolean, found: UserInfo | reado
 
 export function userCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser
-    .usage("$0 user <command>\n\nWho may log in, and with which roles.")
+    .usage("$0 user <command>\n\nManages users and their roles.")
     .command(
       "add <name>",
-      "add a user, who has no role yet",
-      (command) => passwordOptions(command).example("$0 user add billing", "asks for the password, twice"),
+      "add a user with no roles",
+      (command) => passwordOptions(command).example("$0 user add billing", "prompts for the password twice"),
       (argv) => {
         chosen.action = () => setPassword(context, argv, true);
       },
     )
     .command(
       "list",
-      "all users, with their roles",
-      (command) => clusterOptions(command).example("$0 user list", "one row a user"),
+      "list all users and their roles",
+      (command) => clusterOptions(command).example("$0 user list", "one row per user"),
       (argv) => {
         chosen.action = async () =>
           sayUsers(context, argv.json, await withAuth(context, argv, (auth, options) => auth.users(options)));
@@ -91,8 +91,8 @@ export function userCommands(parser: Argv, context: Context, chosen: Chosen): Ar
     )
     .command(
       "show <name>",
-      "one user's roles",
-      (command) => namedOptions(command, "user").example("$0 user show billing", "a user may look at itself"),
+      "show a user's roles",
+      (command) => namedOptions(command, "user").example("$0 user show billing", "users may view themselves"),
       (argv) => {
         chosen.action = async () => {
           const name = nameOf("NAME", argv.name);
@@ -103,33 +103,39 @@ export function userCommands(parser: Argv, context: Context, chosen: Chosen): Ar
     )
     .command(
       "passwd <name>",
-      "give a user another password, which ends its logins",
+      "change a user's password and log the user out",
       (command) =>
-        passwordOptions(command).example("$0 user passwd billing --new-password-file new.txt", "no question"),
+        passwordOptions(command).example(
+          "$0 user passwd billing --new-password-file new.txt",
+          "without a prompt",
+        ),
       (argv) => {
         chosen.action = () => setPassword(context, argv, false);
       },
     )
     .command(
       "grant <name> <role>",
-      "give a user a role",
-      (command) => roleOptions(command).example("$0 user grant root root", "the role root may do everything"),
+      "grant a role to a user",
+      (command) =>
+        roleOptions(command).example("$0 user grant root root", "the role root has every permission"),
       (argv) => {
         chosen.action = () => setRole(context, argv, "grant");
       },
     )
     .command(
       "revoke <name> <role>",
-      "take a role from a user",
-      (command) => roleOptions(command).example("$0 user revoke billing invoices", "it holds at once"),
+      "revoke a role from a user",
+      (command) =>
+        roleOptions(command).example("$0 user revoke billing invoices", "takes effect immediately"),
       (argv) => {
         chosen.action = () => setRole(context, argv, "revoke");
       },
     )
     .command(
       "delete <name>",
-      "delete a user, which ends its logins",
-      (command) => namedOptions(command, "user").example("$0 user delete billing", "its keys stay"),
+      "delete a user and log the user out",
+      (command) =>
+        namedOptions(command, "user").example("$0 user delete billing", "the user's keys are not deleted"),
       (argv) => {
         chosen.action = async () => {
           const user = nameOf("NAME", argv.name);
@@ -138,5 +144,5 @@ export function userCommands(parser: Argv, context: Context, chosen: Chosen): Ar
         };
       },
     )
-    .demandCommand(1, "user: say add, list, show, passwd, grant, revoke or delete");
+    .demandCommand(1, "user needs a command: add, list, show, passwd, grant, revoke or delete");
 }

@@ -15,10 +15,10 @@ export function delCommand(parser: Argv, context: Context, chosen: Chosen): Argv
     "delete a key, or a range of keys at one revision",
     (command) =>
       rangeOptions(command)
-        .option("prev", flagOption("print what was deleted, a line each, behind the first line"))
-        .example("$0 kv del greeting", "exit code 1 when there is no such key")
-        .example("$0 kv del user/ --prefix", "all keys that begin with `user/`")
-        .example("$0 kv del a c", "all keys from `a` to before `c`"),
+        .option("prev", flagOption("also print the deleted keys and values"))
+        .example("$0 kv del greeting", "exits with 1 if the key does not exist")
+        .example("$0 kv del user/ --prefix", "all keys that start with `user/`")
+        .example("$0 kv del a c", "all keys from `a` up to, but excluding, `c`"),
     (argv) => {
       chosen.action = async () => {
         const keys = keysOf(argv);

@@ -20,10 +20,10 @@ export function getCommand(parser: Argv, context: Context, chosen: Chosen): Argv
     "print the value of a key, byte for byte",
     (command) =>
       readOptions(encodingOptions(clusterOptions(command.positional("key", KEY))))
-        .example("$0 kv get greeting", "the value, with a newline on a terminal only")
-        .example("$0 kv get photo > photo.jpg", "the bytes as they were put")
-        .example("$0 kv get greeting --revision 7", "as it stood at revision 7")
-        .example("$0 kv get greeting --json", "with its revisions and its version"),
+        .example("$0 kv get greeting", "a newline is added only on a terminal")
+        .example("$0 kv get photo > photo.jpg", "save the value to a file")
+        .example("$0 kv get greeting --revision 7", "the value at revision 7")
+        .example("$0 kv get greeting --json", "include the revisions and the version"),
     (argv) => {
       chosen.action = async () => {
         const key = argumentBytes("KEY", argv.key, argv.keyEncoding);

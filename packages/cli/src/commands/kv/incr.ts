@@ -30,7 +30,8 @@ async function incr(context: Context, argv: IncrArguments): Promise<ExitCode> {
   const { revision, value } = await withClient(context, argv, (client, timeoutMs) =>
     client.increment(key, { by, ...ttl, timeoutMs }).catch((error: RaftKvError) => {
       // A common cause is the newline from `echo 5 | raftkv kv put n -`, which is invisible in `kv get`.
-      if (error.code === "NOT_A_NUMBER") error.message += "; it may have no newline, blank or leading zero";
+      if (error.code === "NOT_A_NUMBER")
+        error.message += "; it must not contain a newline, a space or a leading zero";
       throw error;
     }),
   );
@@ -42,15 +43,15 @@ async function incr(context: Context, argv: IncrArguments): Promise<ExitCode> {
 export function incrCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser.command(
     "incr <key> [by]",
-    "add to the number in a key, and print the sum",
+    "increment the number in a key and print the result",
     (command) =>
       clusterOptions(command.positional("key", KEY))
-        .positional("by", { type: "string", describe: "a whole number; 1 without it" })
-        .option("ttl", textOption("how long the key lives, if this creates it: 30s, 7d", "for ever"))
+        .positional("by", { type: "string", describe: "the integer to add (default 1)" })
+        .option("ttl", textOption("the time to live if the key is created: 30s, 7d", "none"))
         .option("key-encoding", encodingOption("keys"))
-        .example("$0 kv incr visits", "a key that is not there counts as 0")
-        .example("$0 kv incr stock/12 -3", "takes 3 away")
-        .example("$0 kv incr calls/alice --ttl 1m", "the calls of this minute, for a rate limit"),
+        .example("$0 kv incr visits", "a missing key counts as 0")
+        .example("$0 kv incr stock/12 -3", "subtract 3")
+        .example("$0 kv incr calls/alice --ttl 1m", "count calls for one minute, as a rate limit"),
     (argv) => {
       chosen.action = () => incr(context, argv);
     },

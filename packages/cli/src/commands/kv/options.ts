@@ -3,13 +3,13 @@ import { parseLongDuration } from "../../input/duration.js";
 import { keyRangeOptions } from "../../input/key-arguments.js";
 import { clusterOptions, encodingOption, flagOption, textOption } from "../options.js";
 
-export const KEY = { type: "string", demandOption: true, describe: "the key: any bytes" } as const;
+export const KEY = { type: "string", demandOption: true, describe: "the key (any bytes)" } as const;
 export const END = {
   type: "string",
-  describe: "where a range ends: the first key that is not in it",
+  describe: "the end of the range (exclusive)",
 } as const;
 
-export const CHUNKS = flagOption("also the keys in which streams keep their records");
+export const CHUNKS = flagOption("include the internal keys that hold stream records");
 
 export function ttlOf(ttl: string | undefined): { readonly ttlSeconds?: number } {
   return ttl === undefined ? {} : { ttlSeconds: parseLongDuration("--ttl", ttl) / 1000 };
@@ -22,11 +22,11 @@ export function encodingOptions<T>(parser: Argv<T>) {
 }
 
 export function readOptions<T>(parser: Argv<T>) {
-  return parser.option("revision", textOption("as it stood at that revision", "now")).option("consistency", {
+  return parser.option("revision", textOption("read at this revision", "the latest")).option("consistency", {
     choices: ["linearizable", "serializable"],
     requiresArg: true,
     default: "linearizable",
-    describe: "serializable: from whichever node is asked, also without a leader; may be stale",
+    describe: "serializable reads work without a leader but may be stale",
   } as const);
 }
 

@@ -30,7 +30,7 @@ interface PutArguments extends ClusterOptions {
 const VALUE = {
   type: "string",
   demandOption: true,
-  describe: "the value: any bytes; - reads standard input",
+  describe: "the value (any bytes), or - to read standard input",
 } as const;
 
 async function valueOf(context: Context, argv: PutArguments): Promise<Buffer> {
@@ -45,8 +45,7 @@ async function put(context: Context, argv: PutArguments): Promise<ExitCode> {
   const key = argumentBytes("KEY", argv.key, argv.keyEncoding);
   const lease = argv.lease === undefined ? 0 : wholeNumber("--lease", argv.lease, 1);
   const ttl = ttlOf(argv.ttl);
-  if (lease !== 0 && argv.ttl !== undefined)
-    throw usageError("--lease and --ttl say two things: give one of them");
+  if (lease !== 0 && argv.ttl !== undefined) throw usageError("--lease and --ttl cannot be used together");
   const value = await valueOf(context, argv);
   const { revision, previous = null } = await withClient(context, argv, (client, timeoutMs) =>
     client.put(key, value, { lease, ...ttl, previous: argv.prev, timeoutMs }),
@@ -67,17 +66,20 @@ export function putCommand(parser: Argv, context: Context, chosen: Chosen): Argv
     "set a key",
     (command) =>
       encodingOptions(clusterOptions(command.positional("key", KEY).positional("value", VALUE)))
-        .option("lease", textOption("the number of the lease that the key ends with", "none"))
-        .option("ttl", textOption("how long the key lives: 30s, 7d", "for ever"))
-        .option("prev", flagOption("print what was there before, behind the first line"))
+        .option("lease", textOption("attach the key to this lease", "none"))
+        .option("ttl", textOption("the time to live: 30s, 7d", "none"))
+        .option("prev", flagOption("also print the previous value"))
         .example("$0 kv put greeting hello", "set `greeting` to `hello`")
-        .example("$0 kv put photo - < photo.jpg", "the bytes of a file")
-        .example("$0 kv put n -5", "numbers stay as they are typed")
-        .example("$0 kv put n -- --force", "behind -- goes a value that begins with a dash")
-        .example("printf - | $0 kv put n -", "a lone dash: - reads standard input, also behind --")
-        .example("$0 kv put members/me 10.0.0.7 --lease 42", "gone when lease 42 ends; see `lease grant`")
-        .example("$0 kv put session/7 alice --ttl 30m", "gone in half an hour, unless it is put again")
-        .example("$0 kv put flags 00ff --value-encoding hex", "two bytes, as hexadecimal digits"),
+        .example("$0 kv put photo - < photo.jpg", "store a file")
+        .example("$0 kv put n -5", "numbers are stored as typed")
+        .example("$0 kv put n -- --force", "put -- before a value that starts with a dash")
+        .example("printf - | $0 kv put n -", "store a lone dash (- means standard input even after --)")
+        .example(
+          "$0 kv put members/me 10.0.0.7 --lease 42",
+          "deleted when lease 42 expires; see `lease grant`",
+        )
+        .example("$0 kv put session/7 alice --ttl 30m", "deleted after 30 minutes unless it is put again")
+        .example("$0 kv put flags 00ff --value-encoding hex", "store two bytes given in hex"),
     (argv) => {
       chosen.action = () => put(context, argv);
     },

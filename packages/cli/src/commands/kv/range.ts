@@ -37,7 +37,7 @@ const PAGE_KEYS = 1000;
 function range(argv: RangeArguments) {
   const { key } = argv;
   if (key !== undefined) return keyRangeOf({ ...argv, key });
-  if (argv.prefix || argv.fromKey) throw usageError("KEY is missing: --prefix and --from-key are about it");
+  if (argv.prefix || argv.fromKey) throw usageError("KEY is missing: --prefix and --from-key require it");
   return { prefix: Buffer.alloc(0) };
 }
 
@@ -114,30 +114,34 @@ async function rangeAction(context: Context, argv: RangeArguments): Promise<Exit
 export function rangeCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser.command(
     "range [key] [end]",
-    "list keys in byte order, all as they stood at one revision",
+    "list keys in byte order, at one revision",
     (command) =>
-      readOptions(rangeOptions(command, "how long to try, for each page"))
+      readOptions(rangeOptions(command, "the time limit for each page"))
         .positional("key", {
           type: "string",
-          describe: "a key, or with END, --prefix or --from-key where a range starts; every key without it",
+          describe: "a key, or the start of a range; omit it for all keys",
         })
-        .option("limit", textOption("most keys that are wanted", "all"))
+        .option("limit", textOption("the maximum number of keys", "all"))
         .option("order", {
           choices: ["ascending", "descending"],
           requiresArg: true,
           default: "ascending",
-          describe: "of the keys, in byte order",
+          describe: "the sort order of the keys",
         } as const)
-        .option("keys-only", flagOption("no values"))
-        .option("count-only", flagOption("only how many there are"))
+        .option("keys-only", flagOption("print keys without values"))
+        .option("count-only", flagOption("print only the number of keys"))
         .option("chunks", CHUNKS)
         .epilogue(
-          "In a pipe a line is KEY, a tab, VALUE, as they are; where they may hold tabs or newlines, use --json or the encodings.",
+          "In a pipe, each line is the raw key, a tab and the raw value. If they may contain tabs or newlines, " +
+            "use --json or an encoding.",
         )
-        .example("$0 kv range user/ --prefix", "the keys that begin with `user/`, and their values")
-        .example("$0 kv range a c --limit 10 --order descending", "the last ten from `a` to before `c`")
-        .example("$0 kv range --count-only", "how many keys there are")
-        .example("$0 kv range --keys-only --revision 7", "every key that there was at revision 7"),
+        .example("$0 kv range user/ --prefix", "keys that start with `user/`, and their values")
+        .example(
+          "$0 kv range a c --limit 10 --order descending",
+          "the last ten keys from `a` up to, but excluding, `c`",
+        )
+        .example("$0 kv range --count-only", "count all keys")
+        .example("$0 kv range --keys-only --revision 7", "all keys that existed at revision 7"),
     (argv) => {
       chosen.action = () => rangeAction(context, argv);
     },

@@ -21,8 +21,8 @@ import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { encodingOptions } from "./options.js";
 
 const HINT =
-  'compares, as version("k") = "0"; an empty line; what is done if all hold, as put k v; an empty line; what is done ' +
-  "if not. Ctrl-D ends it\n";
+  'enter compares such as version("k") = "0", an empty line, the operations on success such as put k v, ' +
+  "an empty line, and the operations on failure; finish with Ctrl-D\n";
 
 async function readPlan(context: Context, argv: ClusterOptions): Promise<TxnPlan> {
   const input = dataInput(argv, context);
@@ -36,10 +36,10 @@ async function readPlan(context: Context, argv: ClusterOptions): Promise<TxnPlan
   const text = decodeText(bytes, encoding);
   if (text === null)
     throw usageError(
-      `standard input ${whyNoText(encoding)}; \\xHH and base64 are there for bytes`,
+      `standard input ${whyNoText(encoding)}; \\xHH or base64 can express other bytes`,
       "BAD_INPUT",
     );
-  if (text.trim() === "") throw usageError("standard input is empty: a transaction is wanted", "BAD_INPUT");
+  if (text.trim() === "") throw usageError("standard input is empty: expected a transaction", "BAD_INPUT");
   const warn = (line: string): void => void context.err.write(`warning: ${line}\n`);
   return text.trimStart().startsWith("{") ? parseTxnJson(text, warn) : parseTxnText(text);
 }
@@ -110,17 +110,17 @@ function report(context: Context, result: TxnResult<Uint8Array>, argv: ClusterOp
 export function txnCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser.command(
     "txn",
-    "carry out a transaction from standard input, at one revision or not at all",
+    "run an atomic transaction from standard input",
     (command) =>
       encodingOptions(clusterOptions(command))
         .epilogue(
-          'As etcdctl takes it: compares, an empty line, what is done if all hold (then: "SUCCESS", exit code 0), an empty ' +
-            'line, what is done if not ("FAILURE", exit code 1). Or as JSON with `if`, `then` and `else`: docs/cli.md. ' +
-            "--key-encoding and --value-encoding are about what is printed.",
+          "The input has etcdctl's format: the compares, an empty line, the operations to run if all compares " +
+            "hold (SUCCESS, exit code 0), an empty line, and the operations to run otherwise (FAILURE, exit code 1). " +
+            "It may also be JSON; see docs/cli.md. The encoding options apply only to the output.",
         )
         .example(
           `printf 'version("seat") = "0"\\n\\nput seat alice\\n\\nget seat\\n' | $0 kv txn`,
-          "take the seat if it is free, else see who has it",
+          "take the seat if it is free, or else show its holder",
         )
         .example(
           `echo '{"then":[{"op":"put","key":"a","value":"1"},{"op":"del","key":"b"}]}' | $0 kv txn --json`,

@@ -61,7 +61,7 @@ async function chunkTest(client: Client): Promise<(event: Event) => Promise<bool
 
 async function watch(context: Context, argv: WatchArguments): Promise<ExitCode> {
   const keys = keysOf(argv);
-  if (argv.put && argv.delete) throw usageError("--put and --delete exclude each other");
+  if (argv.put && argv.delete) throw usageError("--put and --delete cannot be used together");
   const { fromRevision } = argv;
   const options = {
     fromRevision: fromRevision === undefined ? 0 : wholeNumber("--from-revision", fromRevision, 1),
@@ -75,7 +75,7 @@ async function watch(context: Context, argv: WatchArguments): Promise<ExitCode> 
     const events = client.watch(keys, options);
     if (context.err.isTTY === true) {
       const revision = await events.started;
-      context.err.write(`watching from revision ${fromRevision ?? revision + 1}; Ctrl-C ends it\n`);
+      context.err.write(`watching from revision ${fromRevision ?? revision + 1}; press Ctrl-C to stop\n`);
     }
     const isChunk = await chunkTest(client);
     for await (const event of events) {
@@ -92,23 +92,21 @@ async function watch(context: Context, argv: WatchArguments): Promise<ExitCode> 
 export function watchCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser.command(
     "watch <key> [end]",
-    "print changes as they come, in order, none missing and none twice",
+    "print every change once, in order, as it happens",
     (command) =>
-      rangeOptions(command, "how long to try to connect; the watch itself has no end")
-        .option(
-          "from-revision",
-          textOption("the first revision whose changes are wanted", "what comes from now on"),
-        )
-        .option("count", textOption("end after so many changes", "never"))
-        .option("prev", flagOption("what was there before as well"))
-        .option("put", flagOption("puts only"))
-        .option("delete", flagOption("deletions only"))
+      rangeOptions(command, "how long to try to connect; the watch itself has no time limit")
+        .option("from-revision", textOption("start at this revision", "the next change"))
+        .option("count", textOption("exit after this many changes", "never"))
+        .option("prev", flagOption("also print the previous value"))
+        .option("put", flagOption("print only puts"))
+        .option("delete", flagOption("print only deletions"))
         .option("chunks", CHUNKS)
         .epilogue(
-          "A line is `put`, revision, key, value, or `delete`, revision, key, with tabs between; with --json one object a line.",
+          "Each line has tab-separated fields: `put`, revision, key and value, or `delete`, revision and key. " +
+            "With --json, each line is one object.",
         )
         .example("$0 kv watch greeting", "until Ctrl-C")
-        .example("$0 kv watch user/ --prefix --from-revision 12", "all that happened since, and what comes")
+        .example("$0 kv watch user/ --prefix --from-revision 12", "all changes from revision 12 onwards")
         .example("$0 kv watch jobs/ --prefix --put --count 1 --json", "the next put, as JSON"),
     (argv) => {
       chosen.action = () => watch(context, argv);

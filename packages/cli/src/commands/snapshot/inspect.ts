@@ -22,7 +22,7 @@ export function snapshotPath(context: Context, shielded: string): string {
     const { code, message } = error as NodeJS.ErrnoException;
     throw usageError(code === "ENOENT" ? `there is no file ${file}` : message, "BAD_INPUT");
   }
-  throw usageError(`${file} is no file`, "BAD_INPUT");
+  throw usageError(`${file} is not a regular file`, "BAD_INPUT");
 }
 
 export function fileProgress(context: Context, doing: string): Progress {

@@ -50,7 +50,7 @@ export function restore(context: Context, argv: RestoreArguments): Promise<ExitC
 async function restoreMember(context: Context, argv: RestoreArguments): Promise<ExitCode> {
   const { clientPort, dataDir, dir, initialCluster, name, nodes, peerPort } = argv;
   if (name === undefined || dataDir === undefined || initialCluster === undefined)
-    throw usageError("--name, --data-dir and --initial-cluster go together: one member, on its own machine");
+    throw usageError("--name, --data-dir and --initial-cluster must be given together to restore one member");
   const local = Object.entries({
     "--dir": dir,
     "--nodes": nodes,
@@ -58,7 +58,8 @@ async function restoreMember(context: Context, argv: RestoreArguments): Promise<
     "--peer-port": peerPort,
   });
   const odd = local.find(([, value]) => value !== undefined);
-  if (odd !== undefined) throw usageError(`${odd[0]} is for a whole cluster on this machine, without --name`);
+  if (odd !== undefined)
+    throw usageError(`${odd[0]} applies to a local cluster, and cannot be used with --name`);
   const { MEMBERS_ALLOWED, parseMembers } = await import("@raftkv/node");
   const members = parseMembers(unescapeText(initialCluster));
   if (members === null)
@@ -111,14 +112,14 @@ async function restoreCluster(context: Context, argv: RestoreArguments): Promise
 function demandNew(directory: string, asked: string | undefined): void {
   const name = asked ?? directory;
   if (readCluster(directory) !== null) {
-    throw usageError(`${name} holds a cluster: a snapshot is restored into a new --dir`, "NOT_EMPTY");
+    throw usageError(`${name} holds a cluster: restore into a new --dir`, "NOT_EMPTY");
   }
   // The cluster lock file is already there, and a new file system contains lost+found.
   const found = existsSync(directory)
     ? readdirSync(directory).find((entry) => !entry.startsWith("cluster.") && entry !== "lost+found")
     : null;
   if (found === null || found === undefined) return;
-  throw usageError(`${name} is not empty (${found} …): a snapshot is restored into a new --dir`, "NOT_EMPTY");
+  throw usageError(`${name} is not empty (${found} …): restore into a new --dir`, "NOT_EMPTY");
 }
 
 function whereOf(directory: string, state: ClusterState): Where {
@@ -179,7 +180,7 @@ function tell(
   // Users compare this hash with `inspect`. The state hash would differ, because a restore drops all sessions.
   const controlled = hash === null ? "" : `; controlled, hash ${hash}`;
   say(context, `${done}: ${counted(keys, "key")} at revision ${revision}, index ${index}${controlled}`);
-  say(context, `It is a new cluster: members and clients of ${about.clusterId} are strangers to it.`);
+  say(context, `It is a new cluster: members and clients of ${about.clusterId} will not recognize it.`);
   if (holdExpiry) say(context, "Nothing expires or is trimmed until: raftkv admin resume-expiry");
   say(context, next);
 }

@@ -100,7 +100,7 @@ function demandWanted(
   throw new CliError(
     "WRONG_CLUSTER",
     EXIT.refused,
-    `${address} is of cluster ${about?.clusterId}, ${wanted} is wanted; nothing was saved${hint === null ? "" : `; ${hint}`}`,
+    `${address} belongs to cluster ${about?.clusterId}, not ${wanted}; nothing was saved${hint === null ? "" : `; ${hint}`}`,
   );
 }
 
@@ -110,18 +110,18 @@ function demandFree(path: string, { file, force }: SaveArguments): void {
   // The final rename would replace any kind of file, even `/dev/null`.
   if (!found.isFile())
     throw usageError(
-      `${file} is ${found.isDirectory() ? "a directory" : "no regular file"}: name a file`,
+      `${file} is ${found.isDirectory() ? "a directory" : "not a regular file"}: give a file name`,
       "BAD_OUTPUT",
     );
   if (!force)
-    throw usageError(`${file} exists: name another file, or give --force to replace it`, "FILE_EXISTS");
+    throw usageError(`${file} exists: choose another file, or use --force to replace it`, "FILE_EXISTS");
 }
 
 function openTemporary(temporary: string): number {
   try {
     return openSync(temporary, "wx", 0o600);
   } catch (error) {
-    throw usageError(`no file can be written there: ${(error as Error).message}`, "BAD_OUTPUT");
+    throw usageError(`cannot create a file there: ${(error as Error).message}`, "BAD_OUTPUT");
   }
 }
 
@@ -153,7 +153,7 @@ async function firstThatGives(
   throw new CliError(
     "UNAVAILABLE",
     EXIT.unavailable,
-    `no node gives a snapshot: ${reasons.join(" | ")}${hint === null ? "" : `; ${hint}`}`,
+    `no node provided a snapshot: ${reasons.join(" | ")}${hint === null ? "" : `; ${hint}`}`,
   );
 }
 
@@ -165,7 +165,7 @@ async function ask(
   login: Login | null,
 ): Promise<IncomingMessage | string> {
   const parts = splitAddress(address);
-  if (parts === null) return "it is no HOST:PORT";
+  if (parts === null) return "it is not HOST:PORT";
   const startRequest = await requestOver(tls);
   return new Promise((done) => {
     const path = `/v1/snapshot?consistency=${consistency}`;
@@ -214,7 +214,7 @@ async function receive(
   });
   // A snapshot contains the history in revision order and then the keys, so progress is the sum of both.
   let [revision, keys] = [0, 0];
-  const parser: SnapshotFileParser = new SnapshotFileParser("what the node sends", {
+  const parser: SnapshotFileParser = new SnapshotFileParser("the received snapshot", {
     record: (key) => {
       if (key[0] === CHANGE) revision = key.readUIntBE(3, 6);
       else if (key[0] === LATEST) keys += 1;
@@ -226,7 +226,7 @@ async function receive(
       progress.at(Math.min(seen + keys, head.revision + head.keys), head.revision + head.keys);
     },
   });
-  response.setTimeout(timeoutMs, () => response.destroy(new Error(`nothing came for ${timeoutMs} ms`)));
+  response.setTimeout(timeoutMs, () => response.destroy(new Error(`no data for ${timeoutMs} ms`)));
   try {
     for await (const piece of response) {
       parser.push(piece as Buffer);
@@ -253,7 +253,7 @@ function failure(error: NodeJS.ErrnoException, address: string): Error {
   return new CliError(
     "UNAVAILABLE",
     EXIT.unavailable,
-    `${address} broke off: ${error.message}; nothing was saved`,
+    `the download from ${address} failed: ${error.message}; nothing was saved`,
   );
 }
 

@@ -72,8 +72,10 @@ export class LineAppender {
       const { records, waiting } = this;
       const isStalled = before.waiting > 0 && records === before.records;
       if (isStalled && !isTold)
-        err.write(`warning: the cluster is away or full; waiting to append ${counted(waiting, "line")}\n`);
-      if (isTold && !isStalled) err.write("the cluster takes lines again\n");
+        err.write(
+          `warning: the cluster is unavailable or overloaded; waiting to append ${counted(waiting, "line")}\n`,
+        );
+      if (isTold && !isStalled) err.write("the cluster is accepting lines again\n");
       isTold = isStalled;
       before = { records, waiting };
     }, STALLED_MS);

@@ -47,7 +47,7 @@ function runToEnd(context: Context, client: Client, appender: LineAppender, ahea
     const { records, waiting } = appender;
     if (waiting > 0)
       context.err.write(
-        `warning: ended with ${counted(waiting, "line")} unacknowledged, behind line ${records}\n`,
+        `warning: stopped with ${counted(waiting, "line")} unacknowledged, after line ${records}\n`,
       );
     await Promise.race([client.close(), sleep(ENDING_MS)]);
   });
@@ -75,9 +75,12 @@ async function runOutlasting(
     const { code } = error as { readonly code?: unknown };
     if (!hasGivenUp || (code !== "CLOSED" && code !== "OUTCOME_UNKNOWN")) throw error;
     const { RaftKvError } = await import("@raftkv/client");
-    const what = `the input has ended, and the cluster has taken no line for ${TIMEOUT}${appender.progress}`;
+    const what = `the input has ended, and the cluster has accepted no line for ${TIMEOUT}${appender.progress}`;
     if (code === "CLOSED") throw new RaftKvError("UNAVAILABLE", what);
-    throw new RaftKvError(code, `${what}; lines that were sent without an answer may be appended too`);
+    throw new RaftKvError(
+      code,
+      `${what}; lines that were sent but not acknowledged may also have been appended`,
+    );
   } finally {
     for (const timer of timers) clearInterval(timer);
   }
@@ -95,7 +98,7 @@ async function append(context: Context, argv: AppendArguments): Promise<ExitCode
   let ahead: Ahead | null = null;
   const appendAll = async (client: Client): Promise<LineAppender> => {
     if (ahead === null && (input as { isTTY?: boolean }).isTTY === true)
-      context.err.write("each line is a record; Ctrl-D ends it\n");
+      context.err.write("each line is a record; finish with Ctrl-D\n");
     ahead ??= await readAhead(input, argv.verbatim);
     const outlasts = ahead.isLive() && argv.timeout === undefined;
     const batchTimeoutMs = outlasts ? OUTLAST_MS : timeoutMs;
@@ -130,24 +133,24 @@ export function appendCommand(parser: Argv, context: Context, chosen: Chosen): A
         .option(
           "timeout",
           textOption(
-            "how long to try, for each batch of lines: 500ms, 5s, 1m",
+            "the time limit for each batch of lines: 500ms, 5s, 1m",
             `${TIMEOUT}; no limit while a pipe stays open`,
           ),
         )
         .option("json", jsonOption)
         .option(
           "match-seq",
-          textOption("only if the first record gets this number, and nobody appends between"),
+          textOption("append only from this sequence number, and fail if another writer appends"),
         )
-        .option("fence", textOption("the token that the stream's fence must have"))
-        .option("verbatim", flagOption("keep a CR at the end of a line, and a byte-order mark"))
+        .option("fence", textOption("append only if the stream's fence has this token"))
+        .option("verbatim", flagOption("keep a trailing CR and a byte-order mark"))
         .option("value-encoding", encodingOption("records"))
         .epilogue(
-          "Lines are appended as they come, in order and each once. The stream is created if it is not there.",
+          "Each line is appended exactly once, in order, as it arrives. The stream is created if necessary.",
         )
         .example("echo paid | $0 stream append orders", "one record")
         .example("tail -F app.log | $0 stream append logs", "until Ctrl-C")
-        .example("$0 stream append orders --match-seq 0 < orders.jsonl", "only into a new stream"),
+        .example("$0 stream append orders --match-seq 0 < orders.jsonl", "fails unless the stream is new"),
     (argv) => {
       chosen.action = () => append(context, argv);
     },

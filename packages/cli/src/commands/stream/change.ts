@@ -12,11 +12,11 @@ import { streamNotFound } from "./show.js";
 export function trimCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser.command(
     "trim <name> <seq>",
-    "remove the records below a number",
+    "delete the records before a sequence number",
     (command) =>
       streamOptions(command)
-        .positional("seq", { type: "string", demandOption: true, describe: "the first record that stays" })
-        .example("$0 stream trim orders 1000", "the records 0 to 999 go"),
+        .positional("seq", { type: "string", demandOption: true, describe: "the first record to keep" })
+        .example("$0 stream trim orders 1000", "delete records 0 to 999"),
     (argv) => {
       chosen.action = async () => {
         const [name, seq] = [filledText("NAME", argv.name), wholeNumber("SEQ", argv.seq)];
@@ -34,13 +34,13 @@ export function trimCommand(parser: Argv, context: Context, chosen: Chosen): Arg
 export function fenceCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser.command(
     "fence <name> [token]",
-    "refuse appends that carry another token",
+    "set a token, and reject appends that have a different one",
     (command) =>
       streamOptions(command)
         .positional("token", { type: "string", describe: "any text, such as a lock's fencing token" })
-        .option("clear", flagOption("take the fence away"))
-        .example("$0 stream fence orders writer-2", "`append --fence writer-1` is refused from now on")
-        .example("$0 stream fence orders --clear", "every token passes again"),
+        .option("clear", flagOption("remove the fence"))
+        .example("$0 stream fence orders writer-2", "`append --fence writer-1` now fails")
+        .example("$0 stream fence orders --clear", "accept any token again"),
     (argv) => {
       chosen.action = async () => {
         const name = filledText("NAME", argv.name);
@@ -60,8 +60,9 @@ export function fenceCommand(parser: Argv, context: Context, chosen: Chosen): Ar
 export function deleteCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser.command(
     "delete <name>",
-    "delete a stream with its records",
-    (command) => streamOptions(command).example("$0 stream delete orders", "exit code 1 when there is none"),
+    "delete a stream and its records",
+    (command) =>
+      streamOptions(command).example("$0 stream delete orders", "exits with 1 if the stream does not exist"),
     (argv) => {
       chosen.action = async () => {
         const name = filledText("NAME", argv.name);

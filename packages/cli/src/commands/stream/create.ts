@@ -26,7 +26,7 @@ interface CreateArguments extends StreamArguments {
 }
 
 const NEVER_COMPACTED =
-  "warning: this cluster keeps its history for ever, so trimmed records keep their room on the disk: " +
+  "warning: this cluster keeps its history forever, so trimmed records still use disk space: " +
   "start the nodes with --history-keep-ms, or run `raftkv admin compact`\n";
 
 function durationOrNone(option: string, text: string): number {
@@ -68,7 +68,7 @@ async function create(context: Context, argv: CreateArguments): Promise<ExitCode
     members: await client.members.list({ timeoutMs }).catch(() => []),
   }));
   if (argv.json) sayJson(context, info);
-  else say(context, info.created ? "created" : "updated: the stream was there already");
+  else say(context, info.created ? "created" : "updated: the stream already existed");
   const isTrimmed = info.keepMs + info.keepBytes + info.keepRecords > 0;
   const leader = members.find((member) => member.leader)?.client ?? null;
   if (isTrimmed && (await isNeverCompacted(context, argv, leader))) context.err.write(NEVER_COMPACTED);
@@ -81,23 +81,28 @@ export function createCommand(parser: Argv, context: Context, chosen: Chosen): A
     "create a stream, or change its settings",
     (command) =>
       streamOptions(command)
-        .option("keep", textOption("trim records that are older: 12h, 7d"))
-        .option("keep-bytes", textOption("trim the oldest beyond this size: 500MB, 1GiB"))
-        .option("keep-records", textOption("trim the oldest beyond this number"))
+        .option("keep", textOption("trim records older than this: 12h, 7d"))
+        .option("keep-bytes", textOption("trim the oldest records above this total size: 500MB, 1GiB"))
+        .option("keep-records", textOption("trim the oldest records above this count"))
         .option(
           "delete-empty",
-          textOption("delete the stream, with its limits and fence, once it has been empty for so long"),
+          textOption(
+            "delete the stream, including its settings and fence, after it has been empty this long",
+          ),
         )
         .option("require-fence", {
           type: "boolean",
-          describe: "while a fence is set, refuse appends without one",
+          describe: "while a fence is set, reject appends that have no token",
         })
-        .option("new", flagOption("fail if the stream is there"))
+        .option("new", flagOption("fail if the stream exists"))
         .epilogue(
-          "A setting that is not given stays as it is. 0 lifts a limit, and --require-fence=false that demand.",
+          "Omitted settings stay unchanged. 0 removes a limit, and --require-fence=false turns that option off.",
         )
-        .example("$0 stream create logs --keep 7d --keep-bytes 1GiB", "whichever is reached first")
-        .example("$0 stream create logs --keep 0", "no limit by age any more"),
+        .example(
+          "$0 stream create logs --keep 7d --keep-bytes 1GiB",
+          "trim at whichever limit is reached first",
+        )
+        .example("$0 stream create logs --keep 0", "remove the age limit"),
     (argv) => {
       chosen.action = () => create(context, argv);
     },

@@ -30,7 +30,7 @@ const NEWLINE = Buffer.from("\n");
 
 function startOf({ backwards, from, last, since }: ReadArguments): StreamReadOptions {
   if ([from, since, last].filter((one) => one !== undefined).length > 1)
-    throw usageError("--from, --since and --last exclude each other");
+    throw usageError("--from, --since and --last cannot be used together");
   if (from !== undefined) return { from: { seq: wholeNumber("--from", from) } };
   if (last !== undefined) return { from: { last: wholeNumber("--last", last) } };
   if (since === undefined) return {};
@@ -50,7 +50,7 @@ function textOf(records: readonly StreamRecord[], argv: ReadArguments): string |
 async function read(context: Context, argv: ReadArguments): Promise<ExitCode> {
   const name = filledText("NAME", argv.name);
   const { backwards, follow, skipTrimmed } = argv;
-  if (backwards && follow) throw usageError("--backwards and --follow exclude each other");
+  if (backwards && follow) throw usageError("--backwards and --follow cannot be used together");
   const options: StreamReadOptions = {
     ...startOf(argv),
     limit: argv.limit === undefined ? 0 : wholeNumber("--limit", argv.limit, 1),
@@ -60,7 +60,7 @@ async function read(context: Context, argv: ReadArguments): Promise<ExitCode> {
   };
   if (follow) endWithReader(context);
   await withClient(context, argv, async (client, timeoutMs) => {
-    if (follow && context.err.isTTY === true) context.err.write(`following ${name}; Ctrl-C ends it\n`);
+    if (follow && context.err.isTTY === true) context.err.write(`following ${name}; press Ctrl-C to stop\n`);
     const reading = client.stream(name).read({ ...options, timeoutMs });
     for await (const records of reading.batches()) await sayChunk(context, textOf(records, argv));
   });
@@ -70,21 +70,24 @@ async function read(context: Context, argv: ReadArguments): Promise<ExitCode> {
 export function readCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser.command(
     "read <name>",
-    "print records as they are, one a line",
+    "print a stream's records, one per line",
     (command) =>
-      streamOptions(command, "how long to try, for each page; --follow outlasts outages")
-        .option("from", textOption("the number of the first record", "the first that is kept"))
-        .option("since", textOption("from this time on: 10m, 2d, 2026-01-31T12:00:00Z"))
-        .option("last", textOption("begin so many records before the end"))
-        .option("limit", textOption("most records that are wanted", "all"))
-        .option("follow", flagOption("wait for more, until Ctrl-C"))
-        .option("backwards", flagOption("the newest first"))
-        .option("skip-trimmed", flagOption("go on behind records that were trimmed before they were read"))
+      streamOptions(command, "the time limit for each page; --follow waits out outages")
+        .option("from", textOption("start at this sequence number", "the oldest record"))
+        .option("since", textOption("start at this time: 10m, 2d, 2026-01-31T12:00:00Z"))
+        .option("last", textOption("start this many records before the end"))
+        .option("limit", textOption("the maximum number of records", "all"))
+        .option("follow", flagOption("wait for new records until Ctrl-C"))
+        .option("backwards", flagOption("print the newest records first"))
+        .option("skip-trimmed", flagOption("skip records that are trimmed before they can be read"))
         .option("value-encoding", encodingOption("records"))
-        .epilogue("Where records may hold newlines, use --json or an encoding.")
-        .example("$0 stream read orders", "all of it")
-        .example("$0 stream read logs --last 10 --follow", "as tail -f does")
-        .example("$0 stream read orders --since 1h --json", "with numbers, timestamps and headers"),
+        .epilogue("If records may contain newlines, use --json or an encoding.")
+        .example("$0 stream read orders", "the whole stream")
+        .example("$0 stream read logs --last 10 --follow", "like tail -f")
+        .example(
+          "$0 stream read orders --since 1h --json",
+          "include sequence numbers, timestamps and headers",
+        ),
     (argv) => {
       chosen.action = () => read(context, argv);
     },

@@ -72,14 +72,17 @@ function converterFor(head: Buffer): Convert {
   if (mark === undefined) return (chunk) => chunk;
   if (mark.encoding === "utf-8")
     return (chunk) => (chunk === head ? chunk.subarray(mark.bytes.length) : chunk);
-  const advice = "save it as UTF-8, or give --verbatim if it is no text";
+  const advice = "save it as UTF-8, or use --verbatim if it is binary";
   if (mark.encoding === "utf-32") throw usageError(`standard input is UTF-32: ${advice}`, "BAD_INPUT");
   const decoder = new TextDecoder(mark.encoding, { fatal: true });
   return (chunk, isLast) => {
     try {
       return Buffer.from(decoder.decode(chunk, { stream: !isLast }));
     } catch {
-      throw usageError(`standard input begins like UTF-16, but is none: ${advice}`, "BAD_INPUT");
+      throw usageError(
+        `standard input starts with a UTF-16 byte-order mark, but is not valid UTF-16: ${advice}`,
+        "BAD_INPUT",
+      );
     }
   };
 }

@@ -48,9 +48,12 @@ function infoLines(info: StreamInfo<string>): string[] {
 export function infoCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser.command(
     "info <name>",
-    "a stream's numbers, size, fence and settings",
+    "show a stream's sequence numbers, size, fence and settings",
     (command) =>
-      streamOptions(command).example("$0 stream info orders --json", "exit code 1 when there is none"),
+      streamOptions(command).example(
+        "$0 stream info orders --json",
+        "exits with 1 if the stream does not exist",
+      ),
     (argv) => {
       chosen.action = async () => {
         const name = filledText("NAME", argv.name);
@@ -71,10 +74,10 @@ export function listCommand(parser: Argv, context: Context, chosen: Chosen): Arg
     "list [prefix]",
     "list streams by name",
     (command) =>
-      clusterOptions(command, "how long to try, for each page")
-        .positional("prefix", { type: "string", describe: "how their names begin; all without it" })
-        .option("limit", textOption("most streams that are wanted", "all"))
-        .example("$0 stream list shop/", "one row a stream"),
+      clusterOptions(command, "the time limit for each page")
+        .positional("prefix", { type: "string", describe: "list only names with this prefix" })
+        .option("limit", textOption("the maximum number of streams", "all"))
+        .example("$0 stream list shop/", "one row per stream"),
     (argv) => {
       chosen.action = async () => {
         const prefix = textArgument("PREFIX", argv.prefix ?? "");
