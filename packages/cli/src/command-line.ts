@@ -127,7 +127,7 @@ function missingNames(message: string, usage: string): string {
 }
 
 /** Returns a hint for mistakes that users of other tools are likely to make, or null. */
-function instead(command: string, unknown: string): string | null {
+function hintFor(command: string, unknown: string): string | null {
   const [first = ""] = unknown.split(", ");
   if (command === "raftkv" && KEY_COMMANDS.has(first)) return `; use \`raftkv kv ${first}\``;
   if (
@@ -159,11 +159,11 @@ function explain(message: string, help: string, args: readonly string[]): string
     // After an unknown command the other arguments are meaningless, so only the command is reported.
     if (word !== undefined && known.length > 0) {
       const allowed = known.join(", ").replace(/, ([^,]*)$/, " or $1");
-      return `unknown command: ${word}${instead(command, word) ?? `; use ${allowed}`}`;
+      return `unknown command: ${word}${hintFor(command, word) ?? `; use ${allowed}`}`;
     }
     if (word !== undefined && /^raftkv (?:user (?:add|passwd)|auth reset-root)$/.test(command))
       return "too many arguments: enter the password at the prompt, or use --new-password-file";
-    return `unknown argument: ${typed}${instead(command, typed) ?? more}`;
+    return `unknown argument: ${typed}${hintFor(command, typed) ?? more}`;
   }
   const valueless = /^Not enough arguments following: (.*)$/s.exec(message)?.[1];
   if (valueless !== undefined) return `--${valueless} needs a value${more}`;
@@ -186,13 +186,13 @@ function explain(message: string, help: string, args: readonly string[]): string
  * Thrown to leave yargs as soon as a command has been parsed. Otherwise yargs would format the command's help text and
  * discard it, which costs a sixth of a node's startup time.
  */
-class Understood extends Error implements Chosen {
-  override readonly name = "Understood";
-  readonly behind: readonly string[];
+class CommandParsed extends Error implements Chosen {
+  override readonly name = "CommandParsed";
+  readonly afterDashes: readonly string[];
   #action: Chosen["action"] = null;
-  constructor(behind: readonly string[]) {
+  constructor(afterDashes: readonly string[]) {
     super("the command line is understood");
-    this.behind = behind;
+    this.afterDashes = afterDashes;
   }
   get action(): Chosen["action"] {
     return this.#action;
@@ -205,7 +205,7 @@ class Understood extends Error implements Chosen {
 }
 
 /** Returns the arguments as yargs should see them. */
-function shielding(typed: readonly string[], dashes: number): readonly string[] {
+function argumentsForParser(typed: readonly string[], dashes: number): readonly string[] {
   // Shell completion passes an unfinished command line, which may end with `--`.
   if (typed[0] === "--get-yargs-completions") return typed;
   refuseSplitEndpoints(typed);
@@ -232,8 +232,8 @@ async function choose(given: readonly string[], context: Context): Promise<Chose
   }
   const typed = recoverBytes(args);
   const dashes = typed.includes("--") ? typed.indexOf("--") : typed.length;
-  const chosen = new Understood(typed.slice(dashes + 1));
-  const shielded = shielding(typed, dashes);
+  const chosen = new CommandParsed(typed.slice(dashes + 1));
+  const shielded = argumentsForParser(typed, dashes);
   checkFlags(shielded);
   let failure: string | null = null;
   let text = "";

@@ -17,5 +17,5 @@ export type Action = () => Promise<number>;
 export interface Chosen {
   action: Action | null;
   /** The arguments after `--`. `lock` runs them as a command, and other commands treat them as keys and values. */
-  readonly behind: readonly string[];
+  readonly afterDashes: readonly string[];
 }

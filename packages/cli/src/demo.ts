@@ -18,7 +18,7 @@ const KEYS = 200;
 const CONVERGE_LIMIT_MS = 20_000;
 const PROBE_TIMEOUT_MS = 2_000;
 /** The variables that would point the demo at another cluster or enable TLS. The demo ignores them. */
-const OF_OTHERS =
+const IGNORED_VARIABLES =
   /^RAFTKV_(?:ENDPOINTS|CACERT|CLIENT_CERT_AUTH|(?:PEER_)?(?:CERT|KEY|CERT_FILE|KEY_FILE|TRUSTED_CA_FILE))$/;
 
 const key = (number: number): string => `demo/${String(number).padStart(4, "0")}`;
@@ -30,7 +30,7 @@ const context: Context = {
   out: process.stdout,
   err: process.stderr,
   input: process.stdin,
-  env: Object.fromEntries(Object.entries(process.env).filter(([name]) => !OF_OTHERS.test(name))),
+  env: Object.fromEntries(Object.entries(process.env).filter(([name]) => !IGNORED_VARIABLES.test(name))),
   cwd: directory,
   commandName: null,
 };

@@ -12,18 +12,18 @@ export function endBy(signal: NodeJS.Signals): void {
   process.kill(process.pid, signal);
 }
 
-function endUnlessHeard(signal: NodeJS.Signals): void {
-  if (!isHeard(signal)) endBy(signal);
+function endUnlessHandled(signal: NodeJS.Signals): void {
+  if (!hasHandler(signal)) endBy(signal);
 }
 
 /** Checks whether the running command has its own handler for the signal. */
-export function isHeard(signal: NodeJS.Signals): boolean {
-  return process.listeners(signal).some((listener) => listener !== endUnlessHeard);
+export function hasHandler(signal: NodeJS.Signals): boolean {
+  return process.listeners(signal).some((listener) => listener !== endUnlessHandled);
 }
 
 /** Makes these signals terminate the process even when it runs as PID 1 in a container. */
 export function endAsFirstProcessBy(signals: readonly NodeJS.Signals[]): void {
-  if (IS_FIRST_PROCESS) for (const signal of signals) process.on(signal, endUnlessHeard);
+  if (IS_FIRST_PROCESS) for (const signal of signals) process.on(signal, endUnlessHandled);
 }
 
 /**
@@ -31,7 +31,7 @@ export function endAsFirstProcessBy(signals: readonly NodeJS.Signals[]): void {
  * returns, the process terminates with that signal. Further signals are ignored until then, so the cleanup must be
  * quick.
  */
-export async function untilToldToEnd<T>(body: (signal: AbortSignal) => Promise<T>): Promise<T> {
+export async function untilSignalled<T>(body: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const ending = new AbortController();
   const told: { signal: NodeJS.Signals | null } = { signal: null };
   const onSignal = (signal: NodeJS.Signals): void => {

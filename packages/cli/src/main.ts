@@ -1,6 +1,6 @@
 // The command's entry point. `bin/raftkv.cjs` runs first and configures Node.js.
 import { runCommandLine } from "./command-line.js";
-import { ENDING_SIGNALS, endAsFirstProcessBy, isHeard } from "./ending-signals.js";
+import { ENDING_SIGNALS, endAsFirstProcessBy, hasHandler } from "./ending-signals.js";
 import { EXIT } from "./exit-codes.js";
 import { standardInput } from "./input/standard-input.js";
 
@@ -17,7 +17,7 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   if (output.exit !== EXIT.done)
     process.stderr.write(`error: standard output: ${error.message} (${error.code ?? "EIO"})\n`);
   // A command that cleans up on SIGHUP, by stopping nodes or deleting files, must also clean up now.
-  if (isHeard("SIGHUP")) process.emit("SIGHUP", "SIGHUP");
+  if (hasHandler("SIGHUP")) process.emit("SIGHUP", "SIGHUP");
   else process.exit(output.exit);
 });
 

@@ -95,7 +95,7 @@ export function readCluster(directory: string): ClusterState | null {
 }
 
 /** Like `readCluster`, but also returns null if the file is damaged. */
-export function readIfSound(directory: string): ClusterState | null {
+export function readClusterOrNull(directory: string): ClusterState | null {
   try {
     return readCluster(directory);
   } catch {

@@ -7,7 +7,7 @@ const PINO_ERROR_LEVEL = 50;
 /** Matches a log line in the `text` style (see `plainLine` in packages/node). A tab precedes the optional fields. */
 const TEXT_LINE = /^\d{4}-\S+ (?<level>[A-Z]+) +\S+ group \d+ term \d+: (?<text>[^\t]*)(?:\t(?<fields>.*))?$/;
 
-interface Word {
+interface LogLine {
   readonly text: string;
   readonly isError: boolean;
   /** Whether the line reports the node's progress in opening its log or store. */
@@ -15,7 +15,7 @@ interface Word {
 }
 
 /** Parses a line of a node's log: a text record, a JSON record, or the command's own `error: message (CODE)`. */
-function wordIn(line: string): Word {
+function parseLogLine(line: string): LogLine {
   if (line.startsWith("error: "))
     return { text: line.slice("error: ".length), isError: true, isProgress: false };
   const { level, text, fields = "" } = TEXT_LINE.exec(line)?.groups ?? {};
@@ -26,10 +26,10 @@ function wordIn(line: string): Word {
       isProgress: fields.startsWith("opening="),
     };
   // Any other line, such as a crash message from Node.js, is kept unchanged.
-  return wordInJson(line) ?? { text: line, isError: /^\w*Error\b/.test(line), isProgress: false };
+  return parseJsonLogLine(line) ?? { text: line, isError: /^\w*Error\b/.test(line), isProgress: false };
 }
 
-function wordInJson(line: string): Word | null {
+function parseJsonLogLine(line: string): LogLine | null {
   try {
     const { level, msg, opening } = JSON.parse(line) as Readonly<Record<string, unknown>>;
     if (typeof msg !== "string") return null;
@@ -67,8 +67,8 @@ function linesFrom(path: string, from: number): readonly string[] {
  * Returns the likely reason why a node exited: the last error after byte `from` of its log, or otherwise the last line.
  * Returns null if the node logged nothing.
  */
-export function lastWords(path: string, from: number): string | null {
-  const words = linesFrom(path, from).map(wordIn);
+export function exitReason(path: string, from: number): string | null {
+  const words = linesFrom(path, from).map(parseLogLine);
   const last = words.findLast(({ isError }) => isError) ?? words.at(-1);
   return last === undefined ? null : last.text.trim().slice(0, LINE_CHARACTERS_MAX);
 }
@@ -78,6 +78,6 @@ export function lastWords(path: string, from: number): string | null {
  * its log or store takes a while (see `OpeningLines` in packages/node).
  */
 export function lastProgress(path: string, from: number): string | null {
-  const words = linesFrom(path, from).map(wordIn);
+  const words = linesFrom(path, from).map(parseLogLine);
   return words.findLast(({ isProgress }) => isProgress)?.text ?? null;
 }

@@ -74,7 +74,7 @@ export async function httpRequest(
 async function answerOf(response: IncomingMessage, body: string): Promise<Probe<HttpAnswer>> {
   const denial = denialOf(response, body);
   if (denial !== null) return { ok: false, reason: probeReason(body) ?? denial, denial };
-  const reason = whyNoRoom(response, body) ?? (await whyNoTls(response));
+  const reason = overloadReason(response, body) ?? (await whyNoTls(response));
   return reason === null
     ? { ok: true, value: { status: response.statusCode ?? 0, body } }
     : { ok: false, reason };
@@ -87,7 +87,7 @@ export function denialOf({ statusCode }: IncomingMessage, body: string): Denial 
 }
 
 /** Recognizes an overloaded node, which rejects a request in the status line or in plain text instead of JSON. */
-function whyNoRoom({ statusCode, statusMessage }: IncomingMessage, body: string): string | null {
+function overloadReason({ statusCode, statusMessage }: IncomingMessage, body: string): string | null {
   if (statusCode !== 503) return null;
   if (statusMessage === "Too Many Connections") return "it has too many connections (HTTP 503)";
   return body.startsWith("too many HTTP requests")
@@ -168,7 +168,7 @@ export async function isListening(
 
 /** Checks whether the node knows a leader and serves linearizable reads. */
 export function probeReady(address: string, timeoutMs: number, tls: Tls | null = null): Promise<Probe<true>> {
-  return probeYes(address, "/ready", { timeoutMs, tls });
+  return probeOk(address, "/ready", { timeoutMs, tls });
 }
 
 /** Checks that the node has not detected a failure in itself. */
@@ -177,10 +177,10 @@ export function probeHealth(
   timeoutMs: number,
   tls: Tls | null = null,
 ): Promise<Probe<true>> {
-  return probeYes(address, "/health", { timeoutMs, tls });
+  return probeOk(address, "/health", { timeoutMs, tls });
 }
 
-async function probeYes(address: string, path: string, question: Question): Promise<Probe<true>> {
+async function probeOk(address: string, path: string, question: Question): Promise<Probe<true>> {
   const answer = await httpRequest(address, path, question);
   if (!answer.ok) return answer;
   const { status, body } = answer.value;

@@ -18,7 +18,7 @@ export class Recovery {
   #said: string | null = null;
   #status: NodeStatus | null = null;
   /** Whether the node answers but requires a login for its status. */
-  #isGuarded = false;
+  #needsLogin = false;
 
   constructor(directory: string, node: ClusterNode, process: StartedNode, tls: Tls | null) {
     this.node = node;
@@ -27,12 +27,12 @@ export class Recovery {
     this.#tls = tls;
   }
 
-  async look(timeoutMs: number): Promise<void> {
+  async poll(timeoutMs: number): Promise<void> {
     this.#said = lastProgress(this.#logPath, this.#process.logFromByte) ?? this.#said;
     const status = await probeStatus(this.node.client, { timeoutMs, tls: this.#tls });
     // Another process may be listening on the node's port.
     if (status.ok && status.value.pid === this.#process.pid) this.#status = status.value;
-    this.#isGuarded ||= !status.ok && status.denial !== undefined;
+    this.#needsLogin ||= !status.ok && status.denial !== undefined;
   }
 
   get hasEnded(): boolean {
@@ -40,7 +40,7 @@ export class Recovery {
   }
 
   get listens(): boolean {
-    return this.#status !== null || this.#isGuarded;
+    return this.#status !== null || this.#needsLogin;
   }
 
   /** Whether the node is known to have opened its data directory. */

@@ -5,7 +5,7 @@ import type { NodeOptions } from "@raftkv/node";
 import { EXIT, exitMeaning } from "../exit-codes.js";
 import { nodeDirectory, nodeLogPath } from "./directory.js";
 import type { ClusterNode, ClusterState } from "./directory.js";
-import { lastWords } from "./last-words.js";
+import { exitReason } from "./last-words.js";
 import { nodeEnvironment } from "./node-environment.js";
 import type { Environment } from "./node-environment.js";
 
@@ -124,6 +124,6 @@ export function describeEnd(directory: string, node: ClusterNode, started: Start
   }
   const how = ending === null ? "it is still starting" : describeEnding(ending);
   const path = nodeLogPath(directory, node.name);
-  const reason = lastWords(path, started.logFromByte);
+  const reason = exitReason(path, started.logFromByte);
   return `${how}${reason === null ? "" : `: ${reason}`}; its log is ${path}`;
 }

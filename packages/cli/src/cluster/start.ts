@@ -198,12 +198,12 @@ export async function waitUntilServing(
     async () => {
       for (const recovery of recoveries) {
         if (recovery.hasEnded) continue;
-        await recovery.look(PROBE_TIMEOUT_MS);
+        await recovery.poll(PROBE_TIMEOUT_MS);
         if (!recovery.listens || serving) continue;
         serving = (await probeReady(recovery.node.client, PROBE_TIMEOUT_MS, tls)).ok;
         if (!serving) continue;
         // A ready node has applied all committed entries, so its member list is current.
-        await recovery.look(PROBE_TIMEOUT_MS);
+        await recovery.poll(PROBE_TIMEOUT_MS);
         members = recovery.members;
       }
       const line = serving ? null : recoveryLine(recoveries);
@@ -276,7 +276,7 @@ export async function startNode(
   const recovery = new Recovery(directory, node, process, tls);
   await waitUntil(
     async () => {
-      await recovery.look(PROBE_TIMEOUT_MS);
+      await recovery.poll(PROBE_TIMEOUT_MS);
       const line = recoveryLine([recovery]);
       if (line !== null) onRecovering(line);
       return recovery.listens || recovery.hasEnded;

@@ -1,7 +1,7 @@
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Tls } from "../connect/tls.js";
-import { nodeLogPath, readIfSound } from "./directory.js";
+import { nodeLogPath, readClusterOrNull } from "./directory.js";
 import type { ClusterNode } from "./directory.js";
 import { isListening } from "./probe.js";
 import { isRunning } from "./running.js";
@@ -37,7 +37,7 @@ export async function watchNodes(
   );
   let nodes = first.nodes;
   while (!signal.aborted) {
-    const state = readIfSound(directory);
+    const state = readClusterOrNull(directory);
     if (state === null) return { why: "lost", nodes };
     nodes = state.nodes;
     for (const node of state.nodes) {

@@ -8,7 +8,7 @@ import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.j
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { demandAccess, demandOneCluster, readNodeRows } from "../output/node-table.js";
+import { requireAccess, requireOneCluster, readNodeRows } from "../output/node-table.js";
 import type { NodeRow } from "../output/node-table.js";
 import { wholeNumber } from "../input/numbers.js";
 import { say, sayJson, sayTable } from "../output/output.js";
@@ -31,14 +31,14 @@ async function members(
     tls: findTls(argv, context),
     login: await findLogin(argv, context),
   });
-  demandAccess(rows);
+  requireAccess(rows);
   // Nothing may be changed or compared if the endpoints belong to different clusters.
-  demandOneCluster(rows, namedCluster(argv, context.env));
+  requireOneCluster(rows, namedCluster(argv, context.env));
   return rows;
 }
 
 /** Prints the reason for each member that failed. @throws {CliError} UNAVAILABLE if any did. */
-function demandAll(
+function requireAllSucceeded(
   context: Context,
   argv: ClusterOptions,
   rows: readonly {
@@ -67,7 +67,7 @@ async function checkpoint(context: Context, argv: ClusterOptions): Promise<ExitC
   const rows = await Promise.all(
     nodes.map(async ({ endpoint, name, reachable, reason }) => {
       const made = reachable ? await postCheckpoint(endpoint, timeoutMs, tls, login) : null;
-      if (made?.ok === false) demandAccess([made]);
+      if (made?.ok === false) requireAccess([made]);
       return {
         name,
         endpoint,
@@ -82,7 +82,7 @@ async function checkpoint(context: Context, argv: ClusterOptions): Promise<ExitC
     const cells = rows.map(({ endpoint, index, name, tookMs }) => [name, endpoint, index, tookMs]);
     await sayTable(context, ["name", "client", "index", "took ms"], cells);
   }
-  demandAll(context, argv, rows);
+  requireAllSucceeded(context, argv, rows);
   return EXIT.done;
 }
 
@@ -148,7 +148,7 @@ async function hash(
     await sayTable(context, ["name", "client", "index", "state hash", "revision", "contents hash"], cells);
   }
   if (different !== null) throw new CliError("HASHES_DIFFER", EXIT.negative, different);
-  demandAll(context, argv, rows);
+  requireAllSucceeded(context, argv, rows);
   if (indexes.size > 1)
     context.err.write(
       "the nodes are at different indexes, so their hashes cannot be compared: retry when there are fewer writes\n",

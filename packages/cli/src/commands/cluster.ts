@@ -15,7 +15,7 @@ import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { wholeNumber } from "../input/numbers.js";
 import { say, sayJson, sayTable } from "../output/output.js";
-import { nowAndThen } from "../output/progress-lines.js";
+import { throttled } from "../output/progress-lines.js";
 import { runCluster } from "./cluster/start.js";
 import { directoryOption, jsonOption, newDirectoryOption, timeoutOption } from "./options.js";
 
@@ -202,7 +202,7 @@ export function clusterCommands(parser: Argv, context: Context, chosen: Chosen):
         chosen.action = async () => {
           const limitMs = parseDuration("--timeout", argv.timeout);
           const name = unescapeText(argv.node);
-          const tell = nowAndThen((line) => void context.err.write(`${line}\n`));
+          const tell = throttled((line) => void context.err.write(`${line}\n`));
           const directory = existing(context, argv.dir);
           const reader = argv.json ? "program" : "person";
           const { pid, client } = await startNode(directory, name, limitMs, context.env, tell, reader);

@@ -5,7 +5,7 @@ import type { ClusterOptions } from "../connect/cluster-request.js";
 import type { Heading } from "../commands.js";
 import type { Chosen, Context } from "../context.js";
 import { parseDuration } from "../input/duration.js";
-import { untilToldToEnd } from "../ending-signals.js";
+import { untilSignalled } from "../ending-signals.js";
 import { usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
@@ -59,7 +59,7 @@ async function run(context: Context, argv: ElectArguments): Promise<ExitCode> {
         await sayLeader(context, argv.json, leader.createRevision, leader.value);
       return;
     }
-    await untilToldToEnd(async (ending) => {
+    await untilSignalled(async (ending) => {
       const { signal, token } = await election.campaign(value, { signal: ending });
       try {
         await sayLeader(context, argv.json, token, Buffer.from(value));

@@ -7,7 +7,7 @@ import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.j
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { demandAccess, demandOneCluster, readNodeRows } from "../output/node-table.js";
+import { requireAccess, requireOneCluster, readNodeRows } from "../output/node-table.js";
 import type { NodeRow } from "../output/node-table.js";
 import { sayJson, sayTable } from "../output/output.js";
 import { findLogin } from "../connect/login.js";
@@ -46,14 +46,14 @@ async function run(context: Context, argv: ClusterOptions): Promise<ExitCode> {
   const wanted = namedCluster(argv, context.env);
   const tls = findTls(argv, context);
   const nodes = await readNodeRows(endpoints, { timeoutMs, tls, login: await findLogin(argv, context) });
-  demandAccess(nodes.filter(({ denial }) => denial === "LOGIN_FAILED"));
+  requireAccess(nodes.filter(({ denial }) => denial === "LOGIN_FAILED"));
   const rows = await Promise.all(nodes.map((node) => healthOf(node, timeoutMs, tls)));
   if (argv.json) sayJson(context, rows);
   else {
     const cells = rows.map((row) => [row.name, row.endpoint, row.healthy, row.ready, row.reason]);
     await sayTable(context, ["name", "client", "healthy", "ready", "why not"], cells);
   }
-  demandOneCluster(nodes, wanted);
+  requireOneCluster(nodes, wanted);
   if (rows.every((row) => row.ready)) return EXIT.done;
   if (rows.some((row) => row.reachable)) {
     const bad = rows.filter((row) => !row.ready).map((row) => row.name ?? row.endpoint);

@@ -6,7 +6,7 @@ import type { ClusterOptions } from "../connect/cluster-request.js";
 import type { Heading } from "../commands.js";
 import type { Chosen, Context } from "../context.js";
 import { parseDuration } from "../input/duration.js";
-import { untilToldToEnd } from "../ending-signals.js";
+import { untilSignalled } from "../ending-signals.js";
 import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import { marginOf, marginOption } from "../lock/margin.js";
@@ -23,11 +23,11 @@ interface LockArguments extends ClusterOptions {
   readonly commandOnly: boolean;
 }
 
-async function run(context: Context, argv: LockArguments, behind: readonly string[]): Promise<number> {
+async function run(context: Context, argv: LockArguments, afterDashes: readonly string[]): Promise<number> {
   const name = textArgument("NAME", argv.name);
   if (name === "") throw usageError("NAME is empty");
-  if (behind.length === 0) throw usageError("COMMAND is missing: raftkv lock NAME -- COMMAND…");
-  const command = behind.map((word, index) => textArgument(`word ${index + 1} of COMMAND`, word));
+  if (afterDashes.length === 0) throw usageError("COMMAND is missing: raftkv lock NAME -- COMMAND…");
+  const command = afterDashes.map((word, index) => textArgument(`word ${index + 1} of COMMAND`, word));
   const ttlSeconds = parseDuration("--ttl", argv.ttl) / 1000;
   const graceMs = parseDuration("--grace", argv.grace);
   const marginPercent = marginOf(argv.margin);
@@ -36,7 +36,7 @@ async function run(context: Context, argv: LockArguments, behind: readonly strin
     throw usageError("--wait and --no-wait cannot be used together");
   return withClient(context, argv, async (client) => {
     // On a signal the waiter removes its key from the queue, so that later waiters are not blocked by it.
-    const lock = await untilToldToEnd<Lock | null>((signal) =>
+    const lock = await untilSignalled<Lock | null>((signal) =>
       argv.noWait
         ? client.lock(name, { ttlSeconds, marginPercent, signal, wait: false })
         : client.lock(name, { ttlSeconds, marginPercent, ...wait, signal }),
@@ -90,7 +90,7 @@ export function lockCommand(parser: Argv, context: Context, chosen: Chosen, head
           "skip the job if another machine is running it",
         ),
     (argv) => {
-      chosen.action = () => run(context, argv, chosen.behind);
+      chosen.action = () => run(context, argv, chosen.afterDashes);
     },
   );
 }

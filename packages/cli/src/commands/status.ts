@@ -6,7 +6,7 @@ import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.j
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { demandAccess, demandOneCluster, readNodeRows } from "../output/node-table.js";
+import { requireAccess, requireOneCluster, readNodeRows } from "../output/node-table.js";
 import type { NodeRow } from "../output/node-table.js";
 import { sayJson, sayTable } from "../output/output.js";
 import type { Cell } from "../output/output.js";
@@ -100,7 +100,7 @@ export function statusCommand(parser: Argv, context: Context, chosen: Chosen, he
         const tls = findTls(argv, context);
         const login = await findLogin(argv, context);
         const rows = await readNodeRows(endpoints, { timeoutMs, hash: argv.hash || "quick", tls, login });
-        demandAccess(rows);
+        requireAccess(rows);
         if (argv.json) sayJson(context, rows.map(json));
         else {
           await sayRows(context, rows);
@@ -117,7 +117,7 @@ export function statusCommand(parser: Argv, context: Context, chosen: Chosen, he
           if (rows.some(({ status }) => status?.expiryHeld === true))
             context.err.write("nothing expires or is trimmed until: raftkv admin resume-expiry\n");
         }
-        demandOneCluster(rows, wanted);
+        requireOneCluster(rows, wanted);
         if (rows.some((row) => row.reachable)) return EXIT.done;
         const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
         const message = `no node answers${hint === null ? "" : `; ${hint}`}`;

@@ -8,7 +8,7 @@ import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.j
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
-import { demandOneCluster } from "../output/node-table.js";
+import { requireOneCluster } from "../output/node-table.js";
 import { say, sayJson } from "../output/output.js";
 import { endWithReader } from "../output/reader-gone.js";
 import { awaitNewPassword, findLogin, latestLogin } from "../connect/login.js";
@@ -77,7 +77,7 @@ async function run(context: Context, argv: TopOptions): Promise<ExitCode> {
 /** Takes a sample that at least one node answered. @throws {CliError} UNAVAILABLE, MIXED_CLUSTERS, WRONG_CLUSTER. */
 async function reached(take: Take, context: Context, argv: TopOptions): Promise<readonly NodeSample[]> {
   const sample = await take();
-  demandOneCluster(
+  requireOneCluster(
     sample.map(({ row }) => row),
     namedCluster(argv, context.env),
   );
@@ -113,7 +113,7 @@ async function live(
     while (!quit.signal.aborted) {
       const now = await Promise.race([aborted(quit.signal), take(quit.signal)]);
       if (now === null) break;
-      demandOneCluster(
+      requireOneCluster(
         now.map(({ row }) => row),
         wanted,
       );

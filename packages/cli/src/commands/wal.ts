@@ -150,12 +150,12 @@ const dirOption = {
   demandOption: true,
   describe: "a node's data directory, or its wal directory",
 } as const;
-const BESIDE =
+const READ_ONLY_NOTE =
   "It only reads and takes no lock, so it can run while the node does, and shows the log as of one moment.";
 
 export function walCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser
-    .usage(`$0 wal <command>\n\nInspects a node's write-ahead log on this machine. ${BESIDE}`)
+    .usage(`$0 wal <command>\n\nInspects a node's write-ahead log on this machine. ${READ_ONLY_NOTE}`)
     .command(
       "verify <dir>",
       "verify all checksums of a log",
@@ -164,7 +164,7 @@ export function walCommands(parser: Argv, context: Context, chosen: Chosen): Arg
           .positional("dir", dirOption)
           .option("json", jsonOption)
           .epilogue(
-            `${BESIDE} Exits with 0 if the log is intact or has only a torn tail. If it is damaged, prints the file and offset and exits with 1.`,
+            `${READ_ONLY_NOTE} Exits with 0 if the log is intact or has only a torn tail. If it is damaged, prints the file and offset and exits with 1.`,
           )
           .example("$0 wal verify .raftkv/n1", "the log of node n1"),
       (argv) => {
@@ -191,7 +191,7 @@ export function walCommands(parser: Argv, context: Context, chosen: Chosen): Arg
             ...jsonOption,
             describe: "print records and errors as JSON, one object per line",
           })
-          .epilogue(BESIDE)
+          .epilogue(READ_ONLY_NOTE)
           .example(
             "$0 wal dump .raftkv/n1 --from 1000",
             "one line per record: file, offset, length, position, …",

@@ -4,7 +4,7 @@ import { isRefusal, naming, quoted } from "./naming.js";
 export const BATCH_KEYS = 100;
 const BATCH_BYTES = 512 * 1024;
 /** The cluster raises these errors for a whole transaction, regardless of which branch would run. */
-const JUDGED_AHEAD = new Set(["TOO_LARGE", "INVALID_ARGUMENT", "PERMISSION_DENIED", "NOT_UPGRADED"]);
+const WHOLE_TXN_ERRORS = new Set(["TOO_LARGE", "INVALID_ARGUMENT", "PERMISSION_DENIED", "NOT_UPGRADED"]);
 
 /** A put or a delete to import. */
 export interface KeyChange {
@@ -101,7 +101,7 @@ export class KeyBatches {
     // Only a key that contains a zero byte can be reserved for a stream.
     if (error.code === "RESERVED_KEY")
       return naming(textOf(changes.filter(({ key }) => key.includes(0))), error);
-    if (changes.length === 1 || !JUDGED_AHEAD.has(error.code)) return naming(textOf(changes), error);
+    if (changes.length === 1 || !WHOLE_TXN_ERRORS.has(error.code)) return naming(textOf(changes), error);
     const middle = changes.length >> 1;
     for (const half of [changes.slice(0, middle), changes.slice(middle)]) {
       // A transaction without compares always takes the `then` branch, so this trial writes nothing.

@@ -1,7 +1,7 @@
 import { usageError } from "../errors.js";
 import type { CliError } from "../errors.js";
 import { repeatedField } from "../input/repeated-field.js";
-import { halfPairIn, hasHalfPair } from "../input/text.js";
+import { describeLoneSurrogate, hasLoneSurrogate } from "../input/text.js";
 import { textOf } from "../output/output.js";
 
 /** Returns the bytes as the field `name` if they are valid UTF-8, and otherwise as `nameBase64`. */
@@ -22,8 +22,11 @@ export function bytesIn(fields: Fields, name: string, number: number): Buffer {
   const base64 = fields[`${name}Base64`] ?? null;
   if (text !== null && base64 !== null) throw badLine(number, `has both \`${name}\` and \`${name}Base64\``);
   if (typeof text === "string") {
-    if (!hasHalfPair(text)) return Buffer.from(text);
-    throw badLine(number, `has ${halfPairIn(text)}, in its ${name}: binary data goes in \`${name}Base64\``);
+    if (!hasLoneSurrogate(text)) return Buffer.from(text);
+    throw badLine(
+      number,
+      `has ${describeLoneSurrogate(text)}, in its ${name}: binary data goes in \`${name}Base64\``,
+    );
   }
   if (text !== null) throw badLine(number, `has a ${name} that is not a string: write it in double quotes`);
   if (base64 === null)

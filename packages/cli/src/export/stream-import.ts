@@ -30,7 +30,7 @@ export class StreamImport {
   /** @throws {CliError} STREAM_EXISTS. */
   static async begin(client: Client, line: StreamLine): Promise<StreamImport> {
     const stream = client.stream(line.name);
-    const found = await about(line, stream.create({ startSeq: line.first }));
+    const found = await withStreamName(line, stream.create({ startSeq: line.first }));
     if (found.next < line.first) throw otherStream(line);
     return new StreamImport(stream, line, found);
   }
@@ -41,7 +41,7 @@ export class StreamImport {
       return;
     }
     if (this.#writer === null) {
-      await about(this.#line, this.#checkSkipped());
+      await withStreamName(this.#line, this.#checkSkipped());
       // An earlier import of a shorter export may have set the fence already.
       const fence = this.#line.fence === null ? {} : { fence: this.#line.fence };
       this.#writer = this.#stream.writer({ matchSeq: record.seq, pipelineSize: PIPELINE_SIZE, ...fence });
@@ -70,13 +70,13 @@ export class StreamImport {
 
   /** Applies the settings and the fence last, because they could reject the records or delete the empty stream. */
   async end(): Promise<void> {
-    if (this.#writer === null) await about(this.#line, this.#checkSkipped());
+    if (this.#writer === null) await withStreamName(this.#line, this.#checkSkipped());
     await this.flush();
     const { fence, first, settings } = this.#line;
     // A stream that has grown past the export is in use, and an old fence or limit would disturb its writers.
     if (this.#found.next > (this.#skipped?.seq ?? first - 1) + 1) return;
-    if (Object.keys(settings).length > 0) await about(this.#line, this.#stream.create(settings));
-    if (fence !== null) await about(this.#line, this.#stream.fence(fence));
+    if (Object.keys(settings).length > 0) await withStreamName(this.#line, this.#stream.create(settings));
+    if (fence !== null) await withStreamName(this.#line, this.#stream.fence(fence));
   }
 
   async #checkSkipped(): Promise<void> {
@@ -92,7 +92,7 @@ export class StreamImport {
 }
 
 /** Adds the stream's name to any error from the cluster. */
-function about<T>({ name }: StreamLine, request: Promise<T>): Promise<T> {
+function withStreamName<T>({ name }: StreamLine, request: Promise<T>): Promise<T> {
   return request.catch((error: unknown) => {
     throw isRefusal(error) ? naming(`the stream ${quoted(name)}`, error) : error;
   });

@@ -6,7 +6,7 @@ const NAMED_MAX = 20;
 /** Warns once about each unknown field. Unknown fields cannot be an error, because 0.1.0 and 0.2.0 accept them. */
 export class UnknownFields {
   readonly #warn: (text: string) => void;
-  readonly #told = new Set<string>();
+  readonly #warned = new Set<string>();
 
   constructor(warn: (text: string) => void) {
     this.#warn = warn;
@@ -14,10 +14,10 @@ export class UnknownFields {
 
   check(fields: Fields, known: readonly string[], line: number): void {
     for (const name in fields) {
-      if (known.includes(name) || this.#told.has(name) || this.#told.size > NAMED_MAX) continue;
-      this.#told.add(name);
+      if (known.includes(name) || this.#warned.has(name) || this.#warned.size > NAMED_MAX) continue;
+      this.#warned.add(name);
       const ignored = `line ${line} has the field ${JSON.stringify(name)}, which is ignored here and in later lines`;
-      if (this.#told.size > NAMED_MAX) this.#warn(`further fields are ignored from line ${line} on`);
+      if (this.#warned.size > NAMED_MAX) this.#warn(`further fields are ignored from line ${line} on`);
       else this.#warn(`${ignored}: the known fields are ${known.join(", ")}`);
     }
   }

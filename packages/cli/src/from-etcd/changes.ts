@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Watch } from "@raftkv/etcd";
 import type { GrpcStream, WatchRequest, WatchResponse } from "@raftkv/etcd";
-import { mayPass } from "./link.js";
+import { isTransient } from "./link.js";
 import type { Link } from "./link.js";
 
 const REOPEN_MS = 250;
@@ -11,7 +11,7 @@ export class Changes {
   readonly #source: Link;
   #stream: GrpcStream<WatchRequest, WatchResponse> | null = null;
   /** The result that `next` has not consumed yet. A null response means that the stream has ended. */
-  #told: { readonly response: WatchResponse | null; readonly error?: unknown } | null = null;
+  #pending: { readonly response: WatchResponse | null; readonly error?: unknown } | null = null;
   #wake: (() => void) | null = null;
 
   constructor(source: Link) {
@@ -24,20 +24,20 @@ export class Changes {
    */
   async next(revision: number, waitMs: number): Promise<WatchResponse | null> {
     const stream = this.#stream ?? (await this.#open(revision));
-    if (this.#told === null) {
+    if (this.#pending === null) {
       const timer = setTimeout(() => this.#wake?.(), waitMs);
       await new Promise<void>((resolve) => (this.#wake = resolve));
       clearTimeout(timer);
     }
-    if (this.#told === null) return null;
-    const { error, response } = this.#told;
-    this.#told = null;
+    if (this.#pending === null) return null;
+    const { error, response } = this.#pending;
+    this.#pending = null;
     if (response !== null) {
       this.#read(stream);
       return response;
     }
     this.close();
-    if (error !== undefined && !mayPass(error)) throw error;
+    if (error !== undefined && !isTransient(error)) throw error;
     await delay(REOPEN_MS);
     return null;
   }
@@ -45,7 +45,7 @@ export class Changes {
   close(): void {
     this.#stream?.cancel();
     this.#stream = null;
-    this.#told = null;
+    this.#pending = null;
   }
 
   async #open(start_revision: number): Promise<GrpcStream<WatchRequest, WatchResponse>> {
@@ -61,7 +61,7 @@ export class Changes {
   #read(stream: GrpcStream<WatchRequest, WatchResponse>): void {
     const tell = (response: WatchResponse | null, error?: unknown): void => {
       if (this.#stream !== stream) return;
-      this.#told = { response, error };
+      this.#pending = { response, error };
       this.#wake?.();
     };
     stream.next().then(tell, (error: unknown) => tell(null, error));

@@ -14,11 +14,11 @@ import { unescapeText } from "../input/arguments.js";
 import { parseDuration } from "../input/duration.js";
 import { counted, wholeNumber } from "../input/numbers.js";
 import { say, sayJson } from "../output/output.js";
-import { Progress, nowAndThen } from "../output/progress-lines.js";
+import { Progress, throttled } from "../output/progress-lines.js";
 import { countKeys, rangeOf } from "./all-keys.js";
 import { Link } from "./link.js";
 import type { LinkOptions, User } from "./link.js";
-import { Mirror, PATIENCE_MS } from "./mirror.js";
+import { Mirror, RETRY_FOR_MS } from "./mirror.js";
 import { BUMP_REVISION, prefixOf } from "./options.js";
 import type { FromEtcdArguments } from "./options.js";
 
@@ -40,7 +40,7 @@ export async function importFromEtcd(context: Context, argv: Arguments): Promise
   try {
     await withClient(context, argv, async (client) => {
       await checkSides({ client, prefix, source, target }, argv);
-      source.patienceMs = target.patienceMs = Math.max(timeoutMs, PATIENCE_MS);
+      source.retryForMs = target.retryForMs = Math.max(timeoutMs, RETRY_FOR_MS);
       await move(context, argv, { client, prefix, source, target, bumpRevision, timeoutMs, warn });
     });
     return EXIT.done;
@@ -66,7 +66,7 @@ async function move(context: Context, argv: Arguments, { timeoutMs, ...parts }: 
   const { source, target } = parts;
   const tell = (line: string): void => void context.err.write(`${line}\n`);
   let told = "";
-  const tellNowAndThen = nowAndThen((line) => {
+  const tellThrottled = throttled((line) => {
     if (line !== told) tell(line);
     told = line;
   });
@@ -79,14 +79,14 @@ async function move(context: Context, argv: Arguments, { timeoutMs, ...parts }: 
     ...parts,
     onCopied: (keys, total) => progress.at(keys, total),
     onFollowed: (revision, latest) =>
-      tellNowAndThen(`at revision ${revision} of etcd, ${latest - revision} behind`),
+      tellThrottled(`at revision ${revision} of etcd, ${latest - revision} behind`),
   });
   try {
     await mirror.copy().finally(() => progress.end());
     if (argv.follow) {
-      source.patienceMs = Infinity;
+      source.retryForMs = Infinity;
       await untilSwitch((stop) => {
-        stop.addEventListener("abort", () => (source.patienceMs = timeoutMs));
+        stop.addEventListener("abort", () => (source.retryForMs = timeoutMs));
         tell(
           `copied revision ${mirror.revision}; following. To switch, stop etcd's writers and press Ctrl-C`,
         );

@@ -2,7 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Lease, STATUS, StatusError } from "@raftkv/etcd";
 import type { Id } from "@raftkv/etcd";
 import { naming } from "../export/naming.js";
-import { says } from "./link.js";
+import { isEtcdError } from "./link.js";
 import type { Link } from "./link.js";
 
 const GRANTS_AT_ONCE = 64;
@@ -56,7 +56,7 @@ export class Leases {
     const renewAtMs = await this.#target.call(Lease.LeaseGrant, { ID, TTL: ttlSeconds }).then(
       () => nextRenewalMs(ttlSeconds),
       (error: unknown) => {
-        if (says(error, "lease already exists")) return 0;
+        if (isEtcdError(error, "lease already exists")) return 0;
         throw naming(`the lease ${BigInt.asUintN(64, BigInt(ID)).toString(16)}`, error);
       },
     );
@@ -86,7 +86,7 @@ export class Leases {
     await forEach(ended, async ([ID]) => {
       this.#copies.delete(ID);
       await this.#target.call(Lease.LeaseRevoke, { ID }).catch((error: unknown) => {
-        if (!says(error, "requested lease not found")) throw error;
+        if (!isEtcdError(error, "requested lease not found")) throw error;
       });
     });
   }
@@ -105,7 +105,7 @@ export class Leases {
     try {
       return (await this.#source.call(Lease.LeaseLeases, {})).leases.map(({ ID }) => ID);
     } catch (error) {
-      if (this.#copiesAll || !says(error, "permission denied")) throw error;
+      if (this.#copiesAll || !isEtcdError(error, "permission denied")) throw error;
       return [];
     }
   }

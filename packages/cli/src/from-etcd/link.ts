@@ -12,7 +12,7 @@ const CALL_MS = 60_000;
 /** The timeout for a small request, after which the link tries another member. */
 const SMALL_CALL_MS = 10_000;
 /** The error messages that a retry may fix, with another member, a delay or a new token. */
-const PASSING =
+const TRANSIENT_MESSAGE =
   /too many requests|invalid auth token|revision of auth store is old|not supported for learner/;
 
 export interface User {
@@ -43,7 +43,7 @@ interface Connected {
 /** A connection to a cluster through etcd's API. It uses one member until that member fails, then the next. */
 export class Link {
   /** How long a call is retried, measured from its start. A change also applies to calls in progress. */
-  patienceMs: number;
+  retryForMs: number;
   readonly name: string;
   /** All requests stay within this range, because the user may have no permission outside it. */
   readonly range: EtcdRange;
@@ -56,12 +56,12 @@ export class Link {
   #hasWorked = false;
   #isLost = false;
 
-  constructor(options: LinkOptions, patienceMs: number) {
+  constructor(options: LinkOptions, retryForMs: number) {
     this.#options = options;
     this.name = options.name;
     this.range = options.range;
     this.#clusterId = options.clusterId;
-    this.patienceMs = patienceMs;
+    this.retryForMs = retryForMs;
   }
 
   get clusterId(): Id | null {
@@ -103,15 +103,15 @@ export class Link {
         this.#hasWorked = true;
         return answer;
       } catch (error) {
-        if (!mayPass(error) || this.#closed.signal.aborted) throw error;
+        if (!isTransient(error) || this.#closed.signal.aborted) throw error;
         if (turn === this.#turn) this.moveOn();
         if (failures % addresses.length !== 0) continue;
         const cause = /\(caused by: (.*)\)$/s.exec(error.message)?.[1] ?? error.message;
         const text = `${name} does not answer at ${addresses.join(",")}: ${cause}`;
-        if (performance.now() - startMs >= this.patienceMs)
+        if (performance.now() - startMs >= this.retryForMs)
           throw new CliError("UNAVAILABLE", EXIT.unavailable, text);
         // A single failure is not worth a warning, because reconnecting usually fixes it.
-        if (!this.#isLost && failures > 1 && this.patienceMs === Infinity) {
+        if (!this.#isLost && failures > 1 && this.retryForMs === Infinity) {
           this.#isLost = true;
           warn(`${text}; still trying`);
         }
@@ -156,8 +156,8 @@ export class Link {
     try {
       return { token: (await client.call(Auth.Authenticate, user, { signal })).token };
     } catch (error) {
-      if (says(error, "authentication is not enabled")) return {};
-      const isChanged = this.#hasWorked && says(error, "invalid user ID or password");
+      if (isEtcdError(error, "authentication is not enabled")) return {};
+      const isChanged = this.#hasWorked && isEtcdError(error, "invalid user ID or password");
       if (isChanged && (await this.#options.awaitNewPassword?.(user, this.#closed.signal)) === true)
         return this.#tokenOf(client);
       throw error;
@@ -166,12 +166,12 @@ export class Link {
 }
 
 /** Checks whether `error` is an etcd error whose message ends with `text`. */
-export function says(error: unknown, text: string): boolean {
+export function isEtcdError(error: unknown, text: string): boolean {
   return error instanceof StatusError && error.message.endsWith(text);
 }
 
-export function mayPass(error: unknown): error is StatusError {
+export function isTransient(error: unknown): error is StatusError {
   if (!(error instanceof StatusError)) return false;
   const passing: readonly number[] = [STATUS.unavailable, STATUS.canceled, STATUS.deadlineExceeded];
-  return passing.includes(error.code) || PASSING.test(error.message);
+  return passing.includes(error.code) || TRANSIENT_MESSAGE.test(error.message);
 }

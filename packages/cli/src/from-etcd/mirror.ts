@@ -8,13 +8,13 @@ import { countKeys, hasPutSince } from "./all-keys.js";
 import { Changes } from "./changes.js";
 import { copyAt } from "./copy.js";
 import { Leases } from "./leases.js";
-import { mayPass, says } from "./link.js";
+import { isTransient, isEtcdError } from "./link.js";
 import type { Link } from "./link.js";
 import { OtherWriters } from "./other-writers.js";
 import { Writer } from "./writer.js";
 
 /** How long a cluster may be unreachable before the import fails. */
-export const PATIENCE_MS = 60_000;
+export const RETRY_FOR_MS = 60_000;
 /** How often leases and revisions are compared. */
 const LOOK_EVERY_MS = 1_000;
 /** During the final catch-up, a full copy is made if the watch delivers nothing for this long. */
@@ -105,7 +105,7 @@ export class Mirror {
   }
 
   #newWriter(): Writer {
-    return new Writer(this.#options.client, PATIENCE_MS, (revision) => this.#others?.wrote(revision));
+    return new Writer(this.#options.client, RETRY_FOR_MS, (revision) => this.#others?.wrote(revision));
   }
 
   async #copyOnce(): Promise<void> {
@@ -113,11 +113,11 @@ export class Mirror {
     const { onCopied, source, target } = this.#options;
     const revision = await source.revision();
     const total = await countKeys(source, revision);
-    await this.#stayAbove(revision);
+    await this.#compactBeyond(revision);
     await this.#leases.compare();
     const sides = { source, target, leases: this.#leases, writer: this.#writer };
     await copyAt(revision, sides, (keys) => onCopied(keys, total));
-    await this.#stayAbove(await source.revision());
+    await this.#compactBeyond(await source.revision());
     // In this order an expired lease is detected either now, or by its extra revision at the next poll.
     await this.#noteTarget();
     await this.#others?.begin();
@@ -142,7 +142,7 @@ export class Mirror {
     let lookAtMs = 0;
     while (!stop.aborted) {
       if (performance.now() >= lookAtMs) {
-        await this.#look();
+        await this.#poll();
         lookAtMs = performance.now() + LOOK_EVERY_MS;
       }
       const response = await this.#changes.next(this.revision + 1, Math.max(0, lookAtMs - performance.now()));
@@ -150,7 +150,7 @@ export class Mirror {
       if (response === null) lookAtMs = 0;
       else await this.#apply(response);
     }
-    const last = await this.#look();
+    const last = await this.#poll();
     await this.#skipTo(last);
     for (let heardMs = performance.now(); this.revision < last;) {
       const before = this.revision;
@@ -160,7 +160,7 @@ export class Mirror {
       else if (performance.now() - heardMs > SILENCE_MS)
         throw new MustCopy(`etcd reported no change for revision ${before + 1}`);
     }
-    await this.#look();
+    await this.#poll();
     await this.#renewLeases();
   }
 
@@ -168,7 +168,7 @@ export class Mirror {
     if (compact_revision > 0) throw new MustCopy(COMPACTED);
     if (canceled) {
       const refusal = new StatusError({ code: STATUS.failedPrecondition, message: cancel_reason });
-      if (!mayPass(refusal)) throw refusal;
+      if (!isTransient(refusal)) throw refusal;
       this.#options.source.moveOn();
     }
     for (const { kv, type } of events) {
@@ -186,7 +186,7 @@ export class Mirror {
   }
 
   /** Does the periodic work that no watch event triggers, and returns etcd's latest revision. */
-  async #look(): Promise<number> {
+  async #poll(): Promise<number> {
     const { onFollowed, source } = this.#options;
     await this.#writer.flush();
     const latest = await source.revision();
@@ -196,7 +196,7 @@ export class Mirror {
     if (latest < this.revision) throw new MustCopy(`etcd has gone back to revision ${latest}`);
     if (performance.now() >= this.#skipAtMs) await this.#skipTo(latest);
     await this.#leases.revokeEnded(this.revision);
-    await this.#stayAbove(latest);
+    await this.#compactBeyond(latest);
     onFollowed(this.revision, latest);
     return latest;
   }
@@ -241,7 +241,7 @@ export class Mirror {
   }
 
   /** Keeps the target compacted beyond every revision that an etcd client may remember, so that the client rereads. */
-  async #stayAbove(latest: number): Promise<void> {
+  async #compactBeyond(latest: number): Promise<void> {
     const { bumpRevision, client } = this.#options;
     const enough = Math.floor(latest + 1 + bumpRevision / 2);
     if (this.#floor > enough) return;
@@ -249,7 +249,7 @@ export class Mirror {
     if (this.#others !== null && (await this.#isCompacted(enough))) return;
     // The floor is 2 above, because a client resumes its watch at revision + 1, and a watch at the floor succeeds.
     this.#floor = latest + 2 + bumpRevision;
-    await client.raiseRevision(this.#floor, { timeoutMs: PATIENCE_MS });
+    await client.raiseRevision(this.#floor, { timeoutMs: RETRY_FOR_MS });
     await this.#noteTarget();
   }
 
@@ -258,12 +258,12 @@ export class Mirror {
     const refusal: unknown = await target
       .call(KV.Range, { key: target.range.key, revision, count_only: true })
       .catch((error: unknown) => error);
-    return says(refusal, "required revision has been compacted");
+    return isEtcdError(refusal, "required revision has been compacted");
   }
 }
 
 function reasonToCopy(error: unknown): string | null {
   if (error instanceof MustCopy) return error.message;
-  if (says(error, "required revision has been compacted")) return COMPACTED;
+  if (isEtcdError(error, "required revision has been compacted")) return COMPACTED;
   return error instanceof RaftKvError && error.code === "LEASE_NOT_FOUND" ? LOST_LEASE : null;
 }

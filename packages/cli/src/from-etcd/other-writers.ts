@@ -9,7 +9,7 @@ export class OtherWriters {
   readonly #prefix: Uint8Array;
   readonly #own = new Set<number>();
   /** The revisions that the watch has reported since the last check. */
-  #told: number[] = [];
+  #reported: number[] = [];
   #watch: Watch | null = null;
   #failure: Error | null = null;
 
@@ -25,7 +25,7 @@ export class OtherWriters {
     this.#failure = null;
     const watch = this.#client.watch({ prefix: this.#prefix });
     this.#watch = watch;
-    this.#told = [];
+    this.#reported = [];
     this.#listen(watch).catch((error: unknown) => (this.#failure = error as Error));
     await watch.started;
   }
@@ -36,7 +36,7 @@ export class OtherWriters {
 
   /** Checks for writes by other clients. All of the import's own writes must have been acknowledged first. */
   async areFound(): Promise<boolean> {
-    if (this.#told.splice(0).some((revision) => !this.#own.delete(revision))) return true;
+    if (this.#reported.splice(0).some((revision) => !this.#own.delete(revision))) return true;
     if (this.#failure === null) return false;
     if ((this.#failure as { readonly code?: unknown }).code !== "COMPACTED") throw this.#failure;
     await this.begin();
@@ -50,6 +50,6 @@ export class OtherWriters {
 
   async #listen(watch: Watch): Promise<void> {
     for await (const [event] of watch.transactions())
-      if (event !== undefined) this.#told.push(event.revision);
+      if (event !== undefined) this.#reported.push(event.revision);
   }
 }

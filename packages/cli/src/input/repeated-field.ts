@@ -1,5 +1,5 @@
 /** Returns the index just past the JSON string that opens at `start`. */
-function behindString(json: string, start: number): number {
+function endOfString(json: string, start: number): number {
   for (let at = json.indexOf('"', start + 1); ; at = json.indexOf('"', at + 1)) {
     let backslashes = 0;
     while (json[at - 1 - backslashes] === "\\") backslashes += 1;
@@ -19,7 +19,7 @@ export function repeatedField(json: string): string | null {
     if (character === "{") objects.push(new Set());
     else if (character === "}") objects.pop();
     else if (character === '"') {
-      const end = behindString(json, at);
+      const end = endOfString(json, at);
       lastString = json.slice(at, end);
       at = end - 1;
     } else if (character === ":") {

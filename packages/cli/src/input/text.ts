@@ -10,12 +10,12 @@ export const ENCODING_BYTES = 4;
 type WellFormedness = string & { isWellFormed(): boolean };
 
 /** Checks for a lone surrogate. UTF-8 would encode it as U+FFFD, which would make different keys equal. */
-export function hasHalfPair(text: string): boolean {
+export function hasLoneSurrogate(text: string): boolean {
   return !(text as WellFormedness).isWellFormed();
 }
 
 /** Describes the first lone surrogate in `text` for an error message. */
-export function halfPairIn(text: string): string {
+export function describeLoneSurrogate(text: string): string {
   const [half = ""] = /\p{Surrogate}/u.exec(text) ?? [];
   return `half of a surrogate pair, \\u${half.charCodeAt(0).toString(16)}`;
 }
@@ -38,7 +38,7 @@ export function decodeText(bytes: Buffer, encoding: TextEncoding): string | null
 function fromUtf16(bytes: Buffer, isBigEndian: boolean): string | null {
   if (bytes.length % 2 !== 0) return null;
   const text = (isBigEndian ? Buffer.from(bytes).swap16() : bytes).toString("utf16le");
-  return hasHalfPair(text) ? null : text;
+  return hasLoneSurrogate(text) ? null : text;
 }
 
 /** Returns the end of an error message that explains why `decodeText` returned null. */

@@ -35,7 +35,7 @@ async function abandoned(): Promise<GuardOrder | null> {
   while (!holder.isGone) {
     const { order } = holder;
     // Once raftkv has sent SIGTERM, it also sends SIGKILL itself, as long as it is alive.
-    if (order !== null && !order.isTold && machineMs() >= order.untilMs) break;
+    if (order !== null && !order.sentSigterm && machineMs() >= order.untilMs) break;
     await pause(LOOK_MS);
   }
   return holder.order;
@@ -67,7 +67,7 @@ async function guard(): Promise<void> {
       await pause(LOOK_AT_STOPPED_MS);
       continue;
     }
-    if (!order.isTold) work.signal("SIGTERM");
+    if (!order.sentSigterm) work.signal("SIGTERM");
     const what = holder.isGone ? "has exited" : "is stalled";
     say(`raftkv lock ${what}: stopping its command, since the lock is not being renewed`);
     return end(work, order.untilMs, order.graceMs);

@@ -11,7 +11,7 @@ export interface GuardOrder {
   readonly untilMs: number;
   readonly graceMs: number;
   /** Whether the command has already received SIGTERM, so that the guard does not send a second one. */
-  readonly isTold: boolean;
+  readonly sentSigterm: boolean;
 }
 
 /** A monotonic clock that, unlike `performance.now()`, is shared by all processes on the machine. */

@@ -10,7 +10,7 @@ import type { Context } from "../context.js";
 import { ENDING_SIGNALS } from "../ending-signals.js";
 import { Guard, machineMs } from "./guard.js";
 import { processRow, programOf } from "./process-table.js";
-import { GroupWitness, hasTerminal } from "./terminal.js";
+import { GroupSignalProbe, hasTerminal } from "./terminal.js";
 import { Work, identify } from "./work.js";
 import type { WorkPlan } from "./work.js";
 
@@ -50,12 +50,12 @@ class Holding {
   readonly #options: HoldingOptions;
   readonly #guard = new Guard((why) => this.#say(`warning: the guard against kill -9 is gone: ${why}`));
   /** Null if the command runs in its own process group. */
-  readonly #witness: GroupWitness | null;
+  readonly #signalProbe: GroupSignalProbe | null;
   readonly #refused = new Set<number>();
   #work: Work | null = null;
   #marginMs = 0;
   #wasSignalled = false;
-  #isTold = false;
+  #sentSigterm = false;
   #isKilled = false;
   #killTimer: NodeJS.Timeout | undefined;
   #orderTimer: NodeJS.Timeout | undefined;
@@ -64,7 +64,7 @@ class Holding {
     this.#lock = lock;
     this.#context = context;
     this.#options = options;
-    this.#witness = options.isCommandOnly || hasTerminal() ? new GroupWitness() : null;
+    this.#signalProbe = options.isCommandOnly || hasTerminal() ? new GroupSignalProbe() : null;
   }
 
   async run(program: string, args: readonly string[]): Promise<number> {
@@ -77,33 +77,33 @@ class Holding {
       RAFTKV_LOCK_KEY: key,
       [MARK]: run,
     };
-    const detached = this.#witness === null;
+    const detached = this.#signalProbe === null;
     const sharedSession = detached ? null : (processRow(process.pid)?.session ?? 0);
     const plan = { mark: `${MARK}=${run}`, sharedSession, isCommandOnly: this.#options.isCommandOnly };
     this.#keepOrdering(plan);
     const child = spawn(program, args, { stdio: "inherit", cwd: this.#context.cwd, env, detached });
     if (child.pid === undefined) return this.#notStarted(child, program);
-    const work = new Work(identify(plan, child.pid), (pid, error) => this.#notTold(pid, error));
+    const work = new Work(identify(plan, child.pid), (pid, error) => this.#warnUnsignalled(pid, error));
     this.#work = work;
     this.#order();
     if (this.#lock.signal.aborted) this.lost(program);
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
-    await this.#restEnded(work, program);
+    await this.#waitForLeftovers(work, program);
     return code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
   }
 
   /** Forwards a signal. Only SIGTERM starts the grace period, since programs may use the others to reload or cancel. */
-  async handOn(signal: NodeJS.Signals): Promise<void> {
+  async forward(signal: NodeJS.Signals): Promise<void> {
     this.#wasSignalled = true;
-    const isHeard = (await this.#witness?.heard(signal)) === true;
-    this.#work?.signal(signal, isHeard ? (processRow(process.pid)?.group ?? null) : null);
-    if (signal === "SIGTERM") this.#told();
+    const reachedGroup = (await this.#signalProbe?.reachedGroup(signal)) === true;
+    this.#work?.signal(signal, reachedGroup ? (processRow(process.pid)?.group ?? null) : null);
+    if (signal === "SIGTERM") this.#onSigtermSent();
   }
 
   lost(program: string): void {
     // The signal is sent first, because writing to a terminal or a pipe may block.
     this.#work?.signal("SIGTERM");
-    this.#told();
+    this.#onSigtermSent();
     this.#say(`lock ${JSON.stringify(this.#lock.name)} is lost: sending SIGTERM to ${program}`);
   }
 
@@ -112,11 +112,11 @@ class Holding {
     clearTimeout(this.#killTimer);
     clearInterval(this.#orderTimer);
     this.#guard.close();
-    this.#witness?.close();
+    this.#signalProbe?.close();
   }
 
-  #told(): void {
-    this.#isTold = true;
+  #onSigtermSent(): void {
+    this.#sentSigterm = true;
     this.#order();
     this.#killAfterGrace();
   }
@@ -130,7 +130,7 @@ class Holding {
   }
 
   /** Waits for the command's leftover processes. They are killed only after a signal or the loss of the lock. */
-  async #restEnded(work: Work, program: string): Promise<void> {
+  async #waitForLeftovers(work: Work, program: string): Promise<void> {
     let sayAtMs = performance.now() + SAY_WAITING_MS;
     let said: string | null = null;
     while (!work.isOver()) {
@@ -163,7 +163,7 @@ class Holding {
       work,
       untilMs: machineMs() + this.#lock.remainingMs - this.#marginMs / 2,
       graceMs: this.#options.graceMs,
-      isTold: this.#isTold,
+      sentSigterm: this.#sentSigterm,
     });
   }
 
@@ -175,7 +175,7 @@ class Holding {
   }
 
   /** Warns once about a process that cannot be signalled. The lock stays held while that process runs. */
-  #notTold(pid: number, error: Error): void {
+  #warnUnsignalled(pid: number, error: Error): void {
     if (!this.#refused.has(pid))
       this.#say(`warning: process ${pid} could not be signalled: ${error.message}`);
     this.#refused.add(pid);
@@ -199,7 +199,7 @@ export async function runHolding(
 ): Promise<number> {
   const [program = "", ...args] = command;
   const holding = new Holding(lock, context, options);
-  const onSignal = (signal: NodeJS.Signals): void => void holding.handOn(signal);
+  const onSignal = (signal: NodeJS.Signals): void => void holding.forward(signal);
   const onLost = (): void => holding.lost(program);
   for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
   lock.signal.addEventListener("abort", onLost);

@@ -35,13 +35,13 @@ function startCat(): Cat {
  * their cleanup on a second SIGINT. Node.js does not report a signal's sender, so this class runs a `cat` in our
  * process group and checks whether the signal killed it.
  */
-export class GroupWitness {
+export class GroupSignalProbe {
   #cat = startCat();
   #asked: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
   /** Checks whether the signal that this process just received was sent to its whole process group. */
-  heard(signal: NodeJS.Signals): Promise<boolean> {
+  reachedGroup(signal: NodeJS.Signals): Promise<boolean> {
     const answer = this.#asked.then(async () => {
       const cat = this.#cat;
       if (!hasEnded(cat)) await echoOrEnd(cat);

@@ -64,25 +64,25 @@ export class Work {
 
   isOver(): boolean {
     // While one known process is alive, there is no need to scan the whole process table.
-    if (!this.#members.some(isStillThere)) this.#look();
+    if (!this.#members.some(isStillThere)) this.#scan();
     return this.#isOver;
   }
 
   /** Checks whether all of the processes are paused, as after Ctrl-Z. */
   isStopped(): boolean {
-    this.#look();
+    this.#scan();
     return this.#members.length > 0 && this.#members.every(({ state }) => state === "stopped");
   }
 
-  /** Sends the signal to each process once. @param heardBy a process group that has already received the signal. */
-  signal(signal: NodeJS.Signals, heardBy: number | null = null): void {
-    this.#look();
+  /** Sends the signal to each process once. @param skipGroup a process group that has already received the signal. */
+  signal(signal: NodeJS.Signals, skipGroup: number | null = null): void {
+    this.#scan();
     if (this.#isOver) return;
     const { pid, sharedSession } = this.identity;
     if (sharedSession === null) this.#send(-pid, signal);
     // If the system cannot list processes, only the command itself can be signalled.
     else if (this.#members.length === 0) this.#send(pid, signal);
-    const told = sharedSession === null ? pid : heardBy;
+    const told = sharedSession === null ? pid : skipGroup;
     for (const member of this.#members) if (member.group !== told) this.#send(member.pid, signal);
   }
 
@@ -95,7 +95,7 @@ export class Work {
     }
   }
 
-  #look(): void {
+  #scan(): void {
     if (this.#isOver) return;
     const { pid, started, sharedSession } = this.identity;
     const table = processTable();

@@ -56,7 +56,7 @@ function unaskedMembers(rows: readonly NodeRow[]): readonly Endpoint[] {
 }
 
 /** Checks whether the row could be this member. A member whose address is not known yet is matched by name. */
-function isPlaceOf({ endpoint, name }: NodeRow, member: StatusMember): boolean {
+function couldBeMember({ endpoint, name }: NodeRow, member: StatusMember): boolean {
   if (member.client !== null) return normalAddress(member.client) === endpoint;
   return name === null || member.name === name;
 }
@@ -65,11 +65,11 @@ function isPlaceOf({ endpoint, name }: NodeRow, member: StatusMember): boolean {
  * Drops unreachable endpoints that no member has any more, because the cluster file does not track removed or moved
  * members. An endpoint that the user gave is kept, as in etcdctl, with a note that it belongs to no member.
  */
-function withoutFormer(rows: readonly NodeRow[], endpoints: readonly Endpoint[]): readonly NodeRow[] {
+function withoutFormerMembers(rows: readonly NodeRow[], endpoints: readonly Endpoint[]): readonly NodeRow[] {
   const members = rows.flatMap(({ status }) => status?.members ?? []);
   if (members.length === 0) return rows;
   return rows.flatMap((row, at) => {
-    if (row.reachable || members.some((member) => isPlaceOf(row, member))) return [row];
+    if (row.reachable || members.some((member) => couldBeMember(row, member))) return [row];
     if (endpoints[at]?.isWanted !== true) return [];
     return [{ ...row, name: null, reason: `${row.reason}, and no member has this address` }];
   });
@@ -113,7 +113,7 @@ export async function readNodeRows(
 ): Promise<readonly NodeRow[]> {
   const ask = async (endpoint: Endpoint): Promise<NodeRow> =>
     rowOf(endpoint, await askNode(endpoint.address, question));
-  const rows = nameUnreachable(withoutFormer(await Promise.all(endpoints.map(ask)), endpoints));
+  const rows = nameUnreachable(withoutFormerMembers(await Promise.all(endpoints.map(ask)), endpoints));
   const all = [...rows, ...(await Promise.all(unaskedMembers(rows).map(ask)))];
   return all.sort((a, b) =>
     (a.name ?? a.endpoint).localeCompare(b.name ?? b.endpoint, "en", { numeric: true }),
@@ -121,7 +121,7 @@ export async function readNodeRows(
 }
 
 /** @throws {CliError} UNAUTHENTICATED, LOGIN_FAILED or PERMISSION_DENIED if any node denied access. */
-export function demandAccess(
+export function requireAccess(
   answers: readonly { readonly denial?: Denial | undefined; readonly reason: string | null }[],
 ): void {
   for (const { denial, reason } of answers)
@@ -134,7 +134,7 @@ export function demandAccess(
  * @param wanted the cluster id that the user gave, if any.
  * @throws {CliError} MIXED_CLUSTERS, or WRONG_CLUSTER if a node is not in the wanted cluster.
  */
-export function demandOneCluster(rows: readonly NodeRow[], wanted: string | null = null): void {
+export function requireOneCluster(rows: readonly NodeRow[], wanted: string | null = null): void {
   const clusters = new Map<string, string[]>();
   for (const { endpoint, name, status } of rows) {
     const id = status?.clusterId ?? null;
@@ -167,9 +167,9 @@ export async function endpointsOfOneCluster(
     endpoints.map(async (one) => rowOf(one, await askNode(one.address, question))),
   );
   if (wanted === null) {
-    demandOneCluster(rows);
+    requireOneCluster(rows);
     return endpoints;
   }
-  const strangers = endpoints.filter((_, at) => (rows[at]?.status?.clusterId ?? wanted) !== wanted);
-  return [...endpoints.filter((one) => !strangers.includes(one)), ...strangers];
+  const foreign = endpoints.filter((_, at) => (rows[at]?.status?.clusterId ?? wanted) !== wanted);
+  return [...endpoints.filter((one) => !foreign.includes(one)), ...foreign];
 }

@@ -5,7 +5,7 @@ import type { Output } from "./output.js";
 const LINE_EVERY_MS = 5_000;
 
 /** Wraps `tell` so that it passes on at most one line per interval, and drops the others. */
-export function nowAndThen(tell: (line: string) => void): (line: string) => void {
+export function throttled(tell: (line: string) => void): (line: string) => void {
   let toldMs = performance.now();
   return (line) => {
     const nowMs = performance.now();
@@ -28,7 +28,7 @@ export class Progress {
   ) {
     this.#err = err;
     this.#line = options.line;
-    this.#tell = nowAndThen((line) => void err.write(`${line}\n`));
+    this.#tell = throttled((line) => void err.write(`${line}\n`));
     this.#bar = new ProgressBar(err, options);
   }
 

@@ -162,7 +162,7 @@ function nodeFigures(sample: NodeSample, span: Span | null, lags: ReadonlyMap<st
 }
 
 /** Sums the known values, or returns null if none is known. */
-function together(parts: readonly (number | null)[]): number | null {
+function sumOfKnown(parts: readonly (number | null)[]): number | null {
   const known = parts.filter((part) => part !== null);
   return known.length === 0 ? null : known.reduce((total, part) => total + part, 0);
 }
@@ -186,9 +186,9 @@ export function figuresOf(before: readonly NodeSample[], now: readonly NodeSampl
     term: terms.length === 0 ? null : Math.max(...terms),
     nodesReached: now.filter(({ row }) => row.reachable).length,
     nodesKnown: now.length,
-    writesPerSecond: together(spans.map((span) => perSecond(span, writesOf))),
-    readsPerSecond: together(spans.map((span) => perSecond(span, readsOf))),
-    errorsPerSecond: together(spans.map((span) => perSecond(span, errorsOf))),
+    writesPerSecond: sumOfKnown(spans.map((span) => perSecond(span, writesOf))),
+    readsPerSecond: sumOfKnown(spans.map((span) => perSecond(span, readsOf))),
+    errorsPerSecond: sumOfKnown(spans.map((span) => perSecond(span, errorsOf))),
     writeP50Ms: latency("raftkv_write_seconds", 0.5),
     writeP99Ms: latency("raftkv_write_seconds", 0.99),
     readP50Ms: latency("raftkv_read_seconds", 0.5),

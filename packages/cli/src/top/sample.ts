@@ -1,7 +1,7 @@
 import { probeMetrics } from "../cluster/probe.js";
 import type { Endpoint } from "../connect/endpoints.js";
 import type { Login } from "../connect/login.js";
-import { demandAccess, readNodeRows } from "../output/node-table.js";
+import { requireAccess, readNodeRows } from "../output/node-table.js";
 import type { NodeRow } from "../output/node-table.js";
 import type { Tls } from "../connect/tls.js";
 import { MetricsText } from "./metrics-text.js";
@@ -61,7 +61,7 @@ export class Sampler {
       tls: this.#tls,
       login: this.#login,
     });
-    demandAccess(rows);
+    requireAccess(rows);
     if (rows.some(({ reachable }) => reachable)) this.#endpoints = this.#known(rows);
     return Promise.all(rows.map((row) => sampleNode(row, this.#timeoutMs, this.#tls, this.#login)));
   }

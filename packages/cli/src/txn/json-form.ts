@@ -1,5 +1,5 @@
 import { repeatedField } from "../input/repeated-field.js";
-import { halfPairIn, hasHalfPair } from "../input/text.js";
+import { describeLoneSurrogate, hasLoneSurrogate } from "../input/text.js";
 import { RELATIONS, TARGETS, badTxn } from "./plan.js";
 import type { ComparePlan, Keys, OperationPlan, Relation, TxnPlan } from "./plan.js";
 
@@ -32,8 +32,8 @@ function bytesIn(fields: Fields, name: string, where: string): Buffer | null {
   const base64 = fields[`${name}Base64`] ?? null;
   if (text !== null && base64 !== null) throw badTxn(where, `give one of ${name} and ${name}Base64`);
   if (typeof text === "string") {
-    if (!hasHalfPair(text)) return Buffer.from(text);
-    throw badTxn(where, `${name} has ${halfPairIn(text)}: binary data goes in ${name}Base64`);
+    if (!hasLoneSurrogate(text)) return Buffer.from(text);
+    throw badTxn(where, `${name} has ${describeLoneSurrogate(text)}: binary data goes in ${name}Base64`);
   }
   if (text !== null) throw badTxn(where, `${name} is ${JSON.stringify(text)}, but must be a string`);
   if (base64 === null) return null;

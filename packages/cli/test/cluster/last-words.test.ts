@@ -1,7 +1,7 @@
 import { appendFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { lastProgress, lastWords } from "../../dist/cluster/last-words.js";
+import { lastProgress, exitReason } from "../../dist/cluster/last-words.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
 /** The module that writes a node's lines, which its package does not export: reader and writer must agree. */
@@ -14,23 +14,23 @@ describe("the last words of a node", () => {
   it("are those of its last start alone", () => {
     writeFileSync(path(), "error: of an earlier start (OLD)\n");
     const from = statSync(path()).size;
-    expect(lastWords(path(), from)).to.equal(null);
+    expect(exitReason(path(), from)).to.equal(null);
     appendFileSync(path(), "error: the disk is full (ENOSPC)\n");
-    expect(lastWords(path(), from)).to.equal("the disk is full (ENOSPC)");
+    expect(exitReason(path(), from)).to.equal("the disk is full (ENOSPC)");
   });
 
   it("are its last error in one line, also when a stack or other lines follow", () => {
     const fatal = JSON.stringify({ level: 60, msg: "this node stops: torn" });
     writeFileSync(path(), `{"level":30,"msg":"listening"}\n${fatal}\n{"level":30,"msg":"stopped"}\n`);
-    expect(lastWords(path(), 0)).to.equal("this node stops: torn");
+    expect(exitReason(path(), 0)).to.equal("this node stops: torn");
     writeFileSync(path(), "error: Error: a bug\n    at here (file.js:1:2)\n");
-    expect(lastWords(path(), 0)).to.equal("Error: a bug");
+    expect(exitReason(path(), 0)).to.equal("Error: a bug");
   });
 
   it("are its last line when none is an error, and nothing without a log", () => {
     writeFileSync(path(), "node: bad option: --nope\n\n");
-    expect(lastWords(path(), 0)).to.equal("node: bad option: --nope");
-    expect(lastWords(join(directory(), "none"), 0)).to.equal(null);
+    expect(exitReason(path(), 0)).to.equal("node: bad option: --nope");
+    expect(exitReason(join(directory(), "none"), 0)).to.equal(null);
   });
 });
 
@@ -69,13 +69,13 @@ describe("the log of a node in the style text", () => {
 
   it("gives its last error, without time and fields, or else its last line", () => {
     log(40, "the disk fills up", { freeBytes: 7 });
-    expect(lastWords(path(), 0)).to.equal("the disk fills up");
+    expect(exitReason(path(), 0)).to.equal("the disk fills up");
     log(50, "a: b");
     log(30, "listening");
-    expect(lastWords(path(), 0)).to.equal("a: b");
+    expect(exitReason(path(), 0)).to.equal("a: b");
     log(60, "this node stops: torn", { error: "Error: torn\n    at here" });
     log(30, "stopped");
-    expect(lastWords(path(), 0)).to.equal("this node stops: torn");
+    expect(exitReason(path(), 0)).to.equal("this node stops: torn");
   });
 
   it("gives how far the node is, whatever other lines say", () => {

@@ -10,7 +10,7 @@ import { CliError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
 import { parseDuration } from "../../input/duration.js";
-import { demandAccess, demandOneCluster, readNodeRows } from "../../output/node-table.js";
+import { requireAccess, requireOneCluster, readNodeRows } from "../../output/node-table.js";
 import { say, sayJson } from "../../output/output.js";
 import { clusterOptions } from "../options.js";
 
@@ -25,12 +25,12 @@ async function resumeExpiry(context: Context, argv: ClusterOptions): Promise<Exi
   let why = "there is no leader";
   for (const endMs = performance.now() + timeoutMs; performance.now() < endMs; await pause(ASK_AGAIN_MS)) {
     const rows = await readNodeRows(endpoints, { ...access, hash: false });
-    demandAccess(rows);
-    demandOneCluster(rows, namedCluster(argv, context.env));
+    requireAccess(rows);
+    requireOneCluster(rows, namedCluster(argv, context.env));
     wasHeld ||= rows.some(({ status }) => status?.expiryHeld === true);
     for (const { endpoint } of rows.filter(({ status }) => status?.role === "leader")) {
       const answer = await httpRequest(endpoint, "/v1/admin/resume-expiry", { ...access, method: "POST" });
-      if (!answer.ok) demandAccess([answer]);
+      if (!answer.ok) requireAccess([answer]);
       why = answer.ok ? (probeReason(answer.value.body) ?? "the leader has not committed it") : answer.reason;
       if (!answer.ok || answer.value.status !== 200 || isStillHeld(answer.value.body)) continue;
       if (argv.json) sayJson(context, { wasHeld });

@@ -1,5 +1,5 @@
 import { relative } from "node:path";
-import { findCluster, readIfSound } from "../../cluster/directory.js";
+import { findCluster, readClusterOrNull } from "../../cluster/directory.js";
 import type { ClusterNode } from "../../cluster/directory.js";
 import type { ClusterWish } from "../../cluster/plan.js";
 import { endedNodes, startCluster, waitUntilServing } from "../../cluster/start.js";
@@ -13,7 +13,7 @@ import { CliError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
 import { say, sayJson, sayTable } from "../../output/output.js";
-import { nowAndThen } from "../../output/progress-lines.js";
+import { throttled } from "../../output/progress-lines.js";
 import { shellWord } from "../../output/shell-word.js";
 
 export interface ClusterStartOptions {
@@ -120,7 +120,7 @@ async function stopAll(
   nodes: readonly ClusterNode[],
   limitMs: number,
 ): Promise<ExitCode> {
-  if (readIfSound(directory) === null) return stopLost(context, directory, nodes, limitMs);
+  if (readClusterOrNull(directory) === null) return stopLost(context, directory, nodes, limitMs);
   const result = await stopNodes(directory, limitMs, tellSlow(context, limitMs));
   if (result.left.length > 0) {
     throw new CliError("STILL_RUNNING", EXIT.unavailable, `${result.left.join(", ")} could not be stopped`);
@@ -148,7 +148,7 @@ async function startAndStay(
   );
   let late: string | null = null;
   try {
-    const onRecovering = nowAndThen(tell);
+    const onRecovering = throttled(tell);
     late = await waitUntilServing(cluster, { limitMs: timeoutMs, signal, onRecovering });
   } catch (error) {
     await stopAll(context, directory, cluster.state.nodes, timeoutMs);

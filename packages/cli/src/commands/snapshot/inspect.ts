@@ -34,7 +34,7 @@ export function fileProgress(context: Context, doing: string): Progress {
 }
 
 /** Gives a SNAPSHOT_DAMAGED error exit code 1 (a negative answer) and adds its details for `--json`. */
-export function damageIsNo(error: unknown): Error {
+export function asDamageError(error: unknown): Error {
   const { code, message, offset, chunk, expected, found } = error as Partial<SnapshotFileError>;
   if (code !== "SNAPSHOT_DAMAGED" || message === undefined) return error as Error;
   return new CliError(code, EXIT.negative, message, {
@@ -56,7 +56,7 @@ export async function inspect(
   try {
     inspection = await inspectSnapshot(path, (bytes, total) => progress.at(bytes, total));
   } catch (error) {
-    throw damageIsNo(error);
+    throw asDamageError(error);
   } finally {
     progress.end();
   }

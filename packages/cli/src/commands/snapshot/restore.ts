@@ -16,7 +16,7 @@ import type { ExitCode } from "../../exit-codes.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { shellWord } from "../../output/shell-word.js";
-import { damageIsNo, fileProgress, snapshotPath } from "./inspect.js";
+import { asDamageError, fileProgress, snapshotPath } from "./inspect.js";
 
 export interface RestoreArguments {
   readonly file: string;
@@ -89,7 +89,7 @@ async function restoreCluster(context: Context, argv: RestoreArguments): Promise
   const made = makeDirectory(directory);
   try {
     const restored = await withClusterLock(directory, async () => {
-      demandNew(directory, argv.dir);
+      requireEmpty(directory, argv.dir);
       const state = await planCluster(wish);
       const done = await run(context, argv, whereOf(directory, state));
       // The cluster file is written last, and marks the nodes as initialized so that none starts empty (R25).
@@ -109,7 +109,7 @@ async function restoreCluster(context: Context, argv: RestoreArguments): Promise
   }
 }
 
-function demandNew(directory: string, asked: string | undefined): void {
+function requireEmpty(directory: string, asked: string | undefined): void {
   const name = asked ?? directory;
   if (readCluster(directory) !== null) {
     throw usageError(`${name} holds a cluster: restore into a new --dir`, "NOT_EMPTY");
@@ -149,7 +149,7 @@ async function run(context: Context, argv: RestoreArguments, where: Where): Prom
       onProgress: (bytes, total) => progress.at(bytes, total),
     });
   } catch (error) {
-    throw damageIsNo(error);
+    throw asDamageError(error);
   } finally {
     progress.end();
   }

@@ -51,7 +51,7 @@ const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
  */
 export async function save(context: Context, argv: SaveArguments): Promise<ExitCode> {
   const path = fileArgument(context, "FILE", unescapeText(argv.file));
-  demandFree(path, argv);
+  requireWritable(path, argv);
   // The name is random rather than based on the pid, because pids repeat across containers.
   const temporary = join(dirname(path), `.${basename(path)}.${randomBytes(6).toString("hex")}.tmp`);
   const timeoutMs = parseDuration("--timeout", argv.timeout);
@@ -71,12 +71,12 @@ export async function save(context: Context, argv: SaveArguments): Promise<ExitC
   const unlisten = (): void => SIGNALS.forEach((signal) => process.off(signal, onSignal));
   for (const signal of SIGNALS) process.on(signal, onSignal);
   try {
-    const { response, address } = await firstThatGives(context, argv, endpoints, timeoutMs);
+    const { response, address } = await requestSnapshot(context, argv, endpoints, timeoutMs);
     const parser = await receive(context, response, { address, file, timeoutMs });
-    demandWanted(context, argv, { address, wanted }, parser);
+    requireWantedCluster(context, argv, { address, wanted }, parser);
     fsyncSync(file);
     closeSync(file);
-    demandFree(path, argv);
+    requireWritable(path, argv);
     renameSync(temporary, path);
     syncDirectory(dirname(path));
     return tell(context, argv, path, parser);
@@ -89,7 +89,7 @@ export async function save(context: Context, argv: SaveArguments): Promise<ExitC
 }
 
 /** Rejects a snapshot of the wrong cluster, such as one that took over the ports of a stopped local cluster. */
-function demandWanted(
+function requireWantedCluster(
   context: Context,
   { endpoints }: SaveArguments,
   { address, wanted }: { readonly address: string; readonly wanted: string | null },
@@ -104,7 +104,7 @@ function demandWanted(
   );
 }
 
-function demandFree(path: string, { file, force }: SaveArguments): void {
+function requireWritable(path: string, { file, force }: SaveArguments): void {
   if (!existsSync(path)) return;
   const found = statSync(path);
   // The final rename would replace any kind of file, even `/dev/null`.
@@ -135,7 +135,7 @@ function syncDirectory(path: string): void {
 }
 
 /** Tries the endpoints in order and returns the first snapshot response. If all fail, the error lists each reason. */
-async function firstThatGives(
+async function requestSnapshot(
   context: Context,
   argv: SaveArguments,
   endpoints: ReturnType<typeof findEndpoints>,

@@ -64,7 +64,7 @@ export class LineAppender {
   }
 
   /** Reports when the cluster stops and resumes accepting lines. The caller must clear the returned timer. */
-  tellOutages(): NodeJS.Timeout {
+  reportOutages(): NodeJS.Timeout {
     const { err } = this.#context;
     let before = { records: 0, waiting: 0 };
     let isTold = false;
@@ -82,7 +82,7 @@ export class LineAppender {
   }
 
   /** Calls `giveUp` if appends stall for `timeoutMs` after the input has ended. The caller must clear the timer. */
-  limitBehindEnd({ isLive }: Ahead, timeoutMs: number, giveUp: () => void): NodeJS.Timeout {
+  timeOutAfterInputEnds({ isLive }: Ahead, timeoutMs: number, giveUp: () => void): NodeJS.Timeout {
     let [before, stalledMs] = [0, 0];
     return setInterval(() => {
       const isStalled = !isLive() && this.waiting > 0 && this.records === before;
@@ -94,7 +94,7 @@ export class LineAppender {
 
   async #append(lines: readonly Buffer[]): Promise<void> {
     for (const line of lines) {
-      await this.#writer.append([{ body: this.#bodyOf(line) }], this.#told);
+      await this.#writer.append([{ body: this.#bodyOf(line) }], this.#onResult);
       this.#taken += 1;
     }
   }
@@ -108,7 +108,7 @@ export class LineAppender {
     }
   }
 
-  readonly #told = (result: AppendResult | null, error: RaftKvError | null): void => {
+  readonly #onResult = (result: AppendResult | null, error: RaftKvError | null): void => {
     if (result === null) {
       this.#failure ??= error;
       // Closing the input lets the command exit even if a slow pipe never delivers another line.

@@ -5,7 +5,7 @@ import type { Argv } from "yargs";
 import { dataInput } from "../../connect/login.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { Chosen, Context } from "../../context.js";
-import { untilToldToEnd } from "../../ending-signals.js";
+import { untilSignalled } from "../../ending-signals.js";
 import { CliError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
@@ -15,7 +15,7 @@ import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { encodingOption, endpointOptions, flagOption, jsonOption, textOption } from "../options.js";
 import { LineAppender } from "./append-lines.js";
-import { NAME, filledText } from "./options.js";
+import { NAME, nonEmptyText } from "./options.js";
 import type { StreamArguments } from "./options.js";
 import { readAhead } from "./read-ahead.js";
 import type { Ahead } from "./read-ahead.js";
@@ -30,7 +30,7 @@ interface AppendArguments extends Omit<StreamArguments, "timeout"> {
 
 const TIMEOUT = "5s";
 /** Stands for "no timeout": 24 days is about the longest delay that a timer supports (J). */
-const OUTLAST_MS = 24 * 86_400_000;
+const NO_TIMEOUT_MS = 24 * 86_400_000;
 /** Only the session can tell whether an unanswered batch was appended (F3), so it must survive a network outage. */
 const LONG_SESSION = { sessionTtlMs: 3_600_000 };
 /** After a signal, the time allowed for flushing the pending lines, and again for closing the session. */
@@ -38,7 +38,7 @@ const ENDING_MS = 1_000;
 
 /** Runs the appender until its input ends or the process receives a termination signal. */
 function runToEnd(context: Context, client: Client, appender: LineAppender, ahead: Ahead): Promise<void> {
-  return untilToldToEnd(async (ending) => {
+  return untilSignalled(async (ending) => {
     const running = appender.run(ahead);
     await Promise.race([running, once(ending, "abort")]);
     if (!ending.aborted) return;
@@ -54,7 +54,7 @@ function runToEnd(context: Context, client: Client, appender: LineAppender, ahea
 }
 
 /** Like `runToEnd`, but waits out cluster outages for as long as the input pipe stays open. */
-async function runOutlasting(
+async function runThroughOutages(
   context: Context,
   client: Client,
   appender: LineAppender,
@@ -66,8 +66,8 @@ async function runOutlasting(
     void client.close();
   };
   const timers = [
-    appender.tellOutages(),
-    appender.limitBehindEnd(ahead, parseDuration("--timeout", TIMEOUT), giveUp),
+    appender.reportOutages(),
+    appender.timeOutAfterInputEnds(ahead, parseDuration("--timeout", TIMEOUT), giveUp),
   ];
   try {
     await runToEnd(context, client, appender, ahead);
@@ -87,12 +87,12 @@ async function runOutlasting(
 }
 
 async function append(context: Context, argv: AppendArguments): Promise<ExitCode> {
-  const name = filledText("NAME", argv.name);
+  const name = nonEmptyText("NAME", argv.name);
   const cluster = { ...argv, timeout: argv.timeout ?? TIMEOUT };
   const timeoutMs = parseDuration("--timeout", cluster.timeout);
   const conditions = {
     ...(argv.matchSeq === undefined ? {} : { matchSeq: wholeNumber("--match-seq", argv.matchSeq) }),
-    ...(argv.fence === undefined ? {} : { fence: filledText("--fence", argv.fence) }),
+    ...(argv.fence === undefined ? {} : { fence: nonEmptyText("--fence", argv.fence) }),
   };
   const input = dataInput(argv, context);
   let ahead: Ahead | null = null;
@@ -101,10 +101,10 @@ async function append(context: Context, argv: AppendArguments): Promise<ExitCode
       context.err.write("each line is a record; finish with Ctrl-D\n");
     ahead ??= await readAhead(input, argv.verbatim);
     const outlasts = ahead.isLive() && argv.timeout === undefined;
-    const batchTimeoutMs = outlasts ? OUTLAST_MS : timeoutMs;
+    const batchTimeoutMs = outlasts ? NO_TIMEOUT_MS : timeoutMs;
     const writer = client.stream(name).writer({ ...conditions, batchTimeoutMs });
     const appender = new LineAppender(context, writer, argv.valueEncoding);
-    await (outlasts ? runOutlasting : runToEnd)(context, client, appender, ahead);
+    await (outlasts ? runThroughOutages : runToEnd)(context, client, appender, ahead);
     return appender;
   };
   const { first, next, records } = await withClient(context, cluster, appendAll, LONG_SESSION)

@@ -6,7 +6,7 @@ import { EXIT } from "../../exit-codes.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { flagOption } from "../options.js";
-import { filledText, streamOptions } from "./options.js";
+import { nonEmptyText, streamOptions } from "./options.js";
 import { streamNotFound } from "./show.js";
 
 export function trimCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
@@ -19,7 +19,7 @@ export function trimCommand(parser: Argv, context: Context, chosen: Chosen): Arg
         .example("$0 stream trim orders 1000", "delete records 0 to 999"),
     (argv) => {
       chosen.action = async () => {
-        const [name, seq] = [filledText("NAME", argv.name), wholeNumber("SEQ", argv.seq)];
+        const [name, seq] = [nonEmptyText("NAME", argv.name), wholeNumber("SEQ", argv.seq)];
         const info = await withClient(context, argv, (client, timeoutMs) =>
           client.stream(name).trim(seq, { timeoutMs }),
         );
@@ -43,9 +43,9 @@ export function fenceCommand(parser: Argv, context: Context, chosen: Chosen): Ar
         .example("$0 stream fence orders --clear", "accept any token again"),
     (argv) => {
       chosen.action = async () => {
-        const name = filledText("NAME", argv.name);
+        const name = nonEmptyText("NAME", argv.name);
         if (argv.clear === (argv.token !== undefined)) throw usageError("give one of TOKEN and --clear");
-        const token = argv.token === undefined ? null : filledText("TOKEN", argv.token);
+        const token = argv.token === undefined ? null : nonEmptyText("TOKEN", argv.token);
         const info = await withClient(context, argv, (client, timeoutMs) =>
           client.stream(name).fence(token, { timeoutMs }),
         );
@@ -65,7 +65,7 @@ export function deleteCommand(parser: Argv, context: Context, chosen: Chosen): A
       streamOptions(command).example("$0 stream delete orders", "exits with 1 if the stream does not exist"),
     (argv) => {
       chosen.action = async () => {
-        const name = filledText("NAME", argv.name);
+        const name = nonEmptyText("NAME", argv.name);
         const result = await withClient(context, argv, (client, timeoutMs) =>
           client.stream(name).delete({ timeoutMs }),
         );

@@ -13,7 +13,7 @@ import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { MetricsText } from "../../top/metrics-text.js";
 import { flagOption, textOption } from "../options.js";
-import { filledText, streamOptions } from "./options.js";
+import { nonEmptyText, streamOptions } from "./options.js";
 import type { StreamArguments } from "./options.js";
 
 interface CreateArguments extends StreamArguments {
@@ -62,7 +62,7 @@ async function isNeverCompacted(
 }
 
 async function create(context: Context, argv: CreateArguments): Promise<ExitCode> {
-  const [name, settings] = [filledText("NAME", argv.name), settingsOf(argv)];
+  const [name, settings] = [nonEmptyText("NAME", argv.name), settingsOf(argv)];
   const { info, members } = await withClient(context, argv, async (client, timeoutMs) => ({
     info: await client.stream(name).create({ ...settings, timeoutMs }),
     members: await client.members.list({ timeoutMs }).catch(() => []),

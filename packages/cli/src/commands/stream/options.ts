@@ -15,7 +15,7 @@ export function streamOptions<T>(parser: Argv<T>, limit?: string) {
 }
 
 /** Rejects an empty argument, which usually comes from an unset shell variable. @throws {CliError} USAGE. */
-export function filledText(what: string, shielded: string): string {
+export function nonEmptyText(what: string, shielded: string): string {
   const text = textArgument(what, shielded);
   if (text === "") throw usageError(`${what} is empty`);
   return text;

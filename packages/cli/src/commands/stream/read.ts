@@ -12,7 +12,7 @@ import { sayChunk } from "../../output/output.js";
 import { endWithReader } from "../../output/reader-gone.js";
 import { encodingOption, flagOption, textOption } from "../options.js";
 import { parseMoment } from "./moment.js";
-import { filledText, streamOptions } from "./options.js";
+import { nonEmptyText, streamOptions } from "./options.js";
 import type { StreamArguments } from "./options.js";
 
 interface ReadArguments extends StreamArguments {
@@ -48,7 +48,7 @@ function textOf(records: readonly StreamRecord[], argv: ReadArguments): string |
 }
 
 async function read(context: Context, argv: ReadArguments): Promise<ExitCode> {
-  const name = filledText("NAME", argv.name);
+  const name = nonEmptyText("NAME", argv.name);
   const { backwards, follow, skipTrimmed } = argv;
   if (backwards && follow) throw usageError("--backwards and --follow cannot be used together");
   const options: StreamReadOptions = {

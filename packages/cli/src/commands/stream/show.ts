@@ -9,7 +9,7 @@ import { formatLongDuration } from "../../input/duration.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson, sayTable } from "../../output/output.js";
 import { clusterOptions, textOption } from "../options.js";
-import { filledText, streamOptions } from "./options.js";
+import { nonEmptyText, streamOptions } from "./options.js";
 
 /** A missing stream has the same exit code as a missing key in `kv get`. */
 export function streamNotFound(name: string): CliError {
@@ -56,7 +56,7 @@ export function infoCommand(parser: Argv, context: Context, chosen: Chosen): Arg
       ),
     (argv) => {
       chosen.action = async () => {
-        const name = filledText("NAME", argv.name);
+        const name = nonEmptyText("NAME", argv.name);
         const info = await withClient(context, argv, (client, timeoutMs) =>
           client.stream(name).info({ timeoutMs }),
         );
