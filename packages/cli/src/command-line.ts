@@ -219,13 +219,15 @@ function argumentsForParser(typed: readonly string[], dashes: number): readonly 
  */
 async function choose(given: readonly string[], context: Context): Promise<Chosen["action"]> {
   // Like git and kubectl, accept `raftkv help kv put`.
-  const args = given[0] === "help" ? [...given.slice(1), "--help"] : given;
+  let args = given[0] === "help" ? [...given.slice(1), "--help"] : given;
   // `--version` skips yargs, whose loading dominates the startup time.
   if (args.length === 1 && args[0] === "--version") {
     context.out.write(`${version()}\n`);
     return null;
   }
   if (args[0] === "node" && args[1] === "start") {
+    // To yargs, --help-all only modifies --help.
+    if (args.some((arg) => /^--help-all(?:=|$)/.test(arg))) args = ["node", "start", "--help", "--help-all"];
     const { plainStart } = await import("./commands/node.js");
     const action = plainStart(context, args.slice(2));
     if (action !== null) return action;

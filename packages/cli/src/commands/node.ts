@@ -8,7 +8,7 @@ import {
   keyOf,
   parseNodeOptions,
 } from "@raftkv/node/configuration";
-import type { KnobName, RawNodeOptions, Setting } from "@raftkv/node/configuration";
+import type { RawNodeOptions } from "@raftkv/node/configuration";
 import { visible } from "@raftkv/node/visible-text";
 import type { Argv, Options } from "yargs";
 import { unescapeText } from "../input/arguments.js";
@@ -18,36 +18,57 @@ import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { withNodeErrors } from "../node-errors.js";
 import { say, sayTable } from "../output/output.js";
-import { flagOption } from "./options.js";
+import { flagOption, textOption } from "./options.js";
 
-const text = (describe: string, group?: string): Options => ({
-  type: "string",
-  requiresArg: true,
-  describe,
-  ...(group === undefined ? {} : { group }),
-});
+/** The settings that `--help` shows, by heading. `--help-all` adds the others. */
+const COMMON_SETTINGS: Readonly<Record<string, readonly (keyof RawNodeOptions)[]>> = {
+  "Node and cluster:": ["config", "name", "dataDir", "init", "join", "initialCluster", "witness"],
+  "Addresses:": [
+    "listenClient",
+    "listenPeer",
+    "listenMetrics",
+    "advertiseClient",
+    "advertisePeer",
+    "insecure",
+  ],
+  "TLS for clients:": ["certFile", "keyFile", "clientCertAuth", "trustedCaFile"],
+  "TLS between members:": ["peerCertFile", "peerKeyFile", "peerTrustedCaFile"],
+  "Clients:": ["etcdApi", "statusAccess", "maxValueBytes", "maxFrameBytes", "maxConnections"],
+  "Timing:": ["heartbeatMs", "electionTimeoutMs"],
+  "Storage:": ["fsmSyncMode", "historyKeepMs", "storeCacheBytes"],
+  "Logging:": ["logLevel", "logStyle"],
+};
 
 /** Returns the options without yargs defaults, which would override environment variables and the config file. */
 function nodeOptions(): Record<string, Options> {
-  const options: Record<string, Options> = {
-    config: text("a YAML file with settings: the options without their dashes, as in tick-ms: 10"),
-  };
-  for (const [name, setting] of Object.entries(SETTINGS) as [string, Setting][]) {
-    const { default: fallback, description, isAddress, kind } = setting;
-    options[name] = {
-      ...(kind === "switch" ? { type: "boolean", describe: description } : text(description)),
-      ...(isAddress ? { group: "Addresses:" } : {}),
-      ...(fallback === null || kind === "switch" ? {} : { defaultDescription: fallback }),
-    };
-  }
-  for (const name of Object.keys(KNOBS) as KnobName[]) {
-    const knob = KNOBS[name];
-    options[name] = {
-      ...text(`${knob.description} (${knob.unit})`, "Knobs:"),
-      defaultDescription: String(knob.default),
-    };
-  }
+  const options: Record<string, Options> = { config: textOption("a YAML file of settings") };
+  for (const [name, { default: fallback, description, kind }] of Object.entries(SETTINGS))
+    options[name] =
+      kind === "switch"
+        ? { type: "boolean", describe: description }
+        : textOption(description, fallback ?? undefined);
+  for (const [name, knob] of Object.entries(KNOBS))
+    options[name] = textOption(
+      knob.description,
+      knob.unit === "bytes" ? sizeText(knob.default) : String(knob.default),
+    );
   return options;
+}
+
+/** Formats a size in the largest unit that divides it, as in `40MiB`. */
+function sizeText(bytes: number): string {
+  const power = [3, 2, 1].find((exponent) => bytes % 1024 ** exponent === 0) ?? 0;
+  return `${bytes / 1024 ** power}${["B", "KiB", "MiB", "GiB"][power]}`;
+}
+
+/** Registers every setting. yargs exposes a flag such as `--tick-ms` as `tickMs` too. */
+function withSettings(parser: Argv): Argv {
+  const headings = Object.entries(COMMON_SETTINGS);
+  for (const [heading, names] of headings) parser.group(names.map(keyOf), heading);
+  const common = new Set<string>(headings.flatMap(([, names]) => names));
+  for (const [name, option] of Object.entries(nodeOptions()))
+    parser.option(keyOf(name), common.has(name) ? option : { ...option, hidden: true, group: "Advanced:" });
+  return parser.showHidden("help-all", "show the advanced settings too");
 }
 
 /** Returns the options that were given on the command line, keyed by their `NodeOptions` names. */
@@ -131,32 +152,28 @@ export function nodeCommands(parser: Argv, context: Context, chosen: Chosen): Ar
     .command(
       "start",
       "run a node until it is stopped",
-      (command) => {
-        let built: Argv = command;
-        // yargs also exposes `--tick-ms` as `tickMs`.
-        for (const [name, option] of Object.entries(nodeOptions()))
-          built = built.option(flagOf(name).slice(2), option);
-        return built
-          .option("check", flagOption("look at everything that a start needs, tell it, and start nothing"))
+      (command) =>
+        withSettings(command)
+          .option("check", flagOption("validate the settings and the data directory, then exit"))
           .epilogue(
-            `Each option is also a variable, ${environmentNameOf("tickMs")} for --tick-ms (and FSM_SYNC_MODE, without RAFTKV), ` +
-              "and a key of the file of --config, tick-ms. The flag goes before the variable, and that before the file.",
+            `Every setting is also an environment variable (${environmentNameOf("dataDir")} for --data-dir, but ` +
+              "FSM_SYNC_MODE has no prefix) and a key in the --config file (data-dir). A flag overrides the " +
+              "variable, and the variable overrides the file. --help-all lists every setting.",
           )
           .example(
             "$0 node start --name n1 --data-dir data/n1 --init --listen-client 127.0.0.1:7401 " +
               "--listen-peer 127.0.0.1:7501 --initial-cluster n1=127.0.0.1:7501",
-            "a cluster of one node",
+            "create a single-node cluster",
           )
           .example(
             "FSM_SYNC_MODE=sync $0 node start --name n1 --data-dir data/n1 " +
               "--listen-client 127.0.0.1:7401 --listen-peer 127.0.0.1:7501",
-            "resume that node, with a synced store",
+            "restart that node, syncing every write to the store",
           )
           .example(
             "$0 node start --config /etc/raftkv/n1.yaml --check",
-            "whether a node could start with this file",
-          );
-      },
+            "check a config file without starting the node",
+          ),
       (argv) => {
         chosen.action = startAction(context, argv);
       },

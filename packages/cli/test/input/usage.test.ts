@@ -1,5 +1,6 @@
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { KNOBS, SETTINGS, flagOf } from "@raftkv/node/configuration";
 import { expect } from "chai";
 import { COMMANDS as COMMAND_GROUPS } from "../../dist/commands.js";
 import { raftkv } from "../support/captured.js";
@@ -68,6 +69,37 @@ describe("raftkv --help", () => {
     expect((await raftkv(["help"])).code).to.equal(0);
     expect((await raftkv(["help", "kv", "put"])).out.toString()).to.match(/^raftkv kv put <key> <value>\n/);
     expect((await raftkv(["--version"])).out.toString()).to.match(/^\d+\.\d+\.\d+\n$/);
+  });
+});
+
+describe("raftkv node start --help", () => {
+  const allFlags = ["config", ...Object.keys(SETTINGS), ...Object.keys(KNOBS)].map(flagOf);
+
+  async function settingsIn(flag: string): Promise<string[]> {
+    const { code, out } = await raftkv(["node", "start", flag]);
+    expect(code).to.equal(0);
+    const listed = out.toString().match(/(?<=^ {6})--[\w-]+(?= {2})/gm) ?? [];
+    return listed.filter((name) => allFlags.includes(name));
+  }
+
+  it("shows about 30 common settings", async () => {
+    const shown = await settingsIn("--help");
+    expect(shown).to.have.length.within(25, 35);
+    expect(shown).to.include.members(["--name", "--election-timeout-ms"]).and.not.include("--tick-ms");
+  });
+
+  it("shows every setting once with --help-all, the common ones first", async () => {
+    const [common, all] = [await settingsIn("--help"), await settingsIn("--help-all")];
+    expect(all).to.have.members(allFlags);
+    expect(all.slice(0, common.length)).to.deep.equal(common);
+  });
+
+  it("hides no flag from the parser", async () => {
+    // The form with `=` goes through yargs, and the last word makes it report every unknown flag.
+    const { err } = await raftkv(["node", "start", ...allFlags.map((flag) => `${flag}=true`), "--nope"]);
+    expect(err).to.match(/^error: unknown argument: --nope;/);
+    const hidden = await raftkv(["node", "start", "--tick-ms=0"]);
+    expect(hidden.err).to.match(/^error: --tick-ms is "0", but must be/);
   });
 });
 

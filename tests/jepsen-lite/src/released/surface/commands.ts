@@ -9,12 +9,8 @@ export async function commandFacts(build: Build): Promise<Facts> {
   const facts = new Facts();
   const waiting = ["raftkv"];
   for (const command of waiting) {
-    const {
-      exitCode,
-      stdout: help,
-      stderr,
-    } = await build.command([...command.split(" ").slice(1), "--help"]);
-    if (exitCode !== 0) throw new Error(`${command} --help ended with ${exitCode}: ${stderr}`);
+    let help = await helpOf(build, command, "--help");
+    if (help.includes("--help-all")) help = await helpOf(build, command, "--help-all");
     facts.add(command, flagsIn(help));
     const list = /^Commands:\n(?<lines>(?: .*\n)+)/m.exec(help)?.groups?.["lines"] ?? "";
     for (const [, name = "", usage = ""] of list.matchAll(
@@ -27,6 +23,12 @@ export async function commandFacts(build: Build): Promise<Facts> {
     }
   }
   return facts;
+}
+
+async function helpOf(build: Build, command: string, flag: string): Promise<string> {
+  const { exitCode, stdout, stderr } = await build.command([...command.split(" ").slice(1), flag]);
+  if (exitCode !== 0) throw new Error(`${command} ${flag} ended with ${exitCode}: ${stderr}`);
+  return stdout;
 }
 
 /** `--json` is a switch, `--timeout=` takes a value, `--order=ascending` takes that one; `?` says that it may be left out. */
