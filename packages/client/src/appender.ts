@@ -8,7 +8,7 @@ import type { Operation } from "./operations.js";
 import { NO_OPTIONS, OptionNames } from "./options/option-names.js";
 import { REQUEST_NAMES, toCallback, toMilliseconds, toSignal } from "./options/options.js";
 import type { RequestOptions } from "./options/options.js";
-import { patiently } from "./recipes/patience.js";
+import { waitWithin } from "./requests/wait-within.js";
 import type { Requests } from "./requests/requests.js";
 import type { TxnResult } from "./txn.js";
 import { whenAborted } from "./requests/when-aborted.js";
@@ -45,7 +45,7 @@ class Batch {
   readonly onAnswer: AppendCallback | null;
   answer: { readonly result: TxnResult | null; readonly error: RaftKvError | null } | null = null;
   readonly onAnswered: (() => void)[] = [];
-  readonly onTold: (() => void)[] = [];
+  readonly onReported: (() => void)[] = [];
 
   constructor(call: TxnCall, callback: AppendCallback | null, onAnswer: AppendCallback | null) {
     this.call = call;
@@ -78,14 +78,14 @@ export class Appender {
   /** The accepted batches, in order. A batch is removed when its callback starts. */
   readonly #batches: Batch[] = [];
   /** The batch whose callback is running. */
-  #told: Batch | null = null;
+  #reporting: Batch | null = null;
   #unanswered = 0;
   #waiters: Waiter[] = [];
   /** Appends made from inside a callback. They go first, because other appends may be waiting for that callback. */
-  #insiders: Waiter[] = [];
+  #callbackWaiters: Waiter[] = [];
   #failure: RaftKvError | null = null;
   #closed = false;
-  #isTelling = false;
+  #isReporting = false;
 
   /** Use `client.appender`. */
   constructor(requests: Requests, options: AppenderOptions) {
@@ -121,11 +121,11 @@ export class Appender {
     return new Promise((resolve, reject) => {
       const byDefault = this.#defaultCallback;
       const settle: AppendCallback = (result, error) => (error === null ? resolve(result) : reject(error));
-      const onTold: AppendCallback = (result, error) => {
+      const onReported: AppendCallback = (result, error) => {
         settle(result, error);
         return byDefault?.(result, error);
       };
-      this.#accept(operations, onTold, options, this.#isInside ? settle : null).catch(reject);
+      this.#accept(operations, onReported, options, this.#isInside ? settle : null).catch(reject);
     });
   }
 
@@ -136,7 +136,7 @@ export class Appender {
    */
   async flush(options: RequestOptions = NO_OPTIONS): Promise<void> {
     WAIT_OPTIONS.check("flush", options);
-    await patiently(this.#settled(), options, notSettled);
+    await waitWithin(this.#settled(), options, notSettled);
     if (this.#failure !== null) throw this.#failure;
   }
 
@@ -149,7 +149,7 @@ export class Appender {
     WAIT_OPTIONS.check("close", options);
     this.#closed = true;
     this.#refuseWaiters(closedError());
-    await patiently(this.#settled(), options, notSettled);
+    await waitWithin(this.#settled(), options, notSettled);
   }
 
   get #isInside(): boolean {
@@ -171,7 +171,7 @@ export class Appender {
       if (this.#failure !== null) throw brokenError(this.#failure);
       signal?.throwIfAborted();
       const batch = new Batch(toCall(operations, this.#requests), callback, onAnswer);
-      const others = isInside ? this.#insiders : this.#waiters;
+      const others = isInside ? this.#callbackWaiters : this.#waiters;
       if (others.length === 0 && this.#hasRoom(isInside)) {
         this.#send(batch);
         resolve();
@@ -193,12 +193,12 @@ export class Appender {
         refuse: (error) => {
           end();
           reject(error);
-          for (const listener of [...batch.onAnswered, ...batch.onTold]) listener();
+          for (const listener of [...batch.onAnswered, ...batch.onReported]) listener();
         },
       };
       const giveUp = (error: unknown): void => {
         this.#waiters = this.#waiters.filter((one) => one !== waiter);
-        this.#insiders = this.#insiders.filter((one) => one !== waiter);
+        this.#callbackWaiters = this.#callbackWaiters.filter((one) => one !== waiter);
         waiter.refuse(error);
       };
       others.push(waiter);
@@ -231,11 +231,11 @@ export class Appender {
       this.#refuseWaiters(brokenError(error));
     }
     this.#admit();
-    if (!this.#isTelling) void this.#tell();
+    if (!this.#isReporting) void this.#runCallbacks();
   }
 
   #admit(): void {
-    while (this.#insiders.length > 0 && this.#hasRoom(true)) this.#admitFirst(this.#insiders);
+    while (this.#callbackWaiters.length > 0 && this.#hasRoom(true)) this.#admitFirst(this.#callbackWaiters);
     while (this.#waiters.length > 0 && this.#hasRoom(false)) this.#admitFirst(this.#waiters);
   }
 
@@ -247,21 +247,21 @@ export class Appender {
   }
 
   #refuseWaiters(error: RaftKvError): void {
-    const waiters = [...this.#insiders, ...this.#waiters];
-    this.#insiders = [];
+    const waiters = [...this.#callbackWaiters, ...this.#waiters];
+    this.#callbackWaiters = [];
     this.#waiters = [];
     for (const waiter of waiters) waiter.refuse(error);
   }
 
   /** Runs the callbacks one at a time, in batch order. */
-  async #tell(): Promise<void> {
-    this.#isTelling = true;
+  async #runCallbacks(): Promise<void> {
+    this.#isReporting = true;
     for (;;) {
       const batch = this.#batches[0];
       const answer = batch?.answer ?? null;
       if (batch === undefined || answer === null) break;
       this.#batches.shift();
-      this.#told = batch;
+      this.#reporting = batch;
       this.#admit();
       const store = { appender: this, isOver: false };
       try {
@@ -274,22 +274,22 @@ export class Appender {
         });
       }
       store.isOver = true;
-      this.#told = null;
-      for (const listener of batch.onTold) listener();
+      this.#reporting = null;
+      for (const listener of batch.onReported) listener();
     }
-    this.#isTelling = false;
+    this.#isReporting = false;
   }
 
   /** Resolves when every batch so far is answered and, unless called inside a callback, its callback has run. */
   async #settled(): Promise<void> {
     const isInside = this.#isInside;
     // Outside appends may be waiting for a slot that is freed only when this callback returns.
-    const waiters = isInside ? this.#insiders : [...this.#insiders, ...this.#waiters];
+    const waiters = isInside ? this.#callbackWaiters : [...this.#callbackWaiters, ...this.#waiters];
     const waiting = waiters.map(({ batch }) => batch);
-    const told = this.#told === null || isInside ? [] : [this.#told];
-    const all = [...told, ...this.#batches, ...waiting].map((batch) => {
+    const reporting = this.#reporting === null || isInside ? [] : [this.#reporting];
+    const all = [...reporting, ...this.#batches, ...waiting].map((batch) => {
       if (isInside && batch.answer !== null) return Promise.resolve();
-      const listeners = isInside ? batch.onAnswered : batch.onTold;
+      const listeners = isInside ? batch.onAnswered : batch.onReported;
       return new Promise<void>((resolve) => listeners.push(resolve));
     });
     await Promise.all(all);

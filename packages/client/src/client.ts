@@ -62,7 +62,7 @@ import { openWatch } from "./watch/open-watch.js";
 import type { Watch, WatchOptions } from "./watch/watch.js";
 
 /** State that a client shares with its namespaces, in addition to the channel. */
-interface Family {
+interface SharedState {
   readonly turns: KeyTurns;
   readonly closing: AbortController;
 }
@@ -79,7 +79,7 @@ export class Client {
   readonly #channel: Channel;
   readonly #settings: Settings;
   readonly #namespace: Namespace | null;
-  readonly #family: Family;
+  readonly #shared: SharedState;
   readonly #requests: Requests;
   readonly #ranges: RangeReader;
   readonly #streams: StreamContext;
@@ -91,16 +91,16 @@ export class Client {
   readonly auth: Auth;
 
   /** Use `connect` or `client.namespace`. */
-  constructor(channel: Channel, namespace: Namespace | null = null, family?: Family) {
+  constructor(channel: Channel, namespace: Namespace | null = null, shared?: SharedState) {
     const { dispatcher, settings } = channel;
     this.#channel = channel;
     this.#settings = settings;
     this.#namespace = namespace;
-    this.#family = family ?? { turns: new KeyTurns(), closing: new AbortController() };
+    this.#shared = shared ?? { turns: new KeyTurns(), closing: new AbortController() };
     this.#requests = namespace === null ? dispatcher : new NamespacedRequests(dispatcher, namespace);
     this.#ranges = new RangeReader(this.#requests, settings);
     const submit = (call: Call, given: RequestOptions): Promise<unknown> => this.#submit(call, given);
-    const { turns, closing } = this.#family;
+    const { turns, closing } = this.#shared;
     const [closed, prefix] = [closing.signal, namespace?.prefix.toString("latin1") ?? ""];
     this.#streams = streamContext(channel, {
       requests: this.#requests,
@@ -327,7 +327,7 @@ export class Client {
 
   /** Returns a handle for campaigning in an election or observing it. @throws {RaftKvError} INVALID_ARGUMENT. */
   election(name: string, options: ElectionOptions = NO_OPTIONS): Election {
-    return new Election(this, name, options, this.#family.closing.signal);
+    return new Election(this, name, options, this.#shared.closing.signal);
   }
 
   /**
@@ -338,7 +338,7 @@ export class Client {
    */
   namespace(prefix: Bytes): Client {
     const own = toBytes("key", prefix);
-    return new Client(this.#channel, new Namespace(this.#namespace?.key(own) ?? own), this.#family);
+    return new Client(this.#channel, new Namespace(this.#namespace?.key(own) ?? own), this.#shared);
   }
 
   /**
@@ -384,7 +384,7 @@ export class Client {
    * with CLOSED (C4). Resolves when the connections are closed. Repeated calls return the same promise.
    */
   close(): Promise<void> {
-    this.#family.closing.abort();
+    this.#shared.closing.abort();
     return this.#channel.close();
   }
 

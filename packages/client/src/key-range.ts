@@ -5,7 +5,7 @@ import { isBytes, toBytes } from "./bytes.js";
 import type { Bytes } from "./bytes.js";
 import { RANGE_FIELDS } from "./options/option-names.js";
 import type { OptionNames } from "./options/option-names.js";
-import { doubtOption, passOver, refuseOption } from "./options/refusal.js";
+import { warnOfOption, tolerateFields, refuseOption } from "./options/refusal.js";
 
 /**
  * A set of keys: either all keys that start with `prefix`, or the keys in [start, end) in byte order. Without `end`,
@@ -67,7 +67,7 @@ export function checkKeysAndOptions<Options extends object>(
       Reflect.get(Object(options), field) !== value
     ) {
       // An option inside the range has no effect, unless the same object is also passed as the options.
-      doubtOption(
+      warnOfOption(
         `a range has no field "${field}": it belongs in the options of ${call}(), behind the range`,
       );
     }
@@ -97,7 +97,7 @@ function hasFields(keys: Bytes | Range): keys is Range {
 function checkFields(range: Range, fields: readonly string[]): void {
   const has = (field: string): boolean => (Reflect.get(range, field) ?? null) !== null;
   if (has("prefix") && (has("start") || has("end")))
-    doubtOption("a range is { prefix }, or { start, end }: beside a prefix, start and end are ignored");
+    warnOfOption("a range is { prefix }, or { start, end }: beside a prefix, start and end are ignored");
   const isWhole = "prefix" in range || "end" in range;
   const own: string[] = [];
   for (const field of fields) {
@@ -105,7 +105,7 @@ function checkFields(range: Range, fields: readonly string[]): void {
     if (isWhole || misspeltOption(range, field, RANGE_FIELDS) === null) own.push(field);
     else refuseOption(`a range has no field "${field}": ${adviceOnRange(field)}`);
   }
-  passOver("a range", own, adviceOnRange);
+  tolerateFields("a range", own, adviceOnRange);
 }
 
 function adviceOnRange(field: string): string {

@@ -5,7 +5,7 @@ import type { Bytes } from "./bytes.js";
 import { asBuffer, readable, textOrBase64 } from "./key-value-forms.js";
 
 /** The metadata of a key. */
-export interface KeyFacts {
+export interface KeyMetadata {
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
@@ -13,7 +13,7 @@ export interface KeyFacts {
 }
 
 /** A KeyValue as printed by `--json`. If a key or value is not UTF-8, its text field is null and base64 is used. */
-export interface KeyValueJson extends KeyFacts {
+export interface KeyValueJson extends KeyMetadata {
   readonly key: string | null;
   readonly keyBase64: string | null;
   readonly value: string | null;
@@ -38,13 +38,13 @@ export class KeyValue<K extends Bytes = Bytes> {
   /** The id of the lease that the key is attached to, or 0. */
   readonly lease: number;
 
-  constructor(key: K, value: Uint8Array, facts: KeyFacts) {
+  constructor(key: K, value: Uint8Array, metadata: KeyMetadata) {
     this.key = key;
     this.value = value;
-    this.createRevision = facts.createRevision;
-    this.modRevision = facts.modRevision;
-    this.version = facts.version;
-    this.lease = facts.lease;
+    this.createRevision = metadata.createRevision;
+    this.modRevision = metadata.modRevision;
+    this.version = metadata.version;
+    this.lease = metadata.lease;
   }
 
   /** Decodes the value as UTF-8. Invalid bytes become U+FFFD. */

@@ -7,7 +7,7 @@ import { Lease, toMarginPercent } from "./lease.js";
 import type { AttachOptions, Granted, LeaseOptions } from "./lease.js";
 import { toCallback, toMilliseconds, toSignal, toTtlMs } from "./options/options.js";
 import type { RequestOptions } from "./options/options.js";
-import { noteHolderOptions } from "./options/shared-ttl.js";
+import { noteLeaseOptions } from "./options/shared-ttl.js";
 import { closedError, unknownOutcome } from "./requests/outcome.js";
 
 /** This is below the cluster's default limit for one request. */
@@ -35,7 +35,7 @@ export class LeaseKeeper {
   async grant(options: LeaseOptions): Promise<Lease> {
     // A JavaScript caller may call `lease()` without options.
     const ttlMs = toTtlMs((options as LeaseOptions | undefined)?.ttlSeconds ?? Number.NaN);
-    noteHolderOptions(options);
+    noteLeaseOptions(options);
     toCallback("onLost", options.onLost);
     const marginPercent = toMarginPercent(options.marginPercent);
     const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);

@@ -16,9 +16,9 @@ import type { KeyValue } from "./key-value.js";
 import type { Lease } from "./lease.js";
 import { NO_OPTIONS, OptionNames } from "./options/option-names.js";
 import type { NamesOf } from "./options/option-names.js";
-import { OF_LISTINGS, OF_WRITES, toCount, toTtlMs } from "./options/options.js";
-import { doubtOption } from "./options/refusal.js";
-import { warnIfOfHolder } from "./options/shared-ttl.js";
+import { LISTING_NAMES, WRITE_NAMES, toCount, toTtlMs } from "./options/options.js";
+import { warnOfOption } from "./options/refusal.js";
+import { warnIfLeaseOptions } from "./options/shared-ttl.js";
 import { toParts } from "./stream/records.js";
 import type { NewRecord } from "./stream/records.js";
 import { CONDITIONS, toFence, toMatchSeq, toStreamName } from "./stream/stream-options.js";
@@ -110,11 +110,11 @@ const PUT_FIELDS = new OptionNames<PutFields>(PUT_NAMES);
 const INCREMENT_FIELDS = new OptionNames<IncrementFields>(INCREMENT_NAMES);
 const GET_FIELDS = new OptionNames<GetFields>(
   { ...SELECTION_NAMES, countOnly: true },
-  { ignores: [...OF_LISTINGS, ...OF_WRITES], mayBeCallback: true },
+  { ignores: [...LISTING_NAMES, ...WRITE_NAMES], mayBeCallback: true },
 );
 const DELETE_FIELDS = new OptionNames<DeleteFields>(
   { previous: true },
-  { ignores: [...OF_LISTINGS, ...OF_WRITES], mayBeCallback: true },
+  { ignores: [...LISTING_NAMES, ...WRITE_NAMES], mayBeCallback: true },
 );
 
 /** Creates an operation that sets a key. @throws {RaftKvError} INVALID_ARGUMENT. */
@@ -209,10 +209,10 @@ export function toPutExtra(fields: PutFields): PutExtra | undefined {
   let ttlMs = ttlSeconds === undefined || ttlSeconds === null ? 0 : toTtlMs(ttlSeconds);
   if (ttlMs !== 0 && toLeaseId(lease) !== 0) {
     // In 0.1.0 a put had no ttlSeconds, so older programs may pass it the lease's options object.
-    doubtOption("a key with a lease ends with that, and its ttlSeconds is ignored: give one of them");
+    warnOfOption("a key with a lease ends with that, and its ttlSeconds is ignored: give one of them");
     ttlMs = 0;
   }
-  if (ttlMs !== 0) warnIfOfHolder(fields);
+  if (ttlMs !== 0) warnIfLeaseOptions(fields);
   return ttlMs === 0 && anyKey !== true ? undefined : { ...PLAIN_PUT, ttlMs, anyKey: anyKey === true };
 }
 

@@ -3,7 +3,7 @@ import type { FrameKeyValues } from "@raftkv/protocol";
 import { KeyValue } from "./key-value.js";
 
 /** A scratch object that is reused for every entry. */
-const FACTS = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
+const METADATA = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
 /**
  * Adjacent entries are copied out of the frame in blocks of up to this size, because one buffer per entry would double
  * the decoding time. A retained value keeps only its block in memory, not the whole frame (J).
@@ -40,11 +40,11 @@ export function entriesFromReply({ frame, length, numbers }: FrameKeyValues, asT
       : new Uint8Array(copy, keyFrom - from, keyTo - keyFrom);
     nextKey = keyEnd;
     const value = new Uint8Array(copy, valueFrom - from, valueTo - valueFrom);
-    FACTS.createRevision = wholeAt(numbers, at + 4);
-    FACTS.modRevision = wholeAt(numbers, at + 5);
-    FACTS.version = wholeAt(numbers, at + 6);
-    FACTS.lease = wholeAt(numbers, at + 7);
-    entries.push(new KeyValue(key, value, FACTS));
+    METADATA.createRevision = wholeAt(numbers, at + 4);
+    METADATA.modRevision = wholeAt(numbers, at + 5);
+    METADATA.version = wholeAt(numbers, at + 6);
+    METADATA.lease = wholeAt(numbers, at + 7);
+    entries.push(new KeyValue(key, value, METADATA));
   }
   return entries;
 }

@@ -13,8 +13,8 @@ import type { Selection } from "./operations.js";
 import { OptionNames } from "./options/option-names.js";
 import {
   GET_NAMES,
-  OF_LISTINGS,
-  OF_WRITES,
+  LISTING_NAMES,
+  WRITE_NAMES,
   isLinearizable,
   toCount,
   toMilliseconds,
@@ -23,7 +23,7 @@ import {
 import type { GetOptions, Settings } from "./options/options.js";
 import type { Requests } from "./requests/requests.js";
 
-const BEHIND_MS = { first: 10, last: 200 };
+const LAG_BACKOFF_MS = { first: 10, last: 200 };
 
 export interface RangeOptions extends GetOptions, Selection {
   /** The maximum number of keys per request. By default only the node's own limits apply. */
@@ -32,13 +32,13 @@ export interface RangeOptions extends GetOptions, Selection {
 
 const RANGE_OPTIONS = new OptionNames<RangeOptions>(
   { ...GET_NAMES, ...SELECTION_NAMES, pageSize: true },
-  { ignores: OF_WRITES, mayBeCallback: true },
+  { ignores: WRITE_NAMES, mayBeCallback: true },
 );
 /**
  * `limit` is ignored, since a page and its total may share options. Revision filters are not, as they change a count.
  */
 const COUNT_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, {
-  ignores: [...OF_LISTINGS, ...OF_WRITES, "limit"],
+  ignores: [...LISTING_NAMES, ...WRITE_NAMES, "limit"],
   mayBeCallback: true,
 });
 
@@ -93,7 +93,7 @@ export class RangeReader {
         if (left <= 0) return;
       }
       revision = page.revision;
-      rest = behind(lastKey, rest, selection.order);
+      rest = remainingRange(lastKey, rest, selection.order);
     }
   }
 
@@ -108,7 +108,7 @@ export class RangeReader {
       try {
         return await this.#page(call, leftMs, signal);
       } catch (error) {
-        const delayMs = backoffMs(tries, BEHIND_MS);
+        const delayMs = backoffMs(tries, LAG_BACKOFF_MS);
         const isBehind = error instanceof RaftKvError && error.code === "FUTURE_REVISION";
         leftMs = Math.floor(endMs - performance.now() - delayMs);
         if (!isBehind || leftMs < 1) throw error;
@@ -135,7 +135,11 @@ export class RangeReader {
 }
 
 /** Returns the part of the range that remains to be read after `key`, or null if none does. */
-function behind(key: Uint8Array, range: KeyRange, order: "ascending" | "descending"): KeyRange | null {
+function remainingRange(
+  key: Uint8Array,
+  range: KeyRange,
+  order: "ascending" | "descending",
+): KeyRange | null {
   const start = order === "ascending" ? (singleKey(key).end ?? key) : range.start;
   const end = order === "ascending" ? range.end : key;
   return end !== null && Buffer.compare(start, end) >= 0 ? null : { start, end };

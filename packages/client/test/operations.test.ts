@@ -97,8 +97,8 @@ describe("ranges", () => {
       tries += 1;
       return refusal(request, "FUTURE_REVISION", { retryable: false });
     };
-    const patience = new AbortController();
-    const options = { pageSize: 1, signal: patience.signal };
+    const stop = new AbortController();
+    const options = { pageSize: 1, signal: stop.signal };
     let ended: unknown = null;
     const read = client.getRange({ prefix: "k" }, options).catch((error: unknown) => {
       ended = error;
@@ -107,7 +107,7 @@ describe("ranges", () => {
     await until("it pauses for long", () => tries > 6);
     await client.get("k0");
     const reason = new Error("enough");
-    patience.abort(reason);
+    stop.abort(reason);
     await new Promise((resolve) => setImmediate(resolve));
     expect(ended).to.equal(reason);
     await read;

@@ -161,19 +161,19 @@ describe("the names of options", () => {
 
   it("one object may serve several calls", async () => {
     refuseAll();
-    const patience = { timeoutMs: 30_000, signal: new AbortController().signal };
-    await client.watch("k", patience).started;
+    const common = { timeoutMs: 30_000, signal: new AbortController().signal };
+    await client.watch("k", common).started;
     await client
       .txn()
-      .then(put("k", "v", js(patience)))
-      .commit(patience);
-    await client.appender(js(patience)).close(patience);
+      .then(put("k", "v", js(common)))
+      .commit(common);
+    await client.appender(js(common)).close(common);
 
-    const page = { ...patience, consistency: "serializable", limit: 1, keysOnly: true } as const;
+    const page = { ...common, consistency: "serializable", limit: 1, keysOnly: true } as const;
     expect((await client.getRange(USERS, page)).entries).to.have.length(1);
     expect(await client.count(USERS, page)).to.equal(2);
 
-    const held = { ...patience, ttlSeconds: 60, marginPercent: 20 };
+    const held = { ...common, ttlSeconds: 60, marginPercent: 20 };
     const writing = { lease: await client.lease(held), previous: true };
     await client.put("k", "w", writing);
     expect((await client.delete("k", writing)).previous?.[0]?.text()).to.equal("w");

@@ -94,9 +94,9 @@ export class ByNumber<T extends object> {
     this.#numbers = new Float64Array(slots);
     for (const [slot, item] of items.entries()) {
       if (item === undefined || this.#size === 0) continue;
-      const place = this.#slotOf(numbers[slot] ?? 0);
-      this.#numbers[place] = numbers[slot] ?? 0;
-      this.#items[place] = item;
+      const target = this.#slotOf(numbers[slot] ?? 0);
+      this.#numbers[target] = numbers[slot] ?? 0;
+      this.#items[target] = item;
     }
   }
 }

@@ -31,7 +31,7 @@ export class Logins {
   readonly #timeoutMs: number;
   readonly #owner: LoginsOwner;
   /** The login in progress on each connection. Concurrent callers share it. */
-  readonly #underWay = new Map<Connection, Promise<RaftKvError | null>>();
+  readonly #inProgress = new Map<Connection, Promise<RaftKvError | null>>();
   readonly #timers = new Set<Timer>();
   #ticket: string | null = null;
   #byPassword: Promise<unknown> | null = null;
@@ -58,12 +58,12 @@ export class Logins {
    * which triggers another call of this method.
    */
   logIn(connection: Connection, isRenewal = false): Promise<RaftKvError | null> {
-    const joined = this.#underWay.get(connection);
+    const joined = this.#inProgress.get(connection);
     if (joined !== undefined) return joined;
     const limit = this.#after(this.#timeoutMs, () => {
       const message = `the login was not through within ${this.#timeoutMs} ms`;
       connection.fail(new RaftKvError("UNAVAILABLE", message));
-      this.#underWay.delete(connection);
+      this.#inProgress.delete(connection);
     });
     const login = this.#prove(connection, isRenewal)
       .then(
@@ -72,9 +72,9 @@ export class Logins {
       )
       .finally(() => {
         this.#cancel(limit);
-        this.#underWay.delete(connection);
+        this.#inProgress.delete(connection);
       });
-    this.#underWay.set(connection, login);
+    this.#inProgress.set(connection, login);
     return login;
   }
 
@@ -85,12 +85,12 @@ export class Logins {
 
   /** Tries the cheapest proof first. */
   async #prove(connection: Connection, isRenewal: boolean): Promise<void> {
-    if (isRenewal && (await this.#isTaken(connection, { kind: "connection" }))) return;
+    if (isRenewal && (await this.#isAccepted(connection, { kind: "connection" }))) return;
     if (this.#ticket === null && this.#byPassword !== null)
       await this.#pause(TICKET_WAIT_MS, this.#byPassword);
     const ticket = this.#ticket;
     // A rejected ticket is kept until a password login replaces it, because the node may just be lagging.
-    if (ticket !== null && (await this.#isTaken(connection, { kind: "ticket", ticket }))) return;
+    if (ticket !== null && (await this.#isAccepted(connection, { kind: "ticket", ticket }))) return;
     const byPassword = this.#credentials
       .password()
       .then((password) =>
@@ -104,7 +104,7 @@ export class Logins {
     }
   }
 
-  async #isTaken(connection: Connection, proof: LoginProof): Promise<boolean> {
+  async #isAccepted(connection: Connection, proof: LoginProof): Promise<boolean> {
     try {
       const { enabled, ticket, user } = await this.#ask(connection, proof);
       // A node that has just started may not know any users yet. It needs no login, so the password is not sent.

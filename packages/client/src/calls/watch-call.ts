@@ -7,25 +7,25 @@ import { rangeFault } from "./call.js";
 import type { Call } from "./call.js";
 
 /** Hooks for registering a watch. They are called synchronously, because events may directly follow the reply. */
-export interface WatchPlaces {
+export interface WatchRegistry {
   /** Called each time the request is sent. Returns a new watch id. */
   sending(feed: WatchFeed): number;
-  placed(
+  registered(
     feed: WatchFeed,
     connection: Connection,
-    placed: { readonly watchId: number; readonly revision: number },
+    registered: { readonly watchId: number; readonly revision: number },
   ): void;
 }
 
 /** Registers a watch on a node, starting at the first revision that the watch has not seen. */
 export class WatchCall implements Call {
   readonly #feed: WatchFeed;
-  readonly #places: WatchPlaces;
+  readonly #registry: WatchRegistry;
   #watchId = 0;
 
-  constructor(feed: WatchFeed, places: WatchPlaces) {
+  constructor(feed: WatchFeed, registry: WatchRegistry) {
     this.#feed = feed;
-    this.#places = places;
+    this.#registry = registry;
   }
 
   get op(): typeof Op.watch {
@@ -50,7 +50,7 @@ export class WatchCall implements Call {
   }
 
   toWire(id: number, deadlineMs: number): WireRequest {
-    const watchId = this.#places.sending(this.#feed);
+    const watchId = this.#registry.sending(this.#feed);
     this.#watchId = watchId;
     // Progress notifications keep a quiet watch from falling behind the compacted revision.
     const { query, nextRevision: fromRevision } = this.#feed;
@@ -60,7 +60,7 @@ export class WatchCall implements Call {
   resultOf(reply: Exclude<Reply, ErrorReply>, connection: Connection): unknown {
     if (reply.op !== Op.watch) return undefined;
     const { revision } = reply;
-    this.#places.placed(this.#feed, connection, { watchId: this.#watchId, revision });
+    this.#registry.registered(this.#feed, connection, { watchId: this.#watchId, revision });
     return revision;
   }
 }

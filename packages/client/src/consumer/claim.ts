@@ -15,7 +15,7 @@ const GRANT_MS = 1_500;
 /** How long a copy that was denied a lease works without one before it asks again. */
 const UNCLAIMED_MS = 30_000;
 /** These codes mean that the grant was delayed, for example by an election, so it is retried once. */
-const LATE = new Set(["LEASE_NOT_FOUND", "OUTCOME_UNKNOWN", "TIMEOUT", "UNAVAILABLE"]);
+const DELAY_CODES = new Set(["LEASE_NOT_FOUND", "OUTCOME_UNKNOWN", "TIMEOUT", "UNAVAILABLE"]);
 
 /**
  * The lease with which one copy of a consumer shows the other copies that it is active. The lease id is stored in the
@@ -44,7 +44,7 @@ export class Claim {
   }
 
   /** Returns whether `worker` is a live lease of another copy. */
-  async isOfAnother(worker: number): Promise<boolean> {
+  async isHeldByOther(worker: number): Promise<boolean> {
     if (worker === 0 || worker === this.id) return false;
     try {
       await this.#client.leaseStatus(worker, this.#options);
@@ -61,10 +61,10 @@ export class Claim {
       void this.release();
       this.#lease = await this.#grant()
         .catch((error: unknown) => {
-          if (error instanceof RaftKvError && LATE.has(error.code)) return this.#grant();
+          if (error instanceof RaftKvError && DELAY_CODES.has(error.code)) return this.#grant();
           throw error;
         })
-        .catch((error: unknown) => this.#goWithout(error));
+        .catch((error: unknown) => this.#continueWithoutLease(error));
       this.id = this.#lease?.id ?? 0;
     }
     this.idle();
@@ -74,7 +74,7 @@ export class Claim {
     return this.#client.lease({ ...this.#options, timeoutMs: GRANT_MS, ttlSeconds: TTL_SECONDS });
   }
 
-  #goWithout(error: unknown): null {
+  #continueWithoutLease(error: unknown): null {
     this.#options.signal?.throwIfAborted();
     if (!(error instanceof RaftKvError) || error.code === "CLOSED") throw error;
     this.#unclaimedUntilMs = performance.now() + UNCLAIMED_MS;

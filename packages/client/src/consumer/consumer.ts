@@ -2,7 +2,7 @@ import { RaftKvError } from "@raftkv/protocol";
 import { delay } from "@raftkv/protocol/timers";
 import type { Attempt, Stm } from "../recipes/stm-attempt.js";
 import { LostTransactionError, transact } from "../recipes/stm.js";
-import { Setbacks } from "../requests/setbacks.js";
+import { OutageWarning } from "../requests/outage-warning.js";
 import type { ReadPlan, Start } from "../stream/read-plan.js";
 import { StreamReading } from "../stream/reading.js";
 import type { StreamRecord } from "../stream/records.js";
@@ -10,7 +10,7 @@ import type { StreamContext } from "../stream/stream-context.js";
 import { BatchLimit } from "./batch-limit.js";
 import { Claim } from "./claim.js";
 import { PositionKey } from "./position-key.js";
-import { behind, isSame, parsePosition, stillAt, textOf } from "./position.js";
+import { positionAfter, isSame, parsePosition, stillAt, textOf } from "./position.js";
 import type { Position } from "./position.js";
 
 /**
@@ -19,7 +19,7 @@ import type { Position } from "./position.js";
 export type RecordHandler = (record: StreamRecord, tx: Stm) => unknown;
 
 /** The validated arguments of `consume`. */
-export interface Job {
+export interface ConsumerConfig {
   readonly context: StreamContext;
   readonly name: Uint8Array;
   readonly key: Uint8Array;
@@ -29,7 +29,7 @@ export interface Job {
   readonly takeOverMs: number;
 }
 
-const AGAIN_MS = 100;
+const RETRY_MS = 100;
 /** The interval at which a standby copy polls while records are waiting. */
 const STANDBY_MS = 250;
 const FIRST: Start = { by: "first", at: 0 };
@@ -48,37 +48,37 @@ class RecordFailure extends Error {
  * One copy of a consumer. It reads the stream from the stored position and handles records unless another copy does.
  */
 export class Consumer {
-  readonly #job: Job;
+  readonly #config: ConsumerConfig;
   readonly #key: PositionKey;
   readonly #claim: Claim;
   readonly #limit: BatchLimit;
-  readonly #setbacks: Setbacks;
+  readonly #outageWarning: OutageWarning;
   #endSeq: number;
   #hasWarnedOfHandler = false;
 
-  constructor(job: Job) {
-    this.#job = job;
-    this.#key = new PositionKey(job.context, job.name, job.key, job.plan);
-    this.#claim = new Claim(job.context.stm.client, this.#key.options);
-    this.#limit = new BatchLimit(job.batchSize);
-    this.#setbacks = new Setbacks(job.context.watches, "a consumer");
-    this.#endSeq = job.plan.endSeq;
+  constructor(config: ConsumerConfig) {
+    this.#config = config;
+    this.#key = new PositionKey(config.context, config.name, config.key, config.plan);
+    this.#claim = new Claim(config.context.stm.client, this.#key.options);
+    this.#limit = new BatchLimit(config.batchSize);
+    this.#outageWarning = new OutageWarning(config.context.watches, "a consumer");
+    this.#endSeq = config.plan.endSeq;
   }
 
   async run(): Promise<void> {
-    const { context, plan } = this.#job;
+    const { context, plan } = this.#config;
     try {
       for (;;) {
         try {
           if (await this.#consume()) return;
         } catch (error) {
           plan.signal?.throwIfAborted();
-          if (plan.follow && context.closed.aborted && isOfClosing(error)) return;
+          if (plan.follow && context.closed.aborted && isCausedByClose(error)) return;
           if (error instanceof RecordFailure) throw error.cause;
           // After a commit with an unknown outcome, rereading the position shows whether it was applied.
-          if (!plan.follow || !mayPass(error)) throw error;
-          this.#setbacks.failed(error as RaftKvError);
-          await delay(AGAIN_MS, {});
+          if (!plan.follow || !isTransient(error)) throw error;
+          this.#outageWarning.failed(error as RaftKvError);
+          await delay(RETRY_MS, {});
         }
       }
     } finally {
@@ -88,13 +88,13 @@ export class Consumer {
 
   /** Consumes from the stored position. Returns true when finished, and false if the position must be reread. */
   async #consume(): Promise<boolean> {
-    const { context, name, plan } = this.#job;
+    const { context, name, plan } = this.#config;
     const found = await this.#key.settle();
     if (found === null) return !(await this.#awaitStream());
     let { position } = found;
     // The end is fixed at the tail that was seen first. Otherwise a standby copy might never reach it.
     if (!plan.follow) this.#endSeq = Math.min(this.#endSeq, found.stream.next);
-    if (position.next >= found.stream.next) this.#setbacks.passed();
+    if (position.next >= found.stream.next) this.#outageWarning.passed();
     const onwards = { ...plan, from: startOf(position), id: found.stream.id, endSeq: this.#endSeq };
     let hasTurn = false;
     for await (const records of new StreamReading(context, name, onwards).batches()) {
@@ -115,8 +115,8 @@ export class Consumer {
    * Waits for the stream's first record. Returns false if the read ends first. @throws {RaftKvError} STREAM_NOT_FOUND.
    */
   async #awaitStream(): Promise<boolean> {
-    const { context, name, plan } = this.#job;
-    this.#setbacks.passed();
+    const { context, name, plan } = this.#config;
+    this.#outageWarning.passed();
     for await (const _record of new StreamReading(context, name, { ...plan, from: FIRST, limit: 1 }))
       return true;
     return false;
@@ -128,9 +128,9 @@ export class Consumer {
     for (;;) {
       const stored = await this.#key.read();
       if (stored?.isOriginal !== true) return false;
-      const isTaken = await claim.isOfAnother(stored.worker);
+      const isTaken = await claim.isHeldByOther(stored.worker);
       if (isTaken) {
-        this.#setbacks.passed();
+        this.#outageWarning.passed();
         void claim.release();
         await delay(STANDBY_MS, {});
       }
@@ -143,9 +143,9 @@ export class Consumer {
 
   /** Returns the position after the batch, or null if nothing was written and the batch must be rebuilt. */
   async #commit(batch: readonly StreamRecord[], from: Position): Promise<Position | null> {
-    const { context, key, plan } = this.#job;
+    const { context, key, plan } = this.#config;
     const last = batch.at(-1) as StreamRecord;
-    const to = behind(last, from.stream);
+    const to = positionAfter(last, from.stream);
     // The position is read in the handler's transaction, so only one copy can commit a given record (C12).
     const body = async (tx: Attempt): Promise<boolean> => {
       const kv = await tx.get(key);
@@ -158,19 +158,19 @@ export class Consumer {
     };
     try {
       // A slow handler uses up the transaction's timeout, so each request still gets a full timeout of its own.
-      const patience = { timeoutMs: plan.timeoutMs, requestMsMin: plan.timeoutMs, signal: plan.signal };
-      if (!(await transact(context.stm, body, patience))) return null;
+      const options = { timeoutMs: plan.timeoutMs, requestMsMin: plan.timeoutMs, signal: plan.signal };
+      if (!(await transact(context.stm, body, options))) return null;
     } catch (error) {
       this.#refused(batch, error);
       return null;
     }
     this.#limit.committed();
-    this.#setbacks.passed();
+    this.#outageWarning.passed();
     return to;
   }
 
   async #handle(record: StreamRecord, tx: Attempt): Promise<void> {
-    const { handler, takeOverMs } = this.#job;
+    const { handler, takeOverMs } = this.#config;
     this.#claim.releaseAfter(takeOverMs, () => {
       if (this.#hasWarnedOfHandler) return;
       this.#hasWarnedOfHandler = true;
@@ -181,7 +181,7 @@ export class Consumer {
       await handler(record, tx);
     } catch (error) {
       // If a request made through `tx` fails because of an outage, the consumer retries instead of stopping.
-      throw tx.hasFailedWith(error) && mayPass(error) ? error : new RecordFailure(error, record);
+      throw tx.hasFailedWith(error) && isTransient(error) ? error : new RecordFailure(error, record);
     } finally {
       this.#claim.idle();
     }
@@ -191,11 +191,11 @@ export class Consumer {
   #refused(batch: readonly StreamRecord[], error: unknown): void {
     const [first] = batch as [StreamRecord];
     const isLost: boolean = error instanceof LostTransactionError;
-    if (!(error instanceof RaftKvError) || (!isLost && mayPass(error))) throw error;
+    if (!(error instanceof RaftKvError) || (!isLost && isTransient(error))) throw error;
     // The error does not identify a record, so the batch shrinks until a single record can be blamed.
     if (batch.length > 1) this.#limit.lowerTo(isLost ? 1 : Math.ceil(batch.length / 2));
-    else if (isLost && this.#job.plan.follow)
-      this.#setbacks.failed(new RaftKvError("TIMEOUT", `at the record ${first.seq}, ${error.message}`));
+    else if (isLost && this.#config.plan.follow)
+      this.#outageWarning.failed(new RaftKvError("TIMEOUT", `at the record ${first.seq}, ${error.message}`));
     else throw new RecordFailure(error, first);
   }
 }
@@ -205,12 +205,12 @@ function startOf({ fromTimestampMs, next }: Position): Start {
   return fromTimestampMs === 0 ? FIRST : { by: "timestampMs", at: fromTimestampMs };
 }
 
-function mayPass(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   return error instanceof RaftKvError && (error.retryable || !error.outcomeKnown);
 }
 
 /** Returns whether closing the client may have caused the error. Closing also fails the handler's own calls. */
-function isOfClosing(error: unknown): boolean {
+function isCausedByClose(error: unknown): boolean {
   if (!(error instanceof RecordFailure)) return error instanceof RaftKvError;
   const { cause } = error;
   return cause instanceof RaftKvError && (cause.code === "CLOSED" || !cause.outcomeKnown);

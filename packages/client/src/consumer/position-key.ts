@@ -9,10 +9,16 @@ import type { ReadPlan } from "../stream/read-plan.js";
 import { StreamReading } from "../stream/reading.js";
 import type { StreamRecord } from "../stream/records.js";
 import type { StreamContext } from "../stream/stream-context.js";
-import { behind, digestOf, isSame, parsePosition, textOf } from "./position.js";
-import type { Position, Stored } from "./position.js";
+import { positionAfter, digestOf, isSame, parsePosition, textOf } from "./position.js";
+import type { Position, StoredPosition } from "./position.js";
 
-const NOWHERE: Position = { next: 0, timestampMs: null, digest: null, stream: null, fromTimestampMs: null };
+const EMPTY_POSITION: Position = {
+  next: 0,
+  timestampMs: null,
+  digest: null,
+  stream: null,
+  fromTimestampMs: null,
+};
 /** How often to poll a stream that may be being imported, and after how many polls without growth to stop waiting. */
 const IMPORT = { lookMs: 250, looks: 20 };
 
@@ -34,7 +40,7 @@ export class PositionKey {
   }
 
   /** @throws {RaftKvError} NOT_A_NUMBER, and the errors of `get`. */
-  async read(): Promise<Stored | null> {
+  async read(): Promise<StoredPosition | null> {
     const kv = await this.#context.stm.client.get(this.key, this.options);
     return kv === null ? null : parsePosition(kv);
   }
@@ -67,7 +73,7 @@ export class PositionKey {
         if (stream.first === stream.next) return null;
         if (await this.#awaitImport(stream, stored)) continue;
       }
-      const position = await this.#within(stream, stored);
+      const position = await this.#resolveIn(stream, stored);
       if (stored.isOriginal && isSame(position, stored)) return { position, stream };
       await this.write(position, 0, stored.kv);
     }
@@ -78,11 +84,11 @@ export class PositionKey {
     const { by, at } = this.#plan.from ?? { by: "first", at: 0 };
     const { chunk, stream } = await this.#peek(by === "timestampMs" ? { by: "time", at } : null);
     if (by === "seq") {
-      if (stream === null) return { ...NOWHERE, next: at };
-      this.#source().demandKept(at, stream.first, this.#plan.endSeq);
+      if (stream === null) return { ...EMPTY_POSITION, next: at };
+      this.#source().checkNotTrimmed(at, stream.first, this.#plan.endSeq);
       return this.#at(stream, at);
     }
-    if (stream === null) return { ...NOWHERE, fromTimestampMs: by === "timestampMs" ? at : 0 };
+    if (stream === null) return { ...EMPTY_POSITION, fromTimestampMs: by === "timestampMs" ? at : 0 };
     if (by === "timestampMs" && chunk >= stream.next)
       return { ...(await this.#at(stream, stream.next)), fromTimestampMs: at };
     const next = { first: 0, last: stream.next - at, timestampMs: chunk }[by];
@@ -90,7 +96,7 @@ export class PositionKey {
   }
 
   /** Waits while the stream may be being imported. Returns false if it stops growing before it reaches the position. */
-  async #awaitImport(found: StreamInfo, stored: Stored): Promise<boolean> {
+  async #awaitImport(found: StreamInfo, stored: StoredPosition): Promise<boolean> {
     const why = `which may be under import: it ends before the position ${stored.next}`;
     this.#warn(`a consumer waits for ${this.#source().shownName}, ${why}`);
     for (let { next } = found, looks = 0; looks < IMPORT.looks;) {
@@ -104,22 +110,23 @@ export class PositionKey {
   }
 
   /** Returns the stored position if it belongs to this stream, and otherwise the start of this stream. */
-  async #within(stream: StreamInfo, stored: Stored): Promise<Position> {
+  async #resolveIn(stream: StreamInfo, stored: StoredPosition): Promise<Position> {
     const namesStream = stored.isOriginal && stored.stream !== null;
     if (namesStream && stored.stream === stream.id) return stored;
     const knowsRecord = stored.timestampMs !== null;
     if (namesStream && !knowsRecord) return atFirst(stream);
-    if (knowsRecord && stream.next < stored.next) return this.#anew(stream, stored, stream.lastTimestampMs);
+    if (knowsRecord && stream.next < stored.next)
+      return this.#restart(stream, stored, stream.lastTimestampMs);
     const record = await this.#recordBefore(stream, stored.next);
     // If the previous record is trimmed, the stream starts at or after the position, so nothing can be skipped.
     if (record === null) return namesStream ? atFirst(stream) : { ...stored, stream: stream.id };
     if (knowsRecord && !(await this.#isLastConsumed(record, stored)))
-      return this.#anew(stream, stored, record.timestampMs);
-    return { ...behind(record, stream.id), fromTimestampMs: stored.fromTimestampMs };
+      return this.#restart(stream, stored, record.timestampMs);
+    return { ...positionAfter(record, stream.id), fromTimestampMs: stored.fromTimestampMs };
   }
 
   /** Returns whether `record` is the last consumed record. It is used when the stream id is inconclusive. */
-  async #isLastConsumed(record: StreamRecord, stored: Stored): Promise<boolean> {
+  async #isLastConsumed(record: StreamRecord, stored: StoredPosition): Promise<boolean> {
     const { digest, isOriginal, kv, timestampMs } = stored;
     if (digest !== null && digestOf(record) !== digest) return false;
     if (record.timestampMs === timestampMs) return true;
@@ -147,7 +154,7 @@ export class PositionKey {
   /**
    * Restarts at the first record. Warns of possible duplicates unless a later timestamp proves that the stream is new.
    */
-  #anew(stream: StreamInfo, stored: Stored, timestampMs: number): Position {
+  #restart(stream: StreamInfo, stored: StoredPosition, timestampMs: number): Position {
     if (!isLater(timestampMs, stored)) {
       const why = `it does not recognise the record before its position ${stored.next}`;
       this.#warn(`a consumer begins anew in ${this.#source().shownName}: ${why}`);
@@ -161,7 +168,9 @@ export class PositionKey {
 
   async #at(stream: StreamInfo, next: number): Promise<Position> {
     const record = await this.#recordBefore(stream, next);
-    return record === null ? { ...NOWHERE, next, stream: stream.id } : behind(record, stream.id);
+    return record === null
+      ? { ...EMPTY_POSITION, next, stream: stream.id }
+      : positionAfter(record, stream.id);
   }
 
   async #recordBefore(stream: StreamInfo, next: number): Promise<StreamRecord | null> {
@@ -182,16 +191,16 @@ export class PositionKey {
 }
 
 function atFirst({ first, id }: StreamInfo): Position {
-  return { ...NOWHERE, next: first, stream: id, fromTimestampMs: 0 };
+  return { ...EMPTY_POSITION, next: first, stream: id, fromTimestampMs: 0 };
 }
 
 /** An import never raises a timestamp, so a timestamp after the position's must come from a newer stream. */
-function isLater(timestampMs: number, stored: Stored): boolean {
+function isLater(timestampMs: number, stored: StoredPosition): boolean {
   return timestampMs > (stored.timestampMs ?? Infinity);
 }
 
 /** Returns whether the stream may be a partial import that does not contain all consumed records yet. */
-function mayBeUnderImport(stream: StreamInfo, stored: Stored): boolean {
+function mayBeUnderImport(stream: StreamInfo, stored: StoredPosition): boolean {
   if (stored.timestampMs === null || (stored.isOriginal && stored.stream === stream.id)) return false;
   return stream.next < stored.next && !isLater(stream.lastTimestampMs, stored);
 }

@@ -22,7 +22,7 @@ export interface Position {
   readonly fromTimestampMs: number | null;
 }
 
-export interface Stored extends Position {
+export interface StoredPosition extends Position {
   readonly kv: KeyValue;
   /** The lease of the active copy, or 0. */
   readonly worker: number;
@@ -37,7 +37,7 @@ export interface Stored extends Position {
 const DIGEST_LENGTH = 16;
 
 /** Returns the position just after `record`. */
-export function behind(record: StreamRecord, stream: number | null): Position {
+export function positionAfter(record: StreamRecord, stream: number | null): Position {
   const { seq, timestampMs } = record;
   return { next: seq + 1, timestampMs, digest: digestOf(record), stream, fromTimestampMs: null };
 }
@@ -65,7 +65,7 @@ export function stillAt(key: Uint8Array, position: Position): Compare[] {
 }
 
 /** @throws {RaftKvError} NOT_A_NUMBER. */
-export function parsePosition(kv: KeyValue): Stored {
+export function parsePosition(kv: KeyValue): StoredPosition {
   let value: unknown = null;
   try {
     value = JSON.parse(kv.text().trim());

@@ -4,7 +4,7 @@ import { INCREMENT_NAMES, PUT_NAMES } from "../operations.js";
 import type { IncrementFields, PutFields } from "../operations.js";
 import { OptionNames } from "./option-names.js";
 import type { NamesOf } from "./option-names.js";
-import { GET_NAMES, OF_LISTINGS, OF_WRITES, REQUEST_NAMES } from "./options.js";
+import { GET_NAMES, LISTING_NAMES, WRITE_NAMES, REQUEST_NAMES } from "./options.js";
 import type { DeleteOptions, GetOptions, RequestOptions } from "./options.js";
 import type { WatchOptions } from "../watch/watch.js";
 
@@ -19,13 +19,13 @@ export interface IncrementOptions extends RequestOptions, IncrementFields {}
 export const INCREMENT_OPTIONS = new OptionNames<IncrementOptions>({ ...REQUEST_NAMES, ...INCREMENT_NAMES });
 
 export const GET_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, {
-  ignores: [...OF_LISTINGS, ...OF_WRITES, "limit"],
+  ignores: [...LISTING_NAMES, ...WRITE_NAMES, "limit"],
   mayBeCallback: true,
 });
 
 export const DELETE_OPTIONS = new OptionNames<DeleteOptions>(
   { ...REQUEST_NAMES, previous: true },
-  { ignores: [...OF_LISTINGS, ...OF_WRITES], mayBeCallback: true },
+  { ignores: [...LISTING_NAMES, ...WRITE_NAMES], mayBeCallback: true },
 );
 
 export const WATCH_OPTIONS = new OptionNames<WatchOptions>(
@@ -39,7 +39,7 @@ export const WATCH_OPTIONS = new OptionNames<WatchOptions>(
     onDisconnected: true,
     onConnected: true,
   },
-  { ignores: [...OF_LISTINGS, ...OF_WRITES], mayBeCallback: true },
+  { ignores: [...LISTING_NAMES, ...WRITE_NAMES], mayBeCallback: true },
 );
 
 export const APPENDER_OPTIONS = new OptionNames<AppenderOptions>({

@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { mistakenName, misspeltOption } from "@raftkv/protocol/options";
-import { adviceOn, doubtOption, passOver, refuseOption } from "./refusal.js";
+import { adviceOn, warnOfOption, tolerateFields, refuseOption } from "./refusal.js";
 
 /** The default of every `options` parameter. Validation is skipped for this object. */
 export const NO_OPTIONS = {};
@@ -85,11 +85,11 @@ export class OptionNames<Options extends object> {
     const advice = (name: string): string => this.#advice(name, options);
     const own: string[] = [];
     for (const name of names) {
-      if (asksForNothing(name, Reflect.get(options, name), subject)) continue;
+      if (hasNoEffect(name, Reflect.get(options, name), subject)) continue;
       if (this.#isMistake(options, name)) refuseOption(`${call}() has no option "${name}": ${advice(name)}`);
       else own.push(name);
     }
-    passOver(`${call}()`, own, advice);
+    tolerateFields(`${call}()`, own, advice);
   }
 
   #isMistake(options: object, name: string): boolean {
@@ -109,7 +109,7 @@ export class OptionNames<Options extends object> {
   }
 }
 
-function asksForNothing(name: string, value: unknown, subject: unknown): boolean {
+function hasNoEffect(name: string, value: unknown, subject: unknown): boolean {
   if (value === undefined || value === null || name in Object.prototype) return true;
   if (value === false && SWITCHES.includes(name)) return true;
   // The range may have been built from the options, as in `getRange({ prefix: query.prefix }, query)`.
@@ -118,5 +118,5 @@ function asksForNothing(name: string, value: unknown, subject: unknown): boolean
 
 function checkBoolean(call: string, name: string, value: unknown): void {
   if (typeof value === "boolean" || value === undefined || value === null) return;
-  doubtOption(`the option "${name}" of ${call}() is of type ${typeof value}: true or false is wanted`);
+  warnOfOption(`the option "${name}" of ${call}() is of type ${typeof value}: true or false is wanted`);
 }

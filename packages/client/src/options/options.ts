@@ -5,7 +5,7 @@ import type { Credentials, Password } from "../auth/credentials.js";
 import { toBytes } from "../bytes.js";
 import { OptionNames } from "./option-names.js";
 import type { NamesOf } from "./option-names.js";
-import { passOverOthers } from "./refusal.js";
+import { tolerateUnknownFields } from "./refusal.js";
 import { toDialSettings } from "../transport/dial-options.js";
 import type { SecureDial, TlsOptions } from "../transport/tls-options.js";
 
@@ -104,15 +104,15 @@ export const REQUEST_NAMES: NamesOf<RequestOptions> = { timeoutMs: true, signal:
 export const GET_NAMES: NamesOf<GetOptions> = { ...REQUEST_NAMES, consistency: true, revision: true };
 
 /** Options that shape the result of a range read without changing which keys match. */
-export const OF_LISTINGS = ["order", "keysOnly", "pageSize"];
-export const OF_WRITES = ["lease", "previous"];
+export const LISTING_NAMES = ["order", "keysOnly", "pageSize"];
+export const WRITE_NAMES = ["lease", "previous"];
 /** Options for acquiring a lease, lock or leadership. The same object may be passed to the call that releases it. */
-export const OF_HOLDING = ["ttlSeconds", "marginPercent", "onLost", "wait"];
+export const ACQUIRE_NAMES = ["ttlSeconds", "marginPercent", "onLost", "wait"];
 
 export const REQUEST_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES);
 /** The options of calls that release or inspect a lease, lock or leadership. */
 export const HOLDER_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, {
-  ignores: OF_HOLDING,
+  ignores: ACQUIRE_NAMES,
   mayBeCallback: true,
 });
 
@@ -221,7 +221,7 @@ export function toRoutes(routes: readonly RouteChange[]): readonly RouteChange[]
       groupId: toCount("groupId", route?.groupId ?? Number.NaN, 0),
     };
     // Routes that came from `catalog()` also have a `version` field.
-    passOverOthers("a route", route ?? {}, [...Object.keys(checked), "version"]);
+    tolerateUnknownFields("a route", route ?? {}, [...Object.keys(checked), "version"]);
     return checked;
   });
 }

@@ -8,13 +8,17 @@ export function refuseOption(message: string): void {
 }
 
 /** Warns once about an option that has no effect. With RAFTKV_UNKNOWN_OPTIONS=refuse, it throws INVALID_ARGUMENT. */
-export function doubtOption(message: string): void {
+export function warnOfOption(message: string): void {
   if (isRefused({ isMistake: false })) throw new RaftKvError("INVALID_ARGUMENT", message);
   warnOnce([message], () => message);
 }
 
 /** Warns once per unknown field, which may be the program's own. With RAFTKV_UNKNOWN_OPTIONS=refuse, it throws. */
-export function passOver(owner: string, fields: readonly string[], advice: (field: string) => string): void {
+export function tolerateFields(
+  owner: string,
+  fields: readonly string[],
+  advice: (field: string) => string,
+): void {
   const [first] = fields;
   if (first === undefined) return;
   if (isRefused({ isMistake: false }))
@@ -22,9 +26,9 @@ export function passOver(owner: string, fields: readonly string[], advice: (fiel
   warnOfFields(owner, fields, advice);
 }
 
-/** Like `passOver`, for every field of `given` that is not in `names`. */
-export function passOverOthers(owner: string, given: object, names: readonly string[]): void {
-  passOver(owner, unknownFields(given, names), (field) => adviceOn(field, names));
+/** Like `tolerateFields`, for every field of `given` that is not in `names`. */
+export function tolerateUnknownFields(owner: string, given: object, names: readonly string[]): void {
+  tolerateFields(owner, unknownFields(given, names), (field) => adviceOn(field, names));
 }
 
 export function adviceOn(field: string, names: readonly string[]): string {

@@ -3,16 +3,16 @@ import { warnOnce } from "@raftkv/protocol/options";
 // In 0.1.0 only leases, locks and elections took `ttlSeconds`. If a program written for that version passes the same
 // options object to `put`, its keys now expire, so the client warns about it.
 
-const ofHolders = new WeakSet<object>();
+const leaseOptions = new WeakSet<object>();
 const MESSAGE =
   "a put has the ttlSeconds of a lease, lock or election, so its key expires: { ...options, ttlSeconds: undefined } keeps the key";
 
 /** Remembers an options object that was passed to a lease, lock or election. */
-export function noteHolderOptions(options: unknown): void {
-  if (typeof options === "object" && options !== null) ofHolders.add(options);
+export function noteLeaseOptions(options: unknown): void {
+  if (typeof options === "object" && options !== null) leaseOptions.add(options);
 }
 
 /** Warns once if a put with a TTL was given one of the remembered objects. */
-export function warnIfOfHolder(options: object): void {
-  if (ofHolders.has(options)) warnOnce([MESSAGE], () => MESSAGE);
+export function warnIfLeaseOptions(options: object): void {
+  if (leaseOptions.has(options)) warnOnce([MESSAGE], () => MESSAGE);
 }

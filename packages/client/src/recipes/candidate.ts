@@ -6,9 +6,9 @@ import type { Lease } from "../lease.js";
 import { compare, get, put } from "../operations.js";
 import { toMilliseconds, toSignal } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import { giveUp, isGone, mayPass, pause } from "./queue.js";
-import type { Place, Queue } from "./queue.js";
-import { Setbacks } from "../requests/setbacks.js";
+import { leaveQueue, isLeaseGone, isTransient, pause } from "./queue.js";
+import type { QueueEntry, Queue } from "./queue.js";
+import { OutageWarning } from "../requests/outage-warning.js";
 import { whenAborted } from "../requests/when-aborted.js";
 
 const TTL_SECONDS = 10;
@@ -25,53 +25,53 @@ export interface Candidacy {
   readonly ttlSeconds: number | undefined;
   readonly marginPercent: number | undefined;
   /** The start of the TIMEOUT message, such as `lock "x" was not free`. */
-  readonly late: string;
+  readonly timeoutMessage: string;
 }
 
 /** Waits to reach the head of a queue. It watches only its predecessor, so that a release wakes one waiter. */
 class Candidate {
   readonly #client: RecipeClient;
   readonly #candidacy: Candidacy;
-  readonly #patience: AbortSignal;
-  readonly #setbacks: Setbacks;
+  readonly #cancelled: AbortSignal;
+  readonly #outageWarning: OutageWarning;
   #lease: Lease | null = null;
   /** The error that currently prevents reading the queue, or null. */
-  trouble: RaftKvError | null = null;
+  lastFailure: RaftKvError | null = null;
 
-  constructor(client: RecipeClient, candidacy: Candidacy, patience: AbortSignal) {
+  constructor(client: RecipeClient, candidacy: Candidacy, cancellation: AbortSignal) {
     this.#client = client;
     this.#candidacy = candidacy;
-    this.#patience = patience;
-    this.#setbacks = new Setbacks(client, "a lock or an election");
+    this.#cancelled = cancellation;
+    this.#outageWarning = new OutageWarning(client, "a lock or an election");
   }
 
   /** Joins the queue and waits to reach its head. It retries through outages, and rejoins if it loses its entry. */
-  async wait(): Promise<Place> {
+  async wait(): Promise<QueueEntry> {
     // A TIMEOUT must not claim that the lock is held unless a holder was actually seen.
-    this.trouble = new RaftKvError("UNAVAILABLE", "the cluster has not told whose turn it is");
+    this.lastFailure = new RaftKvError("UNAVAILABLE", "the cluster has not told whose turn it is");
     for (let tries = 0; ; tries += 1) {
       try {
-        const place = await this.#takePlace();
-        await this.#waitForTurn(place);
-        return place;
+        const entry = await this.#enqueue();
+        await this.#waitForTurn(entry);
+        return entry;
       } catch (error) {
-        if (this.#patience.aborted || !mayPass(error)) throw error;
-        this.trouble = error;
-        this.#setbacks.failed(error);
-        if (isGone(error)) this.#lease?.stop();
+        if (this.#cancelled.aborted || !isTransient(error)) throw error;
+        this.lastFailure = error;
+        this.#outageWarning.failed(error);
+        if (isLeaseGone(error)) this.#lease?.stop();
       }
-      await pause(tries, this.#patience);
+      await pause(tries, this.#cancelled);
     }
   }
 
   /** Joins the queue only if it is empty, and returns null otherwise. */
-  async tryNow(): Promise<Place | null> {
+  async tryNow(): Promise<QueueEntry | null> {
     // The queue is checked before joining, or concurrent non-waiting candidates would block each other.
-    const { places } = await this.#candidacy.queue.places({ keysOnly: true, signal: this.#patience });
-    if (places.length > 0) return null;
-    const place = await this.#takePlace();
-    const { before } = await this.#look(place, this.#patience);
-    if (before === null) return place;
+    const { entries } = await this.#candidacy.queue.entries({ keysOnly: true, signal: this.#cancelled });
+    if (entries.length > 0) return null;
+    const entry = await this.#enqueue();
+    const { before } = await this.#findPredecessor(entry, this.#cancelled);
+    if (before === null) return entry;
     await this.leave();
     return null;
   }
@@ -79,7 +79,7 @@ class Candidate {
   /** Leaves the queue by revoking the lease. If no node is reachable, the entry stays until the lease expires. */
   async leave(): Promise<void> {
     if (this.#lease === null) return;
-    await Promise.race([revoke(this.#lease, this.#setbacks), delay(LEAVE_MS, { ref: false })]);
+    await Promise.race([revoke(this.#lease, this.#outageWarning), delay(LEAVE_MS, { ref: false })]);
   }
 
   /**
@@ -88,7 +88,7 @@ class Candidate {
   async #takeLease(): Promise<Lease> {
     const lease = this.#lease;
     if (lease !== null && lease.remainingMs > 0) return lease;
-    const options = { signal: this.#patience, marginPercent: this.#candidacy.marginPercent };
+    const options = { signal: this.#cancelled, marginPercent: this.#candidacy.marginPercent };
     if (lease !== null) {
       // Otherwise a late keep-alive reply would keep the old Lease object renewing forever alongside the new one.
       lease.stop();
@@ -96,7 +96,7 @@ class Candidate {
         this.#lease = await this.#client.attachLease(lease.id, options);
         return this.#lease;
       } catch (error) {
-        if (!isGone(error)) throw error;
+        if (!isLeaseGone(error)) throw error;
       }
     }
     this.#lease = await this.#client.lease({
@@ -107,7 +107,7 @@ class Candidate {
   }
 
   /** Creates the queue entry, or returns the existing one if an earlier attempt created it. */
-  async #takePlace(): Promise<Place> {
+  async #enqueue(): Promise<QueueEntry> {
     const { queue, value } = this.#candidacy;
     const lease = await this.#takeLease();
     const key = queue.keyOf(lease);
@@ -116,18 +116,18 @@ class Candidate {
       .if(compare(key).createRevision.equals(0))
       .then(put(key, value, { lease }))
       .else(get(key))
-      .commit({ signal: AbortSignal.any([this.#patience, lease.signal]) });
+      .commit({ signal: AbortSignal.any([this.#cancelled, lease.signal]) });
     const [found] = results;
     if (succeeded || found?.kind !== "get" || found.kv === null) return { key, token: revision, lease };
     return { key, token: found.kv.createRevision, lease };
   }
 
-  async #waitForTurn(place: Place): Promise<void> {
-    const signal = AbortSignal.any([this.#patience, place.lease.signal]);
+  async #waitForTurn(entry: QueueEntry): Promise<void> {
+    const signal = AbortSignal.any([this.#cancelled, entry.lease.signal]);
     for (;;) {
-      const { before, revision } = await this.#look(place, signal);
-      this.trouble = null;
-      this.#setbacks.passed();
+      const { before, revision } = await this.#findPredecessor(entry, signal);
+      this.lastFailure = null;
+      this.#outageWarning.passed();
       if (before === null) return;
       const watch = this.#client.watch(before, { fromRevision: revision + 1, noPut: true, signal });
       for await (const _gone of watch) break;
@@ -136,30 +136,30 @@ class Candidate {
   }
 
   /** Finds the key of the preceding entry. @throws {RaftKvError} LEASE_NOT_FOUND if this candidate's entry is gone. */
-  async #look(
-    { key, token, lease }: Place,
+  async #findPredecessor(
+    { key, token, lease }: QueueEntry,
     signal: AbortSignal,
   ): Promise<{ readonly before: string | null; readonly revision: number }> {
     const query = { keysOnly: true, maxCreateRevision: token, signal };
-    const { places, revision } = await this.#candidacy.queue.places(query);
-    const at = places.findIndex((place) => place.key === key);
+    const { entries, revision } = await this.#candidacy.queue.entries(query);
+    const at = entries.findIndex((entry) => entry.key === key);
     // After a process stall, the reply may be handled before the lease's timer, although others have since had a turn.
     if (at < 0 || lease.remainingMs === 0) {
       throw new RaftKvError("LEASE_NOT_FOUND", `the place ${key} is lost`, { lease: lease.id });
     }
-    return { before: places[at - 1]?.key ?? null, revision };
+    return { before: entries[at - 1]?.key ?? null, revision };
   }
 }
 
 /** Retries until the lease is revoked or the client closes. The lease is not renewed, so it expires in any case. */
-async function revoke(lease: Lease, setbacks: Setbacks): Promise<void> {
+async function revoke(lease: Lease, outageWarning: OutageWarning): Promise<void> {
   for (let tries = 0; ; tries += 1) {
     try {
-      await giveUp(lease, {});
+      await leaveQueue(lease, {});
       return;
     } catch (error) {
-      if (!mayPass(error)) return;
-      setbacks.failed(error);
+      if (!isTransient(error)) return;
+      outageWarning.failed(error);
     }
     await pause(tries, null);
   }
@@ -173,8 +173,8 @@ export function takeTurn(
   client: RecipeClient,
   candidacy: Candidacy,
   options: RequestOptions,
-): Promise<Place> {
-  return within(client, candidacy, options, (candidate) => candidate.wait());
+): Promise<QueueEntry> {
+  return withCandidate(client, candidacy, options, (candidate) => candidate.wait());
 }
 
 /** Like `takeTurn`, but returns null instead of waiting if the queue is not empty. Fails like `put`. */
@@ -182,36 +182,36 @@ export function tryTurn(
   client: RecipeClient,
   candidacy: Candidacy,
   options: RequestOptions,
-): Promise<Place | null> {
-  return within(client, candidacy, options, (candidate) => candidate.tryNow());
+): Promise<QueueEntry | null> {
+  return withCandidate(client, candidacy, options, (candidate) => candidate.tryNow());
 }
 
-async function within<T>(
+async function withCandidate<T>(
   client: RecipeClient,
   candidacy: Candidacy,
   options: RequestOptions,
-  stand: (candidate: Candidate) => Promise<T>,
+  attempt: (candidate: Candidate) => Promise<T>,
 ): Promise<T> {
   const signal = toSignal(options.signal);
   const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, 0);
   // The caller's signal may live as long as the process, and `AbortSignal.any` would leak memory on it in Node.js 20.
-  const patience = new AbortController();
-  const onAbort = (): void => patience.abort(signal?.reason);
-  const late = new RaftKvError("TIMEOUT", `${timeoutMs} ms have passed`);
-  const deadline = timeoutMs === 0 ? null : setTimeout(() => patience.abort(late), timeoutMs);
+  const cancellation = new AbortController();
+  const onAbort = (): void => cancellation.abort(signal?.reason);
+  const timeout = new RaftKvError("TIMEOUT", `${timeoutMs} ms have passed`);
+  const deadline = timeoutMs === 0 ? null : setTimeout(() => cancellation.abort(timeout), timeoutMs);
   const forgetSignal = signal === null ? null : whenAborted(signal, onAbort);
   if (signal?.aborted === true) onAbort();
-  const candidate = new Candidate(client, candidacy, patience.signal);
+  const candidate = new Candidate(client, candidacy, cancellation.signal);
   try {
-    return await stand(candidate);
+    return await attempt(candidate);
   } catch (error) {
     await candidate.leave();
     if (signal?.aborted === true) throw signal.reason;
-    if (patience.signal.reason !== late) throw error;
-    const { trouble } = candidate;
-    const why = trouble === null ? "" : `: ${trouble.message}`;
-    const message = `${candidacy.late} within ${timeoutMs} ms${why}`;
-    throw new RaftKvError("TIMEOUT", message, { cause: trouble ?? error });
+    if (cancellation.signal.reason !== timeout) throw error;
+    const { lastFailure } = candidate;
+    const why = lastFailure === null ? "" : `: ${lastFailure.message}`;
+    const message = `${candidacy.timeoutMessage} within ${timeoutMs} ms${why}`;
+    throw new RaftKvError("TIMEOUT", message, { cause: lastFailure ?? error });
   } finally {
     clearTimeout(deadline);
     forgetSignal?.();

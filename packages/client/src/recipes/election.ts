@@ -7,14 +7,14 @@ import type { KeyValue } from "../key-value.js";
 import type { MarginOption } from "../lease.js";
 import { compare, put } from "../operations.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
-import { GET_NAMES, HOLDER_OPTIONS, OF_HOLDING, REQUEST_NAMES, toSignal } from "../options/options.js";
+import { GET_NAMES, HOLDER_OPTIONS, ACQUIRE_NAMES, REQUEST_NAMES, toSignal } from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
-import { doubtOption } from "../options/refusal.js";
-import { noteHolderOptions } from "../options/shared-ttl.js";
+import { warnOfOption } from "../options/refusal.js";
+import { noteLeaseOptions } from "../options/shared-ttl.js";
 import { closedError } from "../requests/outcome.js";
-import { Setbacks } from "../requests/setbacks.js";
-import { Queue, giveUp, mayPass, pause, requestOptionsOf } from "./queue.js";
-import type { Place } from "./queue.js";
+import { OutageWarning } from "../requests/outage-warning.js";
+import { Queue, leaveQueue, isTransient, pause, requestOptionsOf } from "./queue.js";
+import type { QueueEntry } from "./queue.js";
 
 export interface ElectionOptions extends MarginOption {
   /** How long an unresponsive leader keeps its leadership. Defaults to 10 seconds. */
@@ -28,8 +28,8 @@ const ELECTION_OPTIONS = new OptionNames<ElectionOptions>(
   { mayBeCallback: true },
 );
 const CAMPAIGN_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, { ignores: ELECTION_OPTIONS.names });
-const LEADER_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, { ignores: OF_HOLDING });
-const OBSERVE_OPTIONS = new OptionNames<ObserveOptions>({ signal: true }, { ignores: OF_HOLDING });
+const LEADER_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, { ignores: ACQUIRE_NAMES });
+const OBSERVE_OPTIONS = new OptionNames<ObserveOptions>({ signal: true }, { ignores: ACQUIRE_NAMES });
 
 /** The result of winning an election. */
 export interface Leadership {
@@ -55,7 +55,7 @@ export class Election {
   readonly #marginPercent: number | undefined;
   #isWaiting = false;
   /** The queue entry of this candidate's latest leadership. */
-  #place: Place | null = null;
+  #entry: QueueEntry | null = null;
 
   /** Use `client.election`. @param closed aborts when the client is closed. */
   constructor(
@@ -65,7 +65,7 @@ export class Election {
     closed: AbortSignal | null = null,
   ) {
     ELECTION_OPTIONS.check("election", options, name);
-    noteHolderOptions(options);
+    noteLeaseOptions(options);
     this.#closed = closed;
     this.name = name;
     this.#client = client;
@@ -80,8 +80,8 @@ export class Election {
    */
   async campaign(value: Bytes = "", options: RequestOptions = NO_OPTIONS): Promise<Leadership> {
     CAMPAIGN_OPTIONS.check("campaign", options, value);
-    this.#doubtOtherTerms(options as ElectionOptions);
-    if (this.#isWaiting || (this.#place !== null && this.#place.lease.remainingMs > 0)) {
+    this.#warnOfElectionOptions(options as ElectionOptions);
+    if (this.#isWaiting || (this.#entry !== null && this.#entry.lease.remainingMs > 0)) {
       const message = `this candidate of ${this.#label} stands or leads already: client.election() makes another`;
       throw new RaftKvError("INVALID_ARGUMENT", message);
     }
@@ -90,13 +90,13 @@ export class Election {
       value: toBytes("value", value),
       ttlSeconds: this.#ttlSeconds,
       marginPercent: this.#marginPercent,
-      late: `${this.#label} was not won`,
+      timeoutMessage: `${this.#label} was not won`,
     };
     this.#isWaiting = true;
     try {
-      const place = await takeTurn(this.#client, candidacy, options);
-      this.#place = place;
-      return { token: place.token, key: place.key, signal: place.lease.signal };
+      const entry = await takeTurn(this.#client, candidacy, options);
+      this.#entry = entry;
+      return { token: entry.token, key: entry.key, signal: entry.lease.signal };
     } finally {
       this.#isWaiting = false;
     }
@@ -105,8 +105,8 @@ export class Election {
   /** Changes the leader's value. Fails like `put`, or with LEASE_NOT_FOUND if this candidate is not the leader. */
   async proclaim(value: Bytes, options: RequestOptions = NO_OPTIONS): Promise<void> {
     HOLDER_OPTIONS.check("proclaim", options, value);
-    if (this.#place !== null) {
-      const { key, lease, token } = this.#place;
+    if (this.#entry !== null) {
+      const { key, lease, token } = this.#entry;
       const { succeeded } = await this.#client
         .txn()
         .if(compare(key).createRevision.equals(token))
@@ -123,15 +123,15 @@ export class Election {
    */
   async resign(options: RequestOptions = NO_OPTIONS): Promise<void> {
     HOLDER_OPTIONS.check("resign", options);
-    if (this.#place !== null) await giveUp(this.#place.lease, options);
+    if (this.#entry !== null) await leaveQueue(this.#entry.lease, options);
   }
 
   /** Returns the leader's key and value, or null if there is no leader. Fails like `get`. */
   async leader(options: GetOptions = NO_OPTIONS): Promise<KeyValue<string> | null> {
     LEADER_OPTIONS.check("leader", options);
     const { consistency = "linearizable", revision = 0 } = options;
-    const { places } = await this.#queue.places({ ...requestOptionsOf(options), consistency, revision });
-    return places[0] ?? null;
+    const { entries } = await this.#queue.entries({ ...requestOptionsOf(options), consistency, revision });
+    return entries[0] ?? null;
   }
 
   /**
@@ -143,19 +143,19 @@ export class Election {
     OBSERVE_OPTIONS.check("observe", options);
     if (this.#isClosed()) throw closedError();
     const signal = toSignal(options.signal) ?? new AbortController().signal;
-    const setbacks = new Setbacks(this.#client, "a lock or an election");
-    let told = 0;
+    const outageWarning = new OutageWarning(this.#client, "a lock or an election");
+    let lastRevision = 0;
     for (let tries = 0; ; tries += 1) {
       try {
-        for await (const leader of this.#leaders(signal, setbacks)) {
+        for await (const leader of this.#leaders(signal, outageWarning)) {
           tries = 0;
-          if (leader.modRevision === told) continue;
-          told = leader.modRevision;
+          if (leader.modRevision === lastRevision) continue;
+          lastRevision = leader.modRevision;
           yield leader;
         }
       } catch (error) {
-        if (signal.aborted || !(mayPass(error) || this.#isClosed())) throw error;
-        if (mayPass(error)) setbacks.failed(error);
+        if (signal.aborted || !(isTransient(error) || this.#isClosed())) throw error;
+        if (isTransient(error)) outageWarning.failed(error);
       }
       if (this.#isClosed()) return;
       await pause(tries, signal);
@@ -165,19 +165,19 @@ export class Election {
   /** Yields the current leader, and then the leader after each change to the queue. */
   async *#leaders(
     signal: AbortSignal,
-    setbacks: Setbacks,
+    outageWarning: OutageWarning,
   ): AsyncGenerator<KeyValue<string>, void, undefined> {
-    const { places, revision } = await this.#queue.places({ signal });
-    setbacks.passed();
+    const { entries, revision } = await this.#queue.entries({ signal });
+    outageWarning.passed();
     // A Map keeps insertion order when a value is updated, so it matches the order of the queue.
-    const queue = new Map(places.map((place) => [place.key, place] as const));
-    const [first] = places;
+    const queue = new Map(entries.map((entry) => [entry.key, entry] as const));
+    const [first] = entries;
     if (first !== undefined) yield first;
     const watch = this.#client.watch({ prefix: this.#queue.prefix }, { fromRevision: revision + 1, signal });
     for await (const events of watch.transactions()) {
       for (const { key, kv } of events) {
         if (kv === null) queue.delete(key);
-        else if (this.#queue.isPlace(key)) queue.set(key, kv);
+        else if (this.#queue.isEntry(key)) queue.set(key, kv);
       }
       const [leader] = queue.values();
       if (leader !== undefined) yield leader;
@@ -189,9 +189,9 @@ export class Election {
   }
 
   /** Warns about election options that are passed only to `campaign`, where they have no effect. */
-  #doubtOtherTerms({ marginPercent, ttlSeconds }: ElectionOptions): void {
+  #warnOfElectionOptions({ marginPercent, ttlSeconds }: ElectionOptions): void {
     const doubt = (name: string): void =>
-      doubtOption(`campaign() has no option "${name}": election() takes it`);
+      warnOfOption(`campaign() has no option "${name}": election() takes it`);
     if ((ttlSeconds ?? this.#ttlSeconds) !== this.#ttlSeconds) doubt("ttlSeconds");
     if ((marginPercent ?? this.#marginPercent) !== this.#marginPercent) doubt("marginPercent");
   }

@@ -16,7 +16,7 @@ export interface Turn {
 const INVITED_PER_KEY = 2;
 
 /** The queue of turns at one key. `front` holds either one writer or any number of readers. */
-class Line {
+class KeyQueue {
   readonly front = new Set<Turn>();
   /** The waiting turns, in arrival order. */
   readonly behind = new Set<Turn>();
@@ -38,15 +38,15 @@ class Line {
  * Turns only avoid wasted work. The compares in the commit keep a transaction correct with or without a turn.
  */
 export class KeyTurns {
-  readonly #lines = new Map<string, Line>();
+  readonly #queues = new Map<string, KeyQueue>();
 
   join(keys: ReadonlyMap<string, boolean>): Turn {
     const turn: Turn = { keys, blockedIn: 0, isUrgent: false, isInvited: false, wake: null };
     for (const [name, isWriter] of keys) {
-      const line = this.#lines.get(name) ?? new Line();
-      this.#lines.set(name, line);
-      if (line.behind.size === 0 && line.admit(turn, isWriter)) continue;
-      line.behind.add(turn);
+      const queue = this.#queues.get(name) ?? new KeyQueue();
+      this.#queues.set(name, queue);
+      if (queue.behind.size === 0 && queue.admit(turn, isWriter)) continue;
+      queue.behind.add(turn);
       turn.blockedIn += 1;
     }
     return turn;
@@ -55,15 +55,15 @@ export class KeyTurns {
   /** Releases a turn, granted or not. It is idempotent. */
   leave(turn: Turn): void {
     for (const name of turn.keys.keys()) {
-      const line = this.#lines.get(name);
-      if (line === undefined || !(line.front.delete(turn) || line.behind.delete(turn))) continue;
-      for (const next of line.behind) {
-        if (!line.admit(next, next.keys.get(name) === true)) break;
-        line.behind.delete(next);
+      const queue = this.#queues.get(name);
+      if (queue === undefined || !(queue.front.delete(turn) || queue.behind.delete(turn))) continue;
+      for (const next of queue.behind) {
+        if (!queue.admit(next, next.keys.get(name) === true)) break;
+        queue.behind.delete(next);
         next.blockedIn -= 1;
         if (next.blockedIn === 0) next.wake?.();
       }
-      if (line.front.size === 0) this.#lines.delete(name);
+      if (queue.front.size === 0) this.#queues.delete(name);
     }
   }
 
@@ -76,7 +76,7 @@ export class KeyTurns {
     for (const [name, isWriter] of turn.keys) {
       if (!isWriter || used.get(name) === true) continue;
       let left = INVITED_PER_KEY;
-      for (const next of this.#lines.get(name)?.behind ?? []) {
+      for (const next of this.#queues.get(name)?.behind ?? []) {
         if (next === turn || next.isInvited) continue;
         next.isInvited = true;
         next.wake?.();
@@ -87,19 +87,19 @@ export class KeyTurns {
   }
 
   isInFront(turn: Turn, name: string): boolean {
-    return this.#lines.get(name)?.front.has(turn) === true;
+    return this.#queues.get(name)?.front.has(turn) === true;
   }
 
   /** Returns the turns at the front of each queue that `turn` has joined. */
   inFrontOf(turn: Turn): Turn[] {
-    return [...turn.keys.keys()].flatMap((name) => [...(this.#lines.get(name)?.front ?? [])]);
+    return [...turn.keys.keys()].flatMap((name) => [...(this.#queues.get(name)?.front ?? [])]);
   }
 
   /** Returns whether writing these keys would conflict with an urgent turn. */
   isClaimed(keys: ReadonlyMap<string, boolean>): boolean {
     for (const [name, isWriter] of keys) {
       if (!isWriter) continue;
-      for (const turn of this.#lines.get(name)?.front ?? []) if (turn.isUrgent) return true;
+      for (const turn of this.#queues.get(name)?.front ?? []) if (turn.isUrgent) return true;
     }
     return false;
   }

@@ -6,9 +6,9 @@ import type { MarginOption } from "../lease.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import { HOLDER_OPTIONS, REQUEST_NAMES } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import { noteHolderOptions } from "../options/shared-ttl.js";
-import { Queue, giveUp } from "./queue.js";
-import type { Place } from "./queue.js";
+import { noteLeaseOptions } from "../options/shared-ttl.js";
+import { Queue, leaveQueue } from "./queue.js";
+import type { QueueEntry } from "./queue.js";
 
 export interface LockOptions extends MarginOption {
   /** How long the lock stays held after its holder becomes unresponsive. Defaults to 10 seconds. */
@@ -46,24 +46,24 @@ export class Lock {
   readonly token: number;
   /** The holder's key. To fence a transaction, compare this key's create revision with `token`. */
   readonly key: string;
-  readonly #place: Place;
+  readonly #entry: QueueEntry;
 
   /** Use `client.lock`. */
-  constructor(name: string, place: Place) {
+  constructor(name: string, entry: QueueEntry) {
     this.name = name;
-    this.token = place.token;
-    this.key = place.key;
-    this.#place = place;
+    this.token = entry.token;
+    this.key = entry.key;
+    this.#entry = entry;
   }
 
   /** Aborts when the lock is lost because its lease was lost. */
   get signal(): AbortSignal {
-    return this.#place.lease.signal;
+    return this.#entry.lease.signal;
   }
 
   /** The time for which the lock is guaranteed to be held without a renewal. It is 0 once lost or released. */
   get remainingMs(): number {
-    return this.#place.lease.remainingMs;
+    return this.#entry.lease.remainingMs;
   }
 
   /**
@@ -72,7 +72,7 @@ export class Lock {
    */
   async release(options: RequestOptions = NO_OPTIONS): Promise<void> {
     HOLDER_OPTIONS.check("release", options);
-    await giveUp(this.#place.lease, options);
+    await leaveQueue(this.#entry.lease, options);
   }
 }
 
@@ -84,23 +84,26 @@ export async function acquire(
 ): Promise<Lock | null> {
   LOCK_OPTIONS.check("lock", options, name);
   if (options.wait !== false) return waitForLock(client, name, options);
-  const late = `nobody told whether lock ${JSON.stringify(name)} is free`;
-  const place = await tryTurn(client, { ...candidacyFor(client, name, options), late }, options);
-  return place === null ? null : new Lock(name, place);
+  const timeoutMessage = `nobody told whether lock ${JSON.stringify(name)} is free`;
+  const entry = await tryTurn(client, { ...candidacyFor(client, name, options), timeoutMessage }, options);
+  return entry === null ? null : new Lock(name, entry);
 }
 
 async function waitForLock(client: RecipeClient, name: string, options: LockOptions): Promise<Lock> {
-  const late = `lock ${JSON.stringify(name)} was not free`;
-  return new Lock(name, await takeTurn(client, { ...candidacyFor(client, name, options), late }, options));
+  const timeoutMessage = `lock ${JSON.stringify(name)} was not free`;
+  return new Lock(
+    name,
+    await takeTurn(client, { ...candidacyFor(client, name, options), timeoutMessage }, options),
+  );
 }
 
 function candidacyFor(
   client: RecipeClient,
   name: string,
   options: LockOptions | TryLockOptions,
-): Omit<Candidacy, "late"> {
+): Omit<Candidacy, "timeoutMessage"> {
   const { marginPercent, ttlSeconds } = options;
-  noteHolderOptions(options);
+  noteLeaseOptions(options);
   return { queue: new Queue(client, "lock", name), value: "", ttlSeconds, marginPercent };
 }
 

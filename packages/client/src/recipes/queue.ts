@@ -10,16 +10,16 @@ import type { RequestOptions } from "../options/options.js";
 import type { RangeOptions } from "../range-query.js";
 
 /** The number of hex digits of the lease id in an entry's key, which is enough for any id up to 2^53. */
-const PLACE_DIGITS = 14;
-const PLACE = new RegExp(`^[0-9a-f]{${PLACE_DIGITS}}$`);
+const LEASE_DIGITS = 14;
+const ENTRY_SUFFIX = new RegExp(`^[0-9a-f]{${LEASE_DIGITS}}$`);
 
-const AGAIN_MS = { first: 10, last: 500 };
+const BACKOFF_MS = { first: 10, last: 500 };
 
 /** These errors concern a particular lease or revision. A retry uses new ones, so it can succeed. */
-const BEGUN_ANEW: ReadonlySet<ErrorCode> = new Set(["LEASE_NOT_FOUND", "COMPACTED", "FUTURE_REVISION"]);
+const FIXED_BY_RETRY: ReadonlySet<ErrorCode> = new Set(["LEASE_NOT_FOUND", "COMPACTED", "FUTURE_REVISION"]);
 
 /** A candidate's entry in a queue. */
-export interface Place {
+export interface QueueEntry {
   /** The entry's key, which is attached to the lease. */
   readonly key: string;
   /** The key's create revision. It is larger for every later entry, so it serves as the fencing token. */
@@ -42,22 +42,22 @@ export class Queue {
   }
 
   keyOf({ id }: Lease): string {
-    return `${this.prefix}${id.toString(16).padStart(PLACE_DIGITS, "0")}`;
+    return `${this.prefix}${id.toString(16).padStart(LEASE_DIGITS, "0")}`;
   }
 
   /** Excludes the entries of a queue named `name/other`, which share this queue's prefix. */
-  isPlace(key: string): boolean {
-    return PLACE.test(key.slice(this.prefix.length));
+  isEntry(key: string): boolean {
+    return ENTRY_SUFFIX.test(key.slice(this.prefix.length));
   }
 
   /** Returns all entries in queue order. */
-  async places(
+  async entries(
     options: RangeOptions,
-  ): Promise<{ readonly places: readonly KeyValue<string>[]; readonly revision: number }> {
-    const { entries, revision } = await this.#client.getRange({ prefix: this.prefix }, options);
-    const places = entries.filter(({ key }) => this.isPlace(key));
-    places.sort((left, right) => left.createRevision - right.createRevision);
-    return { places, revision };
+  ): Promise<{ readonly entries: readonly KeyValue<string>[]; readonly revision: number }> {
+    const { entries: all, revision } = await this.#client.getRange({ prefix: this.prefix }, options);
+    const entries = all.filter(({ key }) => this.isEntry(key));
+    entries.sort((left, right) => left.createRevision - right.createRevision);
+    return { entries, revision };
   }
 }
 
@@ -67,26 +67,26 @@ export function requestOptionsOf({ signal, timeoutMs }: RequestOptions): Request
 }
 
 /** Leaves the queue by revoking the lease. It succeeds if the lease is already gone. */
-export async function giveUp(lease: Lease, options: RequestOptions): Promise<void> {
+export async function leaveQueue(lease: Lease, options: RequestOptions): Promise<void> {
   try {
     await lease.revoke(options);
   } catch (error) {
-    if (!isGone(error)) throw error;
+    if (!isLeaseGone(error)) throw error;
   }
 }
 
-export function isGone(error: unknown): boolean {
+export function isLeaseGone(error: unknown): boolean {
   return error instanceof RaftKvError && error.code === "LEASE_NOT_FOUND";
 }
 
 /** Returns whether to retry. Every queue request is safe to repeat, even after an unknown outcome. */
-export function mayPass(error: unknown): error is RaftKvError {
+export function isTransient(error: unknown): error is RaftKvError {
   if (!(error instanceof RaftKvError)) return false;
-  return error.retryable || !error.outcomeKnown || BEGUN_ANEW.has(error.code);
+  return error.retryable || !error.outcomeKnown || FIXED_BY_RETRY.has(error.code);
 }
 
 /** Backs off before a retry, and throws if the signal aborts. Without a signal, it does not keep the process alive. */
 export async function pause(tries: number, signal: AbortSignal | null): Promise<void> {
   const options = signal === null ? { ref: false } : { signal };
-  await delay(backoffMs(tries, AGAIN_MS), options).catch(() => signal?.throwIfAborted());
+  await delay(backoffMs(tries, BACKOFF_MS), options).catch(() => signal?.throwIfAborted());
 }

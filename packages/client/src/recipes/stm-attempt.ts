@@ -9,7 +9,7 @@ import { append, compare, del, get, put, toLeaseId } from "../operations.js";
 import type { Operation } from "../operations.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import type { RequestOptions } from "../options/options.js";
-import { warnIfOfHolder } from "../options/shared-ttl.js";
+import { warnIfLeaseOptions } from "../options/shared-ttl.js";
 import type { NewRecord } from "../stream/records.js";
 import type { AppendConditions } from "../stream/stream-options.js";
 
@@ -127,7 +127,7 @@ export class Attempt implements Stm {
     const bytes = new Uint8Array(toBytes("value", value));
     const lease = toLeaseId(fields.lease);
     const { ttlSeconds } = fields;
-    if (ttlSeconds !== undefined && lease === 0) warnIfOfHolder(fields);
+    if (ttlSeconds !== undefined && lease === 0) warnIfLeaseOptions(fields);
     const operation = put(keyOf(name), bytes, { lease, ttlSeconds });
     const facts = { createRevision: 0, modRevision: 0, version: 0, lease };
     this.#writes.set(name, { operation, kv: new KeyValue(key, bytes, facts) });

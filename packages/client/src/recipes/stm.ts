@@ -24,9 +24,9 @@ const LONG_PAUSE = { ms: 1_000, runs: 8 };
 /** No backoff or turn may take more than this fraction of the transaction's time. */
 const TIME_SHARE_MAX = 1 / 4;
 /** After this many conflicts a transaction is urgent, and other transactions of its client stop overtaking it. */
-const URGENT_LOSSES = 2;
+const URGENT_CONFLICTS = 2;
 /** After this many conflicts with other clients during one turn, a transaction yields to the next waiters. */
-const LOSSES_IN_TURN_MAX = 4;
+const CONFLICTS_IN_TURN_MAX = 4;
 
 /** The state that a client's transactions share. */
 export interface StmContext {
@@ -41,7 +41,7 @@ export interface StmContext {
   readonly requestTimeoutMs: number;
 }
 
-interface Patience {
+interface TransactOptions {
   readonly timeoutMs: number;
   /** The minimum timeout of each read and of the commit, however late they start. */
   readonly requestMsMin: number;
@@ -60,28 +60,28 @@ export class LostTransactionError extends RaftKvError {}
 export async function transact<Result>(
   context: StmContext,
   body: AttemptBody<Result>,
-  patience: Patience,
+  options: TransactOptions,
 ): Promise<Result> {
   if (typeof body !== "function") {
     throw new RaftKvError("INVALID_ARGUMENT", `the body is ${typeof body}: a function is wanted`);
   }
-  return new Contender(context, patience).run(body);
+  return new RetryLoop(context, options).run(body);
 }
 
 /** One call of `stm`, including all its retries. */
-class Contender {
+class RetryLoop {
   readonly #context: StmContext;
   readonly #timeoutMs: number;
   readonly #requestMsMin: number;
   readonly #signal: AbortSignal | null;
   readonly #endMs: number;
   #turn: Turn | null = null;
-  #losses = 0;
-  #lossesInTurn = 0;
+  #conflicts = 0;
+  #conflictsInTurn = 0;
   /** The duration of the last run, including its commit. */
   #runMs = 0;
 
-  constructor(context: StmContext, { requestMsMin, signal, timeoutMs }: Patience) {
+  constructor(context: StmContext, { requestMsMin, signal, timeoutMs }: TransactOptions) {
     this.#context = context;
     this.#timeoutMs = timeoutMs;
     this.#requestMsMin = requestMsMin;
@@ -106,7 +106,7 @@ class Contender {
           return done.result;
         }
         this.#runMs = Math.max(1, performance.now() - startedMs);
-        this.#losses += 1;
+        this.#conflicts += 1;
         await this.#awaitNextRun(attempt.keys(prefix));
       }
     } finally {
@@ -150,8 +150,8 @@ class Contender {
     const isEarly = turn !== null && turn.blockedIn > 0;
     if (isEarly && !attempt.updatedKeys(prefix).every((name) => turns.isInFront(turn, name))) return false;
     // Apart from that, only a first run yields to an urgent turn, and only if it has time to wait.
-    const mayGiveWay = this.#losses === 0 && attempt.hasRead && this.#leftMs > this.#timeoutMs / 2;
-    if (mayGiveWay && turns.isClaimed(attempt.keys(prefix))) return false;
+    const mayYield = this.#conflicts === 0 && attempt.hasRead && this.#leftMs > this.#timeoutMs / 2;
+    if (mayYield && turns.isClaimed(attempt.keys(prefix))) return false;
     const overdueMs = Math.max(COMMIT_MS_MIN, OVERDUE_FACTOR * this.#runMs);
     return attempt.commit(this.#requestOptions(Math.min(overdueMs, requestTimeoutMs)));
   }
@@ -162,26 +162,26 @@ class Contender {
     if (this.#turn?.isInvited === true) this.#turn.isInvited = false;
     else await this.#pause();
     this.#turn ??= this.#context.turns.join(keys);
-    this.#turn.isUrgent = this.#losses >= URGENT_LOSSES;
+    this.#turn.isUrgent = this.#conflicts >= URGENT_CONFLICTS;
     const mayRun = await this.#awaitTurn(this.#turn);
     if (mayRun && this.#leftMs > 0) return;
-    const lost = this.#losses === 1 ? "once" : `${this.#losses} times`;
+    const lost = this.#conflicts === 1 ? "once" : `${this.#conflicts} times`;
     const message = `the transaction lost its keys to others ${lost}, and its ${this.#timeoutMs} ms allow no further run: nothing was written`;
     throw new LostTransactionError("TIMEOUT", message);
   }
 
   async #pause(): Promise<void> {
     if (this.#turn !== null) {
-      this.#lossesInTurn += 1;
+      this.#conflictsInTurn += 1;
       // Other transactions may write these keys during the backoff.
       this.#turn.isUrgent = false;
     }
-    if (this.#lossesInTurn >= LOSSES_IN_TURN_MAX) this.#leave();
+    if (this.#conflictsInTurn >= CONFLICTS_IN_TURN_MAX) this.#leave();
     await this.#wait(Math.random() * this.#pauseMsMax(), null);
   }
 
   #pauseMsMax(): number {
-    const runs = Math.min(PAUSE_GROWTH ** (this.#losses - 1), PAUSE_RUNS_MAX);
+    const runs = Math.min(PAUSE_GROWTH ** (this.#conflicts - 1), PAUSE_RUNS_MAX);
     const longMs = Math.max(LONG_PAUSE.ms, LONG_PAUSE.runs * this.#runMs);
     return Math.min(runs * this.#runMs, longMs, this.#spareMs * TIME_SHARE_MAX);
   }
@@ -231,6 +231,6 @@ class Contender {
   #leave(): void {
     if (this.#turn !== null) this.#context.turns.leave(this.#turn);
     this.#turn = null;
-    this.#lossesInTurn = 0;
+    this.#conflictsInTurn = 0;
   }
 }

@@ -136,7 +136,7 @@ export class Dispatcher implements SessionTransport {
     connection.inFlight.clear();
     for (const request of requests) {
       request.connection = null;
-      if (request.isRepeatable) this.#again(request);
+      if (request.isRepeatable) this.#resend(request);
       else this.#fail(request, unknownOutcome(`the connection to ${connection.address} broke`, error));
     }
   }
@@ -153,7 +153,7 @@ export class Dispatcher implements SessionTransport {
       // The retry may reach the same node, so a read gets a new id. Otherwise a watch could take a late reply to the
       // old copy for its starting point, and miss events (F6).
       if (!request.call.isWrite) request.id = 0;
-      this.#again(request);
+      this.#resend(request);
     }
   }
 
@@ -165,7 +165,7 @@ export class Dispatcher implements SessionTransport {
     this.#queue.clear();
     this.#delays.drain();
     for (const request of this.#deadlines.drain()) {
-      this.#fail(request, request.mayBeDone ? unknownOutcome("the cluster was replaced", error) : error);
+      this.#fail(request, request.mayBeApplied ? unknownOutcome("the cluster was replaced", error) : error);
     }
   }
 
@@ -176,7 +176,7 @@ export class Dispatcher implements SessionTransport {
     this.#delays.drain();
     for (const request of this.#deadlines.drain()) {
       const error = closedError();
-      this.#fail(request, request.mayBeDone ? unknownOutcome("the client was closed", error) : error);
+      this.#fail(request, request.mayBeApplied ? unknownOutcome("the client was closed", error) : error);
     }
     const session = this.#sessions.close();
     if (session !== null) this.#finder.connectionFor("write")?.leaveSession(session, this.#queue.nextRead());
@@ -196,26 +196,26 @@ export class Dispatcher implements SessionTransport {
     connection.cancelWatch(watchId, this.#queue.nextRead());
   }
 
-  #again(request: PendingRequest): void {
-    request.isOpen ||= request.call.isWrite;
+  #resend(request: PendingRequest): void {
+    request.hasLostReply ||= request.call.isWrite;
     this.#queue.add(request);
   }
 
   #refused(request: PendingRequest, reply: ErrorReply, connection: Connection): void {
-    const { call, session, chain, isOpen, refusals } = request;
+    const { call, session, chain, hasLostReply, refusals } = request;
     if (reply.code === "SESSION_EXPIRED" && session !== null) this.#sessions.lost(session);
     const inSession = session !== null;
     const isWrite = call.isWrite && !call.isIdempotent;
     const mayBeStale = call.route === "serializable";
-    const standing = { isWrite, inSession, inChain: chain !== null, isOpen, refusals, mayBeStale };
-    const verdict = afterRefusal(reply, standing);
+    const state = { isWrite, inSession, inChain: chain !== null, hasLostReply, refusals, mayBeStale };
+    const decision = afterRefusal(reply, state);
     request.refusals += 1;
     if (reply.code !== "OUTCOME_UNKNOWN") request.refusal = { reply, address: connection.address };
     if (reply.code === "UNAUTHENTICATED" && this.#logins !== null) {
       void this.#logins.logIn(connection).then((failure) => this.#afterLogin(request, failure));
       return;
     }
-    switch (verdict.kind) {
+    switch (decision.kind) {
       case "give up":
         this.#fail(request, refusalError(reply, connection.address));
         break;
@@ -231,13 +231,14 @@ export class Dispatcher implements SessionTransport {
         this.#queue.add(request);
         break;
       case "behind":
-        this.#behind(request);
+        this.#awaitPredecessor(request);
         break;
       case "later":
         // The write may have been applied, which matters if its deadline passes before the retry is answered (C1).
-        request.isOpen ||= call.isWrite && reply.code === "OUTCOME_UNKNOWN";
-        if (isWrite && chain === null && !request.isOpen && leaveSession(request)) this.#queue.schedule();
-        this.#delays.add(new Delay(request), verdict.delayMs);
+        request.hasLostReply ||= call.isWrite && reply.code === "OUTCOME_UNKNOWN";
+        if (isWrite && chain === null && !request.hasLostReply && leaveSession(request))
+          this.#queue.schedule();
+        this.#delays.add(new Delay(request), decision.delayMs);
         break;
     }
   }
@@ -249,17 +250,17 @@ export class Dispatcher implements SessionTransport {
     if (request.ended) return;
     const delayMs = afterLoginMs(request.refusals);
     if (failure !== null)
-      this.#fail(request, request.isOpen ? unknownOutcome("the login ended", failure) : failure);
+      this.#fail(request, request.hasLostReply ? unknownOutcome("the login ended", failure) : failure);
     else if (delayMs === 0) this.#queue.add(request);
     else this.#delays.add(new Delay(request), delayMs);
   }
 
   /** Handles a batch that was rejected because its predecessor had not been applied. */
-  #behind(request: PendingRequest): void {
+  #awaitPredecessor(request: PendingRequest): void {
     const { after, chain } = request;
     if (chain !== null && chain.failure !== null) {
       // If the predecessor's outcome is unknown, it may still be applied, and so may an earlier copy of this batch.
-      const isUnknown = request.isOpen && !chain.failure.outcomeKnown;
+      const isUnknown = request.hasLostReply && !chain.failure.outcomeKnown;
       const error = brokenError(chain.failure);
       this.#fail(request, isUnknown ? unknownOutcome("an earlier batch failed", error) : error);
     } else if (after === null || after.ended) {
@@ -277,7 +278,7 @@ export class Dispatcher implements SessionTransport {
   #listen(request: PendingRequest, signal: AbortSignal): void {
     request.forgetSignal = whenAborted(signal, () => {
       const { reason } = signal;
-      this.#fail(request, request.mayBeDone ? unknownOutcome("the call was aborted", reason) : reason);
+      this.#fail(request, request.mayBeApplied ? unknownOutcome("the call was aborted", reason) : reason);
     });
   }
 

@@ -19,10 +19,10 @@ export function unknownOutcome(what: string, cause?: unknown): RaftKvError {
 }
 
 /** Returns the error for a request that the node is too old for. A copy sent elsewhere may still be applied (C1). */
-export function notUpgraded({ isOpen }: PendingRequest, address: string): RaftKvError {
+export function notUpgraded({ hasLostReply }: PendingRequest, address: string): RaftKvError {
   const message = `${address} is too old for streams, counters, times to live and users: upgrade every member`;
   const error = new RaftKvError("NOT_UPGRADED", message);
-  return isOpen ? unknownOutcome("an older node took over", error) : error;
+  return hasLostReply ? unknownOutcome("an older node took over", error) : error;
 }
 
 export function closedError(): RaftKvError {
@@ -39,13 +39,13 @@ export function expired(
   const refusal = request.refusal ?? opening?.refusal ?? null;
   if (connection !== null) {
     const what = `${connection.address} did not answer within ${timeoutMs} ms`;
-    return request.mayBeDone ? unknownOutcome(what) : new RaftKvError("TIMEOUT", what);
+    return request.mayBeApplied ? unknownOutcome(what) : new RaftKvError("TIMEOUT", what);
   }
-  if (request.isOpen) {
+  if (request.hasLostReply) {
     const cause = refusal === null ? undefined : refusalError(refusal.reply, refusal.address);
     return unknownOutcome(`no answer came within ${timeoutMs} ms`, cause);
   }
-  if (refusal !== null && isWantOfRoom(refusal.reply.code)) {
+  if (refusal !== null && isOutOfCapacity(refusal.reply.code)) {
     return refusalError(refusal.reply, refusal.address);
   }
   if (refusal === null && finder.connectionFor(request.call.route) !== null) {
@@ -55,6 +55,6 @@ export function expired(
 }
 
 /** These codes show that the right node was reached but had no capacity, which is more specific than UNAVAILABLE. */
-function isWantOfRoom(code: ErrorCode): boolean {
+function isOutOfCapacity(code: ErrorCode): boolean {
   return code === "OVERLOADED" || code === "NO_SPACE";
 }

@@ -10,7 +10,7 @@ import { Timed } from "./timeouts.js";
  * A node that runs out of time replies OVERLOADED, which proves that nothing was applied. That reply must arrive before
  * the caller's deadline, or the outcome is unknown (C1). So the node gets 10% less time, at most this much less.
  */
-const LAST_WORD_MS = 100;
+const REPLY_MARGIN_MS = 100;
 
 /** An unsettled request. Only the dispatcher settles it. Until then it is linked into the list of deadlines. */
 export class PendingRequest extends Timed {
@@ -36,7 +36,7 @@ export class PendingRequest extends Timed {
   /** The id of the write that must be applied before this one, or 0. */
   predecessor = 0;
   /** Whether the reply to an earlier copy was lost, so that the write may have been applied or may still be. */
-  isOpen = false;
+  hasLostReply = false;
   /** The latest rejection and the node that sent it. Only rejections that guarantee no effect are kept. */
   refusal: { readonly reply: ErrorReply; readonly address: string } | null = null;
   refusals = 0;
@@ -58,8 +58,8 @@ export class PendingRequest extends Timed {
   }
 
   /** Whether the write may have been applied if no further reply arrives. */
-  get mayBeDone(): boolean {
-    return this.isOpen || (this.connection !== null && this.call.isWrite);
+  get mayBeApplied(): boolean {
+    return this.hasLostReply || (this.connection !== null && this.call.isWrite);
   }
 
   /** Whether it is safe to resend after a lost reply: it is a read, is idempotent, or is in a session (C1, F3). */
@@ -74,7 +74,7 @@ export class PendingRequest extends Timed {
 
   toWire(now: number): WireRequest {
     const leftMs = this.dueAt - now;
-    const deadlineMs = Math.ceil(leftMs - Math.min(LAST_WORD_MS, leftMs / 10));
+    const deadlineMs = Math.ceil(leftMs - Math.min(REPLY_MARGIN_MS, leftMs / 10));
     return this.call.toWire(this.id, Math.max(1, deadlineMs), this.predecessor);
   }
 }

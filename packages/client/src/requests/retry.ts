@@ -15,7 +15,7 @@ const REROUTES_MAX = 8;
 const DELAY_STEP_MS = 8;
 
 /** The facts about a request that determine whether it is retried. */
-export type Standing = Readonly<Pick<PendingRequest, "isOpen" | "refusals">> & {
+export type RetryState = Readonly<Pick<PendingRequest, "hasLostReply" | "refusals">> & {
   readonly isWrite: boolean;
   /** Whether the request is in a session, where a duplicate has no effect (F3). */
   readonly inSession: boolean;
@@ -24,7 +24,7 @@ export type Standing = Readonly<Pick<PendingRequest, "isOpen" | "refusals">> & {
   readonly mayBeStale?: boolean;
 };
 
-export type Verdict =
+export type RetryDecision =
   /** Fail with the node's error. */
   | { readonly kind: "give up" }
   /** Fail with OUTCOME_UNKNOWN. This copy had no effect, but an earlier copy may have. */
@@ -41,36 +41,36 @@ export type Verdict =
  * Decides how to proceed after an error reply (C1). An error guarantees that this copy had no effect, so even a write
  * is safe to resend. The exception is OUTCOME_UNKNOWN, after which only reads and session writes are retried.
  */
-export function afterRefusal(reply: ErrorReply, standing: Standing): Verdict {
-  const { isWrite, inSession } = standing;
+export function afterRefusal(reply: ErrorReply, state: RetryState): RetryDecision {
+  const { isWrite, inSession } = state;
   switch (reply.code) {
     case "NOT_LEADER":
     case "UNAVAILABLE":
       // Rerouting is immediate, so without the limit it would spin if no node has data.
-      return standing.mayBeStale === true && standing.refusals >= REROUTES_MAX
-        ? later(reply, standing)
+      return state.mayBeStale === true && state.refusals >= REROUTES_MAX
+        ? later(reply, state)
         : { kind: "reroute" };
     case "OUTCOME_UNKNOWN":
       // A revision in the reply means that the write was applied, but its result was too large to be stored.
       if (isWrite && (!inSession || reply.revision !== null)) return { kind: "give up" };
       // The error concerns only this request, whose deadline passed on the node. The node is still usable.
-      return later(reply, standing);
+      return later(reply, state);
     case "OUT_OF_ORDER":
     case "PREDECESSOR_FAILED":
-      return { kind: standing.inChain ? "behind" : "give up" };
+      return { kind: state.inChain ? "behind" : "give up" };
     case "SESSION_EXPIRED":
       if (!isWrite || !inSession) return { kind: "give up" };
-      if (standing.isOpen) return { kind: "unknown" };
+      if (state.hasLostReply) return { kind: "unknown" };
       // An appender's batch would lose its ordering in a new session.
-      return { kind: standing.inChain ? "give up" : "new session" };
+      return { kind: state.inChain ? "give up" : "new session" };
     case "UNAUTHENTICATED":
     case "PERMISSION_DENIED":
     case "INVALID_ARGUMENT":
     case "TOO_LARGE":
       // A node makes these checks before it looks for a duplicate, and another node may have accepted an earlier copy.
-      return { kind: standing.isOpen ? "unknown" : "give up" };
+      return { kind: state.hasLostReply ? "unknown" : "give up" };
     default:
-      return reply.retryable ? later(reply, standing) : { kind: "give up" };
+      return reply.retryable ? later(reply, state) : { kind: "give up" };
   }
 }
 
@@ -79,7 +79,7 @@ export function afterLoginMs(refusals: number): number {
   return refusals <= 1 ? 0 : Math.ceil(backoffMs(refusals - 2, RETRY_MS) / DELAY_STEP_MS) * DELAY_STEP_MS;
 }
 
-function later(reply: ErrorReply, { refusals }: Standing): Verdict {
+function later(reply: ErrorReply, { refusals }: RetryState): RetryDecision {
   const delayMs = wantedWaitMs(reply) ?? backoffMs(refusals, RETRY_MS);
   return { kind: "later", delayMs: Math.ceil(delayMs / DELAY_STEP_MS) * DELAY_STEP_MS };
 }

@@ -6,7 +6,7 @@ import type { LeaderFinder, Route } from "../transport/leader-finder.js";
 import { notUpgraded } from "./outcome.js";
 import type { PendingRequest } from "./pending-request.js";
 import type { Session, SessionKeeper } from "./session.js";
-import { Urgency } from "./urgency.js";
+import { SendPriority } from "./send-priority.js";
 
 /**
  * Holds requests until a socket can take them, and sends those of one event-loop turn together. It assigns each request
@@ -19,7 +19,7 @@ export class SendQueue {
   readonly #fail: (request: PendingRequest, error: RaftKvError) => void;
   /** The requests that are ready to send. A request that settles meanwhile stays here until the next flush. */
   #waiting: PendingRequest[] = [];
-  readonly #urgency = new Urgency();
+  readonly #priority = new SendPriority();
   #flushScheduled = false;
   // Writes get odd ids and reads even ones, so that the ids of a session's writes are dense.
   #lastWrite = -1;
@@ -75,11 +75,11 @@ export class SendQueue {
     this.#flushScheduled = false;
     const waiting = this.#waiting;
     this.#waiting = [];
-    this.#urgency.sort(waiting);
+    this.#priority.sort(waiting);
     const now = performance.now();
     let last: PendingRequest | null = null;
     // The connection is looked up once for each route, not for each request.
-    const ways: Record<Exclude<Route, "range">, Connection | null> = {
+    const connections: Record<Exclude<Route, "range">, Connection | null> = {
       write: this.#writable("write"),
       linearizable: this.#writable("linearizable"),
       serializable: this.#writable("serializable"),
@@ -94,9 +94,10 @@ export class SendQueue {
     for (const request of waiting) {
       if (request.isOver(now)) continue;
       const { op, route } = request.call;
-      const connection = route === "range" ? this.#finder.lessBusy(ways.linearizable, rangesOf) : ways[route];
+      const connection =
+        route === "range" ? this.#finder.lessBusy(connections.linearizable, rangesOf) : connections[route];
       if (connection === null || connection.congested) {
-        if (connection !== null) this.#urgency.lacksRoom(last);
+        if (connection !== null) this.#priority.noteCongestion(last);
         this.#waiting.push(request);
         continue;
       }
@@ -104,7 +105,7 @@ export class SendQueue {
         this.#fail(request, notUpgraded(request, connection.address));
         continue;
       }
-      if (request.id === 0 && !this.#number(request, now)) continue;
+      if (request.id === 0 && !this.#assignId(request, now)) continue;
       if (op === Op.range) ranges.set(connection, rangesOf(connection) + 1);
       connection.send(request, now);
       last = request;
@@ -115,7 +116,7 @@ export class SendQueue {
   }
 
   /** Assigns the request's id and adds a write to the session. Returns false if the request cannot be sent now. */
-  #number(request: PendingRequest, now: number): boolean {
+  #assignId(request: PendingRequest, now: number): boolean {
     if (!request.call.isWrite || request.call.isIdempotent) {
       request.id = this.nextRead();
       return true;

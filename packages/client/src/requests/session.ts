@@ -29,7 +29,7 @@ export class Session {
   }
 
   /** The session header of outgoing frames. Its `answeredBelow` never decreases. */
-  get place(): SessionPlace {
+  get header(): SessionPlace {
     return { session: this.id, answeredBelow: this.#first?.id ?? this.#next };
   }
 
@@ -38,7 +38,7 @@ export class Session {
   }
 
   /** Returns whether a full TTL has passed since the last confirmed activity, so that the session may have expired. */
-  isDoubtful(now: number): boolean {
+  mayHaveExpired(now: number): boolean {
     return now - this.heardAt > this.ttlMs;
   }
 
@@ -117,7 +117,7 @@ export class SessionKeeper {
    * session (C1).
    */
   currentAt(now: number): Session | null {
-    return this.#current === null || this.#current.isDoubtful(now) ? null : this.#current;
+    return this.#current === null || this.#current.mayHaveExpired(now) ? null : this.#current;
   }
 
   /** The request that `open` has in flight, or null. */
@@ -129,13 +129,13 @@ export class SessionKeeper {
   open(): void {
     if (this.#opening !== null) return;
     const startedAt = performance.now();
-    const doubtful = this.#current;
+    const unconfirmed = this.#current;
     this.#opening = this.#transport.start(
-      doubtful === null ? sessionOpenCall(this.#ttlMs) : sessionKeepAliveCall(),
-      doubtful,
+      unconfirmed === null ? sessionOpenCall(this.#ttlMs) : sessionKeepAliveCall(),
+      unconfirmed,
       (result) => {
         this.#opening = null;
-        if (doubtful === null) this.#opened(result as SessionOpenReply, startedAt);
+        if (unconfirmed === null) this.#opened(result as SessionOpenReply, startedAt);
         this.#transport.sessionOpened();
       },
       (error) => {

@@ -7,11 +7,11 @@ import type { FoundPage } from "../calls/range-call.js";
 import { streamInfoCall } from "../calls/stream-calls.js";
 import type { KeyValue } from "../key-value.js";
 import { backoffMs } from "../requests/backoff.js";
-import { Setbacks } from "../requests/setbacks.js";
+import { OutageWarning } from "../requests/outage-warning.js";
 import type { ReadPlan } from "./read-plan.js";
 import type { StreamContext } from "./stream-context.js";
 
-const AGAIN_MS = { first: 10, last: 500 };
+const BACKOFF_MS = { first: 10, last: 500 };
 /** Page sizes follow the chunk sizes of the previous page. Only one page is read ahead, which bounds memory use. */
 const PAGE = { bytes: 1024 * 1024, firstChunks: 16, chunksMax: 4096 };
 
@@ -27,7 +27,7 @@ export class ChunkSource {
   readonly plan: ReadPlan;
   /** Aborted when the read ends. */
   readonly signal: AbortSignal;
-  readonly setbacks: Setbacks;
+  readonly outageWarning: OutageWarning;
   #id: number | null;
   #revision = 0;
   /** The number of retries since the last chunk was read, and the time of the first retry. */
@@ -38,11 +38,11 @@ export class ChunkSource {
     this.name = name;
     this.plan = plan;
     this.signal = signal;
-    this.setbacks = new Setbacks(context.watches, "a follower of a stream");
+    this.outageWarning = new OutageWarning(context.watches, "a follower of a stream");
     this.#id = plan.id;
   }
 
-  /** Like `look`, but allows the stream to be missing if this read has never seen it. */
+  /** Like `fetchView`, but allows the stream to be missing if this read has never seen it. */
   async peek(seek: StreamSeek | null): Promise<StreamInfoReply> {
     for (;;) {
       const reply = (await this.#submit(
@@ -62,7 +62,7 @@ export class ChunkSource {
   }
 
   /** @throws {RaftKvError} STREAM_NOT_FOUND if the stream is missing or was replaced by another of the same name. */
-  async look(seek: StreamSeek | null): Promise<View> {
+  async fetchView(seek: StreamSeek | null): Promise<View> {
     const { chunk, revision, stream } = await this.peek(seek);
     if (stream === null) throw this.#notFound("is not there");
     return { chunk, revision, stream };
@@ -80,25 +80,25 @@ export class ChunkSource {
       const { entries, more, revision }: FoundPage = await ahead;
       const last = entries.at(-1);
       // Chunks are immutable, so a chunk that is newer than the view belongs to a new stream.
-      const isOfView = revision >= view.revision && entries.every((kv) => kv.modRevision <= view.revision);
-      if (last === undefined || !isOfView) return;
+      const matchesView = revision >= view.revision && entries.every((kv) => kv.modRevision <= view.revision);
+      if (last === undefined || !matchesView) return;
       range = this.plan.isBackwards
         ? { start: range.start, end: chunkKey(this.name, seqOf(last)) }
         : { start: chunkKey(this.name, seqOf(last) + 1), end: range.end };
-      ahead = more ? this.#page(range, chunksBehind(entries)) : null;
+      ahead = more ? this.#page(range, nextPageChunks(entries)) : null;
       yield entries;
     }
   }
 
   /** @throws {RaftKvError} STREAM_TRIMMED if a read of [at, endSeq) would miss records below `first`. */
-  demandKept(at: number, first: number, endSeq: number): void {
+  checkNotTrimmed(at: number, first: number, endSeq: number): void {
     if (at >= Math.min(first, endSeq) || this.plan.skipTrimmed) return;
     const message = `the records ${at} to ${first - 1} of ${this.shownName} were trimmed before they were read`;
     throw new RaftKvError("STREAM_TRIMMED", message, { nextSeq: first });
   }
 
   progressed(): void {
-    this.setbacks.passed();
+    this.outageWarning.passed();
     this.#stalled = null;
   }
 
@@ -112,7 +112,7 @@ export class ChunkSource {
         `no node had the next records of ${this.shownName} within ${timeoutMs} ms`,
       );
     this.#stalled.tries += 1;
-    await delay(backoffMs(this.#stalled.tries - 1, AGAIN_MS), { signal: this.signal });
+    await delay(backoffMs(this.#stalled.tries - 1, BACKOFF_MS), { signal: this.signal });
   }
 
   get shownName(): string {
@@ -148,7 +148,7 @@ export function seqOf({ key }: Pick<KeyValue, "key">): number {
   return seq;
 }
 
-function chunksBehind(entries: readonly KeyValue[]): number {
+function nextPageChunks(entries: readonly KeyValue[]): number {
   const bytes = entries.reduce((sum, { value }) => sum + value.length, 0);
   return Math.min(PAGE.chunksMax, Math.ceil((PAGE.bytes * entries.length) / bytes));
 }

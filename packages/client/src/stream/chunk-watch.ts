@@ -28,7 +28,7 @@ export class ChunkWatch implements ItemConsumer<WatchEvent> {
       { naming, fromRevision, queuedBytesMax: plan.queuedBytesMax },
     );
     this.#forgetSignal = whenAborted(signal, () => watches.end(this.#feed, signal.reason));
-    watches.add(this.#feed, { outages: plan.outages, placed: () => {}, ended: () => {} });
+    watches.add(this.#feed, { outages: plan.outages, registered: () => {}, ended: () => {} });
     this.#feed.take(this);
   }
 

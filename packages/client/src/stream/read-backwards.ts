@@ -12,7 +12,7 @@ export async function* backwardPages(
   /** All records from this sequence number on have been yielded. */
   let to = span.to;
   for (;;) {
-    const view = await source.look({ by: "seq", at: lowest });
+    const view = await source.fetchView({ by: "seq", at: lowest });
     const from = Math.max(lowest, view.stream.first);
     if (to <= from) return;
     for await (const chunks of source.pages(view, view.chunk, to)) {
@@ -33,7 +33,7 @@ export async function* backwardPages(
 /** Returns the sequence numbers [from, to) that the plan's `from` option selects. */
 async function spanOf(source: ChunkSource): Promise<{ readonly from: number; readonly to: number }> {
   const start = source.plan.from;
-  const { chunk, stream } = await source.look(
+  const { chunk, stream } = await source.fetchView(
     start?.by === "timestampMs" ? { by: "time", at: start.at + 1 } : null,
   );
   if (start === null) return { from: 0, to: stream.next };

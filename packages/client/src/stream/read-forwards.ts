@@ -9,7 +9,7 @@ import { recordsOf } from "./records.js";
 import type { StreamRecord } from "./records.js";
 
 /** Deleting an empty stream produces no event, so its followers poll at this interval. */
-const EMPTY_LOOK_MS = 5_000;
+const EMPTY_POLL_MS = 5_000;
 
 /** A client's watches share their events, so each chunk is decoded once for all followers. */
 const decoded = new WeakMap<KeyValue, readonly StreamRecord[]>();
@@ -28,7 +28,7 @@ export class ForwardReader {
   /** The sequence number of the next record to yield. */
   #wanted = 0;
   /** The first sequence number of the next expected chunk. */
-  #due = 0;
+  #nextChunk = 0;
   /** The first sequence number of the last chunk that was read, or -1. */
   #lastChunk = -1;
   #endSeq: number;
@@ -47,11 +47,11 @@ export class ForwardReader {
       try {
         const view = await this.#locate();
         if (!follow) this.#endSeq = Math.min(this.#endSeq, view.stream.next);
-        yield* this.#ofView(view);
+        yield* this.#readView(view);
       } catch (error) {
-        const isPassing = error instanceof RaftKvError && (error.retryable || error.code === "COMPACTED");
-        if (!follow || !isPassing) throw error;
-        source.setbacks.failed(error);
+        const isTransient = error instanceof RaftKvError && (error.retryable || error.code === "COMPACTED");
+        if (!follow || !isTransient) throw error;
+        source.outageWarning.failed(error);
       }
       if (!this.#isAtEnd) await source.pause();
     }
@@ -66,12 +66,12 @@ export class ForwardReader {
     if (source.plan.follow && this.#lastChunk < 0) await this.#awaitStream();
     let { at } = this.#from;
     const { by } = this.#from;
-    if (by === "last") at = Math.max(0, (await source.look(null)).stream.next - at);
-    const view = await source.look({ by: by === "timestampMs" ? "time" : "seq", at });
+    if (by === "last") at = Math.max(0, (await source.fetchView(null)).stream.next - at);
+    const view = await source.fetchView({ by: by === "timestampMs" ? "time" : "seq", at });
     const { first } = view.stream;
-    if (by === "seq") source.demandKept(at, first, this.#endSeq);
+    if (by === "seq") source.checkNotTrimmed(at, first, this.#endSeq);
     this.#wanted = Math.max(first, by === "timestampMs" ? view.chunk : at);
-    this.#due = view.chunk;
+    this.#nextChunk = view.chunk;
     // The start is fixed now. Otherwise it would move with the tail during an outage.
     if (by === "last") this.#from = { by: at > first ? "seq" : "first", at };
     return view;
@@ -91,28 +91,28 @@ export class ForwardReader {
   }
 
   /** Yields the view's records, and stops early if the chunks do not match the view. */
-  async *#ofView(view: View): Pages {
+  async *#readView(view: View): Pages {
     const to = Math.min(view.stream.next, this.#endSeq, this.#wanted + this.#source.plan.limit);
-    for await (const chunks of this.#source.pages(view, this.#due, this.#isAtEnd ? 0 : to)) {
+    for await (const chunks of this.#source.pages(view, this.#nextChunk, this.#isAtEnd ? 0 : to)) {
       const page: StreamRecord[] = [];
       const isWhole = chunks.every((kv) => this.#add(page, recordsOf(seqOf(kv), kv.value)));
       if (page.length > 0) yield page;
       if (!isWhole) return;
     }
-    if (this.#source.plan.follow && this.#due === view.stream.next && !this.#isAtEnd)
+    if (this.#source.plan.follow && this.#nextChunk === view.stream.next && !this.#isAtEnd)
       yield* this.#follow(view);
   }
 
   async *#follow({ revision, stream }: View): Pages {
     const watch = new ChunkWatch(this.#source, revision + 1);
-    this.#source.setbacks.passed();
+    this.#source.outageWarning.passed();
     // From now on the reader must get every record, even if it has not received any yet.
     this.#from = { by: "seq", at: this.#wanted };
     // Deleting a stream deletes its chunks, which the watch sees. An empty stream has none, so it must be polled.
     let mayBeGone = stream.first === stream.next;
     try {
       while (!this.#isAtEnd) {
-        const transactions = await watch.next(mayBeGone ? EMPTY_LOOK_MS : null);
+        const transactions = await watch.next(mayBeGone ? EMPTY_POLL_MS : null);
         if (mayBeGone) mayBeGone = await this.#isEmpty();
         const page: StreamRecord[] = [];
         const stop = this.#addEvents(page, transactions);
@@ -140,27 +140,27 @@ export class ForwardReader {
 
   /** @throws {RaftKvError} STREAM_NOT_FOUND. */
   async #isEmpty(): Promise<boolean> {
-    const { stream } = await this.#source.look(null);
+    const { stream } = await this.#source.fetchView(null);
     return stream.first === stream.next;
   }
 
   /** Adds a chunk's requested records to a page. Returns false if it is not the expected chunk. */
   #add(page: StreamRecord[], records: readonly StreamRecord[]): boolean {
     const head = records[0];
-    if (head?.seq !== this.#due) return false;
+    if (head?.seq !== this.#nextChunk) return false;
     this.#lastChunk = head.seq;
-    this.#due += records.length;
+    this.#nextChunk += records.length;
     this.#source.progressed();
     const { from } = this.#source.plan;
     const isEarly = from?.by === "timestampMs" && head.timestampMs < from.at;
-    if (this.#due <= this.#wanted) return true;
+    if (this.#nextChunk <= this.#wanted) return true;
     if (!isEarly) {
       const end = Math.min(records.length, this.#endSeq - head.seq);
       for (let at = Math.max(0, this.#wanted - head.seq); at < end; at += 1)
         page.push(records[at] as StreamRecord);
     }
-    this.#wanted = this.#due;
-    this.#from = { by: "seq", at: this.#due };
+    this.#wanted = this.#nextChunk;
+    this.#from = { by: "seq", at: this.#nextChunk };
     return true;
   }
 }

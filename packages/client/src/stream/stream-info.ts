@@ -6,7 +6,7 @@ import type { Bytes } from "../bytes.js";
 import { streamListCall } from "../calls/stream-calls.js";
 import { keyFromReply } from "../key-value.js";
 import { isLinearizable, toCount } from "../options/options.js";
-import { passOver } from "../options/refusal.js";
+import { tolerateFields } from "../options/refusal.js";
 import type { StreamContext } from "./stream-context.js";
 import { LIST_OPTIONS } from "./stream-options.js";
 import type { StreamListOptions } from "./stream-options.js";
@@ -33,7 +33,7 @@ export async function* listStreams(
   const given = selection as Partial<typeof selection> | null;
   if (given?.prefix === undefined)
     throw new RaftKvError("INVALID_ARGUMENT", "streams() takes { prefix }, and its options behind that");
-  passOver(
+  tolerateFields(
     "the first argument of streams()",
     unknownFields(given, ["prefix"]),
     () => "options stand behind it",

@@ -7,7 +7,7 @@ import type { AppendResult, AppendTarget, RecordsCall } from "../calls/append-ca
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import { REQUEST_OPTIONS, toCallback, toCount, toMilliseconds, toSize } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import { patiently } from "../recipes/patience.js";
+import { waitWithin } from "../requests/wait-within.js";
 import { Chain, brokenError } from "../requests/chain.js";
 import { closedError } from "../requests/outcome.js";
 import { whenAborted } from "../requests/when-aborted.js";
@@ -54,7 +54,7 @@ const BATCH_PARTS_MAX = 128;
 const ACCEPTED = Promise.resolve();
 
 interface Ticket {
-  readonly tell: WriterCallback;
+  readonly report: WriterCallback;
   /** Resolves the promise of an append that had to wait for room. */
   accept: (() => void) | null;
 }
@@ -83,7 +83,7 @@ export class StreamWriter {
   readonly #flushes: { readonly taken: number; readonly resolve: () => void }[] = [];
   #target: AppendTarget;
   #taken = 0;
-  #told = 0;
+  #reported = 0;
   /** Whether the linger time is over, so that unsent appends go out as soon as the pipeline has room. */
   #isDue = false;
   #isScheduled = false;
@@ -141,7 +141,7 @@ export class StreamWriter {
    */
   async flush(options: RequestOptions = NO_OPTIONS): Promise<void> {
     REQUEST_OPTIONS.check("flush", options);
-    await patiently(this.#settled(), options, notSettled);
+    await waitWithin(this.#settled(), options, notSettled);
     if (this.#failure !== null) throw this.#failure;
   }
 
@@ -152,17 +152,17 @@ export class StreamWriter {
   async close(options: RequestOptions = NO_OPTIONS): Promise<void> {
     REQUEST_OPTIONS.check("close", options);
     this.#closed = true;
-    await patiently(this.#settled(), options, notSettled);
+    await waitWithin(this.#settled(), options, notSettled);
   }
 
-  #take(records: readonly NewRecord[], tell: WriterCallback): Ticket {
+  #take(records: readonly NewRecord[], report: WriterCallback): Ticket {
     if (this.#closed) throw new RaftKvError("CLOSED", "the writer is closed");
     if (this.#failure !== null) throw brokenError(this.#failure);
     if (this.#context.closed.aborted) throw closedError();
     const parts = toParts(records);
     // An oversized append is rejected here, so that it cannot fail a batch that contains other appends.
     this.#context.requests.check(appendCall(this.#target, parts));
-    const ticket: Ticket = { tell, accept: null };
+    const ticket: Ticket = { report, accept: null };
     this.#unsent.add({ parts, ticket });
     this.#taken += 1;
     if (this.#unsent.fills(this.#batchMax)) this.#send();
@@ -234,35 +234,35 @@ export class StreamWriter {
     for (let batch = this.#sent[0]; batch !== undefined && batch.outcome !== null; batch = this.#sent[0]) {
       this.#sent.shift();
       if (batch.outcome instanceof RaftKvError)
-        for (const { ticket } of batch.members) this.#tell(ticket, null, batch.outcome);
-      else this.#tellAppended(batch, batch.outcome);
+        for (const { ticket } of batch.members) this.#report(ticket, null, batch.outcome);
+      else this.#reportAppended(batch, batch.outcome);
     }
     if (this.#failure !== null && this.#sent.length === 0) {
       const error = brokenError(this.#failure);
-      for (const ticket of this.#unsent.drain()) this.#tell(ticket, null, error);
+      for (const ticket of this.#unsent.drain()) this.#report(ticket, null, error);
     }
     this.#send();
-    while ((this.#flushes[0]?.taken ?? Infinity) <= this.#told) this.#flushes.shift()?.resolve();
+    while ((this.#flushes[0]?.taken ?? Infinity) <= this.#reported) this.#flushes.shift()?.resolve();
   }
 
-  #tellAppended({ call, members }: SentBatch, result: AppendResult): void {
+  #reportAppended({ call, members }: SentBatch, result: AppendResult): void {
     const { revision } = result;
     let { first } = result;
     for (const { count, lastPart, ticket } of members) {
       const timestampMs = call.timestampOf(lastPart, result);
-      this.#tell(ticket, { first, next: first + count, timestampMs, revision }, null);
+      this.#report(ticket, { first, next: first + count, timestampMs, revision }, null);
       first += count;
     }
   }
 
-  #tell(ticket: Ticket, result: AppendResult | null, error: RaftKvError | null): void {
+  #report(ticket: Ticket, result: AppendResult | null, error: RaftKvError | null): void {
     ticket.accept?.();
-    callListener(() => void ticket.tell(result, error));
-    this.#told += 1;
+    callListener(() => void ticket.report(result, error));
+    this.#reported += 1;
   }
 
   #settled(): Promise<void> {
-    if (this.#told === this.#taken) return ACCEPTED;
+    if (this.#reported === this.#taken) return ACCEPTED;
     this.#sendAll();
     return new Promise((resolve) => this.#flushes.push({ taken: this.#taken, resolve }));
   }

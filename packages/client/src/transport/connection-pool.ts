@@ -38,7 +38,7 @@ export class ConnectionPool {
   /** The `performance.now()` time before which no further endpoint is dialed in parallel. */
   #nextDialAt = 0;
   /** The connections from `dialAll` that have neither completed the handshake nor failed. */
-  readonly #unheard = new Set<Connection>();
+  readonly #unanswered = new Set<Connection>();
   #timer: Timer | null = null;
   #closed = false;
   readonly #isTaken = (address: string): boolean => this.#connections.has(address);
@@ -67,7 +67,7 @@ export class ConnectionPool {
 
   /** Whether every endpoint from `dialAll` has reported its cluster or failed. */
   get hasHeardAll(): boolean {
-    return this.#unheard.size === 0;
+    return this.#unanswered.size === 0;
   }
 
   /** Returns whether the address is connected or connecting. */
@@ -110,18 +110,18 @@ export class ConnectionPool {
   dialAll(): void {
     for (const { address } of this.endpoints.candidates(performance.now(), this.#isTaken))
       this.#dial(address);
-    for (const connection of this.#connections.values()) this.#unheard.add(connection);
+    for (const connection of this.#connections.values()) this.#unanswered.add(connection);
   }
 
   /** Records that a node of the cluster accepted the client. */
   opened(connection: Connection): void {
-    this.#unheard.delete(connection);
+    this.#unanswered.delete(connection);
     this.endpoints.welcomed(connection.address);
   }
 
   /** Clears the backoff of a node that has just won an election, since it is evidently alive. */
   elected({ address, name }: LeaderHint): void {
-    this.endpoints.forgive(address);
+    this.endpoints.resetBackoff(address);
     this.endpoints.get(address).nodeName = name;
     this.#nextDialAt = 0;
   }
@@ -129,7 +129,7 @@ export class ConnectionPool {
   lost(connection: Connection, error: RaftKvError): void {
     const { address, welcome } = connection;
     this.#remove(connection);
-    this.#unheard.delete(connection);
+    this.#unanswered.delete(connection);
     this.endpoints.failed(address, error);
     if (welcome !== null && error.code !== "WRONG_CLUSTER") this.endpoints.forgetMisses();
     this.#nextDialAt = 0;
@@ -191,7 +191,7 @@ export class ConnectionPool {
   #dropSpare(leader: Connection, standby: Connection | null): void {
     for (const connection of this.#connections.values()) {
       if (connection === leader || connection === standby || connection.address === this.home) continue;
-      if (connection.inFlight.size > 0 || this.#unheard.has(connection)) continue;
+      if (connection.inFlight.size > 0 || this.#unanswered.has(connection)) continue;
       this.#remove(connection);
       this.#owner.left(connection);
       void connection.close();

@@ -168,13 +168,14 @@ export class Connection {
     const bytes = requestBytes(wire);
     const weight = requestWeight(wire);
     const { call, session } = request;
-    const isPlaced = call.isWrite || call.isOutsideSessions === true || session !== null;
-    const place = isPlaced ? session : undefined;
-    const isOther = place !== undefined && this.#frameSession !== undefined && place !== this.#frameSession;
+    const hasFixedSession = call.isWrite || call.isOutsideSessions === true || session !== null;
+    const frameSession = hasFixedSession ? session : undefined;
+    const isOther =
+      frameSession !== undefined && this.#frameSession !== undefined && frameSession !== this.#frameSession;
     if (isOther || this.#frameWeight + weight > frameRequests || this.#frameBytes + bytes > frameBytes)
       this.flush();
     this.#frame.push(wire);
-    if (place !== undefined) this.#frameSession = place;
+    if (frameSession !== undefined) this.#frameSession = frameSession;
     this.#frameWeight += weight;
     this.#frameBytes += bytes;
     request.connection = this;
@@ -207,7 +208,7 @@ export class Connection {
 
   /** Sends a login, even before the connection is open. Resolves with the reply, or null if the connection closes. */
   logIn(id: number, request: WireRequest): Promise<Reply | null> {
-    if (this.#ended || !this.knowsLogins) return Promise.resolve(null);
+    if (this.#ended || !this.supportsLogin) return Promise.resolve(null);
     return new Promise((resolve) => {
       this.#login = { id, resolve };
       this.#sendFrame([request], null);
@@ -215,7 +216,7 @@ export class Connection {
   }
 
   /** Whether the node supports logins. An older node has no users, and would close the connection on a login. */
-  get knowsLogins(): boolean {
+  get supportsLogin(): boolean {
     return this.welcome !== null && this.welcome.version >= VERSION_OF_STREAMS;
   }
 
@@ -264,7 +265,7 @@ export class Connection {
   #sendFrame(frame: readonly WireRequest[], session: Session | null, expectedBytes = 0): void {
     const socket = this.#socket;
     const { maxBufferedBytes } = this.#settings;
-    const bytes = encodeRequests(frame, session === null ? null : session.place, expectedBytes);
+    const bytes = encodeRequests(frame, session === null ? null : session.header, expectedBytes);
     // A closing socket accepts no data. The requester is notified shortly, when the connection goes down.
     if (socket.readyState !== WebSocket.OPEN) return;
     keepSocketsGoing();
@@ -367,7 +368,7 @@ export class Connection {
       },
     });
     const { logIn } = this.#requester;
-    if (logIn === null || !this.knowsLogins || welcome.tookTicket === true)
+    if (logIn === null || !this.supportsLogin || welcome.tookTicket === true)
       this.#topology.opened(this, welcome);
     else void this.#openAfter(logIn(this), welcome);
   }

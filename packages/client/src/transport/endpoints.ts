@@ -9,7 +9,11 @@ const REDIAL_MS = { first: 50, last: 1_000 };
 const LEARNED_MAX = 64;
 
 /** Errors that a retry will not fix. */
-const FOR_GOOD: ReadonlySet<ErrorCode> = new Set(["WRONG_CLUSTER", "UNSUPPORTED_VERSION", "TLS_FAILED"]);
+const PERMANENT_CODES: ReadonlySet<ErrorCode> = new Set([
+  "WRONG_CLUSTER",
+  "UNSUPPORTED_VERSION",
+  "TLS_FAILED",
+]);
 
 /** An address that the client can dial. */
 export interface Endpoint {
@@ -66,7 +70,7 @@ export class Endpoints {
       endpoint.said = error.message;
       endpoint.isFull = error instanceof NoRoomError;
     }
-    endpoint.refusal = FOR_GOOD.has(error.code) ? error : null;
+    endpoint.refusal = PERMANENT_CODES.has(error.code) ? error : null;
     endpoint.isMissed = true;
   }
 
@@ -87,7 +91,7 @@ export class Endpoints {
   }
 
   /** Clears the backoff of an address whose node is known to be alive. */
-  forgive(address: string): void {
+  resetBackoff(address: string): void {
     const endpoint = this.get(address);
     endpoint.failures = 0;
     endpoint.retryAt = 0;
@@ -124,8 +128,8 @@ export class Endpoints {
   }
 
   /** Returns the caller's endpoints that belong to another cluster. */
-  strangers(): readonly Endpoint[] {
-    return [...this.#byAddress.values()].filter(isStranger);
+  foreign(): readonly Endpoint[] {
+    return [...this.#byAddress.values()].filter(isForeign);
   }
 
   /**
@@ -133,8 +137,8 @@ export class Endpoints {
    * caller's endpoint that is down or fails TLS may still be ours. For a discovered address any failure is enough,
    * because the members that `force-new-cluster` drops never return.
    */
-  areAllStrangers(): boolean {
-    return [...this.#byAddress.values()].every((one) => one.isMissed && (!one.given || isStranger(one)));
+  areAllForeign(): boolean {
+    return [...this.#byAddress.values()].every((one) => one.isMissed && (!one.given || isForeign(one)));
   }
 
   reports(): readonly EndpointReport[] {
@@ -164,6 +168,6 @@ export class Endpoints {
   }
 }
 
-function isStranger({ given, refusal }: Endpoint): boolean {
+function isForeign({ given, refusal }: Endpoint): boolean {
   return given && refusal?.code === "WRONG_CLUSTER";
 }

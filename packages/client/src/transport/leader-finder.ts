@@ -21,7 +21,7 @@ import { wantedWaitMs } from "../requests/retry.js";
 /** A follower that helps with range reads is skipped if it has not replied for this long. */
 const HELPER_MS = 250;
 /** The backoff for a node that cannot serve right now, unless it specifies a delay itself. */
-const ASK_AGAIN_MS = { first: 20, last: 400 };
+const NODE_BACKOFF_MS = { first: 20, last: 400 };
 
 /**
  * Determines which nodes can serve a request. "write" needs the leader, "linearizable" needs a node that can reach the
@@ -133,7 +133,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     const now = performance.now();
     const isLeader = this.#leaderConnection() === connection;
     if (connection.mayAsk) {
-      connection.askAgainAt = now + (wantedWaitMs(reply) ?? backoffMs(connection.refusals, ASK_AGAIN_MS));
+      connection.askAgainAt = now + (wantedWaitMs(reply) ?? backoffMs(connection.refusals, NODE_BACKOFF_MS));
       connection.refusals += 1;
       this.#pool.endpoints.get(connection.address).said = `${reply.code}: ${reply.message}`;
     }
@@ -178,7 +178,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     if (leader === null && this.#leaderConnection() === connection) this.#leader = null;
     this.#learn(leader, connection);
     this.#leaveLeaderless();
-    if (leader !== null && connection.welcome?.clusterId === "") this.#greetAgain(connection);
+    if (leader !== null && connection.welcome?.clusterId === "") this.#reconnect(connection);
     this.seek();
     this.#owner.tryAgain();
   }
@@ -187,7 +187,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     if (this.#leader !== null && this.#isLeader(connection, this.#leader)) this.#leader = null;
     this.#pool.lost(connection, error);
     this.#owner.lost(connection, error);
-    this.otherClusters.tell();
+    this.otherClusters.report();
     const { gone } = this.otherClusters;
     if (gone !== null) this.#owner.gone(gone);
     this.seek();
@@ -214,15 +214,15 @@ export class LeaderFinder implements ConnectionPoolOwner {
    * id, the client would accept any later cluster at these addresses. It is skipped if it would make the outcome of a
    * write unknown (C1).
    */
-  #greetAgain(connection: Connection): void {
+  #reconnect(connection: Connection): void {
     if (connection.inFlight.values().some((request) => !request.isRepeatable)) return;
     connection.fail(new RaftKvError("UNAVAILABLE", "its cluster has just formed"));
   }
 
   /** Adopts a leader hint unless it is stale. */
-  #learn(hint: LeaderHint | null, teller: Connection): void {
+  #learn(hint: LeaderHint | null, source: Connection): void {
     if (hint === null || hint.term < this.#leaderTerm) return;
-    teller.isSuperseded = false;
+    source.isSuperseded = false;
     const isNews = hint.term > this.#leaderTerm;
     const before = this.#leaderConnection();
     this.#leader = hint;
@@ -236,7 +236,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
       leader.isSuperseded = false;
     }
     for (const connection of this.#pool.all) {
-      if (connection === leader || connection === teller || !connection.isOpen) continue;
+      if (connection === leader || connection === source || !connection.isOpen) continue;
       // The only endpoint keeps serving gets, unless it was the leader, in which case it may be frozen.
       if (connection.address === this.#pool.home && connection !== before) continue;
       connection.isSuperseded = true;

@@ -13,7 +13,7 @@ export class OtherClusters {
   readonly #pool: ConnectionPool;
   readonly #settings: Settings;
   /** The addresses already reported to the application. It is null until `connect` has resolved. */
-  #told: Set<string> | null = null;
+  #reported: Set<string> | null = null;
 
   constructor(pool: ConnectionPool, settings: Settings) {
     this.#pool = pool;
@@ -23,41 +23,41 @@ export class OtherClusters {
   /** A WRONG_CLUSTER error if no address leads to the client's cluster anymore, and null otherwise. */
   get gone(): RaftKvError | null {
     const pool = this.#pool;
-    if (!pool.endpoints.areAllStrangers() || pool.firstOpen(() => true) !== null) return null;
-    const said = inWords(pool.endpoints.strangers());
+    if (!pool.endpoints.areAllForeign() || pool.firstOpen(() => true) !== null) return null;
+    const said = inWords(pool.endpoints.foreign());
     const message = `every endpoint is of another cluster now, as after a restore: connect anew to use that one (${said})`;
     return new RaftKvError("WRONG_CLUSTER", message, { endpoints: pool.endpoints.reports() });
   }
 
   /** A MIXED_CLUSTERS error if the endpoints span several clusters and `clusterId` is not set, and null otherwise. */
   get mixture(): RaftKvError | null {
-    return this.#mixtureOf(this.#pool.endpoints.strangers());
+    return this.#mixtureOf(this.#pool.endpoints.foreign());
   }
 
   /** Called when `connect` resolves. From then on, mixed clusters are reported through `onMixedClusters`. */
   connected(): void {
-    this.#told = new Set();
+    this.#reported = new Set();
   }
 
   /** Reports each endpoint of another cluster to the application once. */
-  tell(): void {
-    const told = this.#told;
-    if (told === null) return;
-    const news = this.#pool.endpoints.strangers().filter(({ address }) => !told.has(address));
+  report(): void {
+    const reported = this.#reported;
+    if (reported === null) return;
+    const news = this.#pool.endpoints.foreign().filter(({ address }) => !reported.has(address));
     const mixture = this.#mixtureOf(news);
     if (mixture === null) return;
-    for (const { address } of news) told.add(address);
+    for (const { address } of news) reported.add(address);
     callListener(() => this.#settings.onMixedClusters(mixture));
   }
 
-  #mixtureOf(strangers: readonly Endpoint[]): RaftKvError | null {
-    if (strangers.length === 0 || this.#settings.clusterId !== null) return null;
+  #mixtureOf(foreign: readonly Endpoint[]): RaftKvError | null {
+    if (foreign.length === 0 || this.#settings.clusterId !== null) return null;
     const { clusterId, endpoints } = this.#pool;
     const own = this.#pool.firstOpen(({ welcome }) => welcome?.clusterId === clusterId);
     if (own === null) return null;
     const first = { address: own.address, said: `node ${own.welcome?.nodeName} is of cluster ${clusterId}` };
     const message =
-      `the endpoints are of more than one cluster (${inWords([first, ...strangers])}): ` +
+      `the endpoints are of more than one cluster (${inWords([first, ...foreign])}): ` +
       "take the wrong ones out, or name the cluster with clusterId";
     return new RaftKvError("MIXED_CLUSTERS", message, { endpoints: endpoints.reports() });
   }

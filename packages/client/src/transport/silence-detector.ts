@@ -21,7 +21,7 @@ export class SilenceDetector {
   readonly #timer: Timer;
   readonly #progress = new LinkProgress();
   #heardAt = performance.now();
-  #lookedAt = this.#heardAt;
+  #checkedAt = this.#heardAt;
   #bytesRead = 0;
 
   constructor(stream: Socket | null, timeoutMs: number, peer: SilentPeer) {
@@ -29,7 +29,7 @@ export class SilenceDetector {
     this.#timeoutMs = timeoutMs;
     this.#peer = peer;
     this.#everyMs = Math.max(5, Math.floor(timeoutMs / 4));
-    this.#timer = setInterval(() => this.#look(), this.#everyMs);
+    this.#timer = setInterval(() => this.#check(), this.#everyMs);
   }
 
   /** @param atMs the `performance.now()` time of a sign of life. A future time extends the timeout. */
@@ -41,20 +41,20 @@ export class SilenceDetector {
     clearInterval(this.#timer);
   }
 
-  #look(): void {
+  #check(): void {
     const now = performance.now();
-    const late = now - this.#lookedAt - this.#everyMs;
-    this.#lookedAt = now;
+    const late = now - this.#checkedAt - this.#everyMs;
+    this.#checkedAt = now;
     // This process was stalled and has not read its socket, so the silence is not the peer's fault.
     if (late > this.#everyMs) this.heard(now);
-    this.#lookAtStream(now);
+    this.#checkStream(now);
     const silentMs = now - this.#heardAt;
     if (silentMs >= this.#timeoutMs) this.#peer.gone(silentMs);
     else if (silentMs * 2 >= this.#timeoutMs) this.#peer.ping();
   }
 
   /** On a slow link, pings and pongs queue behind data, so any moving bytes count as a sign of life. */
-  #lookAtStream(now: number): void {
+  #checkStream(now: number): void {
     if (this.#stream === null) return;
     const { bytesRead } = this.#stream;
     if (bytesRead > this.#bytesRead) this.heard(now);

@@ -5,7 +5,7 @@ import { isUint8Array } from "node:util/types";
 import { RaftKvError } from "@raftkv/protocol";
 import { wholeCertificates } from "@raftkv/protocol/pem";
 import type { Bytes } from "../bytes.js";
-import { passOverOthers } from "../options/refusal.js";
+import { tolerateUnknownFields } from "../options/refusal.js";
 
 /** The TLS settings of a client. Certificates and keys are PEM contents, not file names. */
 export interface TlsOptions {
@@ -39,19 +39,19 @@ export function toSecureDial(tls: TlsOptions | (() => TlsOptions)): () => Secure
     return () => dial;
   }
   let dial = readTls(tls());
-  let told: string | null = null;
+  let reported: string | null = null;
   return () => {
     try {
       dial = readTls(tls());
-      told = null;
+      reported = null;
     } catch (error) {
       const why = (error as Partial<Error> | null | undefined)?.message ?? String(error);
       // No request fails because of this, so a warning is the only notice before the old certificates expire.
-      if (why !== told)
+      if (why !== reported)
         process.emitWarning(`certificates are not renewed, the old ones stay: ${why}`, {
           code: "RAFTKV_TLS_NOT_RENEWED",
         });
-      told = why;
+      reported = why;
     }
     return dial;
   };
@@ -60,7 +60,7 @@ export function toSecureDial(tls: TlsOptions | (() => TlsOptions)): () => Secure
 function readTls(tls: TlsOptions): SecureDial {
   if (typeof tls !== "object" || tls === null || "then" in tls)
     throw invalid("an object with ca, cert and key is wanted, or a function that returns one");
-  passOverOthers("tls", tls, ["ca", "cert", "key", "serverName", "rejectUnauthorized"]);
+  tolerateUnknownFields("tls", tls, ["ca", "cert", "key", "serverName", "rejectUnauthorized"]);
   const { rejectUnauthorized = true, serverName } = tls;
   const ca = certificatesOf("ca", tls.ca);
   const cert = certificatesOf("cert", tls.cert);

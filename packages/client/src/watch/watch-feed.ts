@@ -26,7 +26,7 @@ export class WatchFeed {
   #queue: { readonly events: Transaction; readonly bytes: number }[] = [];
   #queuedBytes = 0;
   /** The revision that the consumer is partway through, or 0. */
-  #inHand = 0;
+  #deliveringRevision = 0;
   /** The events received so far of an incomplete transaction. */
   #partial: Transaction = [];
   #ending: { readonly error: unknown } | null = null;
@@ -47,8 +47,8 @@ export class WatchFeed {
   }
 
   /** The first revision that was not fully delivered. A new watch that starts there misses nothing (F6). */
-  get firstNotGiven(): number {
-    return this.#inHand > 0 ? this.#inHand : this.#firstWaiting;
+  get firstUndelivered(): number {
+    return this.#deliveringRevision > 0 ? this.#deliveringRevision : this.#firstWaiting;
   }
 
   get #firstWaiting(): number {
@@ -72,7 +72,7 @@ export class WatchFeed {
   }
 
   /** @param revision the store revision at which the node registered the watch. */
-  placed(revision: number): void {
+  registered(revision: number): void {
     if (this.nextRevision === 0) this.nextRevision = revision + 1;
   }
 
@@ -99,7 +99,7 @@ export class WatchFeed {
       this.#queuedBytes -= next.bytes;
       this.#give(consumer, next.events);
     } else if (this.#ending === null) this.#consumer = consumer;
-    else tellEnd(consumer, this.#ending.error);
+    else reportEnd(consumer, this.#ending.error);
   }
 
   /** Removes and returns all buffered transactions. */
@@ -112,7 +112,7 @@ export class WatchFeed {
 
   /** Records that the last transaction was fully delivered to the application. */
   gave(): void {
-    this.#inHand = 0;
+    this.#deliveringRevision = 0;
   }
 
   /** Drops the buffered events because the consumer has stopped. */
@@ -127,7 +127,7 @@ export class WatchFeed {
     this.#ending = { error };
     const consumer = this.#consumer;
     this.#consumer = null;
-    if (consumer !== null) tellEnd(consumer, error);
+    if (consumer !== null) reportEnd(consumer, error);
   }
 
   #deliver(): void {
@@ -149,12 +149,12 @@ export class WatchFeed {
 
   #give(consumer: ItemConsumer<WatchEvent>, events: Transaction): void {
     // This is set first, because `took` may call `gave` synchronously.
-    this.#inHand = revisionOf(events);
+    this.#deliveringRevision = revisionOf(events);
     consumer.took(events);
   }
 }
 
-function tellEnd(consumer: ItemConsumer<WatchEvent>, error: unknown): void {
+function reportEnd(consumer: ItemConsumer<WatchEvent>, error: unknown): void {
   if (error === null) consumer.took(null);
   else consumer.failed(error);
 }

@@ -9,7 +9,7 @@ export interface OutageListener {
 }
 
 /** The interval between checks of a watch. */
-const LOOK_MS = 100;
+const CHECK_MS = 100;
 
 /**
  * Reports when no node has served a watch for `limitMs`, and when one serves it again. It counts checks instead of
@@ -22,7 +22,7 @@ export function listenForOutages(
   reason: () => RaftKvError,
 ): () => void {
   if (onConnected === null && onDisconnected === null) return () => {};
-  const limit = Math.ceil(limitMs / LOOK_MS);
+  const limit = Math.ceil(limitMs / CHECK_MS);
   /** The number of consecutive checks at which no node served the watch. */
   let missed = 0;
   const timer = setInterval(() => {
@@ -34,6 +34,6 @@ export function listenForOutages(
     const wasOut = missed >= limit;
     missed = 0;
     if (wasOut) callListener(() => onConnected?.());
-  }, LOOK_MS);
+  }, CHECK_MS);
   return () => clearInterval(timer);
 }

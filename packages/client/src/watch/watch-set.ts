@@ -5,21 +5,21 @@ import type { Timer } from "@raftkv/protocol/timers";
 import { EventBatch } from "./event-batch.js";
 import { backoffMs } from "../requests/backoff.js";
 import { WatchCall } from "../calls/watch-call.js";
-import type { WatchPlaces } from "../calls/watch-call.js";
+import type { WatchRegistry } from "../calls/watch-call.js";
 import type { Connection } from "../transport/connection.js";
 import type { Dispatcher } from "../requests/dispatcher.js";
 import { closedError } from "../requests/outcome.js";
 import { refusalError } from "../requests/pending-request.js";
 import { wantedWaitMs } from "../requests/retry.js";
-import { Setbacks } from "../requests/setbacks.js";
+import { OutageWarning } from "../requests/outage-warning.js";
 import type { WatchFeed } from "./watch-feed.js";
 import { listenForOutages } from "./watch-outage.js";
 import type { OutageListener } from "./watch-outage.js";
 
-const PLACE_AGAIN_MS = { first: 10, last: 1_000 };
+const BACKOFF_MS = { first: 10, last: 1_000 };
 
 /** The registration of a watch on a node. */
-interface Place {
+interface Registration {
   readonly feed: WatchFeed;
   /** The id in the watch's events. Each registration gets a new one, so that late events can be recognized. */
   watchId: number;
@@ -29,7 +29,7 @@ interface Place {
   isPaused: boolean;
   /** The number of consecutive failed registrations. */
   failures: number;
-  readonly setbacks: Setbacks;
+  readonly outageWarning: OutageWarning;
   timer: Timer | null;
   readonly owner: WatchOwner;
   readonly stopListening: () => void;
@@ -39,7 +39,7 @@ interface Place {
 export interface WatchOwner {
   readonly outages: OutageListener;
   /** Called each time a node registers the watch. */
-  placed(revision: number): void;
+  registered(revision: number): void;
   /** Called once. The error is null if the program closed the watch or the client. */
   ended(error: unknown): void;
 }
@@ -48,12 +48,12 @@ export interface WatchOwner {
  * A client's watches. Each is registered on one node, and moves if that node is lost or stops being the leader. It then
  * resumes after the last complete revision that it received (F6).
  */
-export class WatchSet implements WatchPlaces {
+export class WatchSet implements WatchRegistry {
   readonly #dispatcher: Dispatcher;
   readonly #timeoutMs: number;
   readonly #unavailable: () => RaftKvError;
-  readonly #places = new Map<WatchFeed, Place>();
-  readonly #byWatchId = new Map<number, Place>();
+  readonly #registrations = new Map<WatchFeed, Registration>();
+  readonly #byWatchId = new Map<number, Registration>();
   #lastWatchId = 0;
   #closed = false;
 
@@ -69,78 +69,82 @@ export class WatchSet implements WatchPlaces {
   }
 
   add(feed: WatchFeed, owner: WatchOwner): void {
-    const place: Place = {
+    const watch: Registration = {
       feed,
       watchId: 0,
       connection: null,
       isPaused: false,
       failures: 0,
-      setbacks: new Setbacks(this, "a watch"),
+      outageWarning: new OutageWarning(this, "a watch"),
       timer: null,
       owner,
       stopListening: listenForOutages(
         owner.outages,
-        () => isServed(place),
+        () => isServed(watch),
         this.#timeoutMs,
         this.#unavailable,
       ),
     };
-    this.#places.set(feed, place);
+    this.#registrations.set(feed, watch);
     // Ending quietly here would make a program that restarts its watch loop spin forever.
     if (this.#closed) this.end(feed, closedError());
-    else this.#place(place);
+    else this.#register(watch);
   }
 
   /** Resumes a paused watch once its consumer has made enough room. */
   consumed(feed: WatchFeed): void {
-    const place = this.#places.get(feed);
-    if (place === undefined || !place.isPaused || !feed.hasRoom) return;
-    place.isPaused = false;
-    this.#place(place);
+    const watch = this.#registrations.get(feed);
+    if (watch === undefined || !watch.isPaused || !feed.hasRoom) return;
+    watch.isPaused = false;
+    this.#register(watch);
   }
 
   /** Ends a watch with `error`, or normally if `error` is null. */
   end(feed: WatchFeed, error: unknown): void {
-    const place = this.#places.get(feed);
-    if (place === undefined) return;
-    this.#takeAway(place);
-    if (place.timer !== null) clearTimeout(place.timer);
-    place.stopListening();
-    this.#places.delete(feed);
+    const watch = this.#registrations.get(feed);
+    if (watch === undefined) return;
+    this.#unregister(watch);
+    if (watch.timer !== null) clearTimeout(watch.timer);
+    watch.stopListening();
+    this.#registrations.delete(feed);
     feed.end(error);
-    place.owner.ended(error);
+    watch.owner.ended(error);
   }
 
   sending(feed: WatchFeed): number {
-    const place = this.#places.get(feed);
+    const watch = this.#registrations.get(feed);
     this.#lastWatchId += 1;
-    if (place === undefined) return this.#lastWatchId; // it has ended, so `placed` will cancel it
-    this.#byWatchId.delete(place.watchId);
-    place.watchId = this.#lastWatchId;
-    this.#byWatchId.set(place.watchId, place);
+    if (watch === undefined) return this.#lastWatchId; // it has ended, so `registered` will cancel it
+    this.#byWatchId.delete(watch.watchId);
+    watch.watchId = this.#lastWatchId;
+    this.#byWatchId.set(watch.watchId, watch);
     feed.restart();
-    return place.watchId;
+    return watch.watchId;
   }
 
-  placed(feed: WatchFeed, connection: Connection, placed: { watchId: number; revision: number }): void {
-    const place = this.#places.get(feed);
-    if (place === undefined) {
-      this.#dispatcher.cancelWatch(connection, placed.watchId);
+  registered(
+    feed: WatchFeed,
+    connection: Connection,
+    registered: { watchId: number; revision: number },
+  ): void {
+    const watch = this.#registrations.get(feed);
+    if (watch === undefined) {
+      this.#dispatcher.cancelWatch(connection, registered.watchId);
       return;
     }
-    place.connection = connection;
-    place.failures = 0;
-    place.setbacks.passed();
-    feed.placed(placed.revision);
-    place.owner.placed(placed.revision);
+    watch.connection = connection;
+    watch.failures = 0;
+    watch.outageWarning.passed();
+    feed.registered(registered.revision);
+    watch.owner.registered(registered.revision);
   }
 
   /** Moves the watches of a lost or superseded connection to another node. */
   left(connection: Connection): void {
-    for (const place of this.#places.values()) {
-      if (place.connection !== connection) continue;
-      this.#takeAway(place);
-      this.#place(place);
+    for (const watch of this.#registrations.values()) {
+      if (watch.connection !== connection) continue;
+      this.#unregister(watch);
+      this.#register(watch);
     }
   }
 
@@ -150,69 +154,69 @@ export class WatchSet implements WatchPlaces {
   }
 
   #watched(connection: Connection, watchId: number, events: EventBatch): void {
-    const place = this.#byWatchId.get(watchId);
-    if (place === undefined) {
+    const watch = this.#byWatchId.get(watchId);
+    if (watch === undefined) {
       // The watch has moved or ended, and this node may not know that yet.
       this.#dispatcher.cancelWatch(connection, watchId);
       return;
     }
-    place.feed.add(events);
-    if (!place.feed.isFull) return;
-    this.#takeAway(place);
-    place.isPaused = true;
+    watch.feed.add(events);
+    if (!watch.feed.isFull) return;
+    this.#unregister(watch);
+    watch.isPaused = true;
   }
 
   watchEnded(watchId: number, refusal: Refusal): void {
-    const place = this.#byWatchId.get(watchId);
-    if (place === undefined) return;
-    const address = place.connection?.address ?? "the node";
-    place.connection = null; // the node has already dropped the watch
-    this.#takeAway(place);
+    const watch = this.#byWatchId.get(watchId);
+    if (watch === undefined) return;
+    const address = watch.connection?.address ?? "the node";
+    watch.connection = null; // the node has already dropped the watch
+    this.#unregister(watch);
     // Registering again triggers a login, and ends the watch if the login fails.
-    if (refusal.code === "UNAUTHENTICATED") this.#place(place);
-    else this.#refused(place, refusalError(refusal, address));
+    if (refusal.code === "UNAUTHENTICATED") this.#register(watch);
+    else this.#refused(watch, refusalError(refusal, address));
   }
 
   /** Ends all watches without an error, because the program closed the client (C4). */
   close(): void {
     this.#closed = true;
-    for (const feed of this.#places.keys()) this.end(feed, null);
+    for (const feed of this.#registrations.keys()) this.end(feed, null);
   }
 
-  #place(place: Place): void {
+  #register(watch: Registration): void {
     this.#dispatcher
-      .submit(new WatchCall(place.feed, this), this.#timeoutMs, null)
-      .catch((error: unknown) => this.#refused(place, error));
+      .submit(new WatchCall(watch.feed, this), this.#timeoutMs, null)
+      .catch((error: unknown) => this.#refused(watch, error));
   }
 
   /** Retries the registration after a backoff, or ends the watch if the error is permanent. */
-  #refused(place: Place, error: unknown): void {
-    if (!this.#places.has(place.feed)) return;
+  #refused(watch: Registration, error: unknown): void {
+    if (!this.#registrations.has(watch.feed)) return;
     const ours = error instanceof RaftKvError ? error : null;
     // FUTURE_REVISION is retried, because a lagging node may not have reached the revision yet.
     if (ours === null || !(ours.retryable || ours.code === "FUTURE_REVISION")) {
-      this.end(place.feed, error);
+      this.end(watch.feed, error);
       return;
     }
-    if (place.owner.outages.onDisconnected === null) place.setbacks.failed(ours);
-    const delayMs = wantedWaitMs(ours) ?? backoffMs(place.failures, PLACE_AGAIN_MS);
-    place.failures += 1;
-    place.timer = setTimeout(() => {
-      place.timer = null;
-      this.#place(place);
+    if (watch.owner.outages.onDisconnected === null) watch.outageWarning.failed(ours);
+    const delayMs = wantedWaitMs(ours) ?? backoffMs(watch.failures, BACKOFF_MS);
+    watch.failures += 1;
+    watch.timer = setTimeout(() => {
+      watch.timer = null;
+      this.#register(watch);
     }, delayMs);
   }
 
   /** Unregisters a watch from its node, if it has one. */
-  #takeAway(place: Place): void {
-    this.#byWatchId.delete(place.watchId);
-    if (place.connection !== null) this.#dispatcher.cancelWatch(place.connection, place.watchId);
-    place.connection = null;
-    place.watchId = 0;
+  #unregister(watch: Registration): void {
+    this.#byWatchId.delete(watch.watchId);
+    if (watch.connection !== null) this.#dispatcher.cancelWatch(watch.connection, watch.watchId);
+    watch.connection = null;
+    watch.watchId = 0;
   }
 }
 
 /** A paused watch counts as served. A watch on a leaderless node does not, because that node sees no changes. */
-function isServed({ connection, isPaused }: Place): boolean {
+function isServed({ connection, isPaused }: Registration): boolean {
   return isPaused || (connection !== null && !connection.isLeaderless);
 }

@@ -68,7 +68,7 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
     this.started = new Promise((resolve, reject) => {
       set.add(this.#feed, {
         outages,
-        placed: resolve,
+        registered: resolve,
         ended: (error) => {
           this.#forgetSignal();
           if (set.isClosed) this.#endReason = "clientClosed";
@@ -88,7 +88,7 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
    * ends. Pass it as `fromRevision` to resume without missing events.
    */
   get nextRevision(): number {
-    return this.#feed.firstNotGiven;
+    return this.#feed.firstUndelivered;
   }
 
   /**

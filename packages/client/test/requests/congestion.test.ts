@@ -9,7 +9,7 @@ import { WebSocketServer } from "ws";
 import type { WebSocket } from "ws";
 import { PutCall } from "../../dist/calls/point-calls.js";
 import { PendingRequest } from "../../dist/requests/pending-request.js";
-import { Urgency } from "../../dist/requests/urgency.js";
+import { SendPriority } from "../../dist/requests/send-priority.js";
 import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeNode } from "../support/fake-node.js";
 import { keyOf } from "../support/fake-node.js";
@@ -72,15 +72,15 @@ describe("more than the connection takes at once", () => {
       const call = new PutCall(new Uint8Array(1), new Uint8Array(bytes), 0, null);
       return new PendingRequest(call, 1_000, ignore, ignore);
     });
-    const urgency = new Urgency();
-    urgency.lacksRoom(null);
+    const priority = new SendPriority();
+    priority.noteCongestion(null);
     const sent: unknown[] = [];
     while (waiting.length > 0) {
-      urgency.sort(waiting);
+      priority.sort(waiting);
       // There is room for one at a time.
       const last = waiting.shift() as PendingRequest;
       sent.push(last.call.isBulk === true ? "bulk" : "small");
-      urgency.lacksRoom(last);
+      priority.noteCongestion(last);
     }
     expect(sent).to.deep.equal(["small", "bulk", "small", "bulk", "small", "small"]);
   });

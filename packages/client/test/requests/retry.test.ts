@@ -2,12 +2,18 @@ import { ERRORS } from "@raftkv/protocol";
 import type { ErrorCode, ErrorReply } from "@raftkv/protocol";
 import { expect } from "chai";
 import { afterRefusal, wantedWaitMs } from "../../dist/requests/retry.js";
-import type { Standing } from "../../dist/requests/retry.js";
+import type { RetryState } from "../../dist/requests/retry.js";
 
-const READ: Standing = { isWrite: false, inSession: false, inChain: false, isOpen: false, refusals: 0 };
-const WRITE: Standing = { ...READ, isWrite: true };
-const IN_SESSION: Standing = { ...WRITE, inSession: true };
-const BATCH: Standing = { ...IN_SESSION, inChain: true };
+const READ: RetryState = {
+  isWrite: false,
+  inSession: false,
+  inChain: false,
+  hasLostReply: false,
+  refusals: 0,
+};
+const WRITE: RetryState = { ...READ, isWrite: true };
+const IN_SESSION: RetryState = { ...WRITE, inSession: true };
+const BATCH: RetryState = { ...IN_SESSION, inChain: true };
 
 function reply(code: ErrorCode, retryAfterMs: number | null = null): ErrorReply {
   const { retryable } = ERRORS[code];
@@ -31,7 +37,7 @@ describe("retrying (C1)", () => {
   }
 
   it("a session makes a write whose outcome was unknown one to send again (F3)", () => {
-    const verdict = (standing: Standing): string => afterRefusal(reply("OUTCOME_UNKNOWN"), standing).kind;
+    const verdict = (state: RetryState): string => afterRefusal(reply("OUTCOME_UNKNOWN"), state).kind;
     expect([verdict(WRITE), verdict(IN_SESSION), verdict(BATCH)]).to.deep.equal([
       "give up",
       "later",
@@ -42,18 +48,20 @@ describe("retrying (C1)", () => {
   });
 
   it("an expired session: a new one, but not for what may have been done, nor for an appender (F3)", () => {
-    const verdict = (standing: Standing): string => afterRefusal(reply("SESSION_EXPIRED"), standing).kind;
+    const verdict = (state: RetryState): string => afterRefusal(reply("SESSION_EXPIRED"), state).kind;
     expect(verdict(IN_SESSION)).to.equal("new session");
-    expect(verdict({ ...IN_SESSION, isOpen: true })).to.equal("unknown");
+    expect(verdict({ ...IN_SESSION, hasLostReply: true })).to.equal("unknown");
     expect(verdict(BATCH)).to.equal("give up");
-    expect(verdict({ ...BATCH, isOpen: true })).to.equal("unknown");
+    expect(verdict({ ...BATCH, hasLostReply: true })).to.equal("unknown");
   });
 
   it("one node's refusal says nothing of a copy that went elsewhere before", () => {
     for (const code of ["INVALID_ARGUMENT", "TOO_LARGE"] as const) {
-      expect(afterRefusal(reply(code), { ...IN_SESSION, isOpen: true }).kind).to.equal("unknown");
+      expect(afterRefusal(reply(code), { ...IN_SESSION, hasLostReply: true }).kind).to.equal("unknown");
     }
-    expect(afterRefusal(reply("LEASE_NOT_FOUND"), { ...IN_SESSION, isOpen: true }).kind).to.equal("give up");
+    expect(afterRefusal(reply("LEASE_NOT_FOUND"), { ...IN_SESSION, hasLostReply: true }).kind).to.equal(
+      "give up",
+    );
   });
 
   it("waits at least as long as the node asks, and at most twice that", () => {

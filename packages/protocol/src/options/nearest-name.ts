@@ -22,8 +22,8 @@ const PART_LENGTH_MIN = 3;
 /**
  * The name lengths from which one or two typos are recognized. In short names a typo makes a new word (`end`, `env`).
  */
-const ONE_SLIP_LENGTH = 5;
-const TWO_SLIPS_LENGTH = 10;
+const ONE_TYPO_LENGTH = 5;
+const TWO_TYPOS_LENGTH = 10;
 
 /** Returns the name of which `wrong` is clearly a synonym or misspelling, or null. */
 export function mistakenName(wrong: string, names: readonly string[]): string | null {
@@ -31,7 +31,7 @@ export function mistakenName(wrong: string, names: readonly string[]): string | 
   const synonym = SYNONYMS.get(given);
   if (synonym !== undefined && names.includes(synonym)) return synonym;
   return (
-    names.find((name) => plain(name) === given) ?? names.find((name) => isSlipOf(given, plain(name))) ?? null
+    names.find((name) => plain(name) === given) ?? names.find((name) => isTypoOf(given, plain(name))) ?? null
   );
 }
 
@@ -48,22 +48,22 @@ function plain(name: string): string {
   return name.toLowerCase().replaceAll(/[-_ ]/g, "");
 }
 
-function isSlipOf(given: string, name: string): boolean {
+function isTypoOf(given: string, name: string): boolean {
   const letters = (text: string): string => text.split("").toSorted().join("");
   if (letters(given) === letters(name)) return isWithin(given, name, 1);
   // A different first letter or a plural makes a distinct word: `border` and `orders` are not typos of `order`.
-  if (given[0] !== name[0] || given === `${name}s` || name.length < ONE_SLIP_LENGTH) return false;
-  return isWithin(given, name, given.length < TWO_SLIPS_LENGTH ? 1 : 2);
+  if (given[0] !== name[0] || given === `${name}s` || name.length < ONE_TYPO_LENGTH) return false;
+  return isWithin(given, name, given.length < TWO_TYPOS_LENGTH ? 1 : 2);
 }
 
-/** Returns whether the edit distance is at most `slips`, counting a swap of adjacent letters as one edit. */
-function isWithin(left: string, right: string, slips: number): boolean {
+/** Returns whether the edit distance is at most `edits`, counting a swap of adjacent letters as one edit. */
+function isWithin(left: string, right: string, edits: number): boolean {
   if (left === right) return true;
-  if (slips === 0) return false;
+  if (edits === 0) return false;
   let same = 0;
   while (left[same] === right[same]) same += 1;
   const without = (ofLeft: number, ofRight: number): boolean =>
-    isWithin(left.slice(same + ofLeft), right.slice(same + ofRight), slips - 1);
+    isWithin(left.slice(same + ofLeft), right.slice(same + ofRight), edits - 1);
   const isSwapped = left[same] === right[same + 1] && left[same + 1] === right[same];
   return without(1, 1) || without(1, 0) || without(0, 1) || (isSwapped && without(2, 2));
 }

@@ -22,7 +22,7 @@ export const PEER_HELLO_BYTES_MAX = 64 * 1024;
 
 const MAGIC = "raftkv-peer";
 /** The log format assumed for an old node that does not report one. */
-const LOG_FORMAT_UNSAID = 1;
+const DEFAULT_LOG_FORMAT = 1;
 
 /** Each lane is a separate connection, so that heartbeats and votes never queue behind entries or snapshots (C5). */
 export const LANES = ["control", "bulk", "snapshot"] as const;
@@ -143,7 +143,7 @@ function identityToWire(identity: PeerIdentity): readonly unknown[] {
 }
 
 function identityFromWire(fields: readonly unknown[]): PeerIdentity {
-  const [members, membersIndex, restored = null, logFormat = LOG_FORMAT_UNSAID, floors] = fields.slice(5);
+  const [members, membersIndex, restored = null, logFormat = DEFAULT_LOG_FORMAT, floors] = fields.slice(5);
   if (!Array.isArray(members))
     throw new ProtocolError(`the members are ${describe(members)}: an array is wanted`);
   return {

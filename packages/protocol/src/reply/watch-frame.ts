@@ -70,14 +70,14 @@ export function encodeWatchEvents(
   const frames: PackedFrame[] = [];
   let part: Packed[] = [];
   const overhead = eventsFrameBytes(watchIds.length, 0);
-  const whom = watchIds.length === 1 ? watchIds[0] : watchIds;
+  const recipients = watchIds.length === 1 ? watchIds[0] : watchIds;
   let size = overhead;
   let revision = 0;
   for (const event of events) {
     const eventBytes = event.wire.bytes.length;
     if (part.length > 0 && size + eventBytes > frameBytes) {
       const flags = event.modRevision === revision ? EVENTS_MORE_OF_REVISION : 0;
-      frames.push(pack([NODE_FRAME_EVENTS, whom, revision, part, flags]));
+      frames.push(pack([NODE_FRAME_EVENTS, recipients, revision, part, flags]));
       part = [];
       size = overhead;
     }
@@ -87,7 +87,7 @@ export function encodeWatchEvents(
   }
   if (part.length > 0) {
     const flags = moreOfRevision ? EVENTS_MORE_OF_REVISION : 0;
-    frames.push(pack([NODE_FRAME_EVENTS, whom, revision, part, flags]));
+    frames.push(pack([NODE_FRAME_EVENTS, recipients, revision, part, flags]));
   }
   return frames;
 }
@@ -134,10 +134,10 @@ export function watchEventsFromWire(frame: readonly unknown[]): WatchEvents {
   };
 }
 
-function watchIdsFromWire(whom: unknown): readonly number[] {
-  if (!Array.isArray(whom)) return [count(whom, "the watch")];
-  if (whom.length === 0) throw new ProtocolError("a frame of events is for no watch");
-  return whom.map((watchId) => count(watchId, "a watch"));
+function watchIdsFromWire(recipients: unknown): readonly number[] {
+  if (!Array.isArray(recipients)) return [count(recipients, "the watch")];
+  if (recipients.length === 0) throw new ProtocolError("a frame of events is for no watch");
+  return recipients.map((watchId) => count(watchId, "a watch"));
 }
 
 function eventFromWire(item: unknown): WatchEvent {

@@ -45,7 +45,7 @@ function viewOf(bytes: Buffer): DataView {
 function commonSource({ numbers, sources }: KeyValueColumns, first: number, end: number): Buffer | null {
   const source = sources[2 * first] as Buffer;
   for (let at = 2 * first + 1; at < 2 * end; at += 1) if (sources[at] !== source) return null;
-  const spanBytes = Math.abs(placeIn(numbers, (end - 1) * COLUMNS) - placeIn(numbers, first * COLUMNS));
+  const spanBytes = Math.abs(offsetAt(numbers, (end - 1) * COLUMNS) - offsetAt(numbers, first * COLUMNS));
   return spanBytes <= (end - first) * RUN_ENTRY_BYTES_MAX ? source : null;
 }
 
@@ -62,11 +62,11 @@ function writeRun(
   for (let column = first * COLUMNS; column < end * COLUMNS; column += COLUMNS) {
     view.setUint8(at++, 0x90 | ENTRY_FIELDS);
     for (let part = column; part < column + 4; part += 2) {
-      const start = placeIn(numbers, part);
-      const to = placeIn(numbers, part + 1);
+      const start = offsetAt(numbers, part);
+      const to = offsetAt(numbers, part + 1);
       at = copyWords(source, start, to, view, writeBytesHead(view, at, to - start));
     }
-    at = writeFacts(numbers, column, view, at);
+    at = writeMetadata(numbers, column, view, at);
   }
   return at;
 }
@@ -103,8 +103,8 @@ function prefetch({ numbers, sources }: KeyValueColumns, first: number, end: num
   let seen = 0;
   for (let entry = first; entry < end; entry += 1) {
     const source = sources[2 * entry + 1] as Buffer;
-    const from = placeIn(numbers, entry * COLUMNS + 2);
-    const to = Math.min(placeIn(numbers, entry * COLUMNS + 3), from + PREFETCHED_BYTES_MAX);
+    const from = offsetAt(numbers, entry * COLUMNS + 2);
+    const to = Math.min(offsetAt(numbers, entry * COLUMNS + 3), from + PREFETCHED_BYTES_MAX);
     for (let at = from; at < to; at += CACHE_LINE_BYTES) seen |= source[at] as number;
     if (to > from) seen |= source[to - 1] as number;
   }
@@ -122,17 +122,17 @@ function writeEntry(
   target[from] = 0x90 | ENTRY_FIELDS;
   let at = from + 1;
   for (let part = 0; part < 2; part += 1) {
-    const start = placeIn(numbers, column + 2 * part);
-    const end = placeIn(numbers, column + 2 * part + 1);
+    const start = offsetAt(numbers, column + 2 * part);
+    const end = offsetAt(numbers, column + 2 * part + 1);
     const source = sources[2 * entry + part] as Buffer;
     at = writeBytesHead(view, at, end - start);
     if (end - start > LOOP_BYTES_MAX) at += copy.call(source, target, at, start, end);
     else for (let index = start; index < end; index += 1) target[at++] = source[index] as number;
   }
-  return writeFacts(numbers, column, view, at);
+  return writeMetadata(numbers, column, view, at);
 }
 
-function writeFacts(numbers: Float64Array, column: number, view: DataView, from: number): number {
+function writeMetadata(numbers: Float64Array, column: number, view: DataView, from: number): number {
   let at = writeNumber(view, from, numbers[column + 4] as number);
   at = writeNumber(view, at, numbers[column + 5] as number);
   at = writeNumber(view, at, numbers[column + 6] as number);
@@ -140,7 +140,7 @@ function writeFacts(numbers: Float64Array, column: number, view: DataView, from:
 }
 
 /** Converts to an integer. V8 would otherwise use floating point for every offset derived from a Float64Array. */
-function placeIn(numbers: Float64Array, column: number): number {
+function offsetAt(numbers: Float64Array, column: number): number {
   return (numbers[column] as number) | 0;
 }
 

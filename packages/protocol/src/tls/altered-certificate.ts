@@ -23,9 +23,9 @@ function wasRoot({ publicKey, raw }: X509Certificate): boolean {
   const [, , issuer, , subject] = fields[0]?.[0] === VERSION_TAG ? fields.slice(1) : fields;
   if (issuer === undefined || issuer.length !== subject?.length || issuer.equals(subject)) return false;
   return [issuer, subject].some((name) => {
-    const mended = Buffer.from(raw);
-    for (const place of [issuer, subject]) name.copy(mended, place.byteOffset - raw.byteOffset);
-    return new X509Certificate(mended).verify(publicKey);
+    const repaired = Buffer.from(raw);
+    for (const field of [issuer, subject]) name.copy(repaired, field.byteOffset - raw.byteOffset);
+    return new X509Certificate(repaired).verify(publicKey);
   });
 }
 

@@ -52,7 +52,7 @@ function writesOf(ops: readonly TxnOp[]): Write[] {
       writes.push(write);
     }
   }
-  if (meet(writes))
+  if (hasConflict(writes))
     throw new RequestFault("the transaction puts a key twice, or puts it and deletes it, in one branch");
   return writes;
 }
@@ -80,7 +80,7 @@ function writesOfOp(op: TxnOp): Write[] {
  * Returns whether one operation puts a key that another puts or deletes. It makes one pass in key order, because
  * comparing every put with every delete would take seconds for tens of thousands of operations (C5).
  */
-function meet(writes: Write[]): boolean {
+function hasConflict(writes: Write[]): boolean {
   writes.sort(inOrder);
   let put: Write | null = null;
   /** `far` is the delete that reaches furthest so far, and `other` is the furthest one from a different operation. */

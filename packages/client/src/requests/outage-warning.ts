@@ -11,7 +11,7 @@ type Loop = "a consumer" | "a follower of a stream" | "a watch" | "a lock or an 
 const warnedAtMs = new WeakMap<object, Partial<Record<Loop, number>>>();
 
 /** Emits a process warning when a retry loop without a deadline has been failing for a while. */
-export class Setbacks {
+export class OutageWarning {
   readonly #owner: object;
   readonly #loop: Loop;
   /** The time at which the current run of failures started, or null while the loop makes progress. */

@@ -8,7 +8,7 @@ import type { RequestOptions } from "../options/options.js";
  * Waits for a promise, subject to the timeout and signal in `options`. The underlying work is not canceled.
  * @throws {RaftKvError} TIMEOUT with `message`, or INVALID_ARGUMENT. On abort, the signal's reason.
  */
-export async function patiently<T>(
+export async function waitWithin<T>(
   waited: Promise<T>,
   options: RequestOptions,
   message: (waitMs: number) => string,
