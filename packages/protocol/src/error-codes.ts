@@ -25,7 +25,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 3,
     fact: null,
-    meaning: "only the leader takes this request; the error says who leads, if the node knows",
+    meaning: "only the leader accepts this request; the error names the leader if the node knows it",
   },
   UNAVAILABLE: {
     wire: 2,
@@ -50,7 +50,7 @@ export const ERRORS = {
     exitCode: 4,
     fact: "revision",
     meaning:
-      "the write was sent, and its answer is lost: it was or will be carried out, or not; with a revision, it was",
+      "the write was sent but its reply was lost, so it may or may not be applied; if the error has a revision, it was",
   },
   TIMEOUT: {
     wire: 5,
@@ -75,7 +75,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 2,
     fact: null,
-    meaning: "the request cannot be understood as it stands; the message says what is allowed",
+    meaning: "the request is invalid; the message says what is allowed",
   },
   PROTOCOL: {
     wire: 8,
@@ -99,7 +99,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "the node belongs to another cluster than the one that the client asked for",
+    meaning: "the node belongs to a different cluster than the client expects",
   },
   NO_SPACE: {
     wire: 11,
@@ -131,7 +131,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: "lease",
-    meaning: "there is no such lease: it was revoked, it expired, or it never was",
+    meaning: "there is no such lease: it was revoked, it expired, or it never existed",
   },
   SESSION_EXPIRED: {
     wire: 15,
@@ -139,7 +139,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 3,
     fact: null,
-    meaning: "the session ended before the request was carried out, and it was not",
+    meaning: "the session expired, and the request was not applied",
   },
   OUT_OF_ORDER: {
     wire: 16,
@@ -172,7 +172,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "the write names a predecessor that was refused, so it is too, for good",
+    meaning: "the write is permanently rejected because its predecessor was",
   },
   MEMBER_NOT_FOUND: {
     wire: 20,
@@ -188,7 +188,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "the cluster has a member of that name or with that address already, and it is another one",
+    meaning: "a different member already has that name or address",
   },
   MEMBER_LAGS: {
     wire: 22,
@@ -196,7 +196,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "the learner is not there, or lacks too much of the log to be given a vote: wait, and ask again",
+    meaning: "the learner is down or too far behind to become a voter; try again later",
   },
   QUORUM_AT_RISK: {
     wire: 23,
@@ -212,7 +212,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "no member took leadership over; the leader leads on",
+    meaning: "no member took over, so the leader is unchanged",
   },
   LEASES_REFUSED: {
     wire: 25,
@@ -239,7 +239,7 @@ export const ERRORS = {
     exitCode: 5,
     fact: null,
     meaning:
-      "the stream has another next number or another fence than the append expects; the error names both",
+      "the stream's next sequence number or fence is not what the append expects; the error names both",
   },
   STREAM_NOT_FOUND: {
     wire: 28,
@@ -255,7 +255,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "the stream was to be new, and there is one of that name",
+    meaning: "a stream of that name already exists",
   },
   STREAM_DELETING: {
     wire: 30,
@@ -279,7 +279,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "the sum would be no safe integer; the counter is as it was",
+    meaning: "the sum would not be a safe integer; the counter is unchanged",
   },
   LEASE_EXISTS: {
     wire: 33,
@@ -295,7 +295,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "the put was to keep the value or the lease of a key that is not there",
+    meaning: "the put keeps the key's value or lease, but the key does not exist",
   },
   ...AUTH_ERRORS,
   RESERVED_KEY: {
@@ -305,7 +305,7 @@ export const ERRORS = {
     exitCode: 5,
     fact: null,
     meaning:
-      "a put or delete would touch keys that are a stream's, or ordinary keys stand where a new stream's would",
+      "a put or delete would touch a stream's keys, or ordinary keys occupy the range that a new stream needs",
   },
   UNKNOWN_GROUP: {
     wire: null,
@@ -313,7 +313,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "a route names a group that the cluster does not have; the catalog is as it was",
+    meaning: "a route names a group that the cluster does not have; the catalog is unchanged",
   },
   STREAM_TRIMMED: {
     wire: null,
@@ -321,7 +321,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "the records that a reader was to get next are trimmed; the error names the first that is kept",
+    meaning: "the next records to read were trimmed; the error names the oldest retained record",
   },
   TLS_FAILED: {
     wire: null,
@@ -330,7 +330,7 @@ export const ERRORS = {
     exitCode: 5,
     fact: null,
     meaning:
-      "a certificate is refused, the node's or the client's own, or the node speaks no TLS; the message says which",
+      "the node's or the client's certificate was rejected, or the node speaks no TLS; the message says which",
   },
   MIXED_CLUSTERS: {
     wire: null,
@@ -338,7 +338,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 2,
     fact: null,
-    meaning: "the endpoints are nodes of more than one cluster; the message says which is of which",
+    meaning: "the endpoints belong to more than one cluster; the message lists them",
   },
   CLOSED: {
     wire: null,

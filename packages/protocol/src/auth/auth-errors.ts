@@ -6,7 +6,7 @@ function final<const Wire extends number | null>(wire: Wire, meaning: string) {
 export const AUTH_ERRORS = {
   UNAUTHENTICATED: final(
     null,
-    "authentication is on, and there is no login, or its user was deleted or has another password",
+    "authentication is on, and the client is not logged in, or its user was deleted or has a new password",
   ),
   PERMISSION_DENIED: final(
     null,
@@ -24,6 +24,6 @@ export const AUTH_ERRORS = {
   ROOT_NEEDED: final(41, "the user root and its role root must stay while authentication is on"),
   PEERS_NOT_SECURED: final(
     42,
-    "authentication is not turned on, since the members talk over a network without TLS",
+    "authentication was not enabled, because the members communicate over a network without TLS",
   ),
 } as const;
