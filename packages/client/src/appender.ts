@@ -321,7 +321,7 @@ function toCall(operations: readonly Operation[], requests: Requests): TxnCall {
 }
 
 function notSettled(waitMs: number): string {
-  return `not every batch was answered, and its callback run, within ${waitMs} ms: they go on`;
+  return `some batches or their callbacks did not finish within ${waitMs} ms; they are still in progress`;
 }
 
 function closedError(): RaftKvError {

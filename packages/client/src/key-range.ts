@@ -68,7 +68,7 @@ export function checkKeysAndOptions<Options extends object>(
     ) {
       // An option inside the range has no effect, unless the same object is also passed as the options.
       warnOfOption(
-        `a range has no field "${field}": it belongs in the options of ${call}(), behind the range`,
+        `a range has no field "${field}": it belongs in the options of ${call}(), after the range`,
       );
     }
   }

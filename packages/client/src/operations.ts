@@ -157,7 +157,7 @@ export function append(
   const [{ bytes, timestampMs }, other] = toParts(records);
   if (other !== undefined) {
     const message =
-      "the records of one append() in a transaction have one timestampMs: give each time its own append()";
+      "in a transaction, the records of one append() must share one timestampMs: use one append() per timestamp";
     throw new RaftKvError("INVALID_ARGUMENT", message);
   }
   const [name, matchSeq, fence] = [
@@ -199,7 +199,7 @@ export function checkOperation(given: Operation): Operation {
   if ((given as Operation | null | undefined)?.op !== undefined) return given;
   throw new RaftKvError(
     "INVALID_ARGUMENT",
-    "an operation is what put(), get(), del(), increment(), append() or txn() makes",
+    "an operation must be created with put(), get(), del(), increment(), append() or txn()",
   );
 }
 
@@ -209,7 +209,7 @@ export function toPutExtra(fields: PutFields): PutExtra | undefined {
   let ttlMs = ttlSeconds === undefined || ttlSeconds === null ? 0 : toTtlMs(ttlSeconds);
   if (ttlMs !== 0 && toLeaseId(lease) !== 0) {
     // In 0.1.0 a put had no ttlSeconds, so older programs may pass it the lease's options object.
-    warnOfOption("a key with a lease ends with that, and its ttlSeconds is ignored: give one of them");
+    warnOfOption("ttlSeconds is ignored for a key with a lease: give only one of them");
     ttlMs = 0;
   }
   if (ttlMs !== 0) warnIfLeaseOptions(fields);
@@ -313,7 +313,7 @@ export function compare(keys: Bytes | Range): Comparable {
   const { range } = toKeyRange(keys);
   const number = (target: "version" | "create" | "mod" | "lease"): Comparison<number> =>
     new Comparison((relation, operand) => {
-      return { range, target, relation, operand: toCount("what is compared with", operand, 0) };
+      return { range, target, relation, operand: toCount("the operand", operand, 0) };
     });
   return {
     value: new Comparison((relation, operand) => {

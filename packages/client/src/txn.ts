@@ -46,7 +46,7 @@ export class Txn<K extends Bytes = Bytes> {
       if ((one as Compare | undefined)?.range === undefined)
         throw new RaftKvError(
           "INVALID_ARGUMENT",
-          "if() takes what compare(key) makes, as compare(key).version.equals(0)",
+          "if() takes conditions such as compare(key).version.equals(0)",
         );
     }
     return new Txn<K>(this.#commit, [...this.#compares, ...compares], this.#then, this.#else);
@@ -77,7 +77,7 @@ export class Txn<K extends Bytes = Bytes> {
       return Promise.reject(error);
     }
     if (this.#commit !== null) return this.#commit(this.build(), options) as Promise<TxnResult<K>>;
-    const message = "a transaction made by txn() stands in another: client.txn() makes one to commit";
+    const message = "txn() creates a nested transaction, which cannot be committed: use client.txn()";
     return Promise.reject(new RaftKvError("INVALID_ARGUMENT", message));
   }
 
@@ -97,7 +97,7 @@ export function txn<K extends Bytes = Bytes>(): Txn<K> {
 function refuseAwait(given: readonly unknown[]): void {
   const [, reject] = given;
   if (typeof reject !== "function") return;
-  const message = "a transaction was awaited that was not committed: commit() gives the promise";
+  const message = "a transaction was awaited without commit(): await its commit() instead";
   (reject as (error: unknown) => void)(new RaftKvError("INVALID_ARGUMENT", message));
 }
 

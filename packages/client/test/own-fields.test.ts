@@ -100,6 +100,6 @@ describe("a program's own fields among the options", () => {
     const lease = await client.lease(shared);
     const warnings = await warningsOf(() => client.put("k", "v", { ...shared, lease }));
     expect((await client.get("k"))?.lease).to.equal(lease.id);
-    expect(warnings.join()).to.include("its ttlSeconds is ignored");
+    expect(warnings.join()).to.include("ttlSeconds is ignored");
   });
 });

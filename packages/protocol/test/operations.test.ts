@@ -405,7 +405,7 @@ describe("what is refused by itself (C6, C7)", () => {
     "a compaction to revision 0": [[7, 14, 0, 0], "INVALID_ARGUMENT", "the revision is 0"],
     "a route of group 0": [[7, 16, 0, 1, [[1, a, null, 0]]], "INVALID_ARGUMENT", "a route's group"],
     "a route of three fields": [[7, 16, 0, 1, [[1, a, null]]], "INVALID_ARGUMENT", "a route is"],
-    "a watch of nothing": [[7, 17, 0, 1, a, null, 0, 6], "INVALID_ARGUMENT", "sees nothing"],
+    "a watch of nothing": [[7, 17, 0, 1, a, null, 0, 6], "INVALID_ARGUMENT", "would report nothing"],
     "watch flags of 16": [[7, 17, 0, 1, a, null, 0, 16], "INVALID_ARGUMENT", "the flags"],
   };
   for (const [what, [request, code, message]] of Object.entries(cases)) {

@@ -92,8 +92,8 @@ describe("version 3 of the client protocol", () => {
       appendRequest(1, 0, { ...APPEND, ...given });
     const header = [bytes("a"), bytes("b")] as const;
     const cases: readonly (readonly [WireRequest, RegExp])[] = [
-      [appending({ name: bytes("a\0b") }), /no zero byte/],
-      [appending({ name: bytes("") }), /not empty/],
+      [appending({ name: bytes("a\0b") }), /a zero byte/],
+      [appending({ name: bytes("") }), /not be empty/],
       [appending({ records: bytes("") }), /no record/],
       [appending({ records: APPEND.records.subarray(0, -1) }), /cut short/],
       [appending({ records: bytes("\xff\xff\xff\x7f\0") }), /cut short/],

@@ -183,7 +183,7 @@ describe("transactions", () => {
       expect(decoded(deepest, 0, DEFAULT_LIMITS).requests.length).to.equal(1);
       const [refused] = decoded(branch(nested(TXN_DEPTH_MAX)), 0, DEFAULT_LIMITS).refused;
       expect(refused).to.include({ code: "INVALID_ARGUMENT" });
-      expect(refused?.message).to.include("deep in each other");
+      expect(refused?.message).to.include("levels deep");
       expect(() => decoded(branch(nested(20)), 0, DEFAULT_LIMITS)).to.throw(ProtocolError);
     });
 

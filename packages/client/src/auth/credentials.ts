@@ -16,7 +16,7 @@ export interface Credentials {
 export function toCredentials(user: string | undefined, password: Password | undefined): Credentials | null {
   if (user === undefined && password === undefined) return null;
   if (user === undefined || password === undefined) {
-    const message = "user and password go together; a user who comes by certificate needs neither";
+    const message = "user and password must be given together; a certificate login needs neither";
     throw new RaftKvError("INVALID_ARGUMENT", message);
   }
   if (typeof password === "function") return { user: toName("user", user), password: () => ask(password) };
@@ -28,7 +28,9 @@ async function ask(password: () => Bytes | Promise<Bytes>): Promise<Uint8Array> 
   try {
     return toPassword(await password());
   } catch (cause) {
-    throw new RaftKvError("LOGIN_FAILED", "the function that was given as password gave none", { cause });
+    throw new RaftKvError("LOGIN_FAILED", "the password function threw or returned no valid password", {
+      cause,
+    });
   }
 }
 

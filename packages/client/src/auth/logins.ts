@@ -61,7 +61,7 @@ export class Logins {
     const joined = this.#inProgress.get(connection);
     if (joined !== undefined) return joined;
     const limit = this.#after(this.#timeoutMs, () => {
-      const message = `the login was not through within ${this.#timeoutMs} ms`;
+      const message = `the login did not finish within ${this.#timeoutMs} ms`;
       connection.fail(new RaftKvError("UNAVAILABLE", message));
       this.#inProgress.delete(connection);
     });

@@ -97,7 +97,7 @@ export function txnSizeFault(wire: WireRequest, bytes: number, limits: Limits): 
 function txnFault(txn: Txn, limits: Limits, depth = 1): RaftKvError | null {
   // A node closes the connection if the nesting is far too deep. Every retry would then fail other requests too.
   if (depth > TXN_DEPTH_MAX) {
-    const message = `transactions stand more than ${TXN_DEPTH_MAX} deep in each other`;
+    const message = `transactions are nested more than ${TXN_DEPTH_MAX} levels deep`;
     return new RaftKvError("INVALID_ARGUMENT", message);
   }
   for (const { range, target, operand } of txn.compares) {

@@ -80,7 +80,7 @@ export class Claim {
     this.#unclaimedUntilMs = performance.now() + UNCLAIMED_MS;
     if (this.#hasWarned) return null;
     this.#hasWarned = true;
-    const message = `a consumer works without a lease, so its other copies do not stand by: ${error.code}: ${error.message}`;
+    const message = `a consumer could not get a lease, so its other copies may repeat its work: ${error.code}: ${error.message}`;
     process.emitWarning(message, { code: "RAFTKV_NO_LEASE" });
     return null;
   }

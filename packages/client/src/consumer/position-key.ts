@@ -97,7 +97,7 @@ export class PositionKey {
 
   /** Waits while the stream may be being imported. Returns false if it stops growing before it reaches the position. */
   async #awaitImport(found: StreamInfo, stored: StoredPosition): Promise<boolean> {
-    const why = `which may be under import: it ends before the position ${stored.next}`;
+    const why = `which may be an unfinished import: it ends before the position ${stored.next}`;
     this.#warn(`a consumer waits for ${this.#source().shownName}, ${why}`);
     for (let { next } = found, looks = 0; looks < IMPORT.looks;) {
       await delay(IMPORT.lookMs, {});
@@ -157,7 +157,7 @@ export class PositionKey {
   #restart(stream: StreamInfo, stored: StoredPosition, timestampMs: number): Position {
     if (!isLater(timestampMs, stored)) {
       const why = `it does not recognise the record before its position ${stored.next}`;
-      this.#warn(`a consumer begins anew in ${this.#source().shownName}: ${why}`);
+      this.#warn(`a consumer restarts at the first record of ${this.#source().shownName}: ${why}`);
     }
     return atFirst(stream);
   }

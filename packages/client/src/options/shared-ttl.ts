@@ -5,7 +5,7 @@ import { warnOnce } from "@raftkv/protocol/options";
 
 const leaseOptions = new WeakSet<object>();
 const MESSAGE =
-  "a put has the ttlSeconds of a lease, lock or election, so its key expires: { ...options, ttlSeconds: undefined } keeps the key";
+  "a put was given the options of a lease, lock or election, so its key expires: pass { ...options, ttlSeconds: undefined } to keep the key";
 
 /** Remembers an options object that was passed to a lease, lock or election. */
 export function noteLeaseOptions(options: unknown): void {

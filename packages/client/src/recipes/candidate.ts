@@ -48,7 +48,7 @@ class Candidate {
   /** Joins the queue and waits to reach its head. It retries through outages, and rejoins if it loses its entry. */
   async wait(): Promise<QueueEntry> {
     // A TIMEOUT must not claim that the lock is held unless a holder was actually seen.
-    this.lastFailure = new RaftKvError("UNAVAILABLE", "the cluster has not told whose turn it is");
+    this.lastFailure = new RaftKvError("UNAVAILABLE", "the queue of waiters could not be read");
     for (let tries = 0; ; tries += 1) {
       try {
         const entry = await this.#enqueue();
@@ -145,7 +145,7 @@ class Candidate {
     const at = entries.findIndex((entry) => entry.key === key);
     // After a process stall, the reply may be handled before the lease's timer, although others have since had a turn.
     if (at < 0 || lease.remainingMs === 0) {
-      throw new RaftKvError("LEASE_NOT_FOUND", `the place ${key} is lost`, { lease: lease.id });
+      throw new RaftKvError("LEASE_NOT_FOUND", `the queue entry ${key} is lost`, { lease: lease.id });
     }
     return { before: entries[at - 1]?.key ?? null, revision };
   }

@@ -82,7 +82,7 @@ export class Election {
     CAMPAIGN_OPTIONS.check("campaign", options, value);
     this.#warnOfElectionOptions(options as ElectionOptions);
     if (this.#isWaiting || (this.#entry !== null && this.#entry.lease.remainingMs > 0)) {
-      const message = `this candidate of ${this.#label} stands or leads already: client.election() makes another`;
+      const message = `this candidate of ${this.#label} is already campaigning or leading: create another with client.election()`;
       throw new RaftKvError("INVALID_ARGUMENT", message);
     }
     const candidacy = {

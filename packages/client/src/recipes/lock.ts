@@ -84,7 +84,7 @@ export async function acquire(
 ): Promise<Lock | null> {
   LOCK_OPTIONS.check("lock", options, name);
   if (options.wait !== false) return waitForLock(client, name, options);
-  const timeoutMessage = `nobody told whether lock ${JSON.stringify(name)} is free`;
+  const timeoutMessage = `no node reported whether lock ${JSON.stringify(name)} is free`;
   const entry = await tryTurn(client, { ...candidacyFor(client, name, options), timeoutMessage }, options);
   return entry === null ? null : new Lock(name, entry);
 }

@@ -213,7 +213,7 @@ export class Attempt implements Stm {
 
   #refuseIfOver(): void {
     if (!this.#isOver) return;
-    const message = "the transaction is over: its body has to wait for everything that it begins";
+    const message = "the transaction has ended: its body must await every call that it makes";
     throw new RaftKvError("INVALID_ARGUMENT", message);
   }
 }

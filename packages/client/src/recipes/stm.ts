@@ -166,7 +166,7 @@ class RetryLoop {
     const mayRun = await this.#awaitTurn(this.#turn);
     if (mayRun && this.#leftMs > 0) return;
     const lost = this.#conflicts === 1 ? "once" : `${this.#conflicts} times`;
-    const message = `the transaction lost its keys to others ${lost}, and its ${this.#timeoutMs} ms allow no further run: nothing was written`;
+    const message = `the transaction conflicted with other writers ${lost}, and its ${this.#timeoutMs} ms leave no time for a retry: nothing was written`;
     throw new LostTransactionError("TIMEOUT", message);
   }
 

@@ -76,7 +76,7 @@ export function toReadPlan(options: StreamReadOptions, timeoutMs: number): ReadP
     throw invalid(`order is ${JSON.stringify(order)}: "ascending" and "descending" are allowed`);
   const isBackwards = order === "descending";
   const follow = toSwitch("follow", options.follow, false);
-  if (follow && isBackwards) throw invalid("a reading that follows cannot be descending");
+  if (follow && isBackwards) throw invalid("follow cannot be combined with descending order");
   const end = options.end === undefined ? null : toPlace("end", options.end, ["seq", "timestampMs"]);
   const noEnd = isBackwards ? -Infinity : Infinity;
   return {

@@ -47,7 +47,10 @@ export class StreamReading implements AsyncIterable<StreamRecord> {
   /** Yields the records that arrived together as one non-empty array. */
   async *batches(): AsyncGenerator<readonly StreamRecord[], void, undefined> {
     if (this.#isBegun)
-      throw new RaftKvError("INVALID_ARGUMENT", "a reading is iterated once: read() gives another");
+      throw new RaftKvError(
+        "INVALID_ARGUMENT",
+        "the result of read() can be iterated only once: call read() again",
+      );
     this.#isBegun = true;
     const source = this.#source;
     const { context, plan, signal: ending } = source;

@@ -32,11 +32,14 @@ export async function* listStreams(
   // JavaScript callers can pass anything here.
   const given = selection as Partial<typeof selection> | null;
   if (given?.prefix === undefined)
-    throw new RaftKvError("INVALID_ARGUMENT", "streams() takes { prefix }, and its options behind that");
+    throw new RaftKvError(
+      "INVALID_ARGUMENT",
+      "streams() takes { prefix } as its first argument and options as its second",
+    );
   tolerateFields(
     "the first argument of streams()",
     unknownFields(given, ["prefix"]),
-    () => "options stand behind it",
+    () => "options go in the second argument",
   );
   LIST_OPTIONS.check("streams", options, given);
   const prefix = new Uint8Array(toBytes("key", given.prefix));

@@ -74,7 +74,7 @@ export const NO_FENCE: Uint8Array = new Uint8Array(0);
 export function toStreamName(given: Bytes): Uint8Array {
   const name = toBytes("stream's name", given);
   if (name.length === 0 || name.includes(0))
-    throw invalid("a stream's name is not empty and has no zero byte");
+    throw invalid("a stream's name must not be empty or contain a zero byte");
   return Buffer.from(short("the stream's name", name, STREAM_NAME_BYTES_MAX));
 }
 

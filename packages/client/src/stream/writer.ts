@@ -269,5 +269,5 @@ export class StreamWriter {
 }
 
 function notSettled(waitMs: number): string {
-  return `not every append was answered within ${waitMs} ms: they go on`;
+  return `some appends were not answered within ${waitMs} ms; they are still in progress`;
 }

@@ -16,7 +16,7 @@ export function toDialSettings(
   for (const entry of entries) if (typeof entry !== "string") throw noEndpoint(entry);
   // This check comes first because the other errors quote the endpoint, which may contain a password.
   if (entries.join().includes("@"))
-    throw invalid("an endpoint has an @: a login goes into user and password");
+    throw invalid("an endpoint has an @: pass credentials in the user and password options");
   const { addresses, wrong, saysTls, saysPlain } = parseEndpointList(entries.join(","));
   if (wrong !== null) throw noEndpoint(wrong);
   if (addresses.length === 0) {
@@ -26,7 +26,7 @@ export function toDialSettings(
   }
   if (saysPlain && saysTls) throw invalid(`the endpoints ${entries.join(",")} must all be https://, or none`);
   if (saysPlain && tls !== null)
-    throw invalid(`tls goes with https://, and the endpoints are ${entries.join(",")}`);
+    throw invalid(`tls cannot be combined with http:// or ws://, but the endpoints are ${entries.join(",")}`);
   return { endpoints: addresses, secureDial: saysTls || tls !== null ? toSecureDial(tls ?? {}) : null };
 }
 

@@ -65,7 +65,7 @@ function readTls(tls: TlsOptions): SecureDial {
   const ca = certificatesOf("ca", tls.ca);
   const cert = certificatesOf("cert", tls.cert);
   const key = pemOf("key", tls.key);
-  if ((cert === null) !== (key === null)) throw invalid("cert and key go together");
+  if ((cert === null) !== (key === null)) throw invalid("cert and key must be given together");
   if (serverName !== undefined && !isHostName(serverName))
     throw invalid(`serverName is ${JSON.stringify(serverName)}: a host's name is wanted`);
   return {
@@ -87,7 +87,7 @@ function pemOf(name: string, pem: unknown): Buffer | null {
     throw invalid(`${name} is ${typeof pem}: PEM is wanted, as a string or a Buffer`);
   const bytes = Buffer.from(pem);
   if (!bytes.includes("-----BEGIN "))
-    throw invalid(`${name} is no PEM: what stands in the file is wanted, not its name`);
+    throw invalid(`${name} is not PEM: pass the file's contents, not its name`);
   return bytes;
 }
 

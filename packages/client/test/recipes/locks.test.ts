@@ -158,7 +158,7 @@ describe("waiting for a lock", () => {
     const client = await cluster.connect();
     cluster.leader.script = () => null;
     const late = await failure(client.lock("job", { timeoutMs: 100 }), "TIMEOUT");
-    expect(late.message).to.match(/ within 100 ms: the cluster has not told whose turn it is$/);
+    expect(late.message).to.match(/ within 100 ms: the queue of waiters could not be read$/);
   });
 
   it("that is given up during an outage leaves no place behind, and says why it was in vain", async () => {

@@ -165,7 +165,7 @@ describe("client.stm", () => {
       late = tx;
     });
     const over = (late as Stm | null)?.get("a") ?? Promise.resolve();
-    expect((await failure(over, "INVALID_ARGUMENT")).message).to.include("is over");
+    expect((await failure(over, "INVALID_ARGUMENT")).message).to.include("has ended");
   });
 
   it("ends with the signal's reason, also between two runs", async () => {

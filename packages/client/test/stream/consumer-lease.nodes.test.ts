@@ -26,7 +26,7 @@ describe("a consumer's lease (C12)", () => {
       await client.lease({ ttlSeconds: 600 });
       const warnings = await warningsOfConsumer(client);
       expect(warnings).to.have.length(1);
-      expect(warnings[0]).to.include("works without a lease").and.include(code);
+      expect(warnings[0]).to.include("could not get a lease").and.include(code);
     });
   }
 

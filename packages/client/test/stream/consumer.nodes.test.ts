@@ -82,7 +82,7 @@ describe("a consumer (C12)", () => {
         await fill(importing, 0, 1, 1);
         await warningsOf(async (soFar) => {
           const drained = drain(importing);
-          await until("it waits", () => soFar.join().includes("may be under import"));
+          await until("it waits", () => soFar.join().includes("may be an unfinished import"));
           await fill(importing, 1, 4, 1);
           expect(await drained).to.equal("3");
         });
@@ -95,7 +95,7 @@ describe("a consumer (C12)", () => {
       await recreate(stream);
       await fill(stream, 0, 2, 1, "n");
       const warnings = await warningsOf(async () => expect(await drain(stream)).to.equal("n0,n1"));
-      expect(warnings.join()).to.match(/begins anew .* position 3/);
+      expect(warnings.join()).to.match(/restarts at the first record .* position 3/);
     });
 
     for (const trimmed of [0, 2, 3]) {

@@ -122,7 +122,7 @@ describe("against a real node", () => {
       const stream = real.fresh();
       const one = numbered(0, 1);
       const cases: readonly (readonly [() => unknown, string])[] = [
-        [() => real.client.stream("a\0b"), "no zero byte"],
+        [() => real.client.stream("a\0b"), "a zero byte"],
         [() => stream.append([]), "at least one record"],
         [() => stream.append(js(["text"])), "as in { body }"],
         [() => stream.append(js([{ body: "", header: {} }])), 'did you mean "headers"'],
@@ -135,7 +135,7 @@ describe("against a real node", () => {
         [() => stream.writer(js({ linger: 5 })), 'did you mean "lingerMs"'],
         [() => stream.read({ from: js(12) }), "from is one of"],
         [() => stream.read({ from: { seq: 1, last: 2 } }), "from is one of"],
-        [() => stream.read({ follow: true, order: "descending" }), "cannot be descending"],
+        [() => stream.read({ follow: true, order: "descending" }), "descending order"],
         [() => stream.consume("p", () => {}, js({ batchsize: 1 })), 'did you mean "batchSize"'],
         [() => all(real.client.streams(js("a"))), "takes { prefix }"],
         [() => append("s", [{ body: "", timestampMs: 1 }, { body: "" }]), "one timestampMs"],

@@ -38,7 +38,7 @@ describe("the endpoints of connect", () => {
     [["ftp://a:1"], null, 'endpoint "ftp://a:1"'],
     [["a:1", undefined], null, "endpoint undefined"],
     [["http://a:1", "https://b:2"], null, "must all be https://, or none"],
-    [["http://a:1"], {}, "tls goes with https://"],
+    [["http://a:1"], {}, "tls cannot be combined with http://"],
   ] as const) {
     it(`${JSON.stringify(endpoints)}${tls === null ? "" : " with tls"} are refused`, () => {
       expect(() => toDialSettings(endpoints, tls))

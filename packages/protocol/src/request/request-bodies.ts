@@ -285,7 +285,7 @@ function toWatch(
   const flags = wantCount(fields[7], "the flags", all);
   const noPut = (flags & WATCH_NO_PUT) !== 0;
   const noDelete = (flags & WATCH_NO_DELETE) !== 0;
-  if (noPut && noDelete) throw new RequestFault("a watch of neither puts nor deletes sees nothing");
+  if (noPut && noDelete) throw new RequestFault("a watch with both noPut and noDelete would report nothing");
   return {
     watchId: wantCount(fields[3], "the watch"),
     range: wantRange(fields[4], fields[5], limits),

@@ -115,7 +115,7 @@ export function wantStreamName(value: unknown): Buffer {
   const name = wantShort(value, "the stream's name", STREAM_NAME_BYTES_MAX);
   let isName = name.length > 0;
   for (let at = 0; at < name.length; at += 1) if (name[at] === 0) isName = false;
-  if (!isName) throw new RequestFault("a stream's name is not empty and has no zero byte");
+  if (!isName) throw new RequestFault("a stream's name must not be empty or contain a zero byte");
   return name;
 }
 

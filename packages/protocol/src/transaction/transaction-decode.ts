@@ -77,7 +77,7 @@ export class TxnReader {
 
   #txn(fields: readonly unknown[], at: number, depth: number): Txn {
     if (depth > TXN_DEPTH_MAX) {
-      throw new RequestFault(`transactions stand more than ${TXN_DEPTH_MAX} deep in each other`);
+      throw new RequestFault(`transactions are nested more than ${TXN_DEPTH_MAX} levels deep`);
     }
     const compares = this.#list(fields[at], "the compares");
     const then = this.#list(fields[at + 1], "the operations of then");

@@ -101,7 +101,7 @@ export class FrameReader {
   /** Throws if any bytes are left unread. */
   end(): void {
     const left = this.frame.length - this.#at;
-    if (left > 0) throw new ProtocolError(`${left} bytes are left behind the frame's end`);
+    if (left > 0) throw new ProtocolError(`${left} extra bytes follow the end of the frame`);
   }
 
   #otherValue(token: number, depth: number): unknown {

@@ -96,7 +96,7 @@ function write(value: unknown): void {
   else if (value instanceof Packed) writeRaw(value.bytes);
   else if (value instanceof WireKeyValues) writeKeyValues(value);
   else if (isByteArray(value)) writeBytes(value);
-  else throw new TypeError(`nothing of type ${typeof value} travels`);
+  else throw new TypeError(`a value of type ${typeof value} cannot be encoded`);
 }
 
 /** Writes an array of entries in the format of `keyValueToWire`. */
