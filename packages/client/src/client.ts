@@ -148,10 +148,7 @@ export class Client {
     return this.#submit(call, options) as Promise<KeyValue<KindOf<K>> | null>;
   }
 
-  /**
-   * Atomically adds to the number in a key. A missing key counts as 0.
-   * @throws {RaftKvError} NOT_A_NUMBER, COUNTER_OVERFLOW, and the errors of `put`.
-   */
+  /** Atomically adds to a key's number (0 if missing). Fails like `put`, or with NOT_A_NUMBER or COUNTER_OVERFLOW. */
   increment(key: Bytes, by: number | IncrementOptions = 1, ...surplus: []): Promise<IncrementResult> {
     let call: Call;
     try {
@@ -249,9 +246,7 @@ export class Client {
     return new Appender(this.#requests, options);
   }
 
-  /**
-   * Returns a handle to a durable stream of records, without sending anything. @throws {RaftKvError} INVALID_ARGUMENT.
-   */
+  /** Returns a handle to a durable stream of records. Nothing is sent. @throws {RaftKvError} INVALID_ARGUMENT. */
   stream<K extends Bytes>(name: K): Stream<KindOf<K>> {
     return new Stream<Bytes>(this.#streams, name) as Stream<KindOf<K>>;
   }
@@ -352,7 +347,7 @@ export class Client {
     return { floor };
   }
 
-  /** Raises the cluster's revision to at least `revision`, and compacts up to it. Fails like `put`, or NOT_UPGRADED. */
+  /** Raises the revision to at least `revision` and compacts up to it. Fails like `put`, or with NOT_UPGRADED. */
   async raiseRevision(revision: number, options: RequestOptions = NO_OPTIONS): Promise<void> {
     REQUEST_OPTIONS.check("raiseRevision", options);
     await this.#submit(revisionRaiseCall(toCount("revision", revision, 1)), options);

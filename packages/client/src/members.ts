@@ -12,9 +12,7 @@ export interface AddMemberOptions extends RequestOptions {
   readonly peer: string;
   /** Adds a witness, which votes and stores the log but holds no data. Defaults to false. */
   readonly witness?: boolean;
-  /**
-   * Keeps the member a learner until `promote` is called. By default it becomes a voter once it has nearly caught up.
-   */
+  /** Keeps the member a learner until `promote`. By default it becomes a voter once it has nearly caught up. */
   readonly learner?: boolean;
 }
 

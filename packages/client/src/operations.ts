@@ -135,9 +135,7 @@ export function put<K extends Bytes>(
   return { op: extra === undefined ? op : { ...op, extra }, asText: typeof key === "string", nested: null };
 }
 
-/**
- * Creates an operation that adds to the number in a key. It counts as a put. @throws {RaftKvError} INVALID_ARGUMENT.
- */
+/** Creates an operation that adds to the number in a key. It counts as a put of that key. */
 export function increment<K extends Bytes>(
   key: K,
   by: number | IncrementFields = 1,

@@ -35,7 +35,8 @@ const RANGE_OPTIONS = new OptionNames<RangeOptions>(
   { ignores: WRITE_NAMES, mayBeCallback: true },
 );
 /**
- * `limit` is ignored, since a page and its total may share options. Revision filters are not, as they change a count.
+ * `count` tolerates `limit`, because a program that shows a page and its total may pass both calls the same options. It
+ * does not tolerate revision filters, because ignoring them would give a wrong count.
  */
 const COUNT_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, {
   ignores: [...LISTING_NAMES, ...WRITE_NAMES, "limit"],

@@ -90,9 +90,7 @@ export class RaftKvError extends Error {
     this.endpoints = facts.endpoints ?? [];
   }
 
-  /**
-   * Makes `instanceof` work for errors from other copies of this package. Other subclasses keep the normal behavior.
-   */
+  /** Makes `instanceof` recognize errors from other copies of this package. Other subclasses are unaffected. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     if (Function.prototype[Symbol.hasInstance].call(this, value)) return true;
     if (typeof value !== "object" || value === null) return false;

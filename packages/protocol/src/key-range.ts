@@ -1,8 +1,6 @@
 import type { KeyRange } from "./model.js";
 
-/**
- * Returns the range that contains only `key`. It ends at the next key in byte order, which is `key` plus a zero byte.
- */
+/** Returns the range that contains only `key`. Its end is `key` plus a zero byte, the next key in byte order. */
 export function singleKey(key: Uint8Array): KeyRange {
   const end = Buffer.allocUnsafe(key.length + 1);
   end.set(key);

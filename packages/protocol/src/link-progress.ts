@@ -26,8 +26,8 @@ export class LinkProgress {
   #left = 0;
 
   /**
-   * Returns whether a backlog has shrunk since the last call. Without a backlog, the OS accepts data even for a dead
-   * peer.
+   * Returns whether a write backlog has shrunk since the last call. Writes without a backlog prove nothing, because the
+   * OS buffers them even if the peer is dead.
    */
   hasMoved(stream: ByteCounts): boolean {
     const { bytesWritten = 0, writableLength = 0 } = stream;

@@ -136,9 +136,7 @@ export class Auth {
     await this.#change("allow", { kind: "roleAllow", name: toName("role", role), permission }, options);
   }
 
-  /**
-   * Removes the permission that `allow` set for exactly these keys. @throws {RaftKvError} ROLE_NOT_FOUND, NOT_GRANTED.
-   */
+  /** Undoes an `allow` for exactly these keys. @throws {RaftKvError} ROLE_NOT_FOUND, NOT_GRANTED. */
   async deny(role: string, keys: Bytes | Range, options: RequestOptions = NO_OPTIONS): Promise<void> {
     const range = this.#rangeOf(keys);
     await this.#change("deny", { kind: "roleDeny", name: toName("role", role), range }, options);

@@ -34,9 +34,7 @@ async function ask(password: () => Bytes | Promise<Bytes>): Promise<Uint8Array> 
   }
 }
 
-/**
- * Returns a copy of the password. @throws {RaftKvError} INVALID_ARGUMENT, whose message never contains the password.
- */
+/** Validates and copies a password. The error message never contains the password. */
 export function toPassword(password: unknown): Uint8Array {
   const bytes = toBytes("password", password);
   // An empty password usually comes from an unset variable, so it is rejected.

@@ -13,9 +13,7 @@ import { PositionKey } from "./position-key.js";
 import { positionAfter, isSame, parsePosition, stillAt, textOf } from "./position.js";
 import type { Position } from "./position.js";
 
-/**
- * Processes one record, writing through `tx`. Like an `stm` body it may be rerun, which discards its earlier writes.
- */
+/** Processes one record, writing through `tx`. A retry discards those writes and calls the handler again. */
 export type RecordHandler = (record: StreamRecord, tx: Stm) => unknown;
 
 /** The validated arguments of `consume`. */
@@ -44,9 +42,7 @@ class RecordFailure extends Error {
   }
 }
 
-/**
- * One copy of a consumer. It reads the stream from the stored position and handles records unless another copy does.
- */
+/** One copy of a consumer. It handles the records after the stored position, unless another copy is active. */
 export class Consumer {
   readonly #config: ConsumerConfig;
   readonly #key: PositionKey;
@@ -111,9 +107,7 @@ export class Consumer {
     return true;
   }
 
-  /**
-   * Waits for the stream's first record. Returns false if the read ends first. @throws {RaftKvError} STREAM_NOT_FOUND.
-   */
+  /** Waits for the stream's first record. Returns false if the read ends before one arrives. */
   async #awaitStream(): Promise<boolean> {
     const { context, name, plan } = this.#config;
     this.#outageWarning.passed();

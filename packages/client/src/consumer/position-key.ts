@@ -19,7 +19,7 @@ const EMPTY_POSITION: Position = {
   stream: null,
   fromTimestampMs: null,
 };
-/** How often to poll a stream that may be being imported, and after how many polls without growth to stop waiting. */
+/** The polling interval during a suspected import, and the number of polls without growth that ends the wait. */
 const IMPORT = { lookMs: 250, looks: 20 };
 
 /** Reads and writes a consumer's position, and maps it onto the stream that currently has the name (C12). */
@@ -95,7 +95,7 @@ export class PositionKey {
     return next > stream.first ? this.#at(stream, next) : atFirst(stream);
   }
 
-  /** Waits while the stream may be being imported. Returns false if it stops growing before it reaches the position. */
+  /** Waits for a suspected import to finish. Returns false if the stream stops growing short of the position. */
   async #awaitImport(found: StreamInfo, stored: StoredPosition): Promise<boolean> {
     const why = `which may be an unfinished import: it ends before the position ${stored.next}`;
     this.#warn(`a consumer waits for ${this.#source().shownName}, ${why}`);
@@ -135,9 +135,7 @@ export class PositionKey {
     return digest !== null || this.#isImported(kv);
   }
 
-  /**
-   * A 0.2.0 consumer never writes the same position twice, so a key at version 1 or with a repeated value is imported.
-   */
+  /** A 0.2.0 consumer never writes a position twice, so version 1 or a repeated value indicates an import. */
   async #isImported(kv: KeyValue): Promise<boolean> {
     if (kv.version === 1) return true;
     for (const revision of [kv.modRevision - 1, kv.createRevision]) {
@@ -151,9 +149,7 @@ export class PositionKey {
     return false;
   }
 
-  /**
-   * Restarts at the first record. Warns of possible duplicates unless a later timestamp proves that the stream is new.
-   */
+  /** Restarts at the first record, and warns of duplicates unless a later timestamp proves that the stream is new. */
   #restart(stream: StreamInfo, stored: StoredPosition, timestampMs: number): Position {
     if (!isLater(timestampMs, stored)) {
       const why = `it does not recognise the record before its position ${stored.next}`;

@@ -12,9 +12,7 @@ export interface Position {
   readonly next: number;
   /** The timestamp of the record before `next`, or null if unknown. */
   readonly timestampMs: number | null;
-  /**
-   * A hash of the record before `next`. It identifies the stream after an import, which may change id and timestamps.
-   */
+  /** A hash of the record before `next`. It identifies the stream even if an import changed id and timestamps. */
   readonly digest: string | null;
   /** The id of the stream, or null if the stream does not exist yet. */
   readonly stream: number | null;

@@ -12,9 +12,7 @@ import { OutageWarning } from "../requests/outage-warning.js";
 import { whenAborted } from "../requests/when-aborted.js";
 
 const TTL_SECONDS = 10;
-/**
- * How long a candidate that gives up waits for its lease to be revoked. Revocation then continues in the background.
- */
+/** How long a departing candidate waits for its lease to be revoked. Revocation continues in the background. */
 const LEAVE_MS = 500;
 
 /** One attempt to reach the head of a queue. */
@@ -82,9 +80,7 @@ class Candidate {
     await Promise.race([revoke(this.#lease, this.#outageWarning), delay(LEAVE_MS, { ref: false })]);
   }
 
-  /**
-   * A lease that counts as lost may survive, for example after a leaderless period. It is then reused with its entry.
-   */
+  /** A lease that counts as lost may still exist, for example after an election. If so, it and its entry are reused. */
   async #takeLease(): Promise<Lease> {
     const lease = this.#lease;
     if (lease !== null && lease.remainingMs > 0) return lease;

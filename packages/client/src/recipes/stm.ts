@@ -128,9 +128,7 @@ class RetryLoop {
     return this.#signal === null ? { timeoutMs } : { timeoutMs, signal: this.#signal };
   }
 
-  /**
-   * An overdue body continues without its turn, because it may be waiting for a transaction that is queued behind it.
-   */
+  /** An overdue body gives up its turn, because it may be waiting for a transaction that is queued behind it. */
   async #limitTurn<T>(running: Promise<T>): Promise<T> {
     if (this.#turn === null) return running;
     const overdueMs = Math.max(TURN_MS_MIN, OVERDUE_FACTOR * this.#runMs);

@@ -243,9 +243,7 @@ export class Dispatcher implements SessionTransport {
     }
   }
 
-  /**
-   * Sessions do not record authentication failures, so a write is resent with the same id and in the same order (F3).
-   */
+  /** Sessions do not record authentication failures, so a resent write keeps its id and its order (F3). */
   #afterLogin(request: PendingRequest, failure: RaftKvError | null): void {
     if (request.ended) return;
     const delayMs = afterLoginMs(request.refusals);

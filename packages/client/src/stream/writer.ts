@@ -24,7 +24,8 @@ import type { Batch, BatchSize } from "./unsent.js";
 export type WriterCallback = (result: AppendResult | null, error: RaftKvError | null) => unknown;
 
 /**
- * Options for `Stream.writer`. With `matchSeq`, the records must be consecutive from there, so no one else may append.
+ * Options for `Stream.writer`. `matchSeq` applies to the first record, and each later record must directly follow the
+ * previous one, so the writer fails if another client appends.
  */
 export interface StreamWriterOptions extends AppendConditions {
   /** The maximum number of batches in flight, clamped to between 1 and 16. Defaults to 8. */

@@ -57,9 +57,7 @@ export class ConnectionPool {
     return this.#connections.values();
   }
 
-  /**
-   * The open connection to `home`, or null. It is also null while that node is a deposed leader that is unaware of it.
-   */
+  /** The open connection to `home`. It is null if there is none, or if that node has missed a leader change. */
   get openHome(): Connection | null {
     const home = this.home === null ? undefined : this.#connections.get(this.home);
     return home !== undefined && home.isOpen && !home.isSuperseded ? home : null;

@@ -19,9 +19,7 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
 
 /** Shorter names would match as a prefix or suffix of too many options. */
 const PART_LENGTH_MIN = 3;
-/**
- * The name lengths from which one or two typos are recognized. In short names a typo makes a new word (`end`, `env`).
- */
+/** The minimum name lengths for one and two typos. In a short name, a typo makes another word (`end`, `env`). */
 const ONE_TYPO_LENGTH = 5;
 const TWO_TYPOS_LENGTH = 10;
 

@@ -8,9 +8,7 @@ export { mistakenName, nearestName } from "./nearest-name.js";
 const WARNINGS_MAX = 1_000;
 const warned = new Set<string>();
 
-/**
- * The options that take an object. An object under a name that resembles any other option is the program's own data.
- */
+/** Only these options take an object, so an object value is never a misspelling of any other option. */
 const TAKE_OBJECTS: ReadonlySet<string> = new Set(["tls", "headers", "from", "end", "settings"]);
 
 /** Returns the option that `field` was clearly meant to be, or null if the field may be the program's own. */
@@ -24,9 +22,7 @@ export function misspeltOption(given: object, field: string, names: readonly str
   return isSection && !TAKE_OBJECTS.has(meant) ? null : meant;
 }
 
-/**
- * Returns whether an unknown field fails the call. RAFTKV_UNKNOWN_OPTIONS overrides the default in either direction.
- */
+/** Returns whether an unknown field fails the call. RAFTKV_UNKNOWN_OPTIONS overrides the default. */
 export function isRefused({ isMistake }: { readonly isMistake: boolean }): boolean {
   const mode = process.env["RAFTKV_UNKNOWN_OPTIONS"]?.trim().toLowerCase();
   return isMistake ? mode !== "warn" : mode === "refuse";

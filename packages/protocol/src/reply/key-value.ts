@@ -3,9 +3,7 @@ import { count, describe, tuple } from "../wire/values.js";
 import { shownLease } from "../lease-numbers.js";
 import { ENTRY_FIELDS } from "../op.js";
 
-/**
- * A key and its value at one revision. After decoding, the bytes are views into the frame, so copy any that you retain.
- */
+/** A key and its value at one revision. Decoded bytes are views into the frame, so copy any that you retain. */
 export interface KeyValue {
   readonly key: Uint8Array;
   /** Empty if only keys were requested. */

@@ -39,9 +39,7 @@ function viewOf(bytes: Buffer): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/**
- * Returns the buffer if these entries are small and all in one, as after a read from a table. Otherwise returns null.
- */
+/** Returns the entries' buffer if they are small and share one, as after a table read, and null otherwise. */
 function commonSource({ numbers, sources }: KeyValueColumns, first: number, end: number): Buffer | null {
   const source = sources[2 * first] as Buffer;
   for (let at = 2 * first + 1; at < 2 * end; at += 1) if (sources[at] !== source) return null;
