@@ -239,7 +239,7 @@ member promote 1234
 move-leader $N4 --endpoints=$ALL
 member update $N4 --peer-urls=http://$SPARE2
 member update 1234 --peer-urls=http://$SPARE1
-member list # sorted; differs: A learner stays one
+member list # sorted; differs: remains a learner
 member remove $N4
 member remove $N4
 member remove 1234
