@@ -33,7 +33,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 3,
     fact: null,
-    meaning: "no node that could serve the request was reached, or no leader was elected in time",
+    meaning: "no suitable node was reachable, or no leader was elected in time",
   },
   OVERLOADED: {
     wire: 3,
@@ -41,7 +41,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 3,
     fact: null,
-    meaning: "the node has no room for the request now; the error says when to try again",
+    meaning: "the node is at capacity; the error says when to retry",
   },
   OUTCOME_UNKNOWN: {
     wire: 4,
@@ -58,7 +58,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 3,
     fact: null,
-    meaning: "the deadline passed, and nothing was done: a write was not sent, or a read not answered",
+    meaning: "the deadline passed before a write was sent or a read was answered",
   },
   TOO_LARGE: {
     wire: 6,
@@ -66,8 +66,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning:
-      "the key, the value, the request or the number of members is larger than the cluster takes; the error names the limit",
+    meaning: "a key, a value, the request or the member count exceeds the limit in the error",
   },
   INVALID_ARGUMENT: {
     wire: 7,
@@ -83,7 +82,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "the other side broke the protocol, and the connection was cut",
+    meaning: "the other side violated the protocol, and the connection was closed",
   },
   UNSUPPORTED_VERSION: {
     wire: 9,
@@ -91,7 +90,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "client and node have no protocol version in common; the message names those of both",
+    meaning: "the client and the node have no protocol version in common",
   },
   WRONG_CLUSTER: {
     wire: 10,
@@ -107,7 +106,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 3,
     fact: null,
-    meaning: "the leader's disk is full, and no other member took over in time; reads go on",
+    meaning: "the leader's disk is full, and no other member took over in time; reads still work",
   },
   COMPACTED: {
     wire: 12,
@@ -115,7 +114,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: "floor",
-    meaning: "the revision was compacted away; the error names the floor, the oldest one that can be read",
+    meaning: "the revision was compacted; the error gives the oldest readable revision",
   },
   FUTURE_REVISION: {
     wire: 13,
@@ -123,7 +122,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: "revision",
-    meaning: "there is no such revision yet; the error names the latest",
+    meaning: "the revision does not exist yet; the error gives the latest revision",
   },
   LEASE_NOT_FOUND: {
     wire: 14,
@@ -156,7 +155,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: "version",
-    meaning: "the catalog has another version than the change expects; the error names it",
+    meaning: "the catalog's version is not the expected one; the error gives the current version",
   },
   WRONG_ROUTE: {
     wire: 18,
@@ -164,7 +163,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: "version",
-    meaning: "the keys belong to another group in the catalog; the error names the catalog's version",
+    meaning: "the catalog assigns the keys to another group; the error gives the catalog's version",
   },
   PREDECESSOR_FAILED: {
     wire: 19,
@@ -180,7 +179,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "the cluster has no member of that name",
+    meaning: "the cluster has no member with that name",
   },
   MEMBER_EXISTS: {
     wire: 21,
@@ -204,7 +203,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "too few of the members that would be left are alive, or have data; the message says which",
+    meaning: "the change would leave too few live members, or too few members with data",
   },
   TRANSFER_FAILED: {
     wire: 24,
@@ -220,8 +219,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning:
-      "leader leases cannot be switched on: a member is of an older version, or too little would be left of a lease",
+    meaning: "a member's version lacks leader leases, or the margin leaves too short a lease",
   },
   NOT_UPGRADED: {
     wire: 26,
@@ -229,8 +227,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning:
-      "the request needs a newer node, or a log format that is not in force until every member is upgraded",
+    meaning: "the request needs a newer node, or a log format that needs every member upgraded",
   },
   APPEND_CONDITION: {
     wire: 27,
@@ -247,7 +244,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "there is no stream of that name",
+    meaning: "the stream does not exist",
   },
   STREAM_EXISTS: {
     wire: 29,
@@ -263,7 +260,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "a stream of that name is being deleted; the name is free once its chunks are gone",
+    meaning: "the stream is being deleted; its name can be reused once its chunks are gone",
   },
   NOT_A_NUMBER: {
     wire: 31,
@@ -287,7 +284,7 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "a lease with the chosen id exists already",
+    meaning: "a lease with the chosen id already exists",
   },
   KEY_NOT_FOUND: {
     wire: 34,
