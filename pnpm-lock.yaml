@@ -193,12 +193,18 @@ importers:
 
   packages/etcd:
     dependencies:
+      '@raftkv/fsm':
+        specifier: workspace:*
+        version: link:../fsm
       '@raftkv/node':
         specifier: workspace:*
         version: link:../node
       '@raftkv/protocol':
         specifier: workspace:*
         version: link:../protocol
+      '@raftkv/store':
+        specifier: workspace:*
+        version: link:../store
     devDependencies:
       '@raftkv/client':
         specifier: workspace:*

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { kitProblems } from "./kit-rules.mjs";
+import { layerProblems } from "./layers.mjs";
 import { ruleProblems } from "./rule-names.mjs";
 
 const SOURCE_LINES_MAX = 400;
@@ -16,7 +17,7 @@ const MAY_IMPORT = {
   fsm: ["store", "protocol"],
   client: ["protocol"],
   node: ["raft", "fsm", "store", "protocol"],
-  etcd: ["protocol", "node"],
+  etcd: ["protocol", "node", "fsm", "store"],
   cli: ["node", "etcd", "client"],
 };
 const OURS = /^(?:raft-ts|@raftkv\/.+)$/;
@@ -80,7 +81,7 @@ function fileProblems(root) {
       if (lines.length - 1 > limit)
         problems.push(`${path} has ${lines.length - 1} lines, allowed are ${limit}`);
       if (isCompiled(root, path)) problems.push(`${path} is compiled output among sources`);
-      problems.push(...kitProblems(path, lines, TEST_FILE.test(path)));
+      problems.push(...layerProblems(path, lines), ...kitProblems(path, lines, TEST_FILE.test(path)));
       // This file spells the forbidden words out.
       if (path !== "scripts/style.mjs" && path !== "scripts/style.test.mjs")
         problems.push(...commentProblems(path, lines));

@@ -1,3 +1,3 @@
-/** What the tests of a program need: nodes in the test's own process. The package `raftkv` has this as `raftkv/testing`. */
+// Version 0.2.0 offered this entry point. New programs use `raftkv/testing`.
 export { freePorts, startNode, startTestCluster } from "./node.js";
 export type { RunningNode, TestCluster, TestClusterOptions } from "./node.js";

@@ -1,5 +1,5 @@
 /** What a node can be told at its start, for whoever starts one. It loads nothing of the node, which takes twenty times as long. */
-export { exitCodeOf } from "./errors.js";
+export { exitCodeOf } from "./base/errors.js";
 export type { Knob } from "./settings/knob.js";
 export { KNOBS } from "./settings/knobs.js";
 export type { KnobName, KnobValues } from "./settings/knobs.js";

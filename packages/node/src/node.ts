@@ -3,8 +3,8 @@ import { levelFailure } from "@raftkv/store";
 import type { LogWriter } from "raft-ts";
 import { clearInterval, performance, setImmediate, setInterval, type Timer } from "@raftkv/protocol/timers";
 import { Authority } from "./auth/authority.js";
-import { Frontend } from "./client/frontend.js";
-import { ReplicaDiffersError } from "./errors.js";
+import { Frontend } from "./frontend.js";
+import { ReplicaDiffersError } from "./base/errors.js";
 import { DiskSpace } from "./data-dir/disk-space.js";
 import { Formation, whyNotFormed } from "./peer/formation.js";
 import { HandOver } from "./group/hand-over.js";
@@ -15,19 +15,19 @@ import { formatHostPort } from "./settings/host-port.js";
 import { httpRoutes } from "./http/http-routes.js";
 import { openRecord, removedError } from "./data-dir/identity.js";
 import { segmentBytes } from "./settings/limits.js";
-import { tellOfListening } from "./log-lines/listening-lines.js";
+import { tellOfListening } from "./listening-lines.js";
 import type { Logger } from "./log-lines/logger.js";
 import { createMetrics } from "./metrics/metrics.js";
 import { ClientTraffic } from "./metrics/client-traffic.js";
-import type { Timings } from "./metrics/timings.js";
+import type { Timings } from "./base/timings.js";
 import type { NodeOptions } from "./settings/options.js";
 import { PeerTransport } from "./peer/transport.js";
 import type { NodeParts, RunningNode } from "./running-node.js";
-import type { Serving } from "./serving.js";
-import { forAnybody, nodeStatus } from "./http/status.js";
-import type { NodeStatus } from "./http/status.js";
+import type { Serving } from "./group/serving.js";
+import { forAnybody, nodeStatus } from "./service/status.js";
+import type { NodeStatus } from "./service/status.js";
 import { TickClock } from "./pace/tick-clock.js";
-import { withResolvers } from "./with-resolvers.js";
+import { withResolvers } from "./base/with-resolvers.js";
 import { readQuarantine, saveQuarantine } from "./data-dir/quarantine.js";
 
 /** A node of which the log is open; see `startNode`. */
@@ -98,7 +98,7 @@ export class Node implements RunningNode {
       fsmSyncMode: options.fsmSyncMode,
       historyKeepMs: options.historyKeepMs,
       serving: () => this.#serving,
-      clients: () => this.#frontend.listener,
+      clients: () => this.#frontend.address,
       peers: () => this.#transport.accepted,
       budget: () => this.#frontend.admission.budget,
       space: () => this.#space,
@@ -106,7 +106,7 @@ export class Node implements RunningNode {
       traffic,
       timings,
       proposed: () => this.#frontend.admission.proposed,
-      rangesWaiting: () => this.#frontend.service.rangesWaiting,
+      rangesWaiting: () => this.#frontend.readPath.waiting,
       tickMs: options.tickMs,
       nameOf: (id) => this.#formation.member(id)?.name ?? id,
       failure: () => this.#failure,
@@ -132,8 +132,8 @@ export class Node implements RunningNode {
       whyNot: () => this.#whyNot(),
       status: async (hash) => forAnybody(await nodeStatus(this.#statusSource(), hash), this.#authority),
       forwardLane: (member) => this.#transport.forwardLane(member),
-      lendTo: parts.lendTo,
-      onRequest: httpRoutes({
+      parts,
+      onPage: httpRoutes({
         ...this.#statusSource(),
         authority: this.#authority,
         metrics: this.#metrics.registry,
@@ -154,11 +154,11 @@ export class Node implements RunningNode {
     if (quarantine !== null) {
       // Nobody hears of it but those who ask how it is.
       this.#stopServing(quarantine);
-      await this.#frontend.listener.listen();
+      await this.#frontend.listen();
       return;
     }
     const peer = await this.#transport.listen();
-    const client = await this.#frontend.listener.listen();
+    const client = await this.#frontend.listen();
     tellOfRaisedLimit(this.#options, this.#logger);
     const { members } = this.#formation.record;
     tellOfListening(this.#options, { client, peer }, this.#formation.record, this.#logger);
@@ -189,7 +189,7 @@ export class Node implements RunningNode {
   kill(): Promise<void> {
     if (this.#failure === null && this.#closing === null) {
       this.#failure = new Error("it was killed");
-      this.#frontend.listener.terminate();
+      this.#frontend.terminate();
       this.#halt();
       void this.#transport.close();
     }
@@ -203,7 +203,7 @@ export class Node implements RunningNode {
 
   /** Their watches resume at another node. */
   #sendClientsAway(): void {
-    this.#frontend.listener.disconnect();
+    this.#frontend.address.disconnect();
   }
 
   #whyNot(): string {
@@ -359,14 +359,14 @@ export class Node implements RunningNode {
     const hasFailed = (): boolean => this.#failure !== null;
     if (serving !== null && !hasFailed()) {
       const takeNoMore = (): void => this.#frontend.admission.close();
-      const { listener } = this.#frontend;
-      await listener.drainGuest(() => !hasFailed());
+      const { address } = this.#frontend;
+      await address.drain(() => !hasFailed());
       await leave(serving.group, { electionTimeoutMs, transport: this.#transport, hasFailed, takeNoMore });
       // Calls of the JSON gateway may have come over new connections meanwhile.
-      listener.stopListening();
-      await listener.drainGuest(() => !hasFailed());
+      address.stopListening();
+      await address.drain(() => !hasFailed());
       takeNoMore();
-      this.#transport.tellFloor();
+      this.#transport.sendWatermark();
       await this.#frontend.forwarding.drain();
     }
     if (this.#ticker !== null) clearInterval(this.#ticker);
@@ -375,7 +375,7 @@ export class Node implements RunningNode {
     await serving?.group.stop();
     this.#frontend.forwarding.stop();
     this.#authority.close();
-    await this.#frontend.listener.close();
+    await this.#frontend.close();
     await this.#transport.close();
     await serving?.closeStore({ isClean: !hasFailed() });
     await this.#log.close();

@@ -1,12 +1,12 @@
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import { tuneEngine } from "./engine-flags.js";
-import { EXIT, exitCodeOf } from "./errors.js";
+import { EXIT, exitCodeOf } from "./base/errors.js";
 import { remedyFor } from "./group/healing/remedy.js";
 import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
 import { startNode } from "./start-node.js";
 import type { NodeParts, RunningNode } from "./running-node.js";
 import type { GivenNodeOptions } from "./settings/given-options.js";
-import { visibleLines } from "./visible-text.js";
+import { visibleLines } from "./base/visible-text.js";
 
 /** A clean stop that takes longer than this has hung: the log is safe without it. */
 const STOP_MS = 20_000;

@@ -1,7 +1,8 @@
 import type { FileSystem } from "raft-ts";
 import type { FileSystemSpace } from "./data-dir/disk-space.js";
-import type { NodeStatus } from "./http/status.js";
-import type { Borrower, LentNode } from "./lent/lent-node.js";
+import type { NodeStatus } from "./service/status.js";
+import type { Borrower } from "./deprecated.js";
+import type { Protocol, Service } from "./service/service.js";
 
 /** A node that runs in this process. */
 export interface RunningNode {
@@ -29,6 +30,8 @@ export interface NodeParts {
   readonly logFormat?: number;
   /** Tells how much room the data directory has, in blocks of `bsize` bytes; the operating system by default. */
   readonly statfs?: (path: string) => Promise<FileSystemSpace>;
-  /** Makes another protocol for the client address, before the node listens; none by default. */
-  readonly lendTo?: (node: LentNode) => Borrower;
+  /** Each function creates a protocol for the client address, before the node listens. */
+  readonly protocols?: readonly ((service: Service) => Protocol)[];
+  /** @deprecated Use `protocols`. */
+  readonly lendTo?: (node: Service) => Borrower;
 }

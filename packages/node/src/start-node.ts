@@ -1,20 +1,20 @@
 import { join } from "node:path";
 import { LogWriter } from "raft-ts";
-import { remarksOnName } from "./data-dir/given-path.js";
+import { remarksOnName } from "./settings/given-path.js";
 import { demandMounted, markMounts, remarksOnMounts } from "./data-dir/mount-marker.js";
 import { FIRST_GROUP } from "./group/open-group.js";
 import { checkDataDirectory, createDirectory, opensAsWitness } from "./data-dir/identity.js";
 import { segmentBytes } from "./settings/limits.js";
 import { createLogger } from "./log-lines/logger.js";
 import type { LogPlace } from "./log-lines/logger.js";
-import { Timings } from "./metrics/timings.js";
+import { Timings } from "./base/timings.js";
 import { Node } from "./node.js";
 import { OpeningLines } from "./log-lines/opening-lines.js";
 import { withDefaults } from "./settings/given-options.js";
 import type { GivenNodeOptions } from "./settings/given-options.js";
 import type { NodeOptions } from "./settings/options.js";
 import type { NodeParts, RunningNode } from "./running-node.js";
-import { tryAddresses } from "./door/try-addresses.js";
+import { tryAddresses } from "./net/try-addresses.js";
 import { logWalEvent } from "./log-lines/wal-events.js";
 import { demandWritable } from "./data-dir/writable-directory.js";
 

@@ -113,7 +113,7 @@ async function check(context: Context, raw: RawNodeOptions): Promise<ExitCode> {
 function run(context: Context, raw: RawNodeOptions): Promise<never> {
   return withNodeErrors(async () => {
     const options = parseNodeOptions(raw, context.env);
-    const { runNode } = await import("@raftkv/etcd/node");
+    const { runNode } = await import("../server/node.js");
     return runNode(options);
   });
 }

@@ -1,4 +1,6 @@
-import type { LentConnection, LentData, LentRead } from "@raftkv/node";
+import type { Command, CommandResult } from "@raftkv/fsm";
+import type { ResultOf } from "./errors.js";
+import type { ServiceConnection, ServiceData, Read } from "@raftkv/node";
 import { REPLY_ERROR } from "@raftkv/protocol";
 import type { Reply, WireRequest } from "@raftkv/protocol";
 import { route } from "../grpc/call.js";
@@ -6,23 +8,24 @@ import type { Call, Route } from "../grpc/call.js";
 import { STATUS, StatusError } from "../grpc/status.js";
 import type { Status } from "../grpc/status.js";
 import type { Encoded, Init, Method } from "../wire/index.js";
-import { CANCELED, ownError, statusOfRefused, statusOfThrown } from "./errors.js";
+import { CANCELED, ownError, statusOfRefused } from "./errors.js";
 import type { CallOfClient, LocalMember } from "./local-member.js";
-import type { Command, CommandResult, ResultOf } from "./node-types.js";
 
 export interface Reading<Result> {
   readonly linearizable: boolean;
   /** It takes turns with the ranges of other clients. */
   readonly isLarge: boolean;
   /** The keys that the user must be allowed to read. Without it the read is for root. */
-  readonly needs?: NonNullable<LentRead["needs"]>;
+  readonly needs?: Read<Result>["needs"];
   /** May be run a second time, when the leader's lease ended meanwhile (R19). */
-  run(data: LentData): Result | Promise<Result>;
+  run(data: ServiceData): Result | Promise<Result>;
   /** Frees a result that nobody gets. */
   discard?(result: Result): void;
   /** About how large the answer is that will be made of it. */
   bytesOf?(result: Result): number;
 }
+
+const SKIPPED = Symbol("the call was canceled before the read");
 
 type Settle<Result> = (resolve: (result: Result) => void, fail: (status: Status) => void) => void;
 
@@ -32,12 +35,12 @@ type Settle<Result> = (resolve: (result: Result) => void, fail: (status: Status)
  */
 export class Caller {
   readonly member: LocalMember;
-  readonly link: LentConnection;
+  readonly link: ServiceConnection;
   readonly #call: CallOfClient;
   #isCanceled = false;
   #fail: ((status: Status) => void) | null = null;
 
-  constructor(member: LocalMember, call: CallOfClient, link: LentConnection = member.linkOf(call)) {
+  constructor(member: LocalMember, call: CallOfClient, link: ServiceConnection = member.linkOf(call)) {
     this.member = member;
     this.link = link;
     this.#call = call;
@@ -83,41 +86,29 @@ export class Caller {
 
   read<Result>(reading: Reading<Result>): Promise<Result> {
     return this.wait((resolve, fail) => {
-      const read: LentRead = {
+      const read: Read<Result | StatusError | typeof SKIPPED> = {
+        needs: reading.needs,
         linearizable: reading.linearizable,
         isLarge: reading.isLarge,
         deadlineMs: 0,
-        ...(reading.needs === undefined ? {} : { needs: reading.needs }),
+        run: (data) => (this.#isCanceled ? SKIPPED : runCatching(reading, data)),
+        discard: (result) => {
+          if (result !== SKIPPED && !(result instanceof StatusError)) reading.discard?.(result);
+        },
+        send: (result) => {
+          if (result instanceof StatusError) fail(result);
+          else if (result === SKIPPED || this.#isCanceled) read.discard?.(result);
+          else {
+            resolve(result);
+            return reading.bytesOf?.(result) ?? 0;
+          }
+          return 0;
+        },
         refused: (refusal) => {
           if (!this.member.readsLater(this.#call, refusal, read)) fail(this.member.statusOf(refusal));
         },
-        run: (data, leave) => {
-          const found = (result: Result): number | null => {
-            if (this.#isCanceled || !leave.holds()) {
-              reading.discard?.(result);
-              return this.#isCanceled ? 0 : null;
-            }
-            resolve(result);
-            return reading.bytesOf?.(result) ?? 0;
-          };
-          const failed = (error: unknown): number | null => {
-            const status = statusOfThrown(error);
-            if (status === null) throw error;
-            // "Compacted" and "future revision" tell of the state too.
-            if (!leave.holds()) return null;
-            fail(status);
-            return 0;
-          };
-          if (this.#isCanceled) return 0;
-          try {
-            const result = reading.run(data);
-            return result instanceof Promise ? result.then(found, failed) : found(result);
-          } catch (error) {
-            return failed(error);
-          }
-        },
       };
-      this.link.read(read);
+      this.link.query(read);
     });
   }
 
@@ -136,6 +127,24 @@ export class Caller {
     if (reply.op !== op) throw new Error(`the leader answered request ${op} with reply ${reply.op}`);
     return reply as Extract<Reply, { op: Op }>;
   }
+}
+
+/** Returns a `StatusError` as a result. It depends on the state that was read, so the node must confirm it like an answer (R19). */
+function runCatching<Result>(
+  reading: Reading<Result>,
+  data: ServiceData,
+): Result | StatusError | Promise<Result | StatusError> {
+  try {
+    const result = reading.run(data);
+    return result instanceof Promise ? result.catch(asResult) : result;
+  } catch (error) {
+    return asResult(error);
+  }
+}
+
+function asResult(error: unknown): StatusError {
+  if (error instanceof StatusError) return error;
+  throw error;
 }
 
 /** @throws {StatusError} the state machine refused the command, which is of this kind. */

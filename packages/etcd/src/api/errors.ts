@@ -1,7 +1,7 @@
 /** etcd's errors. Its clients compare whole texts, so these must not change. */
+import type { CommandResult } from "@raftkv/fsm";
 import { STATUS, StatusError } from "../grpc/status.js";
 import type { Status } from "../grpc/status.js";
-import type { ResultOf } from "./node-types.js";
 
 const etcd = (code: number, text: string): Status => ({ code, message: `etcdserver: ${text}` });
 
@@ -68,6 +68,8 @@ const OF_USERS: Readonly<Record<string, Status>> = {
   NOT_GRANTED: etcd(STATUS.failedPrecondition, "role is not granted to the user"),
 };
 
+export type ResultOf<Kind> = Extract<CommandResult, { readonly kind: Kind }>;
+
 /** An error for which etcd has no text. */
 export function ownError(code: number, text: string): Status {
   return { code, message: `raftkv: ${text}` };
@@ -132,12 +134,4 @@ export function statusOfRefused({ code, facts }: ResultOf<"refused">): Status {
         ? "the request takes more than the cluster allows"
         : "the request was refused";
   return statusOf({ code, message: what + named.join("") }, true);
-}
-
-/** The status of what a read of the store threw; null when that is no answer to the client. */
-export function statusOfThrown(error: unknown): Status | null {
-  if (error instanceof StatusError) return error;
-  const code = (error as { readonly code?: unknown } | null)?.code;
-  if (code === "COMPACTED") return COMPACTED;
-  return code === "FUTURE_REVISION" ? FUTURE_REVISION : null;
 }

@@ -1,4 +1,4 @@
-import type { Borrower, LentNode } from "@raftkv/node";
+import type { Borrower, Protocol, Service } from "@raftkv/node";
 import { authRoutes } from "../auth/auth-service.js";
 import { guardLogin } from "../auth/login-gate.js";
 import { clusterRoutes } from "../cluster/cluster-service.js";
@@ -15,10 +15,10 @@ import { WatchService } from "../watch/watch-service.js";
 import { Gate } from "./gate.js";
 import { LocalMember } from "./local-member.js";
 
-const NOTHING: Borrower = { leaderChanged() {}, tick() {}, flush() {} };
+const NOTHING = { leaderChanged() {}, tick() {}, flush() {} };
 
-/** Serves etcd's v3 API with what a node lends: give it to the node as `lendTo`. */
-export function etcdApi(node: LentNode): Borrower {
+/** Serves etcd's v3 API. Pass it to a node in `protocols`; programs for 0.2.0 pass it as `lendTo`. */
+export function etcdApi(node: Service): Protocol & Borrower {
   if (node.options.etcdApi === "off") return NOTHING;
   const member = new LocalMember(node);
   const gate = new Gate(member);
@@ -45,6 +45,7 @@ export function etcdApi(node: LentNode): Borrower {
     logger: node.logger,
   });
   return {
+    handler: server,
     guest: server,
     leaderChanged: () => gate.leaderChanged(),
     tick(nowMs) {

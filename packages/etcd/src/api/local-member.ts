@@ -1,4 +1,5 @@
-import type { LentConnection, LentNode, LentRead, RequestRefusal } from "@raftkv/node";
+import type { StateMachine } from "@raftkv/fsm";
+import type { ServiceConnection, Service, Read, RequestRefusal } from "@raftkv/node";
 import { setTimeout } from "@raftkv/protocol/timers";
 import { Identities } from "../auth/identities.js";
 import type { Identity } from "../auth/identities.js";
@@ -8,7 +9,6 @@ import type { Status } from "../grpc/status.js";
 import { toId } from "../wire/index.js";
 import type { Id, ResponseHeader } from "../wire/index.js";
 import { statusOf } from "./errors.js";
-import type { Machine } from "./node-types.js";
 
 const READ_AGAIN_MS = 50;
 
@@ -16,13 +16,13 @@ export type CallOfClient = Pick<Call<unknown>, "connection" | "context" | "isOve
 
 /** This node as etcd's clients see it, and what all services share. */
 export class LocalMember {
-  readonly node: LentNode;
-  #ownLink: LentConnection | null = null;
-  #machine: Machine | null = null;
+  readonly node: Service;
+  #ownLink: ServiceConnection | null = null;
+  #machine: StateMachine | null = null;
   #id: Id = 0;
   #clusterId: Id = 0;
 
-  constructor(node: LentNode) {
+  constructor(node: Service) {
     this.node = node;
   }
 
@@ -33,13 +33,13 @@ export class LocalMember {
   }
 
   /** The one that was seen last, since none is lent for the moment in which a snapshot is installed. Null at a witness. */
-  get machine(): Machine | null {
+  get machine(): StateMachine | null {
     this.#machine = this.node.data()?.machine ?? this.#machine;
     return this.#machine;
   }
 
   /** For requests that belong to no client, or must be finished when their client has left. It is nobody's until `as` says whose. */
-  get ownLink(): LentConnection {
+  get ownLink(): ServiceConnection {
     this.#ownLink ??= this.node.connect({ unsentBytes: 0, onFull: () => undefined });
     return this.#ownLink;
   }
@@ -61,7 +61,7 @@ export class LocalMember {
     return (call.context as Identity | null) ?? this.identitiesOf(call).own;
   }
 
-  linkOf(call: CallOfClient): LentConnection {
+  linkOf(call: CallOfClient): ServiceConnection {
     return this.identityOf(call).link;
   }
 
@@ -69,10 +69,10 @@ export class LocalMember {
    * The node refuses the reads of a client that has much left to read (C7). etcd's clients do not ask again, so the read waits. Returns
    * false if the refusal has another reason.
    */
-  readsLater(call: CallOfClient, refusal: RequestRefusal, read: LentRead): boolean {
+  readsLater<Result>(call: CallOfClient, refusal: RequestRefusal, read: Read<Result>): boolean {
     if (refusal.code !== "OVERLOADED" || call.connection.unsentBytes === 0) return false;
     setTimeout(() => {
-      if (!call.isOver) this.linkOf(call).read(read);
+      if (!call.isOver) this.linkOf(call).query(read);
     }, READ_AGAIN_MS);
     return true;
   }

@@ -1,4 +1,4 @@
-import type { LentConnection, LentNode, Login } from "@raftkv/node";
+import type { ServiceConnection, Service, Login } from "@raftkv/node";
 import type { Call, Connection } from "../grpc/call.js";
 
 /** A proxy brings the tokens of many users over one connection. */
@@ -7,7 +7,7 @@ const USERS_MAX = 64;
 /** Whose a call is, and the link that makes its requests in that name. */
 export interface Identity {
   readonly login: Login;
-  readonly link: LentConnection;
+  readonly link: ServiceConnection;
   readonly proof: "none" | "token" | "invalid token";
 }
 
@@ -20,11 +20,11 @@ export function tokenOf(call: Pick<Call<unknown>, "metadata">): string | null {
 export class Identities {
   /** Of a call without a token: the user that the client's certificate names, or nobody. */
   readonly own: Identity;
-  readonly #auth: LentNode["auth"];
-  readonly #link: LentConnection;
+  readonly #auth: Service["auth"];
+  readonly #link: ServiceConnection;
   readonly #byUser = new Map<number, Identity>();
 
-  constructor(node: LentNode, connection: Connection) {
+  constructor(node: Service, connection: Connection) {
     const link = node.connect({
       get unsentBytes() {
         return connection.unsentBytes;

@@ -1,10 +1,10 @@
-import type { LentEvent } from "@raftkv/node";
+import type { KeyValue as Entry } from "@raftkv/store";
+import type { WatchEvent } from "@raftkv/node";
 import { prefixRange, singleKey } from "@raftkv/protocol";
 import { answering, carryOut } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
 import { refuse } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
-import type { Entry } from "../api/node-types.js";
 import { route } from "../grpc/call.js";
 import type { Call, Route } from "../grpc/call.js";
 import { STATUS, StatusError } from "../grpc/status.js";
@@ -116,12 +116,12 @@ async function observe(caller: Caller, prefix: Buffer, call: Call<LeaderResponse
     if (!hasRoom && call.unsentBytes > 0) await caller.wait<void>((resolve) => (call.onDrain = resolve));
     let { range, revision } = present;
     const unsentBytes = (): number => call.unsentBytes;
-    const isDeleted = ({ change }: LentEvent): boolean => {
+    const isDeleted = ({ change }: WatchEvent): boolean => {
       if (change.kind === "put") tell({ ...change, modRevision: change.revision }, change.revision);
       return change.kind === "delete";
     };
     // In an empty queue the first key to come leads.
-    const isFirst = (event: LentEvent): boolean => {
+    const isFirst = (event: WatchEvent): boolean => {
       if (!isDeleted(event)) [range, revision] = [rangeToFollow(event.change.key), event.change.revision];
       return true;
     };

@@ -2,12 +2,12 @@
  * The queue behind locks and elections, laid out as clientv3's `concurrency` package does, so that both can wait in the same one: a key
  * `NAME/LEASE` for each waiter, in the order of their creation.
  */
-import type { LentEvent } from "@raftkv/node";
+import type { KeyValue as Entry } from "@raftkv/store";
+import type { WatchEvent } from "@raftkv/node";
 import { EVERYTHING, prefixRange, singleKey } from "@raftkv/protocol";
 import type { Compare, KeyRange, TxnGet, TxnPut } from "@raftkv/protocol";
 import { clearInterval, setInterval } from "@raftkv/protocol/timers";
 import type { Caller } from "../api/caller.js";
-import type { Entry } from "../api/node-types.js";
 import { RangeScan } from "../kv/range-scan.js";
 import { checkPut } from "../kv/validate.js";
 import { leaseNumberOf } from "../lease/lease-ids.js";
@@ -144,7 +144,7 @@ export async function follow(
   caller: Caller,
   range: KeyRange,
   fromRevision: number,
-  isLast: (event: LentEvent) => boolean,
+  isLast: (event: WatchEvent) => boolean,
   unsentBytes: () => number = () => 0,
 ): Promise<void> {
   let finish: (() => void) | null = null;

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { GuestHost } from "@raftkv/node";
+import type { ProtocolHost } from "@raftkv/node";
 import type { GatewayCall } from "../gateway/gateway-call.js";
 import { gatewayCallOf } from "../gateway/gateway-request.js";
 import { Http2Exchange } from "../gateway/http2-exchange.js";
@@ -30,7 +30,7 @@ const GRPC = /^application\/grpc(?:$|[+;])/i;
 
 export interface GrpcConnectionOptions {
   readonly shared: Shared;
-  readonly host: GuestHost;
+  readonly host: ProtocolHost;
   /** By their paths. */
   readonly routes: ReadonlyMap<string, ServedRoute>;
   /** Null: the path is a page's. Undefined: it is the gateway's, and nothing is served there. */

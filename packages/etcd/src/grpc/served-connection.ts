@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import type { GuestConnection, GuestHost, KeptAccount } from "@raftkv/node";
+import type { ProtocolConnection, ProtocolHost, KeptAccount } from "@raftkv/node";
 import { LinkProgress } from "@raftkv/protocol";
 import { performance, setImmediate } from "@raftkv/protocol/timers";
 import { Roster } from "../http2/roster.js";
@@ -29,13 +29,13 @@ export interface Shared {
 }
 
 /** What a connection is by gRPC and through the gateway alike: it keeps its calls, their deadlines, and the order in which they wait. */
-export abstract class ServedConnection implements Connection, GuestConnection {
+export abstract class ServedConnection implements Connection, ProtocolConnection {
   abstract readonly unsentBytes: number;
   abstract readonly partialBytes: number;
   readonly socket: Socket;
   readonly remote: string;
   readonly shared: Shared;
-  readonly host: GuestHost;
+  readonly host: ProtocolHost;
   readonly kept: KeptAccount;
   context: unknown = null;
   turn = 0;
@@ -56,7 +56,7 @@ export abstract class ServedConnection implements Connection, GuestConnection {
   #isFull = false;
   #isWakeScheduled = false;
 
-  constructor(socket: Socket, shared: Shared, host: GuestHost) {
+  constructor(socket: Socket, shared: Shared, host: ProtocolHost) {
     this.socket = socket;
     this.remote = `${socket.remoteAddress}:${socket.remotePort}`;
     this.shared = shared;
@@ -68,7 +68,7 @@ export abstract class ServedConnection implements Connection, GuestConnection {
   /** Unsent bytes that no handler holds back for. */
   protected abstract readonly backlogBytes: number;
 
-  /** See `Guest.isAnswering`. */
+  /** See `ProtocolHandler.isAnswering`. */
   get isAnswering(): boolean {
     return [...this.calls.all()].some(
       ({ method }) => method.kind === "unary" && method !== Lock.Lock && method !== Election.Campaign,

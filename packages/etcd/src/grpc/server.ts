@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { Guest, GuestHost, Logger, ResolvedNodeOptions } from "@raftkv/node";
+import type { ProtocolHandler, ProtocolHost, Logger, ResolvedNodeOptions } from "@raftkv/node";
 import { setImmediate } from "@raftkv/protocol/timers";
 import { GatewayConnection } from "../gateway/gateway-connection.js";
 import { answerJson } from "../gateway/json-errors.js";
@@ -34,7 +34,7 @@ export interface EtcdServerOptions {
 }
 
 /** Serves routes by gRPC and as JSON, on the connections that a node's door hands over. */
-export class EtcdServer implements Guest {
+export class EtcdServer implements ProtocolHandler {
   readonly #options: EtcdServerOptions;
   readonly #shared: Shared;
   readonly #byPath = new Map<string, ServedRoute>();
@@ -61,7 +61,7 @@ export class EtcdServer implements Guest {
     }
   }
 
-  connect(socket: Socket, head: Buffer, host: GuestHost, refusal: string | null): void {
+  connect(socket: Socket, head: Buffer, host: ProtocolHost, refusal: string | null): void {
     const { early } = this.#options;
     if (early === undefined || refusal !== null) this.#open(socket, host, refusal).start(head);
     else if (host.mayWantPages(socket)) {
@@ -72,7 +72,7 @@ export class EtcdServer implements Guest {
     } else early.whenStarted(socket.pause(), () => this.#open(socket.resume(), host, null).start(head));
   }
 
-  #open(socket: Socket, host: GuestHost, refusal: string | null): GrpcConnection {
+  #open(socket: Socket, host: ProtocolHost, refusal: string | null): GrpcConnection {
     const connection = new GrpcConnection(socket, {
       shared: this.#shared,
       host,
@@ -93,7 +93,7 @@ export class EtcdServer implements Guest {
     return false;
   }
 
-  call(request: IncomingMessage, response: ServerResponse, host: GuestHost): void {
+  call(request: IncomingMessage, response: ServerResponse, host: ProtocolHost): void {
     const { socket, url = "" } = request;
     const known = this.#connections.get(socket) as GatewayConnection | undefined;
     const connection = known ?? this.#enter(new GatewayConnection(socket, this.#shared, host));
@@ -118,7 +118,7 @@ export class EtcdServer implements Guest {
     return { health: String(reason === null), reason: reason ?? "" };
   }
 
-  callCounts(): ReturnType<Guest["callCounts"]> {
+  callCounts(): ReturnType<Required<ProtocolHandler>["callCounts"]> {
     return [...this.#byPath.values()].flatMap((served) => served.counts());
   }
 

@@ -1,4 +1,4 @@
-import type { RangeList } from "../api/node-types.js";
+import type { RangeList } from "@raftkv/store";
 import type { LeaseIds } from "../lease/lease-ids.js";
 import type { Id } from "../wire/index.js";
 

@@ -1,6 +1,6 @@
+import type { KeyValue as Entry } from "@raftkv/store";
 import { singleKey } from "@raftkv/protocol";
 import type { KeyRange } from "@raftkv/protocol";
-import type { Entry } from "../api/node-types.js";
 import type { LeaseIds } from "../lease/lease-ids.js";
 import type { Init, KeyValue } from "../wire/index.js";
 

@@ -1,10 +1,10 @@
+import type { CommandResult } from "@raftkv/fsm";
 import { isReadOnly, writesTwice } from "@raftkv/protocol";
 import type { KeyRange, Txn } from "@raftkv/protocol";
 import { accepted, answering, carryOut, statusOfFailure } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
 import { COMPACTED, DUPLICATE_KEY, REQUEST_TOO_LARGE, ownError, refuse } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
-import type { CommandResult } from "../api/node-types.js";
 import { route } from "../grpc/call.js";
 import type { Call, Route } from "../grpc/call.js";
 import { STATUS } from "../grpc/status.js";
@@ -34,7 +34,7 @@ export function kvRoutes(member: LocalMember): Route[] {
     route(KV.Range, (request, call) => {
       checkRange(request);
       refuseUnderAlarm(member, false);
-      if (request.range_end.length === 0) member.linkOf(call).read(new KeyRead(member, request, call));
+      if (request.range_end.length === 0) member.linkOf(call).query(new KeyRead(member, request, call));
       else carryOut(member, call, (caller) => ranges.answer(caller, request, call));
     }),
     route(KV.Put, (request, call) => {

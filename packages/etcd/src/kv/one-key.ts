@@ -1,10 +1,11 @@
 /** The put and the read of one key. Most calls are these, so each is one object and no promise. */
-import type { LentData, LentRead, ReadLeave, RequestRefusal, WriteAnswer } from "@raftkv/node";
+import type { CommandResult } from "@raftkv/fsm";
+import type { KeyValue as Entry } from "@raftkv/store";
+import type { ServiceData, Read, RequestRefusal, WriteAnswer } from "@raftkv/node";
 import { singleKey } from "@raftkv/protocol";
 import type { KeyRange } from "@raftkv/protocol";
-import { statusOfRefused, statusOfThrown } from "../api/errors.js";
+import { statusOfRefused } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
-import type { CommandResult, Entry } from "../api/node-types.js";
 import type { Call } from "../grpc/call.js";
 import { LeaseIds } from "../lease/lease-ids.js";
 import type { PutResponse, RangeRequest, RangeResponse } from "../wire/index.js";
@@ -31,13 +32,14 @@ export class PutAnswer implements WriteAnswer {
   }
 }
 
-export class KeyRead implements LentRead {
+export class KeyRead implements Read<Entry | null> {
   readonly linearizable: boolean;
   readonly deadlineMs = 0;
   readonly isLarge = false;
   readonly #member: LocalMember;
   readonly #request: RangeRequest;
   readonly #call: Call<RangeResponse>;
+  #revision = 0;
 
   constructor(member: LocalMember, request: RangeRequest, call: Call<RangeResponse>) {
     this.linearizable = !request.serializable;
@@ -51,23 +53,17 @@ export class KeyRead implements LentRead {
     return singleKey(this.#request.key);
   }
 
-  run({ store }: LentData, leave: ReadLeave): number | null {
+  run({ store }: ServiceData): Entry | null {
+    const { key, revision } = this.#request;
+    this.#revision = store.revision;
+    return revision > 0 ? store.get(key, { revision: clamped(revision) }) : store.get(key);
+  }
+
+  send(entry: Entry | null): number {
     const request = this.#request;
     const call = this.#call;
     if (call.isOver) return 0;
-    let entry: Entry | null;
-    try {
-      const { key, revision } = request;
-      entry = revision > 0 ? store.get(key, { revision: clamped(revision) }) : store.get(key);
-    } catch (error) {
-      const status = statusOfThrown(error);
-      if (status === null) throw error;
-      if (!leave.holds()) return null;
-      call.fail(status);
-      return 0;
-    }
-    if (!leave.holds()) return null;
-    const header = this.#member.header(store.revision);
+    const header = this.#member.header(this.#revision);
     if (entry === null || request.count_only || (hasBounds(request) && !isWithin(entry, boundsOf(request)))) {
       call.reply({ header, count: entry === null ? 0 : 1 });
       return 0;

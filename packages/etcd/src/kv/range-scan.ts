@@ -1,7 +1,7 @@
+import type { HeldRevision, RangeList, RangeQuery } from "@raftkv/store";
 import { singleKey } from "@raftkv/protocol";
 import type { KeyRange } from "@raftkv/protocol";
 import type { Caller } from "../api/caller.js";
-import type { HeldRevision, RangeList, RangeQuery } from "../api/node-types.js";
 
 const PAGE_KEYS = 4_096;
 export const PAGE_BYTES = 1024 * 1024;

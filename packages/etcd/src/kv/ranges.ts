@@ -1,9 +1,9 @@
+import type { KeyValue as Entry } from "@raftkv/store";
 import type { ResolvedNodeOptions } from "@raftkv/node";
 import type { KeyRange } from "@raftkv/protocol";
 import { nextTurn } from "@raftkv/protocol/timers";
 import type { Caller } from "../api/caller.js";
 import { ownError, refuse } from "../api/errors.js";
-import type { Entry } from "../api/node-types.js";
 import type { Call } from "../grpc/call.js";
 import { STATUS } from "../grpc/status.js";
 import { LeaseIds } from "../lease/lease-ids.js";

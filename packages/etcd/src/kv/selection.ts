@@ -1,5 +1,5 @@
+import type { KeyValue as Entry } from "@raftkv/store";
 import type { RangeSelection } from "@raftkv/protocol";
-import type { Entry } from "../api/node-types.js";
 import { SORT_ORDER, SORT_TARGET } from "../wire/index.js";
 import type { RangeRequest } from "../wire/index.js";
 

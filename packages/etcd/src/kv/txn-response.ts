@@ -1,4 +1,5 @@
-import type { OpResult, ResultOf, TxnOutcome } from "../api/node-types.js";
+import type { OpResult, TxnOutcome } from "@raftkv/fsm";
+import type { ResultOf } from "../api/errors.js";
 import type { LeaseIds } from "../lease/lease-ids.js";
 import type { Init, RangeRequest, RangeResponse, RequestOp } from "../wire/index.js";
 import type { ResponseOp, TxnRequest, TxnResponse } from "../wire/index.js";

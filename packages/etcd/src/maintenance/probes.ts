@@ -1,4 +1,4 @@
-import type { LentConnection } from "@raftkv/node";
+import type { ServiceConnection } from "@raftkv/node";
 import type { LocalMember } from "../api/local-member.js";
 import { isLearnerToEtcd } from "../cluster/cluster-service.js";
 import type { ProbeAnswer } from "../grpc/server.js";
@@ -16,7 +16,7 @@ export class Probes {
   readonly #member: LocalMember;
   readonly #checks: Readonly<Record<string, ReadonlyMap<string, Check>>>;
   /** Probes have a share of the node to themselves, so that they wait behind no client. */
-  #link: LentConnection | null = null;
+  #link: ServiceConnection | null = null;
 
   constructor(member: LocalMember, health: HealthProbe) {
     const { node } = member;
@@ -67,13 +67,13 @@ export class Probes {
     if (node.options.witness) return null;
     const link = (this.#link ??= node.connect({ unsentBytes: 0, onFull: () => undefined }));
     return new Promise((resolve) => {
-      link.read({
+      link.query({
         needs: "anybody",
         linearizable: true,
         isLarge: false,
         deadlineMs: READ_MS,
-        run(_data, leave) {
-          if (!leave.holds()) return null;
+        run: () => null,
+        send: () => {
           resolve(null);
           return 0;
         },

@@ -1,10 +1,10 @@
-import type { LentEvent } from "@raftkv/node";
+import type { WatchEvent } from "@raftkv/node";
 import { toKeyValue } from "../kv/keys.js";
 import type { LeaseIds } from "../lease/lease-ids.js";
 import { EVENT_TYPE, Event, encode } from "../wire/index.js";
 
 /** Encodes an event once for all watches that get it. Of a deleted key etcd tells only the name and the revision. */
-export function encodedEvent(event: LentEvent, ids: LeaseIds): Uint8Array {
+export function encodedEvent(event: WatchEvent, ids: LeaseIds): Uint8Array {
   if (event.encoded !== null) return event.encoded;
   const { change, previous } = event;
   const { createRevision, key, kind, lease, revision, value, version } = change;

@@ -1,4 +1,4 @@
-import type { LentEvent, LentOutlet, LentWatches, RequestRefusal } from "@raftkv/node";
+import type { WatchEvent, WatchSink, WatchGroup, RequestRefusal } from "@raftkv/node";
 import { queueMicrotask } from "@raftkv/protocol/timers";
 import { COMPACTED, REQUEST_TOO_LARGE, statusOf } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
@@ -53,10 +53,10 @@ interface OpenWatch {
 }
 
 /** One call of `Watch`: its watches, and the order of all that they are told (F6). */
-export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
+export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   readonly #host: StreamHost;
   readonly #call: Call<WatchResponse>;
-  readonly #watches: LentWatches;
+  readonly #watches: WatchGroup;
   readonly #ids: LeaseIds;
   readonly #byId = new Map<Id, OpenWatch>();
   readonly #byNumber = new Map<number, OpenWatch>();
@@ -110,7 +110,7 @@ export class WatchStream implements RequestListener<WatchRequest>, LentOutlet {
     this.#sendCaughtUp();
   }
 
-  tell(number: number, events: readonly LentEvent[], moreOfRevision: boolean): void {
+  tell(number: number, events: readonly WatchEvent[], moreOfRevision: boolean): void {
     const watch = this.#byNumber.get(number);
     if (watch === undefined) return;
     watch.hasSpoken = true;

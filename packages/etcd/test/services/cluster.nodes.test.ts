@@ -129,7 +129,7 @@ describe("a node with etcd's API off", () => {
     const cluster = await startCluster({
       nodes: 1,
       settings: { etcdApi: "off" },
-      parts: { lendTo: etcdApi },
+      parts: { protocols: [etcdApi] },
     });
     const url = `http://${cluster.endpoints[0]}`;
     const client = closeWithTest(new GrpcClient(url));

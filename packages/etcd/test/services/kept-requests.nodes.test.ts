@@ -49,7 +49,7 @@ describe("what a call of etcd's API makes a node keep (C7)", () => {
   before(async () => {
     // A connection may keep 4 MiB then.
     const settings = { maxKeptBytes: "8MiB", maxFrameBytes: "2MiB", maxValueBytes: "1MiB" };
-    endpoint = (await startCluster({ nodes: 1, settings, parts: { lendTo: etcdApi } })).endpoint("n1");
+    endpoint = (await startCluster({ nodes: 1, settings, parts: { protocols: [etcdApi] } })).endpoint("n1");
   });
 
   it("has no field beyond its limit, whatever the method", async () => {

@@ -15,9 +15,9 @@ describe("a member that hears its leader and gets no entries", () => {
   let lagging: GrpcClient;
 
   before(async () => {
-    cluster = await planCluster({ parts: { lendTo: etcdApi }, settings: { spaceCheckMs: 20 } });
+    cluster = await planCluster({ parts: { protocols: [etcdApi] }, settings: { spaceCheckMs: 20 } });
     const statfs = async () => ({ bsize: 4096, blocks: BLOCKS, bavail: isFull ? 0 : BLOCKS });
-    cluster.parts.set("n3", { lendTo: etcdApi, statfs });
+    cluster.parts.set("n3", { protocols: [etcdApi], statfs });
     await cluster.start();
     current = new GrpcClient(`http://${cluster.endpoint("n1")}`);
     closeWithTest(current);

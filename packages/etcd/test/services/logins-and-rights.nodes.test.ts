@@ -42,7 +42,11 @@ describe("users at a follower, in both protocols and at the gateway", () => {
   }
 
   before(async () => {
-    cluster = await startCluster({ nodes: 2, settings: { passwordCost: 2 }, parts: { lendTo: etcdApi } });
+    cluster = await startCluster({
+      nodes: 2,
+      settings: { passwordCost: 2 },
+      parts: { protocols: [etcdApi] },
+    });
     follower = cluster.endpoint((await cluster.settled()).name === "n1" ? "n2" : "n1");
     grpc = new GrpcClient(`http://${follower}`);
     closeWithTest(grpc);

@@ -79,7 +79,7 @@ describe("a new stream that wants a leader while there is none (E4)", () => {
 describe("a planned stop (E4)", () => {
   let cluster: LocalNodes;
   before(async () => {
-    cluster = await startCluster({ nodes: 3, parts: { lendTo: etcdApi } });
+    cluster = await startCluster({ nodes: 3, parts: { protocols: [etcdApi] } });
   });
 
   for (const role of ["follower", "leader"]) {

@@ -13,7 +13,7 @@ describe("a node of etcd's API whose cluster has not formed", () => {
   let client: GrpcClient;
 
   async function startFirstOfTwo(requestTimeoutMs: number): Promise<void> {
-    nodes = await planCluster({ nodes: 2, settings: { requestTimeoutMs }, parts: { lendTo: etcdApi } });
+    nodes = await planCluster({ nodes: 2, settings: { requestTimeoutMs }, parts: { protocols: [etcdApi] } });
 
     await nodes.launch("n1");
     client = closeWithTest(new GrpcClient(`http://${nodes.endpoint("n1")}`));

@@ -20,7 +20,7 @@ export class Served {
   /** Call it within `describe`. */
   constructor(nodes: number, settings: ClusterOptions["settings"] = {}) {
     before(async () => {
-      this.#cluster = await startCluster({ nodes, settings, parts: { lendTo: etcdApi } });
+      this.#cluster = await startCluster({ nodes, settings, parts: { protocols: [etcdApi] } });
     });
     after(async () => {
       for (const client of this.#clients.values()) client.close();

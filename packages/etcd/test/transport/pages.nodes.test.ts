@@ -15,7 +15,7 @@ import { closeWithTest, metricOf, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
-import type { Borrower, Guest, LentNode } from "@raftkv/node";
+import type { Borrower, Guest, Service } from "@raftkv/node";
 import { expect } from "chai";
 import { begin, call, outcomeOf, prefixed } from "./support/node-http2.js";
 
@@ -76,7 +76,7 @@ describe("a node that wants client certificates, and clients that offer both ver
   before(async () => {
     plain = `127.0.0.1:${String((await freePorts(1))[0])}`;
     const settings = { ...TLS, listenMetrics: plain, maxConnections: 4 };
-    cluster = await planCluster({ nodes: 1, settings, parts: { lendTo: etcdApi } });
+    cluster = await planCluster({ nodes: 1, settings, parts: { protocols: [etcdApi] } });
     await cluster.start("n1");
   });
   beforeEach(() =>
@@ -214,7 +214,7 @@ describe("a node that wants client certificates, and clients that offer both ver
 describe("a node whose cluster has not formed", () => {
   it("answers a probe over HTTP/2 at once, while it lets clients of gRPC wait", async () => {
     const settings = { ...TLS, requestTimeoutMs: 3_600_000 };
-    const cluster = await planCluster({ nodes: 2, settings, parts: { lendTo: etcdApi } });
+    const cluster = await planCluster({ nodes: 2, settings, parts: { protocols: [etcdApi] } });
     await cluster.launch("n1");
     const session = await sessionOf(cluster);
     expect(await ask(session, "/livez")).to.equal("200 ok\n");
@@ -238,7 +238,7 @@ describe("a node whose cluster has not formed", () => {
 describe("a node that has begun a planned stop", () => {
   it("serves probes, JSON and a proxy's gRPC over new connections that offer both versions of HTTP", async () => {
     let entrance: unknown;
-    const lendTo = (node: LentNode): Borrower => {
+    const lendTo = (node: Service): Borrower => {
       const api = etcdApi(node);
       const guest = api.guest as Guest;
       const serve = guest.connect.bind(guest);
@@ -264,7 +264,7 @@ describe("--listen-metrics at a node with users and closed metrics", () => {
   it("answers the same to a right password, a wrong one and none (C9)", async () => {
     const plain = `127.0.0.1:${String((await freePorts(1))[0])}`;
     const settings = { listenMetrics: plain, statusAccess: "login", passwordCost: 2 };
-    const cluster = await planCluster({ nodes: 1, settings, parts: { lendTo: etcdApi } });
+    const cluster = await planCluster({ nodes: 1, settings, parts: { protocols: [etcdApi] } });
     await cluster.start("n1");
     const { auth } = await cluster.connect({ user: "root", password: "secret" });
     await auth.addUser("root", "secret");

@@ -1,6 +1,6 @@
 import type { CommandResult, UsersView } from "@raftkv/fsm";
 import type { AuthChange } from "@raftkv/protocol";
-import type { RequestRefusal } from "../group/writes/log-proposal.js";
+import type { RequestRefusal } from "../base/refusals.js";
 import type { Logger } from "../log-lines/logger.js";
 import { RepeatedLines } from "../log-lines/repeated-lines.js";
 import type { Login } from "./login.js";

@@ -4,18 +4,18 @@ import type { Command, User, UsersView } from "@raftkv/fsm";
 import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "@raftkv/protocol";
 import type { AuthChange, LoginResult } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
-import { readRefusal } from "../client/serving.js";
-import type { ServingGroup } from "../client/serving.js";
-import type { RequestRefusal } from "../group/writes/log-proposal.js";
-import type { LentAuth } from "../lent/lent-auth.js";
+import { readRefusal } from "../group/serving.js";
+import type { ServingGroup } from "../group/serving.js";
+import type { RequestRefusal } from "../base/refusals.js";
+import type { Authenticator } from "./authenticator.js";
 import type { Logger } from "../log-lines/logger.js";
 import type { NodeOptions } from "../settings/options.js";
 import { Audit } from "./audit.js";
 import { commandOf, faultOf, objectionTo } from "./changes.js";
-import { judge } from "./judge-read.js";
+import { authorize } from "./authorize.js";
 import { Login, OwnLogin, loginOfSocket } from "./login.js";
 import { shownName, storedName } from "./names.js";
-import type { Standing } from "./needs.js";
+import type { AccessLevel } from "./needs.js";
 import { Passwords } from "./passwords/passwords.js";
 import { BEHIND, NOT_CURRENT, WRONG_PASSWORD } from "./refusals.js";
 import { claimedNumber, issueTicket, userOfTicket } from "./tickets.js";
@@ -36,7 +36,7 @@ export interface AuthorityOptions {
 }
 
 /** Finds out who a client is, for every protocol of this node. */
-export class Authority implements LentAuth {
+export class Authority implements Authenticator {
   readonly audit: Audit;
   readonly own: Login = new OwnLogin();
   readonly users: () => UsersView | null;
@@ -162,16 +162,16 @@ export class Authority implements LentAuth {
     return { enabled, user: shownName(user.name), ticket, ttlMs };
   }
 
-  refusalOf(login: Login, need: Standing): RequestRefusal | null {
-    const refusal = this.judge(login, need);
+  refusalOf(login: Login, need: AccessLevel): RequestRefusal | null {
+    const refusal = this.authorize(login, need);
     if (refusal !== null) this.audit.refused(login, refusal);
     return refusal;
   }
 
   /** As `refusalOf`, without a line. A node that knows no users has no data to protect either. */
-  judge(login: Login, need: Standing): RequestRefusal | null {
+  authorize(login: Login, need: AccessLevel): RequestRefusal | null {
     const users = this.users();
-    return users === null ? null : judge(need, login, users);
+    return users === null ? null : authorize(need, login, users);
   }
 
   catchUp(): Promise<RequestRefusal | null> {
@@ -199,11 +199,11 @@ export class Authority implements LentAuth {
     login: Login,
     isWanted: () => boolean,
   ): Promise<Command | RequestRefusal> {
-    const behind = this.judge(login, "root") === null ? null : await this.catchUp();
+    const behind = this.authorize(login, "root") === null ? null : await this.catchUp();
     const { options, serving } = this.#options;
     const users = this.users();
     if (users === null) return this.noUsers();
-    const denial = judge("root", login, users);
+    const denial = authorize("root", login, users);
     const peers =
       serving()
         ?.group.members.list()

@@ -2,7 +2,7 @@
 import type { Command, UsersChange, UsersView } from "@raftkv/fsm";
 import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "@raftkv/protocol";
 import type { AuthChange, KeyRange } from "@raftkv/protocol";
-import type { RequestRefusal } from "../group/writes/log-proposal.js";
+import type { RequestRefusal } from "../base/refusals.js";
 import { isLoopback, parseHostPort } from "../settings/host-port.js";
 import type { NodeOptions } from "../settings/options.js";
 import { storedName } from "./names.js";

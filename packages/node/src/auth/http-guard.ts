@@ -1,11 +1,11 @@
 import type { IncomingMessage } from "node:http";
 import { performance } from "@raftkv/protocol/timers";
-import type { RequestRefusal } from "../group/writes/log-proposal.js";
+import type { RequestRefusal } from "../base/refusals.js";
 import type { NodeOptions } from "../settings/options.js";
 import type { Authority } from "./authority.js";
 import { Login } from "./login.js";
 import { NEEDS } from "./needs.js";
-import type { Standing } from "./needs.js";
+import type { AccessLevel } from "./needs.js";
 import { NOT_CURRENT, WRONG_TICKET } from "./refusals.js";
 import { snapshotRefusal } from "./snapshot-guard.js";
 
@@ -21,15 +21,15 @@ export async function httpRefusal(
   const hashes = url.pathname === "/v1/status" && url.searchParams.get("hash") === "true";
   const listed = NEEDS.http[hashes ? "/v1/status?hash=true" : url.pathname] ?? "root";
   const bySetting = options.statusAccess ?? "anybody";
-  const need = listed === "setting" ? bySetting : (listed as Standing);
+  const need = listed === "setting" ? bySetting : (listed as AccessLevel);
   if (need === "anybody") return null;
   // Whoever has closed these pages wants them closed also at a node that cannot check a login.
   if (authority.users() === null) return bySetting === "anybody" ? null : authority.noUsers();
   if (!authority.enabled) return null;
   const login = await loginOf(request, authority, performance.now() + options.requestTimeoutMs);
   if (!(login instanceof Login)) return login;
-  const behind = authority.judge(login, need) === null ? null : await authority.catchUp();
-  if (behind !== null && authority.judge(login, need) !== null) return behind;
+  const behind = authority.authorize(login, need) === null ? null : await authority.catchUp();
+  if (behind !== null && authority.authorize(login, need) !== null) return behind;
   return authority.refusalOf(login, need);
 }
 

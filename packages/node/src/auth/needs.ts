@@ -1,7 +1,7 @@
 import { Op } from "@raftkv/protocol";
 
 /** What is judged by who asks alone. */
-export type Standing = "anybody" | "login" | "root";
+export type AccessLevel = "anybody" | "login" | "root";
 
 /**
  * What an operation needs while authentication is on. All but `anybody` and `setting` need a login, and the role root has everything.
@@ -14,7 +14,7 @@ export type Standing = "anybody" | "login" | "root";
  * - `setting`: what `--status-access` says.
  */
 export type Need =
-  | Standing
+  | AccessLevel
   | "read"
   | "write"
   | "readwrite"
@@ -146,7 +146,7 @@ const BY_NUMBER = new Map<number, Need>(
 );
 
 /** What an operation of the node's own protocol needs before its keys are looked at. */
-export function standingFor(op: Op): Standing {
+export function accessLevelFor(op: Op): AccessLevel {
   const need = BY_NUMBER.get(op) ?? "root";
   return need === "anybody" || need === "root" ? need : "login";
 }

@@ -1,7 +1,7 @@
 import type { User, UsersView } from "@raftkv/fsm";
 import type { AuthQuery, AuthView, RoleInfo, UserInfo } from "@raftkv/protocol";
-import type { RequestRefusal } from "../group/writes/log-proposal.js";
-import { judge } from "./judge-read.js";
+import type { RequestRefusal } from "../base/refusals.js";
+import { authorize } from "./authorize.js";
 import type { Login } from "./login.js";
 import { quoted, shownName, storedName } from "./names.js";
 
@@ -17,7 +17,7 @@ export function answerQuery(
     query.kind === "user"
       ? self?.name === name
       : query.kind === "role" && self?.roles.includes(name) === true;
-  const refusal = isOwn ? null : judge("root", login, users);
+  const refusal = isOwn ? null : authorize("root", login, users);
   if (refusal !== null) return refusal;
   const view: AuthView = { enabled: users.enabled, authRevision: users.revision, users: [], roles: [] };
   const roleInfo = (role: string): RoleInfo => ({

@@ -1,6 +1,6 @@
 import type { Refused } from "@raftkv/fsm";
-import type { RequestRefusal } from "../group/writes/log-proposal.js";
-import { unavailable } from "../group/writes/refusals.js";
+import type { RequestRefusal } from "../base/refusals.js";
+import { unavailable } from "../base/refusals.js";
 import { quoted } from "./names.js";
 
 export const NO_LOGIN: RequestRefusal = {

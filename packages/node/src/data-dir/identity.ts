@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { checkedJson, parseCheckedJson } from "./checked-json.js";
 import { replaceFileDurably, syncDirectory } from "./durable-file.js";
 import { OlderCopyError } from "./older-copy.js";
-import { DataDirectoryError } from "../errors.js";
+import { DataDirectoryError } from "../base/errors.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { InitialMember, NodeOptions } from "../settings/options.js";
 import { ConfigurationError } from "../settings/settings.js";

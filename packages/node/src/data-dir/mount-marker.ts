@@ -2,9 +2,9 @@ import { existsSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, sep } from "node:path";
 import { syncDirectory } from "./durable-file.js";
-import { DataDirectoryError } from "../errors.js";
-import { visible } from "../visible-text.js";
-import { holdsData } from "./holds-data.js";
+import { DataDirectoryError } from "../base/errors.js";
+import { visible } from "../base/visible-text.js";
+import { holdsData } from "../settings/holds-data.js";
 import { listedPoints, mountedPoints, readMountTables, realPlace } from "./mounts.js";
 import type { MountTables } from "./mounts.js";
 

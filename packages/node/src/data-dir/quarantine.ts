@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { replaceFileDurably, syncDirectory } from "./durable-file.js";
-import { ReplicaDiffersError } from "../errors.js";
+import { ReplicaDiffersError } from "../base/errors.js";
 
 function pathIn(dataDir: string): string {
   return join(dataDir, "quarantine.json");

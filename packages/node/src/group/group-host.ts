@@ -1,8 +1,8 @@
 import type { Lane, PackedFrame } from "@raftkv/protocol";
 import type { GroupId, LogWriter, ServerId } from "raft-ts";
 import type { NodeRecord } from "../data-dir/identity.js";
-import type { ReplicaDiffersError } from "../errors.js";
-import type { Timings } from "../metrics/timings.js";
+import type { ReplicaDiffersError } from "../base/errors.js";
+import type { Timings } from "../base/timings.js";
 import type { NodeOptions } from "../settings/options.js";
 import type { LeadershipOptions } from "./leadership.js";
 import type { MembersOptions } from "./members/members.js";

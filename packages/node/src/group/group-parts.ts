@@ -8,8 +8,8 @@ import type { LogIndex, Raft, RaftEvent, ReadGrant, StorageWrite } from "raft-ts
 import { performance } from "@raftkv/protocol/timers";
 import { CpuThrottle } from "../pace/cpu-throttle.js";
 import { replicatedSettings } from "../settings/limits.js";
-import { GroupSnapshots } from "../snapshot/group-snapshots.js";
-import { VERSION } from "../version.js";
+import { GroupSnapshots } from "./snapshot/group-snapshots.js";
+import { VERSION } from "../base/version.js";
 import { Readers } from "./readers.js";
 import { AppliedSurvey } from "./applied-survey.js";
 import { CatchUp } from "./catch-up.js";

@@ -17,7 +17,7 @@ import type { Pace } from "./raft-options.js";
 import type { GroupData } from "./replica/group-data.js";
 import type { LeaderCalendar } from "./time/leader-calendar.js";
 import type { LogProposal } from "./writes/log-proposal.js";
-import { STOPPING, notLeader, rejected } from "./writes/refusals.js";
+import { STOPPING, notLeader, rejected } from "../base/refusals.js";
 
 /**
  * The event loop of one Raft group: everything that arrives within one turn of Node's loop is stepped, then one Ready

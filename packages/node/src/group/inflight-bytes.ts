@@ -1,18 +1,13 @@
-import { REQUEST_OVERHEAD_BYTES } from "@raftkv/protocol";
 import type { Logger } from "../log-lines/logger.js";
+import { clientFrameBytes } from "../settings/limits.js";
+import type { FrameSizes } from "../settings/limits.js";
 import type { NodeOptions } from "../settings/options.js";
 import { entryBytes } from "./writes/entry-bodies.js";
 
 /** What an entry has beside what stands in the client's request: log time, session, number and the like, at most. */
 const COMMAND_OVERHEAD_BYTES = 64;
 
-type FrameSizes = Pick<NodeOptions, "maxFrameBytes" | "maxKeyBytes" | "maxValueBytes">;
 type Sizes = FrameSizes & Pick<NodeOptions, "appendInflightBytes">;
-
-/** The largest frame that a client may send: never smaller than one largest request. */
-export function clientFrameBytes({ maxFrameBytes, maxKeyBytes, maxValueBytes }: FrameSizes): number {
-  return Math.max(maxFrameBytes, maxKeyBytes + Math.max(maxKeyBytes, maxValueBytes) + REQUEST_OVERHEAD_BYTES);
-}
 
 /** The largest single write as an entry: a transaction may fill a frame, and takes no more as a command. */
 export function largestWriteBytes(sizes: FrameSizes): number {

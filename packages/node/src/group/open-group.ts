@@ -4,7 +4,7 @@ import type { StoreFailedError } from "@raftkv/store";
 import { Raft, groupId, logIndex } from "raft-ts";
 import type { RaftRestart } from "raft-ts";
 import { createDirectory, isWitness } from "../data-dir/identity.js";
-import { DataDirectoryError } from "../errors.js";
+import { DataDirectoryError } from "../base/errors.js";
 import { OpeningLines } from "../log-lines/opening-lines.js";
 import { Group } from "./group.js";
 import type { GroupHost } from "./group-host.js";

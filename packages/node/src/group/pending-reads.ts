@@ -5,16 +5,16 @@ import type { AppliedSurvey } from "./applied-survey.js";
 import type { ReadSubject, UnappliedEntries } from "./unapplied-entries.js";
 
 /** The leave to read. */
-export interface ReadLeave {
+export interface ReadPermit {
   /**
    * Whether what was read since may be answered: to be asked behind every reading, in the turn of the answer. A lease may have
    * ended meanwhile, while this process stood still (R19); the read is then asked for again, by majority.
    */
-  holds(): boolean;
+  isValid(): boolean;
 }
 
 /** Of what a majority has confirmed, and of what may be stale. */
-export const LASTING_LEAVE: ReadLeave = { holds: () => true };
+export const LASTING_PERMIT: ReadPermit = { isValid: () => true };
 
 /** How often they are looked at for those that nobody waits for any more. */
 const EXPIRY_INTERVAL_MS = 50;
@@ -26,7 +26,7 @@ export interface ReadRequest {
   /** What it reads, if that is known. It then waits only for entries that could change its answer (R28). */
   readonly subject?: ReadSubject | null;
   /** The state may be read now: it shows every write that was acknowledged before the read came, or all of them that bear on `subject`. */
-  granted(leave: ReadLeave): void;
+  granted(permit: ReadPermit): void;
   /** `isLate`: since its time is over. */
   refused(isLate?: boolean): void;
 }
@@ -232,13 +232,13 @@ export class PendingReads {
   }
 
   #grant(grant: ReadGrant, reads: readonly ReadRequest[]): void {
-    const leave = grant.leaseEndMicros === null ? LASTING_LEAVE : this.#leaveOf(grant);
-    for (const read of reads) read.granted(leave);
+    const permit = grant.leaseEndMicros === null ? LASTING_PERMIT : this.#permitOf(grant);
+    for (const read of reads) read.granted(permit);
   }
 
-  #leaveOf(grant: ReadGrant): ReadLeave {
+  #permitOf(grant: ReadGrant): ReadPermit {
     return {
-      holds: () => {
+      isValid: () => {
         const holds = this.#leaseHolds(grant);
         if (!holds) this.#leaseEnded += 1;
         return holds;

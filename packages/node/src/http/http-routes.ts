@@ -4,13 +4,13 @@ import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Authority } from "../auth/authority.js";
 import { httpRefusal, httpSnapshotRefusal, httpStatusOf } from "../auth/http-guard.js";
 import { whyNotFormed } from "../peer/formation.js";
-import type { Guest } from "../door/guest.js";
+import type { CombinedHandler } from "../net/protocol-handler.js";
 import type { Group } from "../group/group.js";
-import type { RequestRefusal } from "../group/writes/log-proposal.js";
-import type { GroupSnapshots } from "../snapshot/group-snapshots.js";
-import { codeOf, forAnybody, nodeStatus } from "./status.js";
-import type { StatusSource } from "./status.js";
-import { VERSION } from "../version.js";
+import type { RequestRefusal } from "../base/refusals.js";
+import type { GroupSnapshots } from "../group/snapshot/group-snapshots.js";
+import { codeOf, forAnybody, nodeStatus } from "../service/status.js";
+import type { StatusSource } from "../service/status.js";
+import { VERSION } from "../base/version.js";
 
 /** How long `/ready` waits for a leader to confirm a read. */
 const READY_MS = 1_000;
@@ -32,10 +32,10 @@ export interface HttpRoutesOptions extends StatusSource {
 /** What the client address answers over plain HTTP. */
 export function httpRoutes(
   options: HttpRoutesOptions,
-): (request: IncomingMessage, response: ServerResponse, guest?: Guest) => void {
+): (request: IncomingMessage, response: ServerResponse, protocols: CombinedHandler) => void {
   const inTurn = takingTurns();
-  return (request, response, guest) => {
-    answer(options, inTurn, request, response, guest).catch((error: unknown) => {
+  return (request, response, protocols) => {
+    answer(options, inTurn, request, response, protocols).catch((error: unknown) => {
       json(response, 500, { error: options.authority.forAnybody((error as Error).message) });
     });
   };
@@ -46,7 +46,7 @@ async function answer(
   inTurn: ReturnType<typeof takingTurns>,
   request: IncomingMessage,
   response: ServerResponse,
-  guest: Guest | undefined,
+  protocols: CombinedHandler,
 ): Promise<void> {
   const url = targetOf(request);
   if (url === null) {
@@ -64,7 +64,7 @@ async function answer(
   switch (url.pathname) {
     case "/health": {
       const failure = failureOf(options);
-      const added = guest?.health(url.searchParams);
+      const added = protocols.health(url.searchParams);
       if (failure !== null) json(response, 503, { status: "failed", ...added, ...failure });
       // A liveness probe must not restart a node that heals: its snapshot would begin anew each time.
       else if (healing !== null) json(response, 200, { status: "healing", ...added, reason: healing });
@@ -96,7 +96,7 @@ async function answer(
       response.end(await options.metrics.metrics());
       return;
     default:
-      if (guest?.page(request, response) === true) return;
+      if (protocols.page(request, response)) return;
       json(response, 404, {
         error: `there is no ${url.pathname}: /health, /ready, /metrics, /v1/status, /v1/snapshot and /v1/admin/checkpoint are`,
       });

@@ -1,11 +1,11 @@
 import type { Server } from "node:http";
 import { NEEDS } from "../auth/needs.js";
-import { Door } from "../door/door.js";
-import type { DoorOptions } from "../door/door.js";
-import { listen } from "../door/listen.js";
-import { refuseUpgrade } from "../door/refuse-upgrade.js";
+import { ConnectionGate } from "../net/connection-gate.js";
+import type { ConnectionGateOptions } from "../net/connection-gate.js";
+import { listen } from "../net/listen.js";
+import { refuseUpgrade } from "../net/refuse-upgrade.js";
 import type { HostPort } from "../settings/host-port.js";
-import { createHttpServer } from "./http-server.js";
+import { createHttpServer } from "../net/http-server.js";
 
 /** Nobody shows a certificate here (C9), so only pages that need no login pass, and no password is ever checked. */
 const PROBES = new Set(
@@ -16,7 +16,7 @@ const NOT_HERE = "this address has only /metrics, /health, /ready, /livez and /r
 /** Connections, and requests under way. Only scrapers and probes come. */
 const VISITORS_MAX = 32;
 
-interface MetricsListenerOptions extends Pick<DoorOptions, "lines" | "onRequest" | "onTurnedAway"> {
+interface MetricsListenerOptions extends Pick<ConnectionGateOptions, "lines" | "onRequest" | "onTurnedAway"> {
   /** Whether `--status-access` lets anybody see the metrics. */
   readonly areMetricsOpen: boolean;
 }
@@ -24,14 +24,14 @@ interface MetricsListenerOptions extends Pick<DoorOptions, "lines" | "onRequest"
 /** The address of `--listen-metrics`: plain HTTP for Prometheus and for probes, which may have no client certificate. */
 export class MetricsListener {
   readonly #http: Server;
-  readonly #door: Door;
+  readonly #door: ConnectionGate;
 
   constructor(
     { handshakeMs, silenceMs }: { readonly handshakeMs: number; readonly silenceMs: number },
     { areMetricsOpen, lines, onRequest, onTurnedAway }: MetricsListenerOptions,
   ) {
     this.#http = createHttpServer(handshakeMs, null);
-    this.#door = new Door({
+    this.#door = new ConnectionGate({
       who: "clients",
       handshakeMs,
       waitingMax: VISITORS_MAX,

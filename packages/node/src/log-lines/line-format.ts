@@ -3,7 +3,7 @@ import { levels } from "pino";
 import type * as PinoPretty from "pino-pretty";
 import type { LogStyle } from "../settings/log-levels.js";
 import type { Environment } from "../settings/settings.js";
-import { visible } from "../visible-text.js";
+import { visible } from "../base/visible-text.js";
 
 const require = createRequire(import.meta.url);
 

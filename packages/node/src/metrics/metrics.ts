@@ -1,27 +1,26 @@
 import type { StateMachine } from "@raftkv/fsm";
 import type { Store } from "@raftkv/store";
 import { Counter, Gauge, Registry, collectDefaultMetrics } from "prom-client";
-import { ReplicaDiffersError } from "../errors.js";
+import { ReplicaDiffersError } from "../base/errors.js";
 import type { Group } from "../group/group.js";
 import type { HashChecksState } from "../group/replica/hash-checks.js";
 import { droppedLines } from "../log-lines/standard-streams.js";
-import type { Guest } from "../door/guest.js";
+import type { ClientAddress } from "../net/client-address.js";
 import type { ClientTraffic } from "./client-traffic.js";
-import { registerGuestCalls } from "./guest-calls.js";
+import { registerProtocolCalls } from "./protocol-calls.js";
 import { registerCertificateMetric } from "./certificate-metric.js";
-import type { ShownCertificate } from "./certificate-metric.js";
 import { registerFollowerMetrics } from "./follower-metrics.js";
 import { registerLeaseMetrics } from "./lease-metrics.js";
 import { registerPeerMetrics } from "./peer-metrics.js";
-import type { AcceptedPeers } from "./peer-metrics.js";
+import type { AcceptedPeers } from "../peer/transport.js";
 import { counter, gauge } from "./read-metric.js";
 import { registerStoreMetrics } from "./store-metrics.js";
 import { registerStreamMetrics } from "./stream-metrics.js";
 import { registerTimeMetrics } from "./time-metrics.js";
-import type { Timings } from "./timings.js";
-import { VERSION } from "../version.js";
+import type { Timings } from "../base/timings.js";
+import { VERSION } from "../base/version.js";
 import type { LogWriter } from "raft-ts";
-import type { SnapshotCounts } from "../snapshot/group-snapshots.js";
+import type { SnapshotCounts } from "../group/snapshot/group-snapshots.js";
 
 export interface MetricsSource {
   readonly node: string;
@@ -36,14 +35,7 @@ export interface MetricsSource {
       readonly hashChecks: { readonly state: HashChecksState };
     } | null;
   } | null;
-  readonly clients: () => ShownCertificate & {
-    readonly connections: number;
-    readonly keptBytes: number;
-    readonly waiting: number;
-    readonly cut: number;
-    readonly refused: number;
-    readonly guest?: Guest | undefined;
-  };
+  readonly clients: () => ClientAddress;
   readonly peers: () => AcceptedPeers;
   readonly traffic: ClientTraffic;
   readonly timings: Timings;
@@ -129,7 +121,7 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
   );
   timings.register(registry);
   traffic.register(registry);
-  registerGuestCalls(registry, () => source.clients().guest);
+  registerProtocolCalls(registry, () => source.clients().handler);
   registerFollowerMetrics(registry, {
     tickMs: source.tickMs,
     raft: () => {
@@ -291,20 +283,20 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
     registry,
     "raftkv_kept_bytes",
     "Bytes that watches and waiting requests keep",
-    () => clients().keptBytes,
+    () => clients().kept.bytes,
   );
   gauge(registry, "raftkv_client_connections", "Open client connections", () => clients().connections);
   gauge(
     registry,
     "raftkv_connections_waiting",
     "Connections that are no clients yet, or idle HTTP",
-    () => clients().waiting,
+    () => clients().gate.waiting,
   );
   counter(
     registry,
     "raftkv_connections_cut_total",
     "Connections of clients that were cut for what they did",
-    () => clients().cut,
+    () => clients().cutCount,
   );
   counter(
     registry,

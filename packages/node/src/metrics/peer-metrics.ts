@@ -1,13 +1,6 @@
 import type { Registry } from "prom-client";
-import type { ShownCertificate } from "./certificate-metric.js";
+import type { AcceptedPeers } from "../peer/transport.js";
 import { counter, gauge } from "./read-metric.js";
-
-/** What has come to the peer address. */
-export interface AcceptedPeers extends ShownCertificate {
-  readonly waiting: number;
-  readonly cutCount: number;
-  readonly refused: number;
-}
 
 export function registerPeerMetrics(registry: Registry, peers: () => AcceptedPeers): void {
   gauge(

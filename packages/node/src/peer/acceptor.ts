@@ -23,15 +23,15 @@ import {
   setTimeout,
   type Timer,
 } from "@raftkv/protocol/timers";
-import { Door, remoteOf } from "../door/door.js";
+import { ConnectionGate, remoteOf } from "../net/connection-gate.js";
 import type { PeerRefusal } from "./formation.js";
 import type { HostPort } from "../settings/host-port.js";
-import { createHttpServer } from "../http/http-server.js";
-import { listen } from "../door/listen.js";
+import { createHttpServer } from "../net/http-server.js";
+import { listen } from "../net/listen.js";
 import type { Logger } from "../log-lines/logger.js";
-import { refuseUpgrade } from "../door/refuse-upgrade.js";
+import { refuseUpgrade } from "../net/refuse-upgrade.js";
 import { RepeatedLines } from "../log-lines/repeated-lines.js";
-import type { LiveCertificates } from "../tls/live-certificates.js";
+import type { LiveCertificates } from "../net/tls/live-certificates.js";
 
 const CLOSE_REFUSED = 1008;
 /** How long one that was refused may take to read why. */
@@ -53,7 +53,7 @@ export interface AcceptorLimits {
 }
 
 /** The way back over a connection that a peer has dialled. */
-export interface WayBack {
+export interface ReplyChannel {
   readonly closed: boolean;
   /** Drops the frame when the connection is gone. */
   send(frame: PackedFrame): void;
@@ -73,7 +73,7 @@ export interface AcceptorOptions {
   /** A peer that is who it says has come. */
   readonly onGreeted: (peer: PeerHello) => void;
   /** A frame of a peer that is who it says. Throws a typed error when it cannot be trusted: the connection is cut (C6). */
-  readonly onFrame: (peer: PeerHello, bytes: Buffer, back: WayBack) => void;
+  readonly onFrame: (peer: PeerHello, bytes: Buffer, back: ReplyChannel) => void;
   readonly onPing: (peer: PeerHello, data: Buffer) => void;
   /** The last connection of this lane from that peer is gone. */
   readonly onLost: (peer: PeerHello) => void;
@@ -84,7 +84,7 @@ export class PeerAcceptor {
   readonly #options: AcceptorOptions;
   readonly #http: Server;
   readonly #sockets: WebSocketServer;
-  readonly #door: Door;
+  readonly #door: ConnectionGate;
   readonly #lines: RepeatedLines;
   /** How many connections of each peer and lane are open: a new one often comes before the old one is known to be gone. */
   readonly #open = new Map<string, number>();
@@ -97,7 +97,7 @@ export class PeerAcceptor {
     this.#options = options;
     const { certificates, limits, logRepeatMs, logger } = options;
     this.#lines = new RepeatedLines(logger, logRepeatMs);
-    this.#door = new Door({
+    this.#door = new ConnectionGate({
       who: "members",
       handshakeMs: limits.handshakeMs,
       waitingMax: limits.waiting,
@@ -292,7 +292,7 @@ export class PeerAcceptor {
   }
 }
 
-function wayBack(socket: WebSocket, under: Socket): WayBack {
+function wayBack(socket: WebSocket, under: Socket): ReplyChannel {
   return {
     get closed() {
       return socket.readyState !== WebSocket.OPEN;

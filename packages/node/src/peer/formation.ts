@@ -7,7 +7,7 @@ import { formatHostPort } from "../settings/host-port.js";
 import { clusterIdOf, saveRecord } from "../data-dir/identity.js";
 import type { MemberRecord, NodeRecord } from "../data-dir/identity.js";
 import type { NodeOptions } from "../settings/options.js";
-import { judgePeer } from "./judge-peer.js";
+import { checkPeer } from "./check-peer.js";
 import { AddressBook } from "./address-book.js";
 
 /** Why a peer is not talked to. */
@@ -227,7 +227,7 @@ export class Formation {
   meet(peer: PeerIdentity, address: string | null = null): PeerRefusal | null {
     if (this.#isReplaced(peer)) this.#context.onRemoved();
     this.#adopt(peer);
-    const refusal = judgePeer(this, peer);
+    const refusal = checkPeer(this, peer);
     if (refusal !== null) {
       // It was started again, with another list: what it confirmed was for the one before.
       if (this.serverIdOf(peer.name) === peer.serverId) this.#confirmedBy.delete(peer.name);
@@ -250,7 +250,7 @@ export class Formation {
 
   /** A peer looked for another member at this address. Where members have swapped theirs, that is how they hear of each other. */
   overhear(peer: PeerIdentity): void {
-    if (judgePeer(this, peer) === null) this.#locate(peer, null);
+    if (checkPeer(this, peer) === null) this.#locate(peer, null);
   }
 
   /** Only a member of this very cluster is believed where it is, and where the others are (R25). */

@@ -1,13 +1,13 @@
 import { PEER_VERSION_OF_FORWARD } from "@raftkv/protocol";
 import type { PackedFrame } from "@raftkv/protocol";
-import type { WayBack } from "./acceptor.js";
+import type { ReplyChannel } from "./acceptor.js";
 import { LaneConnection } from "./lane.js";
 import type { Dialling } from "./member-lane.js";
 
 /** Both ends of the lane `forward` at one node. Whatever they throw cuts the connection (C6). */
 export interface ForwardEnds {
   /** A member asks this node as its leader. */
-  onCalls(bytes: Buffer, back: WayBack): void;
+  onCalls(bytes: Buffer, back: ReplyChannel): void;
   onAnswers(bytes: Buffer): void;
   onUp(): void;
   /** Nothing that was sent to this member will be answered. */

@@ -13,8 +13,8 @@ import {
 import type { AnyLane, PackedFrame, PeerAcceptance, PeerIdentity } from "@raftkv/protocol";
 import { clearInterval, clearTimeout, setInterval, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import type { Logger } from "../log-lines/logger.js";
-import { refusalOf, whyNotDialled } from "../tls/dial-errors.js";
-import type { LiveCertificates } from "../tls/live-certificates.js";
+import { refusalOf, whyNotDialled } from "../net/tls/dial-errors.js";
+import type { LiveCertificates } from "../net/tls/live-certificates.js";
 
 const HANDSHAKE_MS = 3_000;
 const PING_MS = 1_000;

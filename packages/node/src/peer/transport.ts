@@ -16,8 +16,8 @@ import type {
   PeerHello,
   PeerIdentity,
 } from "@raftkv/protocol";
-import { Floors } from "./floors.js";
-import type { FloorsOptions } from "./floors.js";
+import { Watermarks } from "./watermarks.js";
+import type { WatermarksOptions } from "./watermarks.js";
 import type { Formation, PeerRefusal } from "./formation.js";
 import { OlderCopyError } from "../data-dir/older-copy.js";
 import type { HostPort } from "../settings/host-port.js";
@@ -25,8 +25,7 @@ import type { MemberRecord } from "../data-dir/identity.js";
 import { largestWriteBytes } from "../group/inflight-bytes.js";
 import type { Logger } from "../log-lines/logger.js";
 import type { NodeOptions } from "../settings/options.js";
-import type { AcceptedPeers } from "../metrics/peer-metrics.js";
-import { LiveCertificates } from "../tls/live-certificates.js";
+import { LiveCertificates } from "../net/tls/live-certificates.js";
 import { PeerAcceptor } from "./acceptor.js";
 import { ForwardLane } from "./forward-lane.js";
 import type { ForwardEnds } from "./forward-lane.js";
@@ -41,7 +40,9 @@ function peerFrameBytesMax(options: NodeOptions): number {
   return Math.max(64 * 1024 * 1024, 2 * largestWriteBytes(options));
 }
 
-export interface TransportOptions extends Pick<FloorsOptions, "status" | "recovered"> {
+export type AcceptedPeers = Pick<PeerAcceptor, "certificateExpiresAtMs" | "waiting" | "cutCount" | "refused">;
+
+export interface TransportOptions extends Pick<WatermarksOptions, "status" | "recovered"> {
   readonly options: NodeOptions;
   readonly formation: Formation;
   readonly logger: Logger;
@@ -76,7 +77,7 @@ export class PeerTransport {
   readonly #certificates: LiveCertificates | null;
   readonly #acceptor: PeerAcceptor;
   readonly #links = new Map<string, Link>();
-  readonly #floors: Floors;
+  readonly #floors: Watermarks;
   #toldFloor: LogFloor | null = null;
   #toldAtMs = 0;
   #closed = false;
@@ -86,7 +87,7 @@ export class PeerTransport {
     this.#options = transportOptions;
     const { options, formation, logger, onConnectionLost } = transportOptions;
     this.#certificates = LiveCertificates.ofPeerAddress(options, logger);
-    this.#floors = new Floors({
+    this.#floors = new Watermarks({
       ...transportOptions,
       dataDir: options.dataDir,
       serverId: formation.record.serverId,
@@ -181,12 +182,12 @@ export class PeerTransport {
   tick(nowMs: number): void {
     if (nowMs - this.#toldAtMs < TELL_FLOOR_MS) return;
     this.#toldAtMs = nowMs;
-    this.tellFloor();
+    this.sendWatermark();
     this.#floors.tick(nowMs);
   }
 
   /** Tells the others this server's floor, if it has risen (R27). */
-  tellFloor(): void {
+  sendWatermark(): void {
     const floor = this.#floors.own();
     if (floor === this.#toldFloor) return;
     this.#toldFloor = floor;

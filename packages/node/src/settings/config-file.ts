@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import type * as Yaml from "yaml";
 import type { LineCounter, Pair, YAMLMap } from "yaml";
-import { filePath } from "../data-dir/given-path.js";
+import { filePath } from "./given-path.js";
 import { KNOBS } from "./knobs.js";
 import { SETTINGS } from "./setting-table.js";
 import { ConfigurationError, flagOf, keyOf } from "./settings.js";

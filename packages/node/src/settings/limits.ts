@@ -1,11 +1,16 @@
 import type { CommandLimits, Settings } from "@raftkv/fsm";
-import { TXN_DEPTH_MAX } from "@raftkv/protocol";
+import { REQUEST_OVERHEAD_BYTES, TXN_DEPTH_MAX } from "@raftkv/protocol";
 import type { Limits } from "@raftkv/protocol";
-import type { ClientListenerLimits } from "../client/listener.js";
-import { clientFrameBytes } from "../group/inflight-bytes.js";
 import type { NodeOptions } from "./options.js";
 
 const PAGE_BYTES = 4096;
+
+export type FrameSizes = Pick<NodeOptions, "maxFrameBytes" | "maxKeyBytes" | "maxValueBytes">;
+
+/** The largest frame that a client may send: never smaller than one largest request. */
+export function clientFrameBytes({ maxFrameBytes, maxKeyBytes, maxValueBytes }: FrameSizes): number {
+  return Math.max(maxFrameBytes, maxKeyBytes + Math.max(maxKeyBytes, maxValueBytes) + REQUEST_OVERHEAD_BYTES);
+}
 
 /** What every client is told in the welcome, and every request is held against (C7). */
 export function clientLimits(options: NodeOptions): Limits {
@@ -71,8 +76,10 @@ export function segmentBytes({ walSegmentBytes }: NodeOptions): number {
   return Math.ceil(walSegmentBytes / PAGE_BYTES) * PAGE_BYTES;
 }
 
-/** What strangers may take of this node (C7). */
-export function listenerLimits(options: NodeOptions): ClientListenerLimits {
+export type ClientAddressLimits = ReturnType<typeof addressLimits>;
+
+/** Returns the limits on the connections at the client address (C7). */
+export function addressLimits(options: NodeOptions) {
   return {
     connections: options.maxConnections,
     waitingConnections: options.maxWaitingConnections,

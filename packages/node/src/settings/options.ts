@@ -1,7 +1,7 @@
 import { MEMBERS_MAX, isMemberName } from "@raftkv/protocol/member-name";
 import { parseFsmSyncMode } from "@raftkv/store/sync-mode";
 import { openConfigFile } from "./config-file.js";
-import { directoryPath } from "../data-dir/given-path.js";
+import { directoryPath } from "./given-path.js";
 import { HOST_PORT_ALLOWED, formatHostPort, isLoopback, isWildcard, parseHostPort } from "./host-port.js";
 import type { HostPort } from "./host-port.js";
 import { knobAllowed, parseKnob } from "./knob.js";
@@ -12,8 +12,8 @@ import type { LogLevel, LogStyle } from "./log-levels.js";
 import { ConfigurationError, Settings, flagOf } from "./settings.js";
 import type { Environment, RawNodeOptions } from "./settings.js";
 import { SETTING_NAMES, warnOfUnknown } from "./unknown-settings.js";
-import { readTlsOptions } from "../tls/options.js";
-import type { TlsOptions } from "../tls/options.js";
+import { readTlsOptions } from "./tls-options.js";
+import type { TlsOptions } from "./tls-options.js";
 
 /** A member of a new cluster, and where the others reach it. */
 export interface InitialMember extends HostPort {

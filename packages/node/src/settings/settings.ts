@@ -1,7 +1,7 @@
 import type { ConfigFile } from "./config-file.js";
 import type { NodeOptions } from "./options.js";
-import type { TlsFileName, TlsOptions } from "../tls/options.js";
-import { visible } from "../visible-text.js";
+import type { TlsFileName, TlsOptions } from "./tls-options.js";
+import { visible } from "../base/visible-text.js";
 
 /** What the command line or a program gives, by the names of NodeOptions; `init` and `join` instead of `start`, and each file of TLS by itself. */
 export type RawNodeOptions = {

@@ -1,4 +1,4 @@
-import type { NodeStatus } from "../http/status.js";
+import type { NodeStatus } from "../service/status.js";
 
 /** A node of a test cluster has stopped serving by itself. `cause` is the node's own error. */
 export class NodeFailedError extends Error {

@@ -1,4 +1,4 @@
-import { ListenError } from "../errors.js";
+import { ListenError } from "../base/errors.js";
 import type { NodeParts, RunningNode } from "../running-node.js";
 import { formatHostPort } from "../settings/host-port.js";
 import { readTestClusterOptions } from "./test-cluster-options.js";

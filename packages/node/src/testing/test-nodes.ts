@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { delay, keepSocketsGoing, performance } from "@raftkv/protocol/timers";
-import type { NodeStatus } from "../http/status.js";
+import type { NodeStatus } from "../service/status.js";
 import type { NodeParts, RunningNode } from "../running-node.js";
 import { formatHostPort } from "../settings/host-port.js";
 import { parseNodeOptions } from "../settings/options.js";

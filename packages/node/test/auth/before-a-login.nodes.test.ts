@@ -8,17 +8,17 @@ import { StoreCorruptError } from "@raftkv/store";
 import { expect } from "chai";
 import { withoutKeys } from "../../dist/auth/without-keys.js";
 import { saveQuarantine } from "../../dist/data-dir/quarantine.js";
-import { ReplicaDiffersError } from "../../dist/errors.js";
+import { ReplicaDiffersError } from "../../dist/base/errors.js";
 import { whereOf } from "../../dist/group/replica/checked-part.js";
 import { ask } from "../support/http.js";
-import { LentNodes } from "../support/lent-nodes.js";
+import { ServiceNodes } from "../support/service-nodes.js";
 import { RawClient } from "../support/raw-client.js";
 import { DATA, adding, logIn, outcome, passwordOf } from "./support.js";
 
 const STALE_GET = getRequest(1, 0, Buffer.from("d/a"), false);
 
 describe("a member with authentication on, before a login", () => {
-  let cluster: LentNodes;
+  let cluster: ServiceNodes;
   const endpoint = (): string => cluster.nodes.endpoint("n1");
 
   async function change(...changes: AuthChange[]): Promise<void> {
@@ -53,7 +53,7 @@ describe("a member with authentication on, before a login", () => {
   }
 
   before(async () => {
-    cluster = await LentNodes.start(2);
+    cluster = await ServiceNodes.start(2);
     await change(...adding("root", null), ...adding("app", DATA), { kind: "enable", force: false });
   });
   after(() => cluster.close());

@@ -4,19 +4,19 @@ import { expect } from "chai";
 import { until } from "@raftkv/kit";
 import { untilEqual } from "../support/equal-replicas.js";
 import { prepareRootReset } from "@raftkv/node";
-import type { LentConnection } from "@raftkv/node";
+import type { ServiceConnection } from "@raftkv/node";
 import { Op, leaderTransferRequest, loginRequest } from "@raftkv/protocol";
 import type { AuthChange, Reply } from "@raftkv/protocol";
-import { LentNodes, put, versionOf, write } from "../support/lent-nodes.js";
+import { ServiceNodes, put, versionOf, write } from "../support/service-nodes.js";
 import { RawClient } from "../support/raw-client.js";
 import { WatchLog, WatchingClient } from "../support/watching-client.js";
 import { WATCH } from "./requests.js";
 import { DATA, adding, logIn, outcome, passwordOf } from "./support.js";
 
 describe("users on three members", () => {
-  let cluster: LentNodes;
+  let cluster: ServiceNodes;
   let ticket: string;
-  const as = async (member: string, proof: string): Promise<LentConnection> => {
+  const as = async (member: string, proof: string): Promise<ServiceConnection> => {
     const { auth } = cluster.node(member);
     const login = await until(`${member} takes the ticket`, () => auth.ofToken(auth.own, proof));
     return cluster.connect(member).as(login);
@@ -26,7 +26,7 @@ describe("users on three members", () => {
     for (const wanted of changes)
       expect(await asMember.changeAuth(wanted), wanted.kind).to.have.property("authRevision");
   };
-  const codeOf = async (connection: LentConnection, key: string): Promise<string> => {
+  const codeOf = async (connection: ServiceConnection, key: string): Promise<string> => {
     const result = await write(connection, put(key)).catch((error: Error) => ({
       code: error.message.split(":")[0] ?? "",
     }));
@@ -40,7 +40,7 @@ describe("users on three members", () => {
   };
 
   before(async () => {
-    cluster = await LentNodes.start(3);
+    cluster = await ServiceNodes.start(3);
     await change(...adding("root", null), ...adding("app", DATA), { kind: "enable", force: false });
     await cluster.nodes.start();
     const reply = await logInAt("n2", "app", passwordOf("app"));
@@ -72,7 +72,7 @@ describe("users on three members", () => {
 
   it("A2: behind a revocation no write takes effect and no watch gets an event, at any member", async () => {
     const watched: { revisions: number[]; end: { code: string } | null }[] = [];
-    const writers: LentConnection[] = [];
+    const writers: ServiceConnection[] = [];
     for (const member of cluster.nodes.names) {
       const client = await WatchingClient.open(cluster.nodes.endpoint(member));
       await client.ask([loginRequest(1_000, 0, { kind: "ticket", ticket })]);

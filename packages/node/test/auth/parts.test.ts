@@ -12,12 +12,10 @@ import { FairQueue } from "../../dist/auth/passwords/fair-queue.js";
 import { Passwords } from "../../dist/auth/passwords/passwords.js";
 import { hashWith, newSecret, newSetting } from "../../dist/auth/passwords/scrypt.js";
 import { issueTicket, userOfTicket } from "../../dist/auth/tickets.js";
-import { StateReads } from "../../dist/client/services/state-reads.js";
-import { LASTING_LEAVE } from "../../dist/group/pending-reads.js";
-import type { ReadRequest } from "../../dist/group/pending-reads.js";
-import type { EventForm } from "../../dist/watch/event-form.js";
-import { Watches } from "../../dist/watch/watches.js";
-import type { WatchedStore } from "../../dist/watch/watches.js";
+import { listingReply } from "../../dist/native/reads/listings.js";
+import type { EventForm } from "../../dist/service/watch/watcher.js";
+import { Watches } from "../../dist/service/watch/watches.js";
+import type { WatchedStore } from "../../dist/service/watch/watches.js";
 import { WATCH } from "./requests.js";
 
 const RIGHT = Buffer.from("right");
@@ -171,22 +169,11 @@ describe("a listing of expiring keys (A2)", () => {
         hasData: true,
         leads: true,
         logTimeMs: 0,
-        read: (read: ReadRequest) => read.granted(LASTING_LEAVE),
       },
       machine: { users: { enabled: true, rightsOf }, expiring: { between }, calendar: { skippedMs: 0 } },
     };
-    const reads = new StateReads(
-      { serving: () => data, requestTimeoutMs: 1 } as never,
-      {
-        add: (
-          _request: unknown,
-          _requester: unknown,
-          read: (from: object, isWanted: () => boolean) => unknown,
-        ) => read(data, () => true),
-      } as never,
-    );
     const request = { op: Op.expiryList, requestId: 1, deadlineMs: 0, after: null } as const;
-    const reply = await new Promise((answer) => reads.serve(request, { answer } as never));
+    const reply = await listingReply(request, data as never, undefined, { isWanted: () => true } as never);
     expect([rounds, reply]).to.deep.equal([2, expiryListReply(1, [], null)]);
   });
 });
@@ -211,7 +198,6 @@ describe("a watch that loses its permission (A2)", () => {
       };
       const watches = new Watches({
         unsentBytesMax: 1_000,
-        watchesPerConnection: 10,
         progressMs: 1_000,
         store: () => store as unknown as WatchedStore,
         users: () => users,

@@ -4,7 +4,7 @@ import { expect } from "chai";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { parseCheckedJson } from "../../dist/data-dir/checked-json.js";
-import { exitCodeOf } from "../../dist/errors.js";
+import { exitCodeOf } from "../../dist/base/errors.js";
 
 describe("the checksum of node.json (R25)", () => {
   let nodes: LocalNodes;

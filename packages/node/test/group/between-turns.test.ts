@@ -14,7 +14,7 @@ import type { LogBase } from "raft-ts";
 import type { GroupHost } from "../../dist/group/group-host.js";
 import { FIRST_GROUP, openGroup } from "../../dist/group/open-group.js";
 import type { OpenedGroup } from "../../dist/group/open-group.js";
-import { Timings } from "../../dist/metrics/timings.js";
+import { Timings } from "../../dist/base/timings.js";
 
 const [SELF, OLD, NEW] = [serverId("1".repeat(16)), serverId("2".repeat(16)), serverId("3".repeat(16))];
 const KEY = Buffer.from("key");

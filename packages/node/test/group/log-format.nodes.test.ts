@@ -6,7 +6,7 @@ import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { putRequest } from "@raftkv/protocol";
 import { LogWriter, encodeFrame, groupId, logIndex, serverId, term } from "raft-ts";
-import { exitCodeOf } from "../../dist/errors.js";
+import { exitCodeOf } from "../../dist/base/errors.js";
 import { formatOfAll } from "../../dist/group/log-format.js";
 import { RawClient } from "../support/raw-client.js";
 

@@ -2,10 +2,10 @@ import { expect } from "chai";
 import { PATIENCE_MS, PATIENT, metricOf, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import type { LentConnection, LentNode } from "@raftkv/node";
+import type { ServiceConnection, Service } from "@raftkv/node";
 import { Op, getRequest, prefixRange, rangeRequest, streamInfoRequest, txnRequest } from "@raftkv/protocol";
 import type { Reply, WireRequest } from "@raftkv/protocol";
-import { put, versionOf, write } from "../support/lent-nodes.js";
+import { put, versionOf, write } from "../support/service-nodes.js";
 import { RawClient } from "../support/raw-client.js";
 
 const OLD = prefixRange(Buffer.from("old/"));
@@ -28,7 +28,7 @@ function ignore(): void {}
 
 describe("linearizable reads during a long deletion, on three nodes (R28, R29)", () => {
   let nodes: LocalNodes;
-  const lent = new Map<string, LentNode>();
+  const lent = new Map<string, Service>();
   const clients: RawClient[] = [];
   /** Lets the deletion end on a node, by its name. */
   const releases = new Map<string, () => void>();
@@ -38,7 +38,7 @@ describe("linearizable reads during a long deletion, on three nodes (R28, R29)",
     // No read passes the entry of an earlier leader, so the leader must outlast any pause of the machine.
     nodes = await planCluster({ settings: { electionTimeoutMs: PATIENCE_MS } });
     for (const name of nodes.names) {
-      const lendTo = (node: LentNode) => {
+      const lendTo = (node: Service) => {
         lent.set(name, node);
         return { leaderChanged: ignore, tick: ignore, flush: ignore };
       };
@@ -59,8 +59,8 @@ describe("linearizable reads during a long deletion, on three nodes (R28, R29)",
     await nodes.close();
   });
 
-  const lentNode = (name: string): LentNode => lent.get(name) ?? expect.fail(`${name} was never started`);
-  const connect = (name: string): LentConnection =>
+  const lentNode = (name: string): Service => lent.get(name) ?? expect.fail(`${name} was never started`);
+  const connect = (name: string): ServiceConnection =>
     lentNode(name).connect({ unsentBytes: 0, onFull: ignore });
 
   async function ask(name: string, request: WireRequest): Promise<Reply> {

@@ -3,9 +3,9 @@ import { logIndex, term } from "raft-ts";
 import type { ClientProposal } from "../../dist/group/writes/client-proposal.js";
 import type { LogProposal } from "../../dist/group/writes/log-proposal.js";
 import { PendingReads } from "../../dist/group/pending-reads.js";
-import type { ReadLeave } from "../../dist/group/pending-reads.js";
+import type { ReadPermit } from "../../dist/group/pending-reads.js";
 import { PendingWrites } from "../../dist/group/writes/pending-writes.js";
-import { notLeader } from "../../dist/group/writes/refusals.js";
+import { notLeader } from "../../dist/base/refusals.js";
 import { proposalOf, told as toldOf } from "../support/proposals.js";
 
 function told() {
@@ -157,7 +157,7 @@ describe("reads that wait (R18)", () => {
     const reads = new PendingReads({ leaseHolds: ({ leaseEndMicros }) => (leaseEndMicros ?? 0) > nowMicros });
     const held: boolean[] = [];
     for (const [at, leaseEndMicros] of [2_000, 1_000, null, 1_200, 3_000].entries()) {
-      reads.add({ granted: (leave) => void held.push(leave.holds()), refused: () => undefined });
+      reads.add({ granted: (permit) => void held.push(permit.isValid()), refused: () => undefined });
       reads.takeTurn();
       reads.granted(grant(at + 1, 7, leaseEndMicros), logIndex(6));
     }
@@ -221,13 +221,13 @@ describe("reads that wait (R18)", () => {
   it("those that no lease may grant have an id of their own; what is confirmed by a majority lasts (R19)", () => {
     const answers: string[] = [];
     let isHeld = true;
-    const leaves: ReadLeave[] = [];
+    const leaves: ReadPermit[] = [];
     const reads = pending(() => isHeld);
     const asked = (name: string) => ({
       ...read(answers, name),
-      granted: (leave: ReadLeave) => {
+      granted: (permit: ReadPermit) => {
         answers.push(`${name} granted`);
-        leaves.push(leave);
+        leaves.push(permit);
       },
     });
     reads.add(asked("a"));
@@ -239,10 +239,10 @@ describe("reads that wait (R18)", () => {
     reads.granted(grant(2, 6), logIndex(6));
     reads.applied(logIndex(7));
     expect(answers).to.deep.equal(["c granted", "a granted", "b granted"]);
-    expect(leaves.map((leave) => leave.holds())).to.deep.equal([true, true, true]);
+    expect(leaves.map((permit) => permit.isValid())).to.deep.equal([true, true, true]);
     expect(reads.leases).to.deep.equal({ granted: 2, ended: 0 });
     isHeld = false;
-    expect(leaves.map((leave) => leave.holds())).to.deep.equal([true, false, false]);
+    expect(leaves.map((permit) => permit.isValid())).to.deep.equal([true, false, false]);
     expect(reads.leases).to.deep.equal({ granted: 2, ended: 2 });
     reads.addByMajority(asked("d"));
     reads.abandon();

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { Registry } from "prom-client";
 import { createMetrics } from "../../dist/metrics/metrics.js";
-import { DurationHistogram } from "../../dist/metrics/duration-histogram.js";
+import { DurationHistogram } from "../../dist/base/duration-histogram.js";
 import { idleSource } from "../support/idle-metrics.js";
 
 describe("raftkv_raft_leader_changes_total", () => {

@@ -3,40 +3,42 @@ import type { Mutant } from "./mutant.js";
 
 /** Errors in who may do what, and in logins. */
 export const AUTH: readonly Mutant[] = [
-  mutantsIn("auth/auth-service.ts", "auth/operations")("A1", "changes of members are for any user", [
-    "const need = standingFor(op);",
-    "const need = standingFor(op === Op.memberChange ? Op.leaseList : op);",
+  mutantsIn("native/auth-service.ts", "auth/operations")("A1", "changes of members are for any user", [
+    "const need = accessLevelFor(op);",
+    "const need = accessLevelFor(op === Op.memberChange ? Op.leaseList : op);",
   ]),
   mutantsIn("auth/http-guard.ts", "auth/operations")("A1", "a snapshot is for any user", [
-    "(listed as Standing)",
-    '(listed === "root" ? "login" : (listed as Standing))',
+    "(listed as AccessLevel)",
+    '(listed === "root" ? "login" : (listed as AccessLevel))',
   ]),
-  mutantsIn("lent/logged-in.ts", "auth/members")("A1", "a lent read that names no need is for anybody", [
-    'needs ?? "root"',
-    'needs ?? "anybody"',
-  ]),
-  mutantsIn("auth/judge-read.ts", "auth/operations")("A2", "a range is not judged", [
+  mutantsIn("service/connection.ts", "auth/members")(
+    "A1",
+    "a protocol's read that names no need is for anybody",
+    ['needs ?? "root"', 'needs ?? "anybody"'],
+  ),
+  mutantsIn("auth/authorize.ts", "auth/operations")("A2", "a range is not judged", [
     "  if (request.op === Op.range) return worded(rights.toRead(request.range));\n",
     "",
   ]),
-  mutantsIn("watch/watches.ts", "auth/parts")("A2", "a watch gets the batch that took its permission", [
-    "      this.#endDenied();\n      if (first",
-    "      if (first",
-  ]),
-  mutantsIn("watch/watches.ts", "auth/parts")(
+  mutantsIn("service/watch/watches.ts", "auth/parts")(
+    "A2",
+    "a watch gets the batch that took its permission",
+    ["      this.#endDenied();\n      if (first", "      if (first"],
+  ),
+  mutantsIn("service/watch/watches.ts", "auth/parts")(
     "A2",
     "a watch outlives the snapshot that took its permission",
     ["    this.#endDenied();\n    this.#attach();", "    this.#attach();"],
   ),
-  mutantsIn("forward/calls-frame.ts", "auth/members")("A2", "a forwarded request loses its user", [
+  mutantsIn("service/forward/calls-frame.ts", "auth/members")("A2", "a forwarded request loses its user", [
     "users.push(call.user);",
     "users.push(1);",
   ]),
-  mutantsIn("client/services/state-reads.ts", "auth/operations")("A3", "expiring keys are listed to all", [
+  mutantsIn("native/reads/listings.ts", "auth/operations")("A3", "expiring keys are listed to all", [
     "rights.readable.has(key)",
     "rights.readable.has(key) || true",
   ]),
-  mutantsIn("auth/judge-read.ts", "auth/operations")("A4", "the keys of a lease are shown to all", [
+  mutantsIn("auth/authorize.ts", "auth/operations")("A4", "the keys of a lease are shown to all", [
     "keys.every((key) => rights.readable.has(key))",
     "keys.length >= 0",
   ]),
@@ -72,7 +74,7 @@ export const AUTH: readonly Mutant[] = [
     "this.users()?.enabled === false ? report",
     "this.users() !== null ? report",
   ]),
-  mutantsIn("auth/root-reset.ts", "auth/members")("A8", "a reset is repeated at every start", [
+  mutantsIn("service/root-reset.ts", "auth/members")("A8", "a reset is repeated at every start", [
     "rmSync(join(this.#dataDir, FILE),",
     'rmSync(join(this.#dataDir, "none"),',
   ]),

@@ -1,12 +1,12 @@
 import { mutantsIn } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
 
-const forwarder = mutantsIn("forward/forwarder.ts", "forward/forwarder");
-const session = mutantsIn("forward/own-session.ts", "forward/forwarder");
-const asking = mutantsIn("forward/asking-member.ts", "forward/lent-cluster");
-const answered = mutantsIn("forward/answered-writes.ts", "forward/lent-cluster");
-const watchSet = mutantsIn("lent/watch-set.ts", "forward/lent-cluster");
-const floors = mutantsIn("peer/floors.ts", "peer/floors");
+const forwarder = mutantsIn("service/forward/forwarder.ts", "service/forward/forwarder");
+const session = mutantsIn("service/forward/own-session.ts", "service/forward/forwarder");
+const asking = mutantsIn("service/forward/forward-connection.ts", "service/service");
+const answered = mutantsIn("service/forward/answered-writes.ts", "service/service");
+const watchSet = mutantsIn("service/watch/watch-set.ts", "service/service");
+const floors = mutantsIn("peer/watermarks.ts", "peer/watermarks");
 const checked = mutantsIn("data-dir/checked-json.ts", "data-dir/checked-record");
 
 /** Errors in what members do for each other, and in what they know of each other. */

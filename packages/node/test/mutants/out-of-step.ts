@@ -3,8 +3,8 @@ import type { Mutant } from "./mutant.js";
 
 const parts = mutantsIn("group/group-parts.ts", "group/between-turns");
 const members = mutantsIn("group/members/members.ts", "group/between-turns");
-const lagging = (file: string) => mutantsIn(file, "forward/lagging-follower");
-const forwarder = mutantsIn("forward/forwarder.ts", "forward/answered-writes");
+const lagging = (file: string) => mutantsIn(file, "service/forward/lagging-follower");
+const forwarder = mutantsIn("service/forward/forwarder.ts", "service/forward/answered-writes");
 
 /** Errors that join the core's present with the log's past, or that go on after a timeout as if the wait had been met. */
 export const OUT_OF_STEP: readonly Mutant[] = [
@@ -20,15 +20,17 @@ export const OUT_OF_STEP: readonly Mutant[] = [
     "if (standing === asked.entry.term)",
     "if (standing === null || standing === asked.entry.term)",
   ]),
-  lagging("forward/answered-writes.ts")("C10", "a read whose time is over is served without the write", [
-    "one.onLate();",
-    "one.onApplied();",
-  ]),
-  lagging("forward/answered-writes.ts")("C10", "a restarted member forgets the writes that it answered", [
-    "(group.firstReadIndex ?? Infinity)",
-    "0",
-  ]),
-  lagging("lent/lender.ts")("C10", "a snapshot lacks a write that its member has answered", [
+  lagging("service/forward/answered-writes.ts")(
+    "C10",
+    "a read whose time is over is served without the write",
+    ["one.onLate();", "one.onApplied();"],
+  ),
+  lagging("service/forward/answered-writes.ts")(
+    "C10",
+    "a restarted member forgets the writes that it answered",
+    ["(group.firstReadIndex ?? Infinity)", "0"],
+  ),
+  lagging("service/node-service.ts")("C10", "a snapshot lacks a write that its member has answered", [
     "if (!(await this.#hasAnsweredWrites())) return NOT_SHOWN;",
     "if (this.#hasAnsweredWrites() === null) return NOT_SHOWN;",
   ]),
@@ -36,12 +38,12 @@ export const OUT_OF_STEP: readonly Mutant[] = [
     "this.#stopped ? succeed()",
     "this.#leader !== null ? succeed()",
   ]),
-  lagging("auth/auth-service.ts")("A2", "a member that did not catch up denies a watch for good", [
+  lagging("native/watches.ts")("A2", "a member that did not catch up denies a watch for good", [
     "if (behind !== null && isDenied())",
     "if (behind !== null && !isDenied())",
   ]),
   lagging("auth/http-guard.ts")("A2", "a member that did not catch up denies a page", [
-    "if (behind !== null && authority.judge(login, need) !== null) return behind;",
-    "if (behind !== null && authority.judge(login, need) === null) return behind;",
+    "if (behind !== null && authority.authorize(login, need) !== null) return behind;",
+    "if (behind !== null && authority.authorize(login, need) === null) return behind;",
   ]),
 ];

@@ -16,12 +16,12 @@ const bodies = mutantsIn("group/writes/entry-bodies.ts", "group/writes/entry-bod
 const outgoing = mutantsIn("group/outgoing/outgoing.ts", "group/outgoing/outgoing");
 const applier = mutantsIn("group/replica/applier.ts", "group/replica/applier");
 const checkpointer = mutantsIn("group/replica/checkpointer.ts", "group/replica/checkpointer");
-const sender = mutantsIn("snapshot/sender.ts", "snapshot/snapshot-sender");
-const holds = mutantsIn("client/reads/held-revisions.ts", "client/held-revisions");
+const sender = mutantsIn("group/snapshot/sender.ts", "group/snapshot/snapshot-sender");
+const holds = mutantsIn("native/reads/held-revisions.ts", "native/held-revisions");
 const healing = mutantsIn("group/healing/healing.ts", "group/healing/healing");
 const noting = mutantsIn("group/healing/damage-note.ts", "group/healing/full-disk");
 const reopening = mutantsIn("group/healing/open-replica.ts", "group/healing/healing", "group/healing/alone");
-const watches = mutantsIn("watch/watches.ts", "watch/watch-states");
+const watches = mutantsIn("service/watch/watches.ts", "service/watch/watch-states");
 
 /** Errors that show only where there are two of something: two openings, reads, members, leaders, snapshots, holds or watches. */
 export const MUTANTS: readonly Mutant[] = [

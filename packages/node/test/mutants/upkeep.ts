@@ -2,7 +2,7 @@ import { mutantsIn } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
 
 const expiry = mutantsIn("group/upkeep/key-expiry.ts", "group/upkeep/key-expiry");
-const gate = mutantsIn("client/services/format-gate.ts", "client/format-gate");
+const gate = mutantsIn("service/writes/format-gate.ts", "service/writes/format-gate");
 const clock = mutantsIn("group/time/cluster-clock.ts", "group/time/cluster-clock");
 const readings = mutantsIn("group/time/clock-readings.ts", "group/time/cluster-clock");
 

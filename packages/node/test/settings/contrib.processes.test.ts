@@ -6,7 +6,7 @@ import { expect } from "chai";
 import { SETTINGS, environmentNameOf, formatHostPort, parseNodeOptions } from "@raftkv/node";
 import { parse } from "yaml";
 import { ERRORS } from "@raftkv/protocol";
-import { EXIT } from "../../dist/errors.js";
+import { EXIT } from "../../dist/base/errors.js";
 import { createMetrics } from "../../dist/metrics/metrics.js";
 import { idleSource } from "../support/idle-metrics.js";
 

@@ -1,6 +1,6 @@
 import { planCluster } from "@raftkv/kit/cluster";
 import { KNOBS, startNode } from "@raftkv/node";
-import type { Borrower, LentNode, NodeOptions, ResolvedNodeOptions } from "@raftkv/node";
+import type { Borrower, Service, NodeOptions, ResolvedNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
 
 describe("options that a program wrote out for an earlier version", () => {
@@ -16,7 +16,7 @@ describe("options that a program wrote out for an earlier version", () => {
     } = nodes.option("n1");
     const given: NodeOptions = older;
     const seen: ResolvedNodeOptions[] = [];
-    const lendTo = ({ options }: LentNode): Borrower => {
+    const lendTo = ({ options }: Service): Borrower => {
       seen.push(options);
       return { leaderChanged: () => undefined, tick: () => undefined, flush: () => undefined };
     };

@@ -1,6 +1,6 @@
 import type { MetricsSource } from "../../dist/metrics/metrics.js";
 import { ClientTraffic } from "../../dist/metrics/client-traffic.js";
-import { Timings } from "../../dist/metrics/timings.js";
+import { Timings } from "../../dist/base/timings.js";
 
 /** What metrics read of a node that has not begun. */
 export function idleSource(): MetricsSource {
@@ -11,14 +11,16 @@ export function idleSource(): MetricsSource {
     serving: () => null,
     traffic: new ClientTraffic(),
     timings: new Timings(),
-    clients: () => ({
-      connections: 0,
-      keptBytes: 0,
-      waiting: 0,
-      cut: 0,
-      refused: 0,
-      certificateExpiresAtMs: null,
-    }),
+    clients: () =>
+      ({
+        connections: 0,
+        kept: { bytes: 0 },
+        gate: { waiting: 0 },
+        handler: { callCounts: () => [] },
+        cutCount: 0,
+        refused: 0,
+        certificateExpiresAtMs: null,
+      }) as never,
     peers: () => ({ waiting: 0, cutCount: 0, refused: 0, certificateExpiresAtMs: null }),
     proposed: () => 0,
     rangesWaiting: () => 0,

@@ -2,8 +2,8 @@ import { NO_SESSION, rangeOfKey } from "@raftkv/fsm";
 import { ByteBudget } from "../../dist/pace/byte-budget.js";
 import { ClientProposal } from "../../dist/group/writes/client-proposal.js";
 import type { WriteOrigin } from "../../dist/group/writes/client-proposal.js";
-import { DurationHistogram } from "../../dist/metrics/duration-histogram.js";
-import type { RequestRefusal } from "../../dist/group/writes/log-proposal.js";
+import { DurationHistogram } from "../../dist/base/duration-histogram.js";
+import type { RequestRefusal } from "../../dist/base/refusals.js";
 
 export interface Told {
   /** "1 applied", "2 OVERLOADED", in the order in which the client was told. */

@@ -3,10 +3,10 @@ import { CompactedError, StoreClosedError } from "@raftkv/store";
 import type { Change, KeyValue } from "@raftkv/store";
 import { decodeNodeFrame } from "@raftkv/protocol";
 import type { EncodedEvent, NodeFrame, WatchEvent, WireReply } from "@raftkv/protocol";
-import { EventFanOut } from "../../dist/client/event-fan-out.js";
-import type { RequestRefusal } from "../../dist/group/writes/log-proposal.js";
-import type { WatchOutlet } from "../../dist/watch/watcher.js";
-import type { WatchedStore } from "../../dist/watch/watches.js";
+import { EventFanOut } from "../../dist/native/event-fan-out.js";
+import type { RequestRefusal } from "../../dist/base/refusals.js";
+import type { NativeSink } from "../../dist/native/watches.js";
+import type { WatchedStore } from "../../dist/service/watch/watches.js";
 
 /** A put of a key with a value, or, with null, a delete. */
 export type Write = readonly [key: string, value: Buffer | null];
@@ -95,7 +95,7 @@ export const nameOf = ({ key }: { readonly key: Uint8Array }): string => Buffer.
 const FRAME_BYTES = 4 * 1024 * 1024;
 
 /** A client's connection that reads when a test says so. */
-export class ScriptedOutlet implements WatchOutlet {
+export class ScriptedOutlet implements NativeSink {
   closed = false;
   /** While true, what is sent is read at once. */
   reads = true;

@@ -13,7 +13,7 @@ import type { Call, SnapshotResponse } from "@raftkv/etcd";
 import { until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import type { LentNode, RawNodeOptions } from "@raftkv/node";
+import type { Service, RawNodeOptions } from "@raftkv/node";
 
 /** A node whose door leads to services that only show what the transport did. */
 export class ServedNode {
@@ -55,7 +55,7 @@ export class ServedNode {
     return this.open.shift() as Call<SnapshotResponse>;
   }
 
-  #server({ options }: LentNode): EtcdServer {
+  #server({ options }: Service): EtcdServer {
     const keep = (_: unknown, call: Call<unknown>): void => {
       call.onCancel = () => this.canceled.add(call);
       this.open.push(call);

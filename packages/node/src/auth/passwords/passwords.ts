@@ -1,8 +1,8 @@
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import type { Secret, User, UsersView } from "@raftkv/fsm";
 import { delay, performance } from "@raftkv/protocol/timers";
-import type { RequestRefusal } from "../../group/writes/log-proposal.js";
-import { STOPPING, unavailable } from "../../group/writes/refusals.js";
+import type { RequestRefusal } from "../../base/refusals.js";
+import { STOPPING, unavailable } from "../../base/refusals.js";
 import { FairQueue } from "./fair-queue.js";
 import type { Queued } from "./fair-queue.js";
 import { Hasher } from "./hasher.js";

@@ -1,7 +1,7 @@
 import type { LeaderLeases } from "@raftkv/protocol";
 import type { LeaseSettings, RaftStatus } from "raft-ts";
-import type { RequestRefusal } from "../writes/log-proposal.js";
-import { unavailable } from "../writes/refusals.js";
+import type { RequestRefusal } from "../../base/refusals.js";
+import { unavailable } from "../../base/refusals.js";
 
 /** Leader leases as an operator wants them; null: none. */
 export interface LeasesWish {

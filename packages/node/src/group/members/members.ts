@@ -13,8 +13,9 @@ import type {
   Term,
   TransferRefusal,
 } from "raft-ts";
-import type { LogProposal, RequestRefusal } from "../writes/log-proposal.js";
-import { OUTCOME_UNKNOWN, STOPPING, notLeader, unavailable } from "../writes/refusals.js";
+import type { LogProposal } from "../writes/log-proposal.js";
+import type { RequestRefusal } from "../../base/refusals.js";
+import { OUTCOME_UNKNOWN, STOPPING, notLeader, unavailable } from "../../base/refusals.js";
 import { isSameLease, leasesRefusal } from "./leases.js";
 import type { LeasesWish } from "./leases.js";
 import { LearnerProgress } from "./learner-progress.js";

@@ -2,7 +2,7 @@ import { MEMBERS_MAX } from "@raftkv/protocol";
 import type { MembersChange } from "@raftkv/protocol";
 import { majority } from "raft-ts";
 import type { MemberChange, MemberDirectory, MemberEntry, MembershipChange, ServerId } from "raft-ts";
-import type { RequestRefusal } from "../writes/log-proposal.js";
+import type { RequestRefusal } from "../../base/refusals.js";
 import { roleOf } from "./view.js";
 import type { MembersView } from "./view.js";
 

@@ -1,4 +1,4 @@
-import type { GroupSnapshots } from "../../snapshot/group-snapshots.js";
+import type { GroupSnapshots } from "../snapshot/group-snapshots.js";
 import type { HashChecks } from "./hash-checks.js";
 import type { Replica } from "./replica.js";
 

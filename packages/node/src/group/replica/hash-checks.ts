@@ -6,7 +6,7 @@ import type { KeysPart, Store } from "@raftkv/store";
 import { logIndex } from "raft-ts";
 import type { Configuration, GroupId, LogIndex, ServerId } from "raft-ts";
 import { delay as pause, performance } from "@raftkv/protocol/timers";
-import { ReplicaDiffersError } from "../../errors.js";
+import { ReplicaDiffersError } from "../../base/errors.js";
 import type { Logger } from "../../log-lines/logger.js";
 import { FIRST_KEY, whereOf } from "./checked-part.js";
 import { Reports, dataMembers, dataVoters } from "./hash-reports.js";

@@ -1,6 +1,6 @@
 import { logIndex, serverId, term } from "raft-ts";
 import type { Configuration, GroupId, LogIndex, LogWriter, RaftRestart, ServerId } from "raft-ts";
-import { DataDirectoryError } from "../../errors.js";
+import { DataDirectoryError } from "../../base/errors.js";
 import type { MemberRecord, NodeRecord } from "../../data-dir/identity.js";
 import { configurationOf } from "../writes/entry-bodies.js";
 

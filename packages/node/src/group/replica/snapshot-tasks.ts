@@ -1,5 +1,5 @@
 import type { LogIndex, LogWriter, SnapshotTask } from "raft-ts";
-import type { GroupSnapshots } from "../../snapshot/group-snapshots.js";
+import type { GroupSnapshots } from "../snapshot/group-snapshots.js";
 import type { Applies } from "./applier.js";
 
 export interface SnapshotTasksOptions {

@@ -1,7 +1,7 @@
 import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import { Linger } from "./linger.js";
 import type { LogProposal } from "./log-proposal.js";
-import { STOPPING, overloaded } from "./refusals.js";
+import { STOPPING, overloaded } from "../../base/refusals.js";
 
 /** A disk that takes longer than this for a batch holds nobody up: the followers' disks may be enough (thesis §10.2.1). */
 const HOLD_MS_MAX = 3;

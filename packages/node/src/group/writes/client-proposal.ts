@@ -1,11 +1,11 @@
-import { decode, encodeInto, encodedSize } from "@raftkv/fsm";
 import type { Command, CommandResult, Envelope } from "@raftkv/fsm";
 import { logIndex, term } from "raft-ts";
 import type { LogIndex, Term } from "raft-ts";
 import { performance } from "@raftkv/protocol/timers";
-import type { ByteBudget, Permitted } from "../../pace/byte-budget.js";
-import type { DurationHistogram } from "../../metrics/duration-histogram.js";
-import type { LogProposal, RequestRefusal } from "./log-proposal.js";
+import type { Permitted } from "../../pace/byte-budget.js";
+import type { DurationHistogram } from "../../base/duration-histogram.js";
+import type { LogProposal } from "./log-proposal.js";
+import type { RequestRefusal } from "../../base/refusals.js";
 
 /** Where the answer of a write goes. */
 export interface WriteOrigin {
@@ -23,7 +23,7 @@ export interface ClientProposalOptions {
   readonly origin: WriteOrigin;
   /** Monotonic milliseconds after which nobody waits for the answer any more. */
   readonly expiresAtMs: number;
-  readonly budget: ByteBudget<ClientProposal>;
+  readonly budget: { give(proposal: ClientProposal): void };
   /** When it came, on the monotonic clock, and what is told how long it took. */
   readonly beganMs: number;
   readonly took: DurationHistogram;
@@ -43,7 +43,7 @@ export class ClientProposal implements LogProposal, Permitted {
   permitted = false;
   term: Term = term(0);
   index: LogIndex = logIndex(0);
-  readonly #budget: ByteBudget<ClientProposal>;
+  readonly #budget: { give(proposal: ClientProposal): void };
   readonly #beganMs: number;
   readonly #took: DurationHistogram;
 
@@ -59,15 +59,8 @@ export class ClientProposal implements LogProposal, Permitted {
     this.#took = options.took;
   }
 
-  /**
-   * Keys and values are views of the frame that they came in, of which nobody uses the memory again (J), until they are encoded into the log's entry: some
-   * milliseconds. Who waits longer, for room, has a copy, so as not to keep frames alive.
-   */
-  keepBytes(): void {
-    const { command, envelope } = this;
-    const copy = new Uint8Array(encodedSize(command, envelope));
-    encodeInto(command, envelope, 0, copy, 0);
-    this.command = decode(copy).command;
+  get needsLeader(): true {
+    return true;
   }
 
   applied(result: CommandResult): void {

@@ -1,16 +1,12 @@
+import { NO_SESSION, decode, encodeInto, encodedSize } from "@raftkv/fsm";
 import type { Command, CommandResult, Envelope } from "@raftkv/fsm";
-import type { ReplyFacts, WireRefusal } from "@raftkv/protocol";
 import type { LogIndex, Proposal, Term } from "raft-ts";
-
-/** Why a request was not done, as the client is told. What is not known of the facts is absent or null. */
-export interface RequestRefusal extends ReplyFacts {
-  readonly code: WireRefusal["code"];
-  readonly message: string;
-}
+import type { RequestRefusal } from "../../base/refusals.js";
 
 /** A command on its way into the log. It ends by exactly one call of `applied` or `refused`. */
 export interface LogProposal extends Proposal {
-  readonly command: Command;
+  bytes: number;
+  command: Command;
   readonly envelope: Envelope;
   /** Monotonic milliseconds after which nobody waits for the answer any more. */
   readonly expiresAtMs: number;
@@ -21,4 +17,14 @@ export interface LogProposal extends Proposal {
   index: LogIndex;
   applied(result: CommandResult): void;
   refused(refusal: RequestRefusal): void;
+}
+
+/**
+ * Replaces a write's command with a copy. Its keys and values are views of the frame that they arrived in, so a write that
+ * has to wait would otherwise keep the whole frame in memory.
+ */
+export function detachFromFrame(write: { command: Command }): void {
+  const copy = new Uint8Array(encodedSize(write.command, NO_SESSION));
+  encodeInto(write.command, NO_SESSION, 0, copy, 0);
+  write.command = decode(copy).command;
 }

@@ -3,7 +3,7 @@ import { ByNumber } from "@raftkv/protocol";
 import { logIndex } from "raft-ts";
 import type { AppendedProposals, LogIndex, Term } from "raft-ts";
 import type { LogProposal } from "./log-proposal.js";
-import { OUTCOME_UNKNOWN } from "./refusals.js";
+import { OUTCOME_UNKNOWN } from "../../base/refusals.js";
 
 /** How often they are looked at for those that nobody waits for any more. */
 const EXPIRY_INTERVAL_MS = 50;

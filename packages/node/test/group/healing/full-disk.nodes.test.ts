@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { until } from "@raftkv/kit";
 import { StoreCorruptError } from "@raftkv/store";
 import { expect } from "chai";
-import { LentNodes } from "../../support/lent-nodes.js";
+import { ServiceNodes } from "../../support/service-nodes.js";
 import { groupDirectory } from "./damage.js";
 
 /** Every write to it fails with ENOSPC (full(4)). */
@@ -12,7 +12,7 @@ const FULL = "/dev/full";
 describe("a damaged store on a full disk (R26, S12)", () => {
   it(`does not end the node, which notes the damage once there is room, and heals (needs ${FULL})`, async function () {
     if (!existsSync(FULL)) this.skip();
-    const cluster = await LentNodes.start(2);
+    const cluster = await ServiceNodes.start(2);
     const { nodes } = cluster;
     try {
       await nodes.start();

@@ -1,7 +1,7 @@
 import { StoreCorruptError } from "@raftkv/store";
 import { expect } from "chai";
-import { nodeStatus } from "../../../dist/http/status.js";
-import type { StatusSource } from "../../../dist/http/status.js";
+import { nodeStatus } from "../../../dist/service/status.js";
+import type { StatusSource } from "../../../dist/service/status.js";
 
 describe("the status of a node whose hash finds the damage (S12)", () => {
   it("says that the node heals", async () => {

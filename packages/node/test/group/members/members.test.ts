@@ -3,7 +3,8 @@ import { MEMBERS_MAX } from "@raftkv/protocol";
 import type { LeaderHint } from "@raftkv/protocol";
 import { logIndex, serverId, term } from "raft-ts";
 import type { Configuration, MemberEntry, ProgressState, Raft, RaftEvent, ServerId } from "raft-ts";
-import type { LogProposal, RequestRefusal } from "../../../dist/group/writes/log-proposal.js";
+import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
+import type { RequestRefusal } from "../../../dist/base/refusals.js";
 import { Members } from "../../../dist/group/members/members.js";
 import type { Answered } from "../../../dist/group/members/view.js";
 

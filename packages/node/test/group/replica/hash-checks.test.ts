@@ -3,7 +3,7 @@ import { until } from "@raftkv/kit";
 import type { Store } from "@raftkv/store";
 import { groupId, logIndex, serverId } from "raft-ts";
 import type { Configuration, ServerId } from "raft-ts";
-import type { ReplicaDiffersError } from "../../../dist/errors.js";
+import type { ReplicaDiffersError } from "../../../dist/base/errors.js";
 import { PART_LIMITS } from "../../../dist/group/replica/checked-part.js";
 import { HashChecks } from "../../../dist/group/replica/hash-checks.js";
 import { createLogger } from "../../../dist/log-lines/logger.js";

@@ -4,7 +4,7 @@ import { decodeDataMessage } from "@raftkv/protocol";
 import type { KeysPart, Store } from "@raftkv/store";
 import { groupId, serverId } from "raft-ts";
 import type { ServerId } from "raft-ts";
-import type { ReplicaDiffersError } from "../../../dist/errors.js";
+import type { ReplicaDiffersError } from "../../../dist/base/errors.js";
 import { HashChecks } from "../../../dist/group/replica/hash-checks.js";
 import { createLogger } from "../../../dist/log-lines/logger.js";
 

@@ -148,13 +148,13 @@ export const READ_MUTANTS: readonly Mutant[] = [
   nodeMutant(
     "R19",
     "lease not looked at behind the reading",
-    "client/reads/reads.ts",
+    "service/reads/read-path.ts",
     [
-      "    if (leave.holds()) requester.answer(reply, bytes);",
-      "    if (leave.holds() || bytes >= 0) requester.answer(reply, bytes);",
+      "    if (attempt.permit.isValid()) return true;",
+      "    if (attempt.permit.isValid() || attempt.expiresAtMs >= 0) return true;",
     ],
     "a process that stood still between the reading and the answer answers what is old",
-    ["client/lease-ended-reads.test.js"],
+    ["native/lease-ended-reads.test.js"],
   ),
   nodeMutant(
     "R19",

@@ -23,7 +23,7 @@ const pem = (name: string): string =>
 
 async function withNode(isSecure: boolean, check: (target: Target) => Promise<boolean>): Promise<boolean> {
   const settings = isSecure ? { certFile: pem("server"), keyFile: pem("server-key") } : {};
-  const cluster = await startCluster({ nodes: 1, patient: false, settings, parts: { lendTo: etcdApi } });
+  const cluster = await startCluster({ nodes: 1, patient: false, settings, parts: { protocols: [etcdApi] } });
   try {
     const [host = "", port = ""] = cluster.endpoint("n1").split(":");
     return await check({ host, port: Number(port) });

@@ -1,0 +1,26 @@
+// This module is `raftkv/node`. It names the protocols that a node serves beside the native one.
+import { etcdApi } from "@raftkv/etcd";
+import * as plain from "@raftkv/node";
+import type { NodeOptions, NodeParts, RunningNode, TestCluster, TestClusterOptions } from "@raftkv/node";
+
+export * from "@raftkv/node";
+
+/** In 0.2.0 a `lendTo` took the place of etcd's API, and it still does. */
+function withProtocols(parts: NodeParts): NodeParts {
+  return "lendTo" in parts ? parts : { ...parts, protocols: [etcdApi, ...(parts.protocols ?? [])] };
+}
+
+/** Runs a node as the only job of this process, until a signal or a failure ends it. */
+export function runNode(options: NodeOptions, parts: NodeParts = {}): Promise<never> {
+  return plain.runNode(options, withProtocols(parts));
+}
+
+/** Starts a node in this process. Without options it is a one-node cluster for a test, in a temporary directory. */
+export function startNode(options?: NodeOptions, parts: NodeParts = {}): Promise<RunningNode> {
+  return plain.startNode(options, withProtocols(parts));
+}
+
+/** Starts a cluster for a test in this process, and resolves when it has a leader. */
+export function startTestCluster(options?: TestClusterOptions): Promise<TestCluster> {
+  return plain.startTestCluster(options, withProtocols({}));
+}

@@ -1,0 +1,225 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { LeaderHint } from "@raftkv/protocol";
+import { ANONYMOUS } from "./auth/login.js";
+import type { Borrower } from "./deprecated.js";
+import type { Group } from "./group/group.js";
+import { inflightBytesMax } from "./group/inflight-bytes.js";
+import { watchRefusal } from "./group/serving.js";
+import { MetricsListener } from "./http/metrics-listener.js";
+import type { ClientTraffic } from "./metrics/client-traffic.js";
+import { NativeDispatcher } from "./native/dispatcher.js";
+import { forwardedRequests } from "./native/forwarded-requests.js";
+import { NativeListener } from "./native/listener.js";
+import { ClientAddress } from "./net/client-address.js";
+import type { CombinedHandler } from "./net/protocol-handler.js";
+import { LiveCertificates } from "./net/tls/live-certificates.js";
+import { KeptBytes } from "./pace/kept-bytes.js";
+import { memberAddresses } from "./peer/formation.js";
+import type { ForwardLane } from "./peer/forward-lane.js";
+import type { NodeParts } from "./running-node.js";
+import { Forwarding } from "./service/forward/forwarding.js";
+import { NodeService } from "./service/node-service.js";
+import type { NodeServiceOptions } from "./service/node-service.js";
+import { ReadPath } from "./service/reads/read-path.js";
+import { RootReset } from "./service/root-reset.js";
+import { RequestScheduler } from "./service/scheduling/request-scheduler.js";
+import type { Protocol } from "./service/service.js";
+import { Watches } from "./service/watch/watches.js";
+import { WriteAdmission } from "./service/writes/admission.js";
+import type { WriteSpace } from "./service/writes/admission.js";
+import type { HostPort } from "./settings/host-port.js";
+import {
+  addressLimits,
+  clientLimits,
+  commandLimits,
+  keptBytesMax,
+  unreadBytesMax,
+} from "./settings/limits.js";
+
+type FromNode =
+  | "authority"
+  | "formation"
+  | "logger"
+  | "options"
+  | "serving"
+  | "status"
+  | "timings"
+  | "whyNot";
+
+export interface FrontendOptions extends Pick<NodeServiceOptions, FromNode | "onFailed"> {
+  readonly traffic: ClientTraffic;
+  readonly space: WriteSpace;
+  /** Returns null until the cluster has formed. */
+  readonly group: () => Group | null;
+  readonly forwardLane: (member: string) => ForwardLane | null;
+  readonly parts: NodeParts;
+  readonly onPage: (request: IncomingMessage, response: ServerResponse, protocols: CombinedHandler) => void;
+}
+
+/**
+ * Assembles the half of a node that serves clients: the client address, the service, and the protocols. It outlives the half
+ * that takes part in the cluster, so it can tell clients why the node does not serve yet, or no longer does.
+ */
+export class Frontend {
+  readonly address: ClientAddress;
+  readonly readPath: ReadPath;
+  readonly admission: WriteAdmission;
+  readonly watches: Watches;
+  readonly forwarding: Forwarding;
+  readonly #frontend: FrontendOptions;
+  readonly #dispatcher: NativeDispatcher;
+  readonly #native: NativeListener;
+  readonly #protocols: readonly Protocol[];
+  readonly #rootReset: RootReset;
+  #metrics: MetricsListener | null = null;
+
+  constructor(frontend: FrontendOptions) {
+    const { authority, formation, group, logger, onFailed, options, serving, timings, whyNot } = frontend;
+    const { requestTimeoutMs } = options;
+    const limits = clientLimits(options);
+    const kept = new KeptBytes(keptBytesMax(options));
+    const address = new ClientAddress({
+      listen: options.listenClient,
+      certificates: LiveCertificates.ofClientAddress(options, logger),
+      limits: addressLimits(options),
+      kept,
+      logRepeatMs: options.logRepeatMs,
+      logger,
+      onPage: this.#page,
+      onLook: (nowMs) => this.#metrics?.look(nowMs),
+    });
+    const { inflightBytes: bytes, inflightRequests: requests } = address.limits;
+    const scheduler = new RequestScheduler({ requests, bytes });
+    const readPath = new ReadPath({ waitingMax: limits.frameRequests, serving, whyNot, timings, onFailed });
+    const limitBytes = inflightBytesMax(options);
+    const admission = new WriteAdmission({ limitBytes, group, serving, space: frontend.space });
+    const watches = new Watches({
+      unsentBytesMax: Math.min(options.watchUnreadBytes, unreadBytesMax(options) >> 1),
+      progressMs: options.watchProgressMs,
+      store: () => serving()?.store ?? null,
+      users: authority.users,
+      onDenied: (login, denial) => authority.audit.refused(login ?? ANONYMOUS, denial),
+      whyNot: () => watchRefusal(serving(), whyNot),
+      onFailed,
+    });
+    const service = { ...frontend, admission, limits, readPath, requestTimeoutMs, watches };
+    const dispatcher = new NativeDispatcher({
+      ...service,
+      commandLimits: commandLimits(options),
+      identity: () => ({
+        clusterId: formation.record.clusterId ?? "",
+        nodeName: options.name,
+        leader: group()?.leader ?? null,
+        members: memberAddresses(formation),
+      }),
+      replay: (expiresAtMs) => this.forwarding.forwarder.answered.replay(expiresAtMs),
+    });
+    this.forwarding = new Forwarding({
+      admission,
+      serveRequests: forwardedRequests(dispatcher),
+      serving,
+      whyNot,
+      throttle: scheduler.throttle,
+      laneTo: frontend.forwardLane,
+      onAnswered: () => this.#flushProtocols(),
+    });
+    const { forwarder } = this.forwarding;
+    this.address = address;
+    this.readPath = readPath;
+    this.admission = admission;
+    this.watches = watches;
+    this.#frontend = frontend;
+    this.#dispatcher = dispatcher;
+    this.#native = new NativeListener({ address, dispatcher, scheduler, traffic: frontend.traffic });
+    this.#rootReset = new RootReset(options.dataDir, forwarder, logger);
+    const node = new NodeService({
+      ...service,
+      forwarder,
+      kept,
+      scheduler,
+      unreadBytesMax: unreadBytesMax(options),
+      isCrowded: () => address.isCrowded,
+    });
+    const { lendTo, protocols = [] } = frontend.parts;
+    const borrowers = lendTo === undefined ? [] : [protocolOf(lendTo(node))];
+    this.#protocols = [...borrowers, ...protocols.map((create) => create(node))];
+  }
+
+  /** Returns the client address that it is bound to. */
+  async listen(): Promise<HostPort> {
+    const { address } = this;
+    const { listenMetrics = null, statusAccess = "anybody" } = this.#frontend.options;
+    const bound = await address.listen(
+      this.#native,
+      this.#protocols.flatMap(({ handler }) => handler ?? []),
+    );
+    if (listenMetrics !== null) {
+      this.#metrics = new MetricsListener(address.limits, {
+        areMetricsOpen: statusAccess === "anybody",
+        lines: address.lines,
+        onTurnedAway: () => (address.refused += 1),
+        onRequest: this.#page,
+      });
+      await this.#metrics.listen(listenMetrics);
+    }
+    return bound;
+  }
+
+  membersChanged(): void {
+    this.#native.tellMembers(memberAddresses(this.#frontend.formation));
+  }
+
+  /** `leads` is true if this node is the leader. */
+  leaderChanged(leader: LeaderHint | null, leads: boolean): void {
+    this.#native.tellLeader(leader);
+    if (!leads) this.admission.leadershipLost(leader);
+    this.forwarding.forwarder.leaderChanged(leader);
+    for (const protocol of this.#protocols) protocol.leaderChanged?.();
+  }
+
+  /** Publishes what has been applied. Events leave together with the answers of the same turn. */
+  applied(): void {
+    this.watches.applied();
+    this.forwarding.applied();
+    this.#native.flush();
+    this.#flushProtocols();
+  }
+
+  /** `hasSpare` is true while the disk has room to keep compacted history for slow readers. */
+  tick(nowMs: number, hasSpare: boolean): void {
+    this.admission.tick(nowMs);
+    this.watches.tick(nowMs);
+    this.#dispatcher.tick(nowMs, hasSpare);
+    this.forwarding.forwarder.tick(nowMs);
+    this.#frontend.authority.tick(nowMs);
+    this.#rootReset.tick(nowMs);
+    for (const protocol of this.#protocols) protocol.tick?.(nowMs);
+  }
+
+  async close(): Promise<void> {
+    await this.address.close();
+    this.#metrics?.close();
+  }
+
+  terminate(): void {
+    this.address.terminate();
+    this.#metrics?.close();
+  }
+
+  #flushProtocols(): void {
+    for (const protocol of this.#protocols) protocol.flush?.();
+  }
+
+  readonly #page = (request: IncomingMessage, response: ServerResponse): void =>
+    this.#frontend.onPage(request, response, this.address.handler);
+}
+
+/** Adapts a protocol that was written for 0.2.0. */
+function protocolOf(borrower: Borrower): Protocol {
+  return {
+    ...(borrower.guest === undefined ? {} : { handler: borrower.guest }),
+    leaderChanged: () => borrower.leaderChanged(),
+    tick: (nowMs) => borrower.tick(nowMs),
+    flush: () => borrower.flush(),
+  };
+}

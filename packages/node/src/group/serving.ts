@@ -1,0 +1,57 @@
+import type { StateMachine, UsersView } from "@raftkv/fsm";
+import type { Store } from "@raftkv/store";
+import type { LogWriter } from "raft-ts";
+import type { OpenedGroup } from "./open-group.js";
+import type { Group } from "./group.js";
+import type { RequestRefusal } from "../base/refusals.js";
+import { unavailable } from "../base/refusals.js";
+
+/** The parts that a node serves from, once its group is open. */
+export interface Serving extends OpenedGroup {
+  readonly log: LogWriter;
+  /** Null at a witness, and while a snapshot replaces the store (S10). */
+  readonly store: Store | null;
+}
+
+/** The part of `Serving` that requests need. */
+export interface ServingGroup {
+  readonly group: Group;
+  readonly store: Store | null;
+  /** Null at a witness (R24). */
+  readonly data: {
+    readonly replica: { readonly machine: StateMachine; readonly users: UsersView | null };
+  } | null;
+}
+
+/** What can be read at this moment. Not to be kept over a turn: a snapshot may take its place (S10). */
+export interface ServingData {
+  readonly group: Group;
+  readonly store: Store;
+  readonly machine: StateMachine;
+}
+
+/** Null when this node has nothing to show, or must not show it (W1). */
+export function readableData(serving: ServingGroup | null): ServingData | null {
+  if (serving === null || serving.store === null || serving.data === null) return null;
+  return { group: serving.group, store: serving.store, machine: serving.data.replica.machine };
+}
+
+/** Why a read is not answered here. */
+export function readRefusal(serving: ServingGroup | null, whyNot: () => string): RequestRefusal {
+  if (serving === null) return unavailable(whyNot());
+  const { group, store } = serving;
+  return { code: "UNAVAILABLE", message: whyNoRead(group.hasData, store === null), leader: group.leader };
+}
+
+/** Returns null if this node serves watches. It does while it installs a snapshot, and the watches wait for that. */
+export function watchRefusal(serving: ServingGroup | null, whyNot: () => string): RequestRefusal | null {
+  if (serving === null) return unavailable(whyNot());
+  return serving.group.hasData ? null : unavailable("this node is a witness: it has no data");
+}
+
+function whyNoRead(hasData: boolean, noStore: boolean): string {
+  if (!hasData) return "this node is a witness: it has no data";
+  return noStore
+    ? "this node is installing a snapshot"
+    : "no leader confirmed the read: none is known, or it has just changed";
+}

@@ -1,0 +1,245 @@
+import type { ServerResponse } from "node:http";
+import type { PackedFrame, SnapshotBody, SnapshotMessage } from "@raftkv/protocol";
+import { encodeSnapshotMessage } from "@raftkv/protocol";
+import type { SnapshotAbout } from "@raftkv/store";
+import { invariant } from "raft-ts";
+import type {
+  GroupId,
+  InstallSnapshot,
+  LogBase,
+  LogIndex,
+  Message,
+  Raft,
+  RaftEvent,
+  ServerId,
+  SnapshotTask,
+} from "raft-ts";
+import { performance } from "@raftkv/protocol/timers";
+import type { LogProposal } from "../writes/log-proposal.js";
+import type { Replica } from "../replica/replica.js";
+import type { Logger } from "../../log-lines/logger.js";
+import type { CpuThrottle } from "../../pace/cpu-throttle.js";
+import { Bandwidth } from "./bandwidth.js";
+import { ASKED, SnapshotGiver } from "./giver.js";
+import { SnapshotReceiver } from "./receiver.js";
+import { handOut } from "./hand-out.js";
+import type { TakePiece } from "./hand-out.js";
+import { sendSaved } from "./save.js";
+import { SnapshotSender } from "./sender.js";
+
+export interface GroupSnapshotsOptions {
+  readonly group: GroupId;
+  readonly self: ServerId;
+  readonly raft: Raft<LogProposal>;
+  readonly replica: Replica;
+  /** Slows down the receiving of a snapshot while processors are short. */
+  readonly cpuThrottle: CpuThrottle;
+  readonly bytesPerSecond: number;
+  readonly idleMs: number;
+  /** Snapshots that are saved at one time. */
+  readonly savesMax: number;
+  /** See `SnapshotReceiverOptions`. */
+  readonly hasRoom: (bytes: number) => boolean;
+  readonly sendBytes: (peer: ServerId, frame: PackedFrame) => void;
+  /** Says once more what the core has said before. */
+  readonly announce: (message: InstallSnapshot) => void;
+  readonly step: (event: RaftEvent<LogProposal>) => void;
+  readonly logger: Logger;
+}
+
+/** The metrics of a node's snapshots. */
+export interface SnapshotCounts {
+  readonly sent: number;
+  readonly sentBytes: number;
+  readonly received: number;
+  readonly receivedBytes: number;
+}
+
+/** The snapshots of a member with data: both ends of the transfer, and the exchange of the store (R23, S10). */
+export class GroupSnapshots {
+  readonly #options: GroupSnapshotsOptions;
+  /** Shared by all that leaves this node of its store. */
+  readonly #bandwidth: Bandwidth;
+  readonly #sender: SnapshotSender;
+  readonly #receiver: SnapshotReceiver;
+  readonly #giver: SnapshotGiver;
+  /** The core has asked for a leader's snapshot, which is neither installed nor discarded yet. */
+  #isAnnounced = false;
+  #saving = 0;
+
+  constructor(options: GroupSnapshotsOptions) {
+    this.#options = options;
+    const { announce, bytesPerSecond, group, hasRoom, idleMs, logger, raft, replica, step } = options;
+    this.#bandwidth = new Bandwidth(bytesPerSecond);
+    const send = (to: ServerId, message: Omit<SnapshotMessage, "group" | "kind"> & SnapshotBody): void =>
+      options.sendBytes(to, encodeSnapshotMessage({ group, ...message }));
+    const sending = {
+      bandwidth: this.#bandwidth,
+      idleMs,
+      openSnapshot: () => replica.openSnapshot(),
+      baseAt: (index: LogIndex) => raft.baseAt(index),
+      send,
+      logger,
+    };
+    this.#sender = new SnapshotSender({
+      ...sending,
+      announce,
+      reported: (peer, ok) => step({ kind: "snapshotReported", peer, ok }),
+    });
+    this.#giver = new SnapshotGiver({
+      ...sending,
+      self: options.self,
+      logBase: () => raft.status().base,
+      appliedIndex: () => (replica.store === null ? null : replica.appliedIndex),
+    });
+    this.#receiver = new SnapshotReceiver({
+      directory: replica.directory,
+      storeOptions: replica.storeOptions,
+      expects: (from, term) => term === ASKED || raft.expectsSnapshot(from, term),
+      hasRoom,
+      cpuThrottle: options.cpuThrottle,
+      send,
+      onReceived: (received) => {
+        if (received.term !== ASKED) step({ kind: "snapshotReceived", ...received });
+      },
+      logger,
+    });
+  }
+
+  get counts(): SnapshotCounts {
+    const sent = this.#sender.sent + this.#giver.sender.sent;
+    const sentBytes = this.#sender.sentBytes + this.#giver.sender.sentBytes;
+    const { received, receivedBytes } = this.#receiver;
+    return { sent, sentBytes, received, receivedBytes };
+  }
+
+  /** Whether a leader's snapshot is on its way that the log cannot do without, or is about to be installed. */
+  get awaitsLeader(): boolean {
+    if (!this.#isAnnounced) return false;
+    const { commitIndex, incomingSnapshot } = this.#options.raft.status();
+    return incomingSnapshot === null || incomingSnapshot.index > commitIndex;
+  }
+
+  /** See `SnapshotReceiver.given`. */
+  get given(): LogBase | null {
+    return this.#receiver.given;
+  }
+
+  get isTakingIn(): boolean {
+    return this.#receiver.isTakingIn;
+  }
+
+  /** Asks a member for a snapshot of `index` or later, in place of whatever was being received (R26). */
+  ask(from: ServerId, index: LogIndex, nowMs: number): void {
+    const base = { ...this.#options.raft.status().base, index };
+    this.#isAnnounced = false;
+    this.#receiver.discard();
+    this.#receiver.begin({ kind: "receive", from, term: ASKED, base }, nowMs);
+  }
+
+  /** Nobody is sent anything more of this store (S12). */
+  storeDamaged(): void {
+    this.#sender.stop();
+    this.#giver.sender.stop();
+  }
+
+  /** See `SnapshotSender.coveredFor`. */
+  coveredFor(peer: ServerId): LogIndex | null {
+    return this.#sender.coveredFor(peer);
+  }
+
+  /** What the core sends: its announcements are answered by the others with a question for the data. */
+  announced(messages: readonly Message[]): void {
+    this.#sender.announced(messages, performance.now());
+  }
+
+  message(from: ServerId, message: SnapshotMessage): void {
+    const nowMs = performance.now();
+    this.#sender.received(from, message, nowMs);
+    this.#giver.received(from, message, nowMs);
+    this.#receiver.message(from, message, nowMs);
+  }
+
+  task(task: Exclude<SnapshotTask, { kind: "install" }>): void {
+    this.#isAnnounced = task.kind === "receive";
+    if (task.kind === "receive") this.#receiver.begin(task, performance.now());
+    else this.#receiver.discard();
+  }
+
+  /**
+   * Exchanges the live store for the one that was received. To be called as soon as the core says so, in step with the
+   * other tasks: what they do to the received data comes behind this. `mayBegin` resolves with the base durable in the log
+   * and nothing being applied, so that whatever a crash leaves from there on, the next start completes; false gives it
+   * up. Returns whether it took place.
+   */
+  install(base: LogBase, mayBegin: () => Promise<boolean>): Promise<boolean> {
+    const { logger, raft, replica } = this.#options;
+    return this.#receiver.install(async () => {
+      if (!(await mayBegin())) return false;
+      const startMs = performance.now();
+      await replica.exchange();
+      // The streams of the store that was closed cannot go on.
+      this.#giver.sender.stop();
+      this.#isAnnounced = raft.status().incomingSnapshot !== null;
+      invariant(
+        replica.appliedIndex === base.index,
+        "the store that was installed is the one that the log names",
+      );
+      const tookMs = Math.round(performance.now() - startMs);
+      logger.info(
+        { index: base.index, tookMs },
+        `installed a snapshot of index ${base.index}, took ${tookMs} ms`,
+      );
+      return true;
+    });
+  }
+
+  tick(nowMs: number): void {
+    this.#sender.tick(nowMs);
+    this.#giver.sender.tick(nowMs);
+    this.#receiver.tick(nowMs);
+  }
+
+  /**
+   * Answers with a snapshot of all that is applied, to be kept. False, and nothing is answered, when as many as may be are on their way: each
+   * keeps the small state in memory and old versions on the disk (C7). @throws {StoreError} before anything was answered.
+   * @param isAllowed is asked once the snapshot is open. After false nothing is sent, and the refusal is the caller's to tell.
+   */
+  async save(
+    about: SnapshotAbout,
+    to: ServerResponse | TakePiece,
+    isAllowed: () => Promise<boolean>,
+  ): Promise<boolean> {
+    const { idleMs, logger, replica, savesMax } = this.#options;
+    if (this.#saving >= savesMax) return false;
+    this.#saving += 1;
+    try {
+      const reader = await replica.openSnapshot();
+      let goesOn = false;
+      try {
+        goesOn = await isAllowed();
+      } finally {
+        if (!goesOn) await reader.close();
+      }
+      if (!goesOn) return true;
+      const { index } = reader.position;
+      logger.info({ index }, `saving a snapshot of index ${index}`);
+      const options = { about, reader, bandwidth: this.#bandwidth, idleMs };
+      await (typeof to === "function" ? handOut(options, to) : sendSaved(options, to));
+    } finally {
+      this.#saving -= 1;
+    }
+    return true;
+  }
+
+  /** This server does not lead: nobody is sent anything. */
+  notLeading(): void {
+    this.#sender.stop();
+  }
+
+  async stop(): Promise<void> {
+    this.#sender.stop();
+    this.#giver.sender.stop();
+    await this.#receiver.stop();
+  }
+}

@@ -1,0 +1,19 @@
+import { Counter } from "prom-client";
+import type { Registry } from "prom-client";
+import type { CombinedHandler } from "../net/protocol-handler.js";
+
+/** Protocols count their own calls, and are asked for the counts at each scrape. */
+export function registerProtocolCalls(registry: Registry, protocols: () => CombinedHandler): void {
+  registry.registerMetric(
+    new Counter({
+      name: "raftkv_etcd_calls_total",
+      help: "Calls of etcd's API that have ended, by gRPC or as JSON, by method and status",
+      labelNames: ["method", "code"],
+      registers: [],
+      collect() {
+        this.reset();
+        for (const { code, count, method } of protocols().callCounts()) this.inc({ method, code }, count);
+      },
+    }),
+  );
+}

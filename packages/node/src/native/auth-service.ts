@@ -1,0 +1,126 @@
+import type { Command } from "@raftkv/fsm";
+import { loginReply } from "@raftkv/protocol";
+import type { AuthChangeRequest, ClientRequest, LoginProof, LoginRequest } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
+import type { Requester } from "./requester.js";
+import type { ServingGroup } from "../group/serving.js";
+import { expiryOf } from "../service/time-left.js";
+import type { WriteOrigin } from "../group/writes/client-proposal.js";
+import type { RequestRefusal } from "../base/refusals.js";
+import { notLeader, overloaded, rejected } from "../base/refusals.js";
+import type { Authority } from "../auth/authority.js";
+import { ANONYMOUS, Login } from "../auth/login.js";
+import { accessLevelFor } from "../auth/needs.js";
+import { NOT_CURRENT, NO_LOGIN, WRONG_TICKET } from "../auth/refusals.js";
+
+export interface AuthServiceOptions {
+  readonly authority: Authority;
+  readonly requestTimeoutMs: number;
+  readonly serving: () => ServingGroup | null;
+  readonly onFailed: (error: unknown) => void;
+}
+
+/** Serves logins and users in the node's own protocol, and guards the operations that neither read nor write the store. */
+export class AuthService {
+  readonly #options: AuthServiceOptions;
+  readonly #loggingIn = new WeakSet<Requester>();
+
+  constructor(options: AuthServiceOptions) {
+    this.#options = options;
+  }
+
+  /** A login that fails leaves the connection as it was. */
+  login(request: LoginRequest, requester: Requester): void {
+    const { authority, onFailed } = this.#options;
+    const { requestId } = request;
+    if (this.#loggingIn.has(requester)) {
+      requester.refused(requestId, overloaded("another login of this connection is under way"));
+      return;
+    }
+    this.#loggingIn.add(requester);
+    this.#prove(request.proof, requester.login ?? ANONYMOUS, this.#isWanted(request, requester))
+      .then((login) => {
+        this.#loggingIn.delete(requester);
+        if (!(login instanceof Login)) return requester.refused(requestId, login);
+        requester.login = login;
+        return requester.answer(loginReply(requestId, authority.resultOf(login)), 0);
+      })
+      .catch(onFailed);
+  }
+
+  /** `propose` puts the command into the log, and has the answer told to `origin`. */
+  change(
+    request: AuthChangeRequest,
+    requester: Requester,
+    propose: (command: Command, origin: WriteOrigin) => void,
+  ): void {
+    const { authority, onFailed, serving } = this.#options;
+    const { change, requestId } = request;
+    const group = serving()?.group;
+    if (group?.leads === false) {
+      requester.refused(requestId, notLeader(group.leader));
+      return;
+    }
+    const login = requester.login ?? ANONYMOUS;
+    const actor = authority.audit.actor(login);
+    const origin: WriteOrigin = {
+      applied(id, result) {
+        if (result.kind !== "refused") authority.audit.changed(actor, change, true);
+        requester.applied(id, result);
+      },
+      refused(id, refusal) {
+        if (refusal.code === "OUTCOME_UNKNOWN") authority.audit.changed(actor, change, false);
+        requester.refused(id, refusal);
+      },
+    };
+    authority
+      .prepare(change, login, this.#isWanted(request, requester))
+      .then((command) =>
+        "code" in command ? requester.refused(requestId, command) : propose(command, origin),
+      )
+      .catch(onFailed);
+  }
+
+  /** Calls `serve` if the requester may ask this about members or leadership. Only the leader acts on it, so only the leader judges it. */
+  guard(request: ClientRequest, requester: Requester, serve: () => void): void {
+    const { authority, serving } = this.#options;
+    const { deadlineMs, op, requestId } = request;
+    const need = accessLevelFor(op);
+    const now = serving();
+    const authorize = (): void => {
+      const refusal = authority.authorize(requester.login ?? ANONYMOUS, need);
+      if (refusal === null) serve();
+      else requester.refused(requestId, refusal);
+    };
+    if (now === null || need === "anybody") serve();
+    else if (!now.group.leads) {
+      // At a deposed leader a change could wait in line, unjudged, until that node leads again.
+      if (authority.users()?.enabled === false) serve();
+      else requester.refused(requestId, notLeader(now.group.leader));
+    } else if (need === "login" || now.store?.applied.term === now.group.term) authorize();
+    // A witness does not know the users.
+    else if (!now.group.hasData) requester.refused(requestId, rejected("witness", null));
+    else {
+      // A new leader may not have applied the last changes of its predecessor yet.
+      const refused = (): void => requester.refused(requestId, notLeader(now.group.leader));
+      now.group.read({ expiresAtMs: expiryOf(deadlineMs, this.#options), granted: authorize, refused });
+    }
+  }
+
+  async #prove(proof: LoginProof, base: Login, isWanted: () => boolean): Promise<Login | RequestRefusal> {
+    const { authority } = this.#options;
+    if (authority.users() === null) return authority.noUsers();
+    if (proof.kind === "password") return authority.ofPassword(base, proof.name, proof.password, isWanted);
+    if (proof.kind === "connection") return authority.enabled && authority.isVoid(base) ? NO_LOGIN : base;
+    const login = await authority.ofTicket(base, proof.ticket);
+    if (login !== null || !authority.enabled) return login ?? new Login(base.address, 0);
+    if (authority.isAhead(proof.ticket) && !authority.isConfirmed) return NOT_CURRENT;
+    authority.audit.refused(base, WRONG_TICKET);
+    return WRONG_TICKET;
+  }
+
+  #isWanted({ deadlineMs }: ClientRequest, requester: Requester): () => boolean {
+    const expiresAtMs = expiryOf(deadlineMs, this.#options);
+    return () => !requester.closed && performance.now() <= expiresAtMs;
+  }
+}

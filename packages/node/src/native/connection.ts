@@ -1,0 +1,383 @@
+import type { Socket } from "node:net";
+import type { CommandResult } from "@raftkv/fsm";
+import {
+  CLOSE_PROTOCOL_ERROR,
+  CLOSE_REFUSED,
+  CLOSE_TRY_LATER,
+  ProtocolError,
+  VERSION_OF_SHARED_EVENTS,
+  VERSION_OF_WARNINGS,
+  answerHello,
+  decodeHello,
+  encodeLeaderNotice,
+  encodeWarning,
+  replyBytes,
+} from "@raftkv/protocol";
+import type { EncodedEvent, LeaderHint, PackedFrame, WireReply } from "@raftkv/protocol";
+import { WebSocket } from "ws";
+import { clearTimeout, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { loginOfSocket } from "../auth/login.js";
+import type { Login } from "../auth/login.js";
+import { isDenial } from "../auth/refusals.js";
+import type { RequestRefusal } from "../base/refusals.js";
+import type { ClientTraffic } from "../metrics/client-traffic.js";
+import type { ClientAddress } from "../net/client-address.js";
+import type { KeptAccount } from "../pace/kept-bytes.js";
+import type { NativeSink } from "./watches.js";
+import type { Requester } from "./requester.js";
+import type { RequestScheduler } from "../service/scheduling/request-scheduler.js";
+import { Inbox } from "./inbox.js";
+import { KeepAlive } from "./keep-alive.js";
+import { KeptRequests } from "./kept-requests.js";
+import type { NativeDispatcher } from "./dispatcher.js";
+import { Outbox } from "./outbox.js";
+import type { Throttled } from "../service/scheduling/request-throttle.js";
+import type { ThrottledSocket } from "../net/socket-throttle.js";
+import { resultReply } from "./replies.js";
+import { refusalReply } from "../service/refusals.js";
+
+/** How long a connection that was cut may take to say goodbye. */
+const CUT_MS = 1_000;
+/** The reason in a close frame has at most so many bytes (RFC 6455, 5.5); `ws` throws on more. */
+const WHY_BYTES_MAX = 123;
+const ENDLESS = "it pings without end";
+/** Replies that are not held back until the turn ends. */
+const FLUSH_BYTES = 1024 * 1024;
+/** Larger frames are written one by one: to copy them takes longer than to write them. */
+const JOINED_BYTES_MAX = 8 * 1024;
+/** Unread replies that are everybody's right, however many clients do not read theirs. */
+const UNREAD_BYTES_MIN = 256 * 1024;
+
+/** What a connection needs of the listener that it came through. */
+export interface ConnectionHost {
+  readonly address: ClientAddress;
+  readonly dispatcher: NativeDispatcher;
+  readonly traffic: ClientTraffic;
+  readonly scheduler: RequestScheduler;
+  /** It said hello. False: there are too many clients. */
+  readonly onGreeted: (connection: ClientConnection) => boolean;
+  /** Asks for one `turnEnded()` at the end of this turn. */
+  readonly onReplies: (connection: ClientConnection) => void;
+}
+
+/** One client: decodes what it sends, collects the replies of a turn, and sends them as one frame. */
+export class ClientConnection implements Requester, Throttled, ThrottledSocket, NativeSink {
+  readonly socket: Socket;
+  readonly kept: KeptAccount;
+  login: Login;
+  turn = 0;
+  turnBytes = 0;
+  largeAnswerAtMs: number | null = null;
+  readonly #host: ConnectionHost;
+  readonly #webSocket: WebSocket;
+  readonly #remote: string;
+  readonly #helloTimer: Timer;
+  readonly #keepAlive: KeepAlive;
+  readonly #inbox: Inbox;
+  readonly #keptRequests: KeptRequests;
+  #greeted = false;
+  #takesWarnings = false;
+  /** Leaves at the end of the turn, in one write: that takes as long as a dozen small frames. */
+  readonly #outbox: Outbox;
+  #isTurnEndWanted = false;
+  /** Requests that were answered in this turn. */
+  #answers = 0;
+  #closed = false;
+  /** Requests of it wait in the inbox. */
+  #isFull = false;
+  /** The socket throttle holds it, so that others are read first. */
+  #isHeld = false;
+
+  constructor(webSocket: WebSocket, socket: Socket, remote: string, host: ConnectionHost) {
+    this.#host = host;
+    this.#webSocket = webSocket;
+    this.socket = socket;
+    this.login = loginOfSocket(socket);
+    this.#remote = remote;
+    this.#keepAlive = new KeepAlive(webSocket, socket);
+    this.#outbox = new Outbox(host.dispatcher.limits.frameBytes);
+    this.kept = host.address.kept.account();
+    this.#keptRequests = new KeptRequests(this.kept);
+    this.#inbox = new Inbox({
+      limits: host.dispatcher.limits,
+      scheduler: host.scheduler,
+      serve: (request, session, pinsFrame) => {
+        const refusal = pinsFrame ? this.#keptRequests.keep(request) : null;
+        if (refusal === null) host.dispatcher.serve(request, session, this);
+        else this.refused(request.requestId, refusal);
+      },
+      refuse: (requestId, refusal) => this.refused(requestId, refusal),
+      onFull: (isFull) => {
+        this.#isFull = isFull;
+        this.#pauseOrResume();
+      },
+      owner: this,
+    });
+    this.#helloTimer = setTimeout(
+      () => this.#cut("no hello came in time", null),
+      host.address.limits.handshakeMs,
+    );
+    socket.on("data", (bytes: Buffer) => {
+      host.address.throttle.came(this, bytes.length);
+      host.address.received(bytes.length);
+    });
+    webSocket.on("message", (data, isBinary) => {
+      if (this.#isCut()) return;
+      this.#keepAlive.heardMessage();
+      if (isBinary) this.#received(data as Buffer);
+      else this.#cut("it broke the protocol", "text frames are not of this protocol");
+    });
+    webSocket.on("pong", (data: Buffer) => {
+      if (!this.#isCut() && !this.#keepAlive.heardPong(data)) this.#cut(ENDLESS, null);
+    });
+    webSocket.on("ping", (data: Buffer) => {
+      if (this.#isCut()) return;
+      if (this.#keepAlive.heardPing(data)) this.#wantTurnEnd();
+      else this.#cut(ENDLESS, null);
+    });
+    webSocket.on("error", (error: NodeJS.ErrnoException) => {
+      const isTooLarge = error.code === "WS_ERR_UNSUPPORTED_MESSAGE_LENGTH";
+      this.#cut(isTooLarge ? "its frame is too large" : "it broke the protocol", error.message);
+    });
+    webSocket.on("close", () => {
+      this.#end();
+      clearTimeout(this.#helloTimer);
+      host.dispatcher.disconnected(this);
+    });
+  }
+
+  /** Sends the replies of this turn, and begins what they make room for. */
+  turnEnded(): void {
+    this.#isTurnEndWanted = false;
+    this.flush();
+    if (!this.#closed) this.#keepAlive.answerPing();
+    const answers = this.#answers;
+    this.#answers = 0;
+    if (answers > 0 && !this.#closed) this.#guarded(() => this.#inbox.sent(answers));
+  }
+
+  goOn(): void {
+    if (!this.#closed) this.#guarded(() => this.#inbox.goOn());
+  }
+
+  /** Sends everything so far. */
+  flush(): void {
+    if (this.#outbox.isEmpty) return;
+    this.#write();
+    if (this.#webSocket.bufferedAmount > this.#host.address.limits.unreadBytes)
+      this.drop("it does not read its replies");
+  }
+
+  tellLeader(leader: LeaderHint | null): void {
+    if (this.#greeted && !this.#closed) this.#send(encodeLeaderNotice(leader));
+  }
+
+  tellMembers(notice: PackedFrame): void {
+    if (this.#greeted && !this.#closed) this.#send(notice);
+  }
+
+  warn(code: string, message: string): void {
+    this.#host.address.lines.warn(code, { remote: this.#remote, code }, message);
+    if (this.#takesWarnings && !this.#closed) this.#send(encodeWarning(code, message));
+  }
+
+  get closed(): boolean {
+    return this.#closed;
+  }
+
+  /** Half of what it may leave unread, so that this comes before the cut. */
+  get isBehind(): boolean {
+    const unsent = this.unsentBytes;
+    return (
+      unsent * 2 > this.#host.address.limits.unreadBytes ||
+      (unsent > UNREAD_BYTES_MIN && this.#host.address.isCrowded)
+    );
+  }
+
+  get unsentBytes(): number {
+    return this.#webSocket.bufferedAmount + this.#outbox.bytes;
+  }
+
+  /** What was read of a message that is not whole, about. */
+  get partialBytes(): number {
+    return this.#isFull ? 0 : this.#keepAlive.partialBytes;
+  }
+
+  hold(isHeld: boolean): void {
+    this.#isHeld = isHeld;
+    this.#pauseOrResume();
+  }
+
+  answer(reply: WireReply, bytes: number): void {
+    if (this.#closed) return;
+    this.#host.traffic.replied(reply);
+    this.#keptRequests.answered(reply[0]);
+    this.#wantTurnEnd();
+    this.#answers += 1;
+    this.#outbox.reply(reply, bytes);
+    this.#flushMuch();
+  }
+
+  tell(watchId: number, events: readonly EncodedEvent[], moreOfRevision: boolean): void {
+    if (this.#closed) return;
+    this.#wantTurnEnd();
+    this.#outbox.events(watchId, events, moreOfRevision);
+    this.#flushMuch();
+  }
+
+  send(frame: PackedFrame): void {
+    if (this.#closed) return;
+    this.#wantTurnEnd();
+    this.#outbox.frame(frame);
+    this.#flushMuch();
+  }
+
+  applied(requestId: number, result: CommandResult): void {
+    if (result.kind === "refused") this.#host.dispatcher.authority.audit.applied(this.login, result);
+    const reply = resultReply(requestId, result);
+    this.answer(reply, result.kind === "put" && result.previous === null ? 0 : replyBytes(reply));
+  }
+
+  refused(requestId: number, refusal: RequestRefusal): void {
+    if (isDenial(refusal.code)) this.#host.dispatcher.authority.audit.refused(this.login, refusal);
+    this.answer(refusalReply(requestId, refusal), 0);
+  }
+
+  /** Finds out whether anybody is still there. */
+  look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
+    this.#keepAlive.allowPings();
+    if (this.#closed || !this.#greeted) return;
+    if (this.#isFull || this.#isHeld) {
+      this.#keepAlive.notListening(nowMs);
+      return;
+    }
+    const silence = this.#keepAlive.silence(nowMs, wasAsleep, silenceMs);
+    if (silence !== null) this.drop(silence.why, silence.kind);
+  }
+
+  /** Cuts it without a goodbye, which nobody would read. */
+  drop(why: string, kind = why): void {
+    if (this.#closed) return;
+    this.#tellOfCut(kind, why);
+    this.#end();
+    this.#webSocket.terminate();
+  }
+
+  #pauseOrResume(): void {
+    if (this.#isFull || this.#isHeld) this.#webSocket.pause();
+    else this.#webSocket.resume();
+  }
+
+  #wantTurnEnd(): void {
+    if (this.#isTurnEndWanted) return;
+    this.#isTurnEndWanted = true;
+    this.#host.onReplies(this);
+  }
+
+  /** What still comes of a client that was cut is not looked at. Who sends on does not say goodbye, and may go on for ever: it is not read any more (C5). */
+  #isCut(): boolean {
+    if (this.#closed) this.#webSocket.pause();
+    return this.#closed;
+  }
+
+  #received(bytes: Buffer): void {
+    this.#guarded(() => {
+      if (this.#greeted) this.#inbox.add(bytes);
+      else this.#greet(bytes);
+    });
+  }
+
+  #guarded(act: () => void): void {
+    try {
+      act();
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      this.#cut("it broke the protocol", error.message);
+    }
+  }
+
+  #greet(bytes: Buffer): void {
+    const hello = decodeHello(bytes);
+    clearTimeout(this.#helloTimer);
+    const { address, dispatcher, onGreeted } = this.#host;
+    const login =
+      hello.ticket === undefined ? null : dispatcher.authority.ofTicketAtOnce(this.login, hello.ticket);
+    const { answer, bytes: reply } = answerHello(hello, dispatcher.identity(), login !== null);
+    if (!answer.accepted) {
+      const { code, message } = answer.error;
+      address.lines.warn(
+        `refused a client: ${code}`,
+        { remote: this.#remote, code },
+        `refused a client: ${message}`,
+      );
+      this.#send(reply);
+      this.#leave(CLOSE_REFUSED, "");
+      return;
+    }
+    if (!onGreeted(this)) {
+      this.#cut("there are too many clients", null, CLOSE_TRY_LATER);
+      return;
+    }
+    if (login !== null) this.login = login;
+    this.#send(reply);
+    if (answer.version >= VERSION_OF_SHARED_EVENTS) this.#outbox.shareEvents();
+    this.#takesWarnings = answer.version >= VERSION_OF_WARNINGS;
+    this.#greeted = true;
+  }
+
+  /** At once, with what waits before it. */
+  #send(frame: PackedFrame): void {
+    this.#outbox.frame(frame);
+    this.#write();
+  }
+
+  #flushMuch(): void {
+    if (this.#outbox.bytes > FLUSH_BYTES) this.flush();
+  }
+
+  #write(): void {
+    const { frames, bytes } = this.#outbox.take();
+    const [first] = frames;
+    if (first === undefined || this.#webSocket.readyState !== WebSocket.OPEN) return;
+    if (bytes / frames.length > JOINED_BYTES_MAX) for (const frame of frames) this.socket.write(frame);
+    else this.socket.write(frames.length === 1 ? first : Buffer.concat(frames));
+    this.#host.address.sent(bytes);
+  }
+
+  #cut(kind: string, detail: string | null, code = CLOSE_PROTOCOL_ERROR): void {
+    if (this.#closed) return;
+    const why = detail ?? kind;
+    this.#tellOfCut(kind, why);
+    // Told why if it still reads. What it sent may stand in there, in letters of several bytes.
+    const { read } = new TextEncoder().encodeInto(why, new Uint8Array(WHY_BYTES_MAX));
+    this.#leave(code, why.slice(0, read));
+  }
+
+  /** Nothing that it sends is looked at any more, and it is gone soon in any case. */
+  #leave(code: number, why: string): void {
+    this.#end();
+    // A paused one would not hear the other side's goodbye.
+    this.#isFull = false;
+    this.#isHeld = false;
+    this.#pauseOrResume();
+    this.#webSocket.close(code, why);
+    setTimeout(() => this.#webSocket.terminate(), CUT_MS).unref();
+  }
+
+  #end(): void {
+    this.#closed = true;
+    this.#outbox.clear();
+    this.#inbox.close();
+    this.#keptRequests.close();
+  }
+
+  #tellOfCut(kind: string, why: string): void {
+    const { address } = this.#host;
+    address.lines.warn(
+      `cut a client's connection: ${kind}`,
+      { remote: this.#remote, why },
+      `cut a client's connection: ${why}`,
+    );
+    address.cutCount += 1;
+  }
+}

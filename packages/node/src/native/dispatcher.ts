@@ -1,0 +1,205 @@
+import { CommandTooLargeError, InvalidCommandError, encodedSize, validateCommand } from "@raftkv/fsm";
+import type { Command, CommandLimits } from "@raftkv/fsm";
+import { Op, isReadOnly } from "@raftkv/protocol";
+import type { AuthChangeRequest, ClientRequest, Limits, NodeIdentity, SessionPlace } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
+import { AuthService } from "./auth-service.js";
+import type { Authority } from "../auth/authority.js";
+import { isUnauthenticated } from "../auth/before-login.js";
+import { NO_LOGIN } from "../auth/refusals.js";
+import type { WriteOrigin } from "../group/writes/client-proposal.js";
+import { ClientProposal } from "../group/writes/client-proposal.js";
+import { entryBytes } from "../group/writes/entry-bodies.js";
+import type { RequestRefusal } from "../base/refusals.js";
+import { FIRST_GROUP } from "../group/open-group.js";
+import { unavailable } from "../base/refusals.js";
+import type { WriteAdmission } from "../service/writes/admission.js";
+import type { Requester } from "./requester.js";
+import { commandOf, envelopeOf, needOfSession } from "./commands.js";
+import type { WriteRequest } from "./commands.js";
+import { OldRecords } from "./old-records.js";
+import { LeaderLeaseService } from "./leader-lease-service.js";
+import { MemberService } from "./member-service.js";
+import { Reads } from "./reads/reads.js";
+import type { ReadsOptions } from "./reads/reads.js";
+import { NativeWatches } from "./watches.js";
+import type { NativeSink, NativeWatchesOptions } from "./watches.js";
+import type { Timings } from "../base/timings.js";
+import type { ServingGroup } from "../group/serving.js";
+
+export interface NativeDispatcherOptions extends ReadsOptions, NativeWatchesOptions {
+  readonly limits: Limits;
+  readonly commandLimits: CommandLimits;
+  readonly identity: () => Omit<NodeIdentity, "limits">;
+  readonly authority: Authority;
+  readonly admission: WriteAdmission;
+  /** What serves; null while the cluster has not formed, and once this node is broken. */
+  readonly serving: () => ServingGroup | null;
+  /** Why nothing serves now. */
+  readonly whyNot: () => string;
+  readonly timings: Timings;
+}
+
+/** What a client connection may ask of this node. */
+export class NativeDispatcher {
+  readonly #options: NativeDispatcherOptions;
+  readonly #reads: Reads;
+  readonly #watches: NativeWatches;
+  readonly #auth: AuthService;
+  readonly #oldRecords: OldRecords;
+  readonly #members: MemberService;
+  readonly #leaderLeases: LeaderLeaseService;
+
+  constructor(options: NativeDispatcherOptions) {
+    this.#options = options;
+    this.#reads = new Reads(options);
+    this.#watches = new NativeWatches(options);
+    this.#auth = new AuthService(options);
+    this.#oldRecords = new OldRecords(options.serving);
+    this.#members = new MemberService(options);
+    this.#leaderLeases = new LeaderLeaseService(options);
+  }
+
+  get limits(): Limits {
+    return this.#options.limits;
+  }
+
+  get authority(): Authority {
+    return this.#options.authority;
+  }
+
+  identity(): NodeIdentity {
+    return { ...this.#options.identity(), limits: this.#options.limits };
+  }
+
+  /** `session` is that of the frame. The answer comes through `requester`, later or at once. */
+  serve(request: ClientRequest, session: SessionPlace | null, requester: Requester & NativeSink): void {
+    switch (request.op) {
+      case Op.get:
+      case Op.range:
+      case Op.leaseTimeToLive:
+      case Op.leaseList:
+      case Op.catalog:
+      case Op.authQuery:
+      case Op.streamInfo:
+      case Op.streamList:
+      case Op.expiryList:
+        this.#reads.serve(request, requester);
+        return;
+      case Op.memberList:
+      case Op.memberChange:
+      case Op.leaderTransfer:
+        this.#auth.guard(request, requester, () => this.#members.serve(request, requester));
+        return;
+      case Op.leaderLeasesShow:
+      case Op.leaderLeasesSet:
+        this.#auth.guard(request, requester, () => this.#leaderLeases.serve(request, requester));
+        return;
+      case Op.watch:
+      case Op.watchCancel:
+        this.#watches.serve(request, requester);
+        return;
+      case Op.login:
+        this.#auth.login(request, requester);
+        return;
+      case Op.authChange:
+        this.#auth.change(request, requester, (command, origin) =>
+          this.#propose(request, command, session, requester, origin),
+        );
+        return;
+      case Op.txn:
+        // In a session it is one of the writes there, also when it writes nothing: an appender's next batch names it as its predecessor (F3).
+        if (session === null && request.predecessor === 0 && isReadOnly(request))
+          this.#reads.serve(request, requester);
+        else this.#write(request, session, requester);
+        return;
+      default:
+        this.#write(request, session, requester);
+    }
+  }
+
+  /** `hasSpare`: the disk has room for what may go. */
+  tick(nowMs: number, hasSpare: boolean): void {
+    this.#reads.tick(nowMs, hasSpare);
+  }
+
+  disconnected(requester: Requester & NativeSink): void {
+    this.#options.admission.disconnected(requester);
+    this.#options.watches.disconnected(requester);
+    this.#reads.disconnected(requester);
+  }
+
+  #write(request: WriteRequest, session: SessionPlace | null, requester: Requester): void {
+    const command = commandOf(request);
+    const refusal = this.#refusalOf(request, command, session);
+    const origin = this.#oldRecords.originFor(command, requester);
+    if (refusal === null) this.#propose(request, command, session, requester, origin);
+    else requester.refused(request.requestId, refusal);
+  }
+
+  #propose(
+    request: WriteRequest | AuthChangeRequest,
+    command: Command,
+    session: SessionPlace | null,
+    { login }: Requester,
+    origin: WriteOrigin,
+  ): void {
+    const { admission, requestTimeoutMs, serving, timings, whyNot } = this.#options;
+    const { requestId } = request;
+    const now = serving();
+    const users = now?.data?.replica.users ?? null;
+    const user = login?.numberIn(users) ?? 0;
+    if (now === null || (isUnauthenticated(user, users) && now.group.leads)) {
+      origin.refused(requestId, now === null ? unavailable(whyNot()) : NO_LOGIN);
+      return;
+    }
+    const envelope = envelopeOf(request, session, user);
+    const waitMs = request.deadlineMs === 0 ? requestTimeoutMs : request.deadlineMs;
+    const beganMs = performance.now();
+    admission.admit(
+      new ClientProposal({
+        bytes: entryBytes(encodedSize(command, envelope)),
+        command,
+        envelope,
+        requestId,
+        origin,
+        expiresAtMs: beganMs + waitMs,
+        budget: admission.budget,
+        beganMs,
+        took: timings.write,
+      }),
+    );
+  }
+
+  /** What the protocol's own checks could not see of a command that must not be proposed (C6). */
+  #refusalOf(request: WriteRequest, command: Command, session: SessionPlace | null): RequestRefusal | null {
+    // The decoder has judged these in full.
+    if (request.op === Op.put || request.op === Op.delete) return null;
+    const need = session === null ? needOfSession(request) : null;
+    if (need !== null) return invalid(need);
+    if (request.op === Op.txn || request.op === Op.append || request.op === Op.increment) return null;
+    try {
+      validateCommand(command, this.#options.commandLimits);
+      return request.op === Op.catalogChange ? unknownGroup(request.routes) : null;
+    } catch (error) {
+      if (error instanceof InvalidCommandError) return invalid(error.message);
+      if (!(error instanceof CommandTooLargeError)) throw error;
+      return { code: "TOO_LARGE", message: error.message, limit: error.max };
+    }
+  }
+}
+
+/**
+ * The keys of a route to a group that is not there could be neither read nor written. It is refused here and not where the entry is
+ * applied, since logs that hold such a change must give the results that they always gave (F1).
+ */
+function unknownGroup(routes: readonly { readonly groupId: number }[]): RequestRefusal | null {
+  const stray = routes.find(({ groupId }) => groupId !== FIRST_GROUP);
+  if (stray === undefined) return null;
+  const message = `a route names group ${stray.groupId}, and the cluster has only group ${FIRST_GROUP}`;
+  return { code: "UNKNOWN_GROUP", message };
+}
+
+function invalid(message: string): RequestRefusal {
+  return { code: "INVALID_ARGUMENT", message };
+}

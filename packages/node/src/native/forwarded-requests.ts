@@ -1,0 +1,56 @@
+import { Op, decodeClientFrame } from "@raftkv/protocol";
+import { InvariantViolation } from "raft-ts";
+import { Login } from "../auth/login.js";
+import { NOT_FORWARDED } from "../service/forward/forward-handler.js";
+import type { ForwardHandlerOptions, ForwardingMember } from "../service/forward/forward-handler.js";
+import type { NativeDispatcher } from "./dispatcher.js";
+import type { Requester } from "./requester.js";
+import type { NativeSink } from "./watches.js";
+
+/** Members forward only these requests. They serve other reads themselves, and forward writes as commands. */
+const LEADERS_OPS: ReadonlySet<number> = new Set([
+  Op.leaseTimeToLive,
+  Op.leaseList,
+  Op.memberList,
+  Op.memberChange,
+  Op.leaderTransfer,
+]);
+
+/** Returns the function that serves the frames of native requests that members forward to the leader. */
+export function forwardedRequests(dispatcher: NativeDispatcher): ForwardHandlerOptions["serveRequests"] {
+  // The read path queues by requester, so each user of a member keeps the same one.
+  const requesters = new WeakMap<ForwardingMember, Map<number, Requester & NativeSink>>();
+  return (frame, member, user) => {
+    const byUser = requesters.get(member) ?? new Map<number, Requester & NativeSink>();
+    const requester = byUser.get(user) ?? requesterOf(member, user);
+    requesters.set(member, byUser.set(user, requester));
+    const { refused, requests } = decodeClientFrame(frame, dispatcher.limits);
+    for (const refusal of refused) member.refused(refusal.requestId, refusal);
+    for (const request of requests) {
+      if (LEADERS_OPS.has(request.op)) dispatcher.serve(request, null, requester);
+      else member.refused(request.requestId, NOT_FORWARDED);
+    }
+  };
+}
+
+function requesterOf(member: ForwardingMember, user: number): Requester & NativeSink {
+  return {
+    login: new Login("", user),
+    get closed() {
+      return member.closed;
+    },
+    // The member that the client is connected to enforces the client's limits.
+    isBehind: false,
+    unsentBytes: 0,
+    largeAnswerAtMs: null,
+    answer: (reply) => member.reply(reply),
+    refused: (id, refusal) => member.refused(id, refusal),
+    applied: never,
+    tell: never,
+    send: never,
+  };
+}
+
+function never(): never {
+  throw new InvariantViolation("forwarded requests neither write nor watch");
+}

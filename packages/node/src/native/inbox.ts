@@ -1,0 +1,144 @@
+import { ProtocolError, decodeClientFrame } from "@raftkv/protocol";
+import type { ClientRequest, Limits, RefusedRequest, SessionPlace } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
+import type { RequestRefusal } from "../base/refusals.js";
+import type { RequestScheduler, RequestWindow } from "../service/scheduling/request-scheduler.js";
+import type { Throttled } from "../service/scheduling/request-throttle.js";
+import { isBulkWrite } from "./kept-requests.js";
+import { withTimeLeft } from "../service/time-left.js";
+
+/** A refusal costs more than a request and is of no use to anybody, so the throttle counts it as so many requests. */
+const REFUSED_WEIGHT = 8;
+
+/** A frame this large keeps log and store of all nodes busy for some milliseconds, so it goes through the throttle. */
+const LARGE_FRAME_BYTES = 128 * 1024;
+
+const TOO_LATE: RequestRefusal = {
+  code: "OVERLOADED",
+  message: "its deadline passed while it waited behind others of this client: nothing was done",
+  retryAfterMs: 100,
+};
+
+export interface InboxOptions {
+  readonly limits: Limits;
+  readonly scheduler: RequestScheduler;
+  /**
+   * Exactly one answer follows, now or later; `sent` tells of it. The request has the deadline that its wait has left.
+   * `pinsFrame`: its bytes are views of a large frame, which it might keep alive long after the others there are answered.
+   */
+  readonly serve: (request: ClientRequest, session: SessionPlace | null, pinsFrame: boolean) => void;
+  readonly refuse: (requestId: number, refusal: RequestRefusal) => void;
+  /** Whether anything waits: then the socket is not to be read on. */
+  readonly onFull: (isFull: boolean) => void;
+  /** The throttle wakes this connection, which then calls `goOn` of the inbox. */
+  readonly owner: Throttled;
+}
+
+/** A frame of which not all requests were begun. */
+interface Begun {
+  readonly session: SessionPlace | null;
+  readonly requests: readonly ClientRequest[];
+  /** They come behind the requests. */
+  readonly refused: readonly RefusedRequest[];
+  readonly cameMs: number;
+  /** Of the frame, for each of its requests. */
+  readonly bytesEach: number;
+  readonly pinsFrame: boolean;
+  next: number;
+}
+
+/** Holds one client's requests in their order, and begins them as far as its share of the node goes. */
+export class Inbox {
+  readonly #options: InboxOptions;
+  readonly #window: RequestWindow;
+  #frames: { readonly bytes: Buffer; readonly cameMs: number }[] = [];
+  #begun: Begun | null = null;
+  #isFull = false;
+
+  constructor(options: InboxOptions) {
+    this.#options = options;
+    this.#window = options.scheduler.window();
+  }
+
+  /** @throws {ProtocolError} the connection must be cut. */
+  add(bytes: Buffer): void {
+    this.#frames.push({ bytes, cameMs: performance.now() });
+    this.goOn();
+  }
+
+  /** So many answers were sent. @throws {ProtocolError} what waited is no frame. */
+  sent(answers: number): void {
+    this.#window.ended(answers);
+    if (this.#isFull) this.goOn();
+    else this.#window.noMore();
+  }
+
+  /** What waits is never begun. */
+  close(): void {
+    this.#frames = [];
+    this.#begun = null;
+    this.#window.close(this.#options.owner);
+  }
+
+  /** Begins what it may. @throws {ProtocolError} what waited is no frame. */
+  goOn(): void {
+    while (this.#window.hasRoom) {
+      if (this.#begun !== null) {
+        this.#beginNext(this.#begun);
+        continue;
+      }
+      const [frame] = this.#frames;
+      if (frame === undefined) break;
+      if (frame.bytes.length >= LARGE_FRAME_BYTES) {
+        this.#window.beginThrottling();
+        if (!this.#window.hasRoom) break;
+      }
+      this.#frames.shift();
+      this.#decode(frame.bytes, frame.cameMs);
+    }
+    const isFull = this.#begun !== null || this.#frames.length > 0;
+    if (isFull) this.#window.more(this.#options.owner);
+    this.#tell(isFull);
+  }
+
+  #decode(bytes: Buffer, cameMs: number): void {
+    const { requests, refused, session } = decodeClientFrame(bytes, this.#options.limits);
+    if (requests.length + refused.length === 0) throw new ProtocolError("a frame without requests");
+    this.#window.frameCame(bytes.length);
+    if (refused.length > 0) this.#window.beginThrottling();
+    const bytesEach = bytes.length / (requests.length + refused.length);
+    // The writes of a frame are answered together, so a frame of nothing else is not kept for one of them.
+    const pinsFrame =
+      bytes.length >= LARGE_FRAME_BYTES && (refused.length > 0 || !requests.every(isBulkWrite));
+    this.#begun = { requests, refused, session, cameMs, bytesEach, pinsFrame, next: 0 };
+  }
+
+  #beginNext(begun: Begun): void {
+    const { bytesEach, cameMs, refused, requests } = begun;
+    const number = begun.next;
+    begun.next += 1;
+    if (begun.next === requests.length + refused.length) this.#begun = null;
+    const request = requests[number];
+    if (request === undefined) {
+      this.#window.began(bytesEach, cameMs, REFUSED_WEIGHT);
+      const refusal = refused[number - requests.length] as RefusedRequest;
+      this.#options.refuse(refusal.requestId, refusal);
+    } else {
+      this.#window.began(bytesEach, cameMs, 1);
+      this.#serve(request, begun);
+    }
+  }
+
+  #serve(request: ClientRequest, { cameMs, pinsFrame, session }: Begun): void {
+    const { deadlineMs, requestId } = request;
+    const waitedMs = performance.now() - cameMs;
+    if (deadlineMs > 0 && waitedMs > deadlineMs) this.#options.refuse(requestId, TOO_LATE);
+    else this.#options.serve(withTimeLeft(request, waitedMs), session, pinsFrame);
+  }
+
+  #tell(isFull: boolean): void {
+    if (isFull === this.#isFull) return;
+    this.#isFull = isFull;
+    this.#options.onFull(isFull);
+  }
+}

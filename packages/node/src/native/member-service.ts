@@ -1,0 +1,89 @@
+import { Op, leaderTransferReply, memberChangeReply, memberListReply } from "@raftkv/protocol";
+import type {
+  LeaderHint,
+  LeaderTransferRequest,
+  MemberChangeRequest,
+  MemberInfo,
+  MemberListRequest,
+} from "@raftkv/protocol";
+import type { RequestRefusal } from "../base/refusals.js";
+import type { MembersRequester } from "../group/members/members.js";
+import { NOT_SHOWN, notLeader, unavailable } from "../base/refusals.js";
+import type { Requester } from "./requester.js";
+import type { ServingGroup } from "../group/serving.js";
+import { expiryOf } from "../service/time-left.js";
+
+export type MemberRequest = MemberListRequest | MemberChangeRequest | LeaderTransferRequest;
+
+export interface MemberServiceOptions {
+  readonly requestTimeoutMs: number;
+  readonly serving: () => ServingGroup | null;
+  /** Why nothing serves now. */
+  readonly whyNot: () => string;
+}
+
+/** What operators ask about the members and the leader. Witnesses answer as well: nothing of it is in the store. */
+export class MemberService {
+  readonly #options: MemberServiceOptions;
+
+  constructor(options: MemberServiceOptions) {
+    this.#options = options;
+  }
+
+  serve(request: MemberRequest, requester: Requester): void {
+    const { requestId } = request;
+    const serving = this.#options.serving();
+    if (serving === null) {
+      requester.refused(requestId, unavailable(this.#options.whyNot()));
+      return;
+    }
+    const { group } = serving;
+    if (request.op === Op.memberList) this.#list(request, group, requester);
+    else if (request.op === Op.memberChange)
+      group.members.change(request.change, this.#waiting(request, requester));
+    else group.members.transfer(request.to, this.#waiting(request, requester));
+  }
+
+  #list(
+    { deadlineMs, linearizable, requestId }: MemberListRequest,
+    group: ServingGroup["group"],
+    requester: Requester,
+  ): void {
+    const answer = (members: readonly MemberInfo[]): void =>
+      requester.answer(memberListReply(requestId, members), 0);
+    if (!linearizable) {
+      answer(group.members.list());
+      return;
+    }
+    const expiresAtMs = expiryOf(deadlineMs, this.#options);
+    const granted = (): void =>
+      group.members.listCommitted({
+        expiresAtMs,
+        done: (_leader, members) => answer(members),
+        refused: (refusal) => requester.refused(requestId, refusal),
+      });
+    // The leader alone knows who is alive, and how far each is; that it leads, a majority says now.
+    const refused = (isLate = false): void =>
+      requester.refused(requestId, isLate ? NOT_SHOWN : notLeader(group.leader));
+    if (!group.leads) refused();
+    else
+      group.readByMajority({
+        expiresAtMs,
+        granted: () => (group.leads ? granted() : refused()),
+        refused,
+      });
+  }
+
+  #waiting(request: MemberChangeRequest | LeaderTransferRequest, requester: Requester): MembersRequester {
+    const { deadlineMs, op, requestId } = request;
+    return {
+      expiresAtMs: expiryOf(deadlineMs, this.#options),
+      done(leader: LeaderHint | null, members: readonly MemberInfo[]): void {
+        if (op === Op.memberChange) requester.answer(memberChangeReply(requestId, members), 0);
+        else if (leader === null) requester.refused(requestId, unavailable("no leader is known"));
+        else requester.answer(leaderTransferReply(requestId, leader), 0);
+      },
+      refused: (refusal: RequestRefusal): void => requester.refused(requestId, refusal),
+    };
+  }
+}

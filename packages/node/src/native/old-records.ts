@@ -1,0 +1,63 @@
+import type { Command, Op } from "@raftkv/fsm";
+import type { TxnAppend } from "@raftkv/protocol";
+import type { WriteOrigin } from "../group/writes/client-proposal.js";
+import { visible } from "../base/visible-text.js";
+import type { Requester } from "./requester.js";
+import { readableData } from "../group/serving.js";
+import type { ServingGroup } from "../group/serving.js";
+
+/** Timestamps below this lie before 1973. Counted in seconds, they reach beyond the year 5000. */
+const SECONDS_LIKELY_BELOW = 1e11;
+/** A connection is warned once for each stream, and of this many streams. */
+const WARNINGS_MAX = 100;
+
+/** Warns a client whose records are older than their stream keeps. They are not refused, since a program may fill in the past on purpose. */
+export class OldRecords {
+  readonly #serving: () => ServingGroup | null;
+  /** The ids of the streams that a connection was warned of. */
+  readonly #warned = new WeakMap<Requester, Set<number>>();
+
+  constructor(serving: () => ServingGroup | null) {
+    this.#serving = serving;
+  }
+
+  /** Returns where the answer of the command is to go. The warning leaves before the answer. */
+  originFor(command: Command, requester: Requester): WriteOrigin {
+    if (!isDated(command)) return requester;
+    return {
+      applied: (requestId, result) => {
+        const ops =
+          command.kind === "txn" && result.kind === "txn" && (result.succeeded ? command.then : command.else);
+        if (result.kind !== "refused") for (const op of ops || [command]) this.#look(op, requester);
+        requester.applied(requestId, result);
+      },
+      refused: (requestId, refusal) => requester.refused(requestId, refusal),
+    };
+  }
+
+  #look(op: Command | Op, requester: Requester): void {
+    if (op.kind === "append") this.#warn(op, requester);
+    else if (op.kind === "txn") for (const inner of [...op.then, ...op.else]) this.#look(inner, requester);
+  }
+
+  #warn({ name, timestampMs }: TxnAppend, requester: Requester): void {
+    const data = readableData(this.#serving());
+    const stream = data?.machine.streams.info(name) ?? null;
+    if (data === null || stream === null || stream.keepMs === 0 || timestampMs === null) return;
+    // Timestamps never fall, so a record behind newer ones has got their time.
+    if (Math.max(timestampMs, stream.firstTimestampMs) >= data.group.time.nowMs() - stream.keepMs) return;
+    const warned = this.#warned.get(requester) ?? new Set();
+    if (warned.has(stream.id) || warned.size >= WARNINGS_MAX) return;
+    this.#warned.set(requester, warned.add(stream.id));
+    const limit = `the stream "${visible(Buffer.from(name).toString())}" keeps records for ${stream.keepMs} ms`;
+    const hint = timestampMs < SECONDS_LIKELY_BELOW ? "; is that a number of seconds, not milliseconds?" : "";
+    const message = `${limit}, so those with timestampMs ${timestampMs} are trimmed at once${hint}`;
+    requester.warn?.("RECORD_TOO_OLD", message);
+  }
+}
+
+/** Whether a command appends records that bring a timestamp of their own. */
+function isDated(command: Command | Op): boolean {
+  if (command.kind === "append") return command.timestampMs !== null;
+  return command.kind === "txn" && (command.then.some(isDated) || command.else.some(isDated));
+}

@@ -1,0 +1,89 @@
+// Builds the replies about streams and about keys that expire.
+import type { DueKey } from "@raftkv/fsm";
+import { Op, expiryListReply, streamInfoReply, streamListReply } from "@raftkv/protocol";
+import type { ExpiryListRequest, StreamInfoRequest, StreamListRequest, WireReply } from "@raftkv/protocol";
+import { rightsOf } from "../../auth/authorize.js";
+import type { Login } from "../../auth/login.js";
+import { NO_LOGIN } from "../../auth/refusals.js";
+import type { RequestRefusal } from "../../base/refusals.js";
+import type { ServingData } from "../../group/serving.js";
+import { TOO_LATE } from "../../service/reads/read-path.js";
+import type { ReadContext } from "../../service/reads/read-path.js";
+
+/** Streams or keys in one reply. */
+const PAGE_MAX = 1_000;
+const PAGE_BYTES_MAX = 1024 * 1024;
+const DUE_BYTES = 8;
+
+export type ListingRequest = StreamInfoRequest | StreamListRequest | ExpiryListRequest;
+
+export async function listingReply(
+  request: ListingRequest,
+  data: ServingData,
+  login: Login | undefined,
+  context: ReadContext,
+): Promise<WireReply | RequestRefusal> {
+  const { machine, store } = data;
+  const rights = rightsOf(login, machine.users);
+  if (rights === null) return NO_LOGIN;
+  switch (request.op) {
+    case Op.streamInfo: {
+      const sought = await machine.streams.seek(request.name, request.seek);
+      return streamInfoReply(request.requestId, sought.revision, sought);
+    }
+    case Op.streamList: {
+      const { prefix, after } = request;
+      const limit = request.limit === 0 ? PAGE_MAX : Math.min(request.limit, PAGE_MAX);
+      return streamListReply(
+        request.requestId,
+        store.revision,
+        machine.streams.list({
+          prefix,
+          after,
+          limit,
+          isShown: (name) => rights.isRoot || rights.toReadStream(name) === null,
+        }),
+      );
+    }
+    case Op.expiryList:
+      return expiryPage(request, data, login, context);
+  }
+}
+
+/** A page is named by its first key's due time and that key. */
+async function expiryPage(
+  { requestId, after }: ExpiryListRequest,
+  { group, machine }: ServingData,
+  login: Login | undefined,
+  context: ReadContext,
+): Promise<WireReply | RequestRefusal> {
+  const name = Buffer.from(after ?? new Uint8Array(DUE_BYTES));
+  let from: DueKey | undefined = { dueMs: Number(name.readBigUInt64BE()), key: name.subarray(DUE_BYTES) };
+  const keys: DueKey[] = [];
+  // The name of the next page holds a key, so the search goes on to one that the user may read (A3).
+  while (from !== undefined && keys.length <= PAGE_MAX) {
+    if (!context.isWanted()) return TOO_LATE;
+    // Each round reads a later state, and is judged by the users of that one (A2).
+    const rights = rightsOf(login, machine.users);
+    if (rights === null) return NO_LOGIN;
+    const found: DueKey[] = (await machine.expiring.between(from, Infinity, PAGE_MAX + 2)).keys;
+    from = found.length > PAGE_MAX + 1 ? found.pop() : undefined;
+    keys.push(...found.filter(({ key }) => rights.readable.has(key)));
+  }
+  let bytes = 0;
+  const end = keys.findIndex(
+    ({ key }, at) => at === PAGE_MAX || ((bytes += key.length) > PAGE_BYTES_MAX && at > 0),
+  );
+  const next = keys[end];
+  const elapsedMs = group.logTimeMs + machine.calendar.skippedMs;
+  const page = keys
+    .slice(0, end === -1 ? keys.length : end)
+    .map(({ key, dueMs }) => ({ key, remainingMs: Math.max(0, dueMs - elapsedMs) }));
+  return expiryListReply(requestId, page, next === undefined ? null : pageName(next));
+}
+
+function pageName({ dueMs, key }: DueKey): Buffer {
+  const name = Buffer.concat([Buffer.alloc(DUE_BYTES), key]);
+  name.writeBigUInt64BE(BigInt(dueMs));
+  return name;
+}

@@ -1,0 +1,199 @@
+import type { UsersView } from "@raftkv/fsm";
+import {
+  Op,
+  authQueryReply,
+  catalogReply,
+  getReply,
+  leaseListReply,
+  leaseTimeToLiveReply,
+  rangeReply,
+  replyBytes,
+} from "@raftkv/protocol";
+import type {
+  AuthQueryRequest,
+  CatalogRequest,
+  GetRequest,
+  LeaseListRequest,
+  LeaseTimeToLiveRequest,
+  Limits,
+  RangeRequest,
+  TxnRequest,
+  WireReply,
+} from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
+import { authorizeLeaseKeys, authorizeRead, rightsOf } from "../../auth/authorize.js";
+import { answerQuery } from "../../auth/queries.js";
+import { notLeader } from "../../base/refusals.js";
+import type { RequestRefusal } from "../../base/refusals.js";
+import type { ServingData } from "../../group/serving.js";
+import type { ReadSubject } from "../../group/unapplied-entries.js";
+import { TOO_LATE } from "../../service/reads/read-path.js";
+import type { ReadContext, PathRead, ReadPath } from "../../service/reads/read-path.js";
+import { leaseNotFound } from "../../service/refusals.js";
+import { expiryOf } from "../../service/time-left.js";
+import { resultReply } from "../replies.js";
+import type { Requester } from "../requester.js";
+import { HeldRevisions } from "./held-revisions.js";
+import { listingReply } from "./listings.js";
+import type { ListingRequest } from "./listings.js";
+import { RANGE_REPLY_BYTES, queryOf } from "./range-page.js";
+
+export type ReadOperation =
+  | GetRequest
+  | RangeRequest
+  /** Only a transaction that writes nothing is a read. */
+  | TxnRequest
+  | LeaseTimeToLiveRequest
+  | LeaseListRequest
+  | CatalogRequest
+  | AuthQueryRequest
+  | ListingRequest;
+
+type Answer = WireReply | RequestRefusal;
+
+export interface ReadsOptions {
+  readonly readPath: ReadPath;
+  readonly limits: Limits;
+  readonly requestTimeoutMs: number;
+}
+
+/** Hands the native protocol's reads to the read path, and builds their replies. */
+export class Reads {
+  readonly #options: ReadsOptions;
+  readonly #held = new HeldRevisions<Requester>();
+
+  constructor(options: ReadsOptions) {
+    this.#options = options;
+  }
+
+  serve(request: ReadOperation, requester: Requester): void {
+    const nowMs = performance.now();
+    const expiresAtMs = expiryOf(request.deadlineMs, this.#options, nowMs);
+    this.#options.readPath.serve(new NativeRead(this, request, requester), requester, nowMs, expiresAtMs);
+  }
+
+  tick(nowMs: number, hasSpare: boolean): void {
+    this.#held.tick(nowMs, hasSpare);
+  }
+
+  disconnected(requester: Requester): void {
+    this.#options.readPath.disconnected(requester);
+    this.#held.disconnected(requester);
+  }
+
+  answerTo(
+    request: Exclude<ReadOperation, GetRequest>,
+    requester: Requester,
+    data: ServingData,
+    context: ReadContext,
+  ): Answer | Promise<Answer> {
+    const { group, machine } = data;
+    const { requestId } = request;
+    // Log time advances only at the leader, so only the leader knows how long a lease or key has left (F5).
+    const needsLeader =
+      request.op === Op.leaseList || request.op === Op.leaseTimeToLive || request.op === Op.expiryList;
+    if (needsLeader && !group.leads) return notLeader(group.leader);
+    switch (request.op) {
+      case Op.range:
+        return this.#range(request, requester, data, context);
+      case Op.txn:
+        return machine.read(request).then((result) => resultReply(requestId, result));
+      case Op.catalog:
+        return catalogReply(requestId, machine.catalog.version, machine.catalog.routes);
+      case Op.leaseList:
+        return leaseListReply(requestId, machine.leases(group.logTimeMs));
+      case Op.leaseTimeToLive:
+        return this.#lease(request, requester, data);
+      case Op.authQuery: {
+        const view = answerQuery(request.query, requester.login, machine.users);
+        return "code" in view ? view : authQueryReply(requestId, view);
+      }
+      default:
+        return listingReply(request, data, requester.login, context);
+    }
+  }
+
+  async #range(
+    request: RangeRequest,
+    requester: Requester,
+    { store }: ServingData,
+    context: ReadContext,
+  ): Promise<Answer> {
+    const { requestId, revision } = request;
+    const query = { ...queryOf(request, this.#options.limits), isWanted: () => context.isWanted() };
+    const found = await (revision === 0
+      ? store.rangeList(query)
+      : this.#held.rangeList(requester, store, { ...query, revision }));
+    // An abandoned scan is incomplete.
+    return context.isWanted() ? rangeReply(requestId, found.revision, found) : TOO_LATE;
+  }
+
+  async #lease(
+    { lease, requestId, withKeys }: LeaseTimeToLiveRequest,
+    { login }: Requester,
+    { group, machine, store }: ServingData,
+  ): Promise<Answer> {
+    const status = machine.lease(lease, group.logTimeMs);
+    if (status === null) return leaseNotFound(lease);
+    if (!withKeys) return leaseTimeToLiveReply(requestId, status, []);
+    const rights = rightsOf(login, machine.users);
+    const { rangeEntries: limit } = this.#options.limits;
+    const { keys, more } = await store.keysOfLease(lease, { maxKeys: limit, maxBytes: RANGE_REPLY_BYTES });
+    const denial = authorizeLeaseKeys(keys, rights);
+    if (denial !== null || !more) return denial ?? leaseTimeToLiveReply(requestId, status, keys);
+    return { code: "TOO_LARGE", message: "more keys are attached to the lease than fit into a reply", limit };
+  }
+}
+
+class NativeRead implements PathRead<Answer> {
+  readonly linearizable: boolean;
+  readonly isLarge: boolean;
+  readonly subject: ReadSubject | null;
+  readonly #reads: Reads;
+  readonly #request: ReadOperation;
+  readonly #requester: Requester;
+  /** The size of a get's value, which is cheaper to note than to measure in the reply. */
+  #valueBytes = 0;
+
+  constructor(reads: Reads, request: ReadOperation, requester: Requester) {
+    this.linearizable = "linearizable" in request ? request.linearizable : true;
+    this.isLarge = isLarge(request);
+    this.subject = request.op === Op.get || request.op === Op.range ? request : null;
+    this.#reads = reads;
+    this.#request = request;
+    this.#requester = requester;
+  }
+
+  denial(users: UsersView): RequestRefusal | null {
+    return authorizeRead(this.#request, this.#requester.login, users);
+  }
+
+  run(data: ServingData, context: ReadContext): Answer | Promise<Answer> {
+    const request = this.#request;
+    if (request.op !== Op.get) return this.#reads.answerTo(request, this.#requester, data, context);
+    const { store } = data;
+    const { key, requestId, revision } = request;
+    const entry = revision === 0 ? store.get(key) : store.get(key, { revision });
+    this.#valueBytes = entry === null ? 0 : entry.value.length;
+    return getReply(requestId, revision === 0 ? store.revision : revision, entry);
+  }
+
+  send(answer: Answer): number {
+    if ("code" in answer) {
+      this.refused(answer);
+      return 0;
+    }
+    const bytes = this.#request.op === Op.get ? this.#valueBytes : replyBytes(answer);
+    this.#requester.answer(answer, bytes);
+    return bytes;
+  }
+
+  refused(refusal: RequestRefusal): void {
+    this.#requester.refused(this.#request.requestId, refusal);
+  }
+}
+
+function isLarge(request: ReadOperation): boolean {
+  if (request.op === Op.leaseTimeToLive) return request.withKeys;
+  return request.op !== Op.get && request.op !== Op.catalog && request.op !== Op.leaseList;
+}

@@ -1,0 +1,79 @@
+import type { CommandResult } from "@raftkv/fsm";
+import {
+  appendReply,
+  authChangeReply,
+  catalogChangeReply,
+  compactReply,
+  deleteReply,
+  incrementReply,
+  leaseGrantReply,
+  leaseKeepAliveReply,
+  leaseRevokeReply,
+  putReply,
+  revisionRaiseReply,
+  sessionCloseReply,
+  sessionKeepAliveReply,
+  sessionOpenReply,
+  streamChangeReply,
+  txnReply,
+} from "@raftkv/protocol";
+import type { WireReply } from "@raftkv/protocol";
+import { InvariantViolation } from "raft-ts";
+import { refusalOf, refusalReply } from "../service/refusals.js";
+
+/** What a client is told of a command that was applied. */
+export function resultReply(requestId: number, result: CommandResult): WireReply {
+  switch (result.kind) {
+    case "put":
+      return result.previous === null
+        ? putReply(requestId, result.revision)
+        : putReply(requestId, result.revision, result.previous);
+    case "delete":
+      return deleteReply(requestId, result.revision, result.deleted, result.previous);
+    case "txn":
+      return txnReply(requestId, result.revision, result);
+    case "increment":
+      return incrementReply(requestId, result.revision, result.value);
+    case "append":
+      return appendReply(requestId, result.revision, result);
+    case "streamChange":
+      return streamChangeReply(requestId, result.revision, result);
+    case "revisionRaise":
+      return revisionRaiseReply(requestId, result.revision);
+    case "leaseGrant":
+      return leaseGrantReply(requestId, result.lease, result.ttlMs);
+    case "leaseRevoke":
+      return leaseRevokeReply(requestId, result.revision, result.deleted);
+    case "leaseKeepAlive":
+      return leaseKeepAliveReply(
+        requestId,
+        result.leases.map(({ ttlMs }) => ttlMs),
+      );
+    case "sessionOpen":
+      return sessionOpenReply(requestId, result.session, result.ttlMs);
+    case "sessionKeepAlive":
+      return sessionKeepAliveReply(requestId, result.ttlMs);
+    case "sessionClose":
+      return sessionCloseReply(requestId);
+    case "compact":
+      return compactReply(requestId, result.floor);
+    case "catalogChange":
+      return catalogChangeReply(requestId, result.version);
+    case "authChange":
+      return authChangeReply(requestId, result.authRevision);
+    case "notKept":
+      return refusalReply(requestId, {
+        code: "OUTCOME_UNKNOWN",
+        message: `it was carried out at revision ${result.revision}, and its answer was too large to be kept, or may not be shown any more`,
+        revision: result.revision,
+      });
+    case "refused":
+      return refusalReply(requestId, refusalOf(result));
+    case "clock":
+    case "settingsChange":
+    case "upkeep":
+    case "alarm":
+    case "hashCheck":
+      throw new InvariantViolation(`no client asks for a ${result.kind}`);
+  }
+}

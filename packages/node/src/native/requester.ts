@@ -1,0 +1,14 @@
+import type { WireReply } from "@raftkv/protocol";
+import type { Login } from "../auth/login.js";
+import type { WriteOrigin } from "../group/writes/client-proposal.js";
+import type { Reader } from "../service/reads/read-path.js";
+
+/** The connection that a request came from, and that receives its reply. */
+export interface Requester extends Reader, WriteOrigin {
+  /** The client is anonymous if this is absent. */
+  login?: Login;
+  /** Sends a warning, if the client's protocol version supports them. */
+  warn?(code: string, message: string): void;
+  /** `bytes` is the approximate size of the keys and values in the reply. */
+  answer(reply: WireReply, bytes: number): void;
+}

@@ -1,0 +1,119 @@
+import {
+  ERRORS,
+  Op,
+  encodeWatchEnd,
+  encodeWatchProgress,
+  watchCancelReply,
+  watchReply,
+} from "@raftkv/protocol";
+import type { EncodedEvent, PackedFrame, WatchCancelRequest, WatchRequest } from "@raftkv/protocol";
+import type { Authority } from "../auth/authority.js";
+import type { RequestRefusal } from "../base/refusals.js";
+import type { AnsweredWrites } from "../service/forward/answered-writes.js";
+import { expiryOf } from "../service/time-left.js";
+import type { EventForm, EventSink } from "../service/watch/watcher.js";
+import type { Watches } from "../service/watch/watches.js";
+import type { Requester } from "./requester.js";
+
+/** A native connection, as its watches see it. */
+export interface NativeSink extends EventSink, Pick<Requester, "closed" | "answer" | "refused"> {
+  /** `moreOfRevision` means that the last transaction continues in the next call. */
+  tell(watchId: number, events: readonly EncodedEvent[], moreOfRevision: boolean): void;
+  /** Sends a frame after all earlier replies and events. */
+  send(frame: PackedFrame): void;
+}
+
+export interface NativeWatchesOptions {
+  readonly authority: Pick<Authority, "catchUp">;
+  readonly watches: Watches;
+  readonly replay: AnsweredWrites["replay"];
+  readonly limits: { readonly watchesPerConnection: number };
+  readonly requestTimeoutMs: number;
+  readonly onFailed: (error: unknown) => void;
+}
+
+/** Opens and cancels the native protocol's watches. */
+export class NativeWatches {
+  readonly #options: NativeWatchesOptions;
+  /** Each promise settles once the connection's waiting watch requests have been answered. */
+  readonly #waiting = new WeakMap<NativeSink, Promise<void>>();
+
+  constructor(options: NativeWatchesOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * A denial is final for the client, so a lagging member catches up before it denies a watch. A watch that starts "now"
+   * waits while a restarted member replays its log. Later requests of the connection keep their place behind both.
+   */
+  serve(request: WatchRequest | WatchCancelRequest, sink: NativeSink): void {
+    const { authority, onFailed, watches } = this.#options;
+    const before = this.#waiting.get(sink);
+    const isDenied = (): boolean =>
+      request.op === Op.watch && watches.denialOf(request.range, sink.login) !== null;
+    const isFromNow = request.op === Op.watch && request.fromRevision === 0;
+    const replay = isFromNow ? this.#options.replay(expiryOf(request.deadlineMs, this.#options)) : null;
+    if (before === undefined && replay === null && !isDenied()) {
+      this.#serveNow(request, sink);
+      return;
+    }
+    const served: Promise<void> = Promise.all([before, isDenied() ? authority.catchUp() : null, replay])
+      .then(([, behind, late]) => {
+        if (this.#waiting.get(sink) === served) this.#waiting.delete(sink);
+        if (late !== null) return sink.refused(request.requestId, late);
+        if (behind !== null && isDenied()) return sink.refused(request.requestId, behind);
+        return this.#serveNow(request, sink);
+      })
+      .catch(onFailed);
+    this.#waiting.set(sink, served);
+  }
+
+  #serveNow(request: WatchRequest | WatchCancelRequest, sink: NativeSink): void {
+    if (sink.closed) return;
+    const { watches } = this.#options;
+    const { requestId, watchId } = request;
+    if (request.op === Op.watchCancel) {
+      // Cancelling succeeds even if the node has already ended the watch.
+      watches.cancel(watchId, sink);
+      sink.answer(watchCancelReply(requestId), 0);
+      return;
+    }
+    const refusal =
+      watches.whyNot() ??
+      watches.denialOf(request.range, sink.login) ??
+      this.#idRefusal(watchId, sink) ??
+      watches.whyNoRoom(request.range, sink);
+    if (refusal !== null) {
+      sink.refused(requestId, refusal);
+      return;
+    }
+    sink.answer(watchReply(requestId, watches.publishedRevision), 0);
+    watches.begin(request, sink, wireForm(watchId, sink));
+  }
+
+  #idRefusal(watchId: number, sink: NativeSink): RequestRefusal | null {
+    const open = this.#options.watches.openAt(sink);
+    const { watchesPerConnection: limit } = this.#options.limits;
+    if (open === undefined) return null;
+    if (open.size >= limit)
+      return { code: "TOO_LARGE", message: `${limit} watches are open on this connection`, limit };
+    if (!open.has(watchId)) return null;
+    return { code: "INVALID_ARGUMENT", message: `watch ${watchId} is open on this connection already` };
+  }
+}
+
+function wireForm(watchId: number, sink: NativeSink): EventForm<EncodedEvent> {
+  return {
+    takesFloor: false,
+    eventOf: (change, events, wantPrevious) => events.of(change, wantPrevious),
+    bytesOf: (event) => event.wire.bytes.length,
+    tell: (events, moreOfRevision) => sink.tell(watchId, events, moreOfRevision),
+    progress: (revision) => sink.send(encodeWatchProgress(watchId, revision)),
+    denied: ({ code, message }) =>
+      sink.send(encodeWatchEnd(watchId, { code, message, retryable: false }, {})),
+    compacted(floor, message) {
+      const refusal = { code: "COMPACTED", message, retryable: ERRORS.COMPACTED.retryable } as const;
+      sink.send(encodeWatchEnd(watchId, refusal, { floor }));
+    },
+  };
+}

@@ -1,0 +1,260 @@
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import {
+  clearInterval,
+  clearTimeout,
+  delay,
+  performance,
+  setInterval,
+  setTimeout,
+} from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
+import type { Logger } from "../log-lines/logger.js";
+import { RepeatedLines } from "../log-lines/repeated-lines.js";
+import type { KeptBytes } from "../pace/kept-bytes.js";
+import { openFilesMax, withinFiles } from "../settings/file-limit.js";
+import type { HostPort } from "../settings/host-port.js";
+import type { ClientAddressLimits } from "../settings/limits.js";
+import { ConnectionGate, remoteOf } from "./connection-gate.js";
+import type { Entrance } from "./connection-gate.js";
+import { ConnectionMonitor } from "./connection-monitor.js";
+import type { MonitoredConnection } from "./connection-monitor.js";
+import { createHttpServer } from "./http-server.js";
+import { listen } from "./listen.js";
+import { combineHandlers } from "./protocol-handler.js";
+import type { CombinedHandler, ProtocolConnection, ProtocolHandler } from "./protocol-handler.js";
+import { SocketThrottle } from "./socket-throttle.js";
+import type { LiveCertificates } from "./tls/live-certificates.js";
+
+/** A stopping node waits this long for clients to read their last replies. */
+const GOODBYE_MS = 1_000;
+/** A stopping node waits this long for the calls that it has accepted. */
+const DRAIN_MS = 2_000;
+const DRAIN_LOOK_MS = 2;
+/** All connections are checked at this interval. */
+const LOOK_MS = 250;
+
+/** The native protocol's part of the address, which gets all WebSocket upgrades. */
+export interface UpgradeHandler {
+  /** The number of clients that have completed their handshake. */
+  readonly connections: number;
+  upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void;
+  /** Sends the pending replies and a close frame. Resolves when the clients have disconnected. */
+  goAway(reason: string): Promise<unknown>;
+  terminate(): void;
+}
+
+export interface ClientAddressOptions {
+  readonly listen: HostPort;
+  /** Null without TLS. */
+  readonly certificates: LiveCertificates | null;
+  readonly limits: ClientAddressLimits;
+  readonly kept: KeptBytes;
+  readonly logRepeatMs: number;
+  readonly logger: Logger;
+  /** Serves the node's own pages, such as `/health`. */
+  readonly onPage: (request: IncomingMessage, response: ServerResponse) => void;
+  readonly onLook: (nowMs: number) => void;
+}
+
+/** The port, TLS and connection limits that all protocols share (C5, C7). */
+export class ClientAddress implements Entrance {
+  readonly limits: ClientAddressLimits;
+  readonly kept: KeptBytes;
+  readonly lines: RepeatedLines;
+  readonly throttle = new SocketThrottle();
+  readonly monitored = new Set<MonitoredConnection>();
+  readonly gate: ConnectionGate;
+  handler: CombinedHandler = combineHandlers([]);
+  /** The number of connections that were closed for misbehaving. */
+  cutCount = 0;
+  /** The number of connections and HTTP requests that were turned away. */
+  refused = 0;
+  readonly #options: ClientAddressOptions;
+  readonly #monitor: ConnectionMonitor;
+  /** The clients of all protocols but the native one. */
+  readonly #sockets = new Set<Socket>();
+  readonly #offeredBoth = new WeakSet<Socket>();
+  #native: UpgradeHandler | null = null;
+  #http: Server | null = null;
+  #looker: Timer | null = null;
+  #isStopping = false;
+
+  constructor(options: ClientAddressOptions) {
+    const { certificates, logger } = options;
+    const limits = withinFiles(options.limits, openFilesMax());
+    if (limits !== options.limits) {
+      const { connections, httpRequests, waitingConnections } = limits;
+      logger.warn(
+        { connections, waitingConnections, httpRequests },
+        `--max-connections is lowered to ${connections}: this process may not have more files open (ulimit -Hn)`,
+      );
+    }
+    this.#options = options;
+    this.limits = limits;
+    this.kept = options.kept;
+    this.lines = new RepeatedLines(logger, options.logRepeatMs);
+    this.gate = new ConnectionGate({
+      who: "clients",
+      handshakeMs: limits.handshakeMs,
+      waitingMax: limits.waitingConnections,
+      requestsMax: limits.httpRequests,
+      unreadMs: limits.silenceMs,
+      lines: this.lines,
+      onTurnedAway: () => (this.refused += 1),
+      onRequest: options.onPage,
+      onUpgrade: (request, socket, head) => this.#native?.upgrade(request, socket, head),
+      wantsCertificates: certificates?.areWanted ?? false,
+    });
+    const { allUnreadBytes: allUnreadBytesMax, partialBytes: partialBytesMax, silenceMs } = limits;
+    this.#monitor = new ConnectionMonitor({ silenceMs, allUnreadBytesMax, partialBytesMax }, this.monitored);
+  }
+
+  get connections(): number {
+    return this.#sockets.size + (this.#native?.connections ?? 0);
+  }
+
+  get hasRoom(): boolean {
+    return this.connections < this.limits.connections;
+  }
+
+  get isCrowded(): boolean {
+    return this.#monitor.isCrowded;
+  }
+
+  /** Null without TLS. */
+  get certificateExpiresAtMs(): number | null {
+    return this.#options.certificates?.expiresAtMs ?? null;
+  }
+
+  /** Returns the address that it is bound to. */
+  async listen(native: UpgradeHandler, handlers: readonly ProtocolHandler[]): Promise<HostPort> {
+    const { certificates, onLook } = this.#options;
+    this.#native = native;
+    this.handler = combineHandlers(handlers);
+    const chooseProtocol = this.handler.speaksHttp2 ? this.#chooseProtocol : null;
+    this.#http = createHttpServer(this.limits.handshakeMs, certificates, chooseProtocol);
+    this.gate.guard(this.#http, this);
+    const bound = await listen(this.#http, this.#options.listen);
+    this.#looker = setInterval(() => {
+      const nowMs = performance.now();
+      certificates?.look(nowMs);
+      this.#monitor.look(nowMs, LOOK_MS);
+      this.gate.look(nowMs);
+      onLook(nowMs);
+    }, LOOK_MS);
+    return bound;
+  }
+
+  admit(socket: Socket): boolean {
+    if (this.#sockets.has(socket)) return true;
+    if (socket.destroyed) return false;
+    if (!this.hasRoom) {
+      this.turnAway("too many clients", socket);
+      return false;
+    }
+    this.#sockets.add(socket);
+    socket.once("close", () => this.#sockets.delete(socket));
+    return true;
+  }
+
+  /** A stopping node accepts no more gRPC clients, but serves probes and proxies as long as it listens. */
+  admitHttp2(socket: Socket): boolean {
+    return (!this.#isStopping || this.mayWantPages(socket)) && this.admit(socket);
+  }
+
+  turnAway(why: string, socket: Socket): void {
+    this.refused += 1;
+    this.lines.warn(`refused a client: ${why}`, { remote: remoteOf(socket) }, `refused a client: ${why}`);
+  }
+
+  mayWantPages(socket: Socket): boolean {
+    return this.#offeredBoth.has(socket);
+  }
+
+  page(request: IncomingMessage, response: ServerResponse): void {
+    this.gate.page(request, response);
+  }
+
+  enter(connection: ProtocolConnection): void {
+    this.monitored.add(connection);
+    connection.socket.once("close", () => this.monitored.delete(connection));
+  }
+
+  sent(bytes: number): void {
+    this.#monitor.sent(bytes);
+  }
+
+  received(bytes: number): void {
+    this.#monitor.received(bytes);
+  }
+
+  worked(connection: ProtocolConnection, bytes: number): void {
+    this.throttle.came(connection, bytes);
+  }
+
+  cut({ remote }: ProtocolConnection, kind: string, why: string): void {
+    this.cutCount += 1;
+    this.lines.warn(kind, { remote }, `cut a client: ${why}`);
+  }
+
+  /** Sends the connected clients to other nodes. A client that connects later is still told why this node does not serve. */
+  disconnect(): void {
+    void this.#native?.goAway("the node does not serve");
+    this.handler.goAway();
+  }
+
+  /**
+   * Begins a planned stop for the clients of other protocols. They never resend a write, so they are sent away before any is
+   * refused (E4). Waits for the answers to accepted calls as long as `mayAnswer` returns true.
+   */
+  async drain(mayAnswer: () => boolean): Promise<void> {
+    this.#isStopping = true;
+    this.handler.goAway();
+    const endMs = performance.now() + DRAIN_MS;
+    while (this.handler.isAnswering && mayAnswer() && performance.now() < endMs) await delay(DRAIN_LOOK_MS);
+  }
+
+  /** Clients cannot connect from now on, so they know that nothing was done. */
+  stopListening(): void {
+    this.#http?.close();
+  }
+
+  /** Sends the pending replies, says goodbye, and gives the clients a moment to disconnect. */
+  async close(): Promise<void> {
+    if (this.#looker !== null) clearInterval(this.#looker);
+    this.stopListening();
+    const nativeGone = this.#native?.goAway("the node stops");
+    this.handler.goAway();
+    const closed = [...this.#sockets].map(
+      (socket) => new Promise((resolve) => socket.once("close", resolve)),
+    );
+    let timer: Timer | undefined;
+    const late = new Promise<void>((resolve) => (timer = setTimeout(resolve, GOODBYE_MS)));
+    await Promise.race([Promise.all([nativeGone, ...closed]), late]);
+    clearTimeout(timer);
+    this.terminate();
+    this.lines.close();
+  }
+
+  /** Closes all connections without a goodbye. */
+  terminate(): void {
+    if (this.#looker !== null) clearInterval(this.#looker);
+    this.stopListening();
+    this.#native?.terminate();
+    for (const socket of this.#sockets) socket.destroy();
+    this.#http?.closeAllConnections();
+    this.gate.close();
+  }
+
+  /**
+   * Chooses among the ALPN protocols that a client offers. A proxy for gRPC offers both, so HTTP/2 comes first, as in etcd.
+   * A probe offers both too, and gets HTTP/1.1 when there is no room for a client, because pages need none there.
+   */
+  readonly #chooseProtocol = (socket: Socket, offered: readonly string[]): string | undefined => {
+    const hasHttp2 = offered.includes("h2");
+    if (!offered.includes("http/1.1")) return hasHttp2 ? "h2" : undefined;
+    this.#offeredBoth.add(socket);
+    return hasHttp2 && this.hasRoom ? "h2" : "http/1.1";
+  };
+}

@@ -1,0 +1,312 @@
+import type { Command, CommandResult, UsersView } from "@raftkv/fsm";
+import { REPLY_ERROR, REQUEST_OVERHEAD_BYTES } from "@raftkv/protocol";
+import type { AuthChange, AuthQuery, AuthView, Limits, Reply, WireRequest } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
+import type { Authority } from "../auth/authority.js";
+import { authorize } from "../auth/authorize.js";
+import type { Login } from "../auth/login.js";
+import { answerQuery } from "../auth/queries.js";
+import { NOT_SHOWN, unavailable } from "../base/refusals.js";
+import type { RequestRefusal } from "../base/refusals.js";
+import type { Timings } from "../base/timings.js";
+import type { ServingData, ServingGroup } from "../group/serving.js";
+import type { KeptAccount, KeptBytes } from "../pace/kept-bytes.js";
+import { RequestCall, WriteCall } from "./forward/call.js";
+import type { Caller } from "./forward/call.js";
+import type { Forwarder } from "./forward/forwarder.js";
+import { adaptLentRead } from "./reads/lent-read.js";
+import type { LentRead } from "./reads/lent-read.js";
+import type { PathRead, ReadContext, ReadPath, Reader } from "./reads/read-path.js";
+import { refusalOf } from "./refusals.js";
+import { ClientShare } from "./scheduling/client-share.js";
+import type { RequestScheduler } from "./scheduling/request-scheduler.js";
+import type {
+  Read,
+  ServiceClient,
+  ServiceConnection,
+  WatchGroup,
+  WatchSink,
+  WriteAnswer,
+} from "./service.js";
+import { expiryOf } from "./time-left.js";
+import { WatchSet } from "./watch/watch-set.js";
+import type { Watches } from "./watch/watches.js";
+import type { WriteAdmission } from "./writes/admission.js";
+
+/** Every client may have this many unread bytes, however far behind the others are. */
+const UNREAD_BYTES_MIN = 256 * 1024;
+
+export interface ConnectionOptions {
+  readonly authority: Authority;
+  readonly readPath: ReadPath;
+  readonly admission: WriteAdmission;
+  readonly forwarder: Forwarder;
+  readonly scheduler: RequestScheduler;
+  readonly watches: Watches;
+  readonly kept: KeptBytes;
+  readonly limits: Limits;
+  readonly requestTimeoutMs: number;
+  readonly unreadBytesMax: number;
+  readonly timings: Timings;
+  readonly serving: () => ServingGroup | null;
+  readonly whyNot: () => string;
+  /** Returns true while all clients together have so many unread replies that the slow ones get no more. */
+  readonly isCrowded: () => boolean;
+}
+
+/** The state of one client, which all of its logins share. */
+export class ClientState implements Caller, Reader {
+  closed = false;
+  largeAnswerAtMs: number | null = null;
+  watches = 0;
+  readonly options: ConnectionOptions;
+  readonly share: ClientShare;
+  readonly kept: KeptAccount;
+  readonly watchSets = new Set<WatchSet>();
+  readonly #client: ServiceClient;
+
+  constructor(options: ConnectionOptions, client: ServiceClient) {
+    this.options = options;
+    this.#client = client;
+    this.kept = client.kept ?? options.kept.account();
+    this.share = new ClientShare(options.scheduler, (isFull) => client.onFull(isFull));
+  }
+
+  /** Reads are refused at half of the limit, as they are for native clients. */
+  get isBehind(): boolean {
+    const { unsentBytes } = this.#client;
+    const { isCrowded, unreadBytesMax } = this.options;
+    return unsentBytes * 2 > unreadBytesMax || (unsentBytes > UNREAD_BYTES_MIN && isCrowded());
+  }
+
+  permitted(call: WriteCall): void {
+    if (this.closed) call.fail(unavailable("the client has gone"));
+    else this.options.forwarder.add(call, this.share.isLight);
+  }
+
+  ended(): void {
+    this.share.ended();
+  }
+}
+
+/** Makes a client's requests with the permissions of one login (A2). */
+export class Connection implements ServiceConnection {
+  readonly #options: ConnectionOptions;
+  readonly #client: ClientState;
+  readonly #login: Login;
+
+  constructor(client: ClientState, login: Login) {
+    this.#options = client.options;
+    this.#client = client;
+    this.#login = login;
+  }
+
+  as(login: Login): ServiceConnection {
+    return new Connection(this.#client, login);
+  }
+
+  write(command: Command, deadlineMs: number, answer: WriteAnswer): void {
+    const caller = this.#client;
+    if (caller.closed) return;
+    const { admission, authority, timings } = this.#options;
+    const beganMs = performance.now();
+    const call = new WriteCall(command, {
+      caller,
+      user: this.#user,
+      expiresAtMs: expiryOf(deadlineMs, this.#options, beganMs),
+      answer: authority.enabled ? this.#audited(answer) : answer,
+      account: { budget: admission.budget, took: timings.write, beganMs },
+    });
+    if (caller.share.begins(call.commandBytes, beganMs)) this.#beginWrite(call);
+    else caller.share.wait(call.commandBytes, () => this.#beginWrite(call));
+  }
+
+  query<Result>(read: Read<Result>): void {
+    const { closed, share } = this.#client;
+    if (closed) return;
+    const nowMs = performance.now();
+    if (share.begins(REQUEST_OVERHEAD_BYTES, nowMs)) this.#beginRead(read, nowMs);
+    else share.wait(REQUEST_OVERHEAD_BYTES, () => this.#beginRead(read, nowMs));
+  }
+
+  read(read: LentRead): void {
+    this.query(adaptLentRead(read, () => this.read(read)));
+  }
+
+  askLeader(request: WireRequest, onReply: (reply: Reply) => void): void {
+    const caller = this.#client;
+    if (caller.closed) return;
+    const { authority, forwarder, serving, whyNot } = this.#options;
+    const nowMs = performance.now();
+    const call = new RequestCall(request, {
+      caller,
+      user: this.#user,
+      expiresAtMs: expiryOf(request[2], this.#options, nowMs),
+      onReply: (reply) => {
+        if (reply.op === REPLY_ERROR) authority.audit.refused(this.#login, reply as RequestRefusal);
+        onReply(reply);
+      },
+    });
+    const begin = (): void => {
+      if (serving() === null) call.fail(unavailable(whyNot()));
+      else forwarder.add(call, caller.share.isLight);
+    };
+    if (caller.share.begins(REQUEST_OVERHEAD_BYTES, nowMs)) begin();
+    else caller.share.wait(REQUEST_OVERHEAD_BYTES, begin);
+  }
+
+  watches(sink: WatchSink): WatchGroup {
+    const client = this.#client;
+    const { authority, forwarder, limits, requestTimeoutMs, watches } = this.#options;
+    const { watchesPerConnection: limit } = limits;
+    const message = `${limit} watches are open on this connection`;
+    const set = new WatchSet(
+      {
+        watches,
+        answered: forwarder.answered,
+        replay: () => forwarder.answered.replay(performance.now() + requestTimeoutMs),
+        login: this.#login,
+        kept: client.kept,
+        onDenied: (denial) => authority.audit.refused(this.#login, denial),
+        whyNoMore: () => (client.watches < limit ? null : { code: "TOO_LARGE", message, limit }),
+        onCount: (change) => (client.watches += change),
+        onClosed: (closed) => client.watchSets.delete(closed),
+      },
+      sink,
+    );
+    client.watchSets.add(set);
+    if (client.closed) set.close();
+    return set;
+  }
+
+  async changeAuth(change: AuthChange): Promise<{ readonly authRevision: number } | RequestRefusal> {
+    const { authority } = this.#options;
+    const { audit } = authority;
+    const actor = audit.actor(this.#login);
+    const command = await authority.prepare(change, this.#login, () => !this.#client.closed);
+    if ("code" in command) {
+      audit.refused(this.#login, command);
+      return command;
+    }
+    const outcome = await new Promise<CommandResult | RequestRefusal>((resolve) => {
+      this.write(command, 0, { done: resolve, refused: resolve });
+    });
+    if ("authRevision" in outcome) {
+      audit.changed(actor, change, true);
+      return outcome;
+    }
+    if (!("code" in outcome)) throw new Error(`a change of users was answered with a ${outcome.kind}`);
+    if (outcome.code === "OUTCOME_UNKNOWN") audit.changed(actor, change, false);
+    return "facts" in outcome ? refusalOf(outcome) : outcome;
+  }
+
+  queryAuth(query: AuthQuery): Promise<AuthView | RequestRefusal> {
+    return new Promise((resolve) => {
+      this.query({
+        // The permission depends on the query, so `answerQuery` checks it.
+        needs: "anybody",
+        linearizable: true,
+        isLarge: true,
+        deadlineMs: 0,
+        run: ({ machine }) => answerQuery(query, this.#login, machine.users),
+        send: (view) => {
+          if ("code" in view) this.#options.authority.audit.refused(this.#login, view);
+          resolve(view);
+          return 0;
+        },
+        refused: resolve,
+      });
+    });
+  }
+
+  close(): void {
+    const client = this.#client;
+    if (client.closed) return;
+    client.closed = true;
+    client.share.close();
+    this.#options.readPath.disconnected(client);
+    for (const set of client.watchSets) set.close();
+  }
+
+  get #user(): number {
+    return this.#login.numberIn(this.#options.authority.users());
+  }
+
+  #beginWrite(call: WriteCall): void {
+    const { admission, serving, whyNot } = this.#options;
+    if (serving() === null) call.fail(unavailable(whyNot()));
+    else admission.reserve(call);
+  }
+
+  #beginRead<Result>(given: Read<Result>, beganMs: number): void {
+    const { forwarder, readPath } = this.#options;
+    const expiresAtMs = expiryOf(given.deadlineMs, this.#options, beganMs);
+    const read = new ClientRead(given, this.#client, this.#login);
+    if (read.linearizable) readPath.serve(read, this.#client, beganMs, expiresAtMs);
+    else {
+      // Even a stale read must show the writes that this member has forwarded and confirmed (C10).
+      forwarder.answered.whenApplied(
+        expiresAtMs,
+        () => readPath.serve(read, this.#client, beganMs, expiresAtMs),
+        () => read.refused(NOT_SHOWN),
+      );
+    }
+  }
+
+  #audited(answer: WriteAnswer): WriteAnswer {
+    const { audit } = this.#options.authority;
+    return {
+      done: (result) => {
+        audit.applied(this.#login, result);
+        answer.done(result);
+      },
+      refused: (refusal) => {
+        audit.refused(this.#login, refusal);
+        answer.refused(refusal);
+      },
+    };
+  }
+}
+
+/** Adds the client's permissions and share to a protocol's read. */
+class ClientRead<Result> implements PathRead<Result> {
+  readonly linearizable: boolean;
+  readonly isLarge: boolean;
+  readonly subject = null;
+  /** Only the adapter of a `LentRead` takes the context. */
+  readonly #read: Read<Result> & { run(data: ServingData, context: ReadContext): Result | Promise<Result> };
+  readonly #client: ClientState;
+  readonly #login: Login;
+
+  constructor(read: Read<Result>, client: ClientState, login: Login) {
+    this.linearizable = read.linearizable;
+    this.isLarge = read.isLarge;
+    this.#read = read;
+    this.#client = client;
+    this.#login = login;
+  }
+
+  denial(users: UsersView): RequestRefusal | null {
+    return users.enabled ? authorize(this.#read.needs ?? "root", this.#login, users) : null;
+  }
+
+  run(data: ServingData, context: ReadContext): Result | Promise<Result> {
+    return this.#read.run(data, context);
+  }
+
+  send(result: Result): number {
+    const bytes = this.#read.send(result);
+    this.#client.ended();
+    return bytes;
+  }
+
+  discard(result: Result): void {
+    this.#read.discard?.(result);
+  }
+
+  refused(refusal: RequestRefusal): void {
+    this.#client.options.authority.audit.refused(this.#login, refusal);
+    this.#read.refused(refusal);
+    this.#client.ended();
+  }
+}

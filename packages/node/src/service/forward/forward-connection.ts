@@ -1,0 +1,127 @@
+import { ByteReader, ByteWriter, NO_SESSION, NewerFormatError, decode, writeResult } from "@raftkv/fsm";
+import type { CommandResult, DecodedCommand } from "@raftkv/fsm";
+import { ProtocolError, decodeForwardCalls, encodeForwardAnswers, encodeReplies } from "@raftkv/protocol";
+import type { WireReply } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
+import { refusalReply } from "../refusals.js";
+import type { RequestThrottle } from "../scheduling/request-throttle.js";
+import type { RequestRefusal } from "../../base/refusals.js";
+import { unavailable } from "../../base/refusals.js";
+import type { ReplyChannel } from "../../peer/acceptor.js";
+import { forwardedEnvelope } from "./call.js";
+import { ForwardHandler } from "./forward-handler.js";
+import type { ForwardingMember, ForwardHandlerOptions } from "./forward-handler.js";
+
+/** Results leave once they take so many bytes, so that a frame stays far below what a member takes. */
+const FRAME_BYTES = 1024 * 1024;
+const NO_RESULTS = Buffer.alloc(0);
+
+export interface ForwardConnectionOptions extends ForwardHandlerOptions {
+  readonly throttle: RequestThrottle;
+  /** Asks for one `flush()` by the end of this turn. */
+  readonly onAnswers: (member: ForwardConnection) => void;
+}
+
+/** One connection of the lane `forward` at the leader: it decodes the calls, and sends the answers of a turn as one frame. */
+export class ForwardConnection implements ForwardingMember {
+  readonly #options: ForwardConnectionOptions;
+  readonly #back: ReplyChannel;
+  readonly #handler: ForwardHandler;
+  readonly #reader = new ByteReader(
+    (message) => new ProtocolError(`the forwarded writes are none: ${message}`),
+  );
+  #results: { readonly id: number; readonly index: number; readonly result: CommandResult }[] = [];
+  /** Counts the bytes of `#results`. */
+  readonly #counter = new ByteWriter(null, 0);
+  #replies: WireReply[] = [];
+
+  constructor(options: ForwardConnectionOptions, back: ReplyChannel) {
+    this.#options = options;
+    this.#back = back;
+    this.#handler = new ForwardHandler(options, this);
+  }
+
+  get closed(): boolean {
+    return this.#back.closed;
+  }
+
+  /** @throws {ProtocolError | CommandFormatError} the connection must be cut (C6). */
+  received(bytes: Buffer): void {
+    const { answeredBelow, hasLightClients, requests, session, users, writes } = decodeForwardCalls(bytes);
+    const nowMs = performance.now();
+    if (hasLightClients) this.#options.throttle.otherBegan(this, nowMs);
+    const reader = this.#reader;
+    for (reader.open(writes); reader.at < writes.length;) {
+      const id = reader.varint();
+      const number = reader.varint();
+      const expiresAtMs = nowMs + reader.varint();
+      const decoded = this.#decoded(id, reader.blob());
+      if (number !== 0 && session === 0) reader.fail(`write ${id} has a number and no session`);
+      const place = number === 0 ? NO_SESSION : { session, number, answeredBelow, predecessor: 0 };
+      if (decoded !== null)
+        this.#handler.write(
+          id,
+          decoded.command,
+          forwardedEnvelope(decoded.envelope.user ?? 0, place),
+          expiresAtMs,
+        );
+    }
+    for (const [at, frame] of requests.entries()) this.#handler.serve(frame, users[at] ?? 0);
+  }
+
+  result(id: number, result: CommandResult, index: number): void {
+    this.#wantFlush();
+    const answer = { id, index, result };
+    this.#results.push(answer);
+    writeAnswer(this.#counter, answer);
+    if (this.#counter.at > FRAME_BYTES) this.flush();
+  }
+
+  reply(reply: WireReply): void {
+    this.#wantFlush();
+    this.#replies.push(reply);
+  }
+
+  refused(id: number, refusal: RequestRefusal): void {
+    this.reply(refusalReply(id, refusal));
+  }
+
+  flush(): void {
+    if (this.#results.length > 0) {
+      const results = Buffer.allocUnsafe(this.#counter.at);
+      const writer = new ByteWriter(results, 0);
+      for (const answer of this.#results) writeAnswer(writer, answer);
+      this.#results = [];
+      this.#counter.at = 0;
+      this.#send(results, []);
+    }
+    for (const frame of encodeReplies(this.#replies, FRAME_BYTES)) this.#send(NO_RESULTS, [frame]);
+    this.#replies = [];
+  }
+
+  /** Null, and the write is refused, when a member of a newer version has sent what this one does not know. */
+  #decoded(id: number, bytes: Uint8Array): DecodedCommand | null {
+    try {
+      return decode(bytes);
+    } catch (error) {
+      if (!(error instanceof NewerFormatError)) throw error;
+      this.refused(id, unavailable("the leader runs an older version, which does not know this command"));
+      return null;
+    }
+  }
+
+  #send(results: Buffer, replies: readonly Buffer[]): void {
+    const hasLightClients = this.#options.throttle.othersAreThere;
+    this.#back.send(encodeForwardAnswers({ hasLightClients, results, replies }));
+  }
+
+  #wantFlush(): void {
+    if (this.#results.length === 0 && this.#replies.length === 0) this.#options.onAnswers(this);
+  }
+}
+
+function writeAnswer(writer: ByteWriter, answer: { id: number; index: number; result: CommandResult }): void {
+  writer.varint(answer.id);
+  writer.varint(answer.index);
+  writeResult(writer, answer.result);
+}

@@ -1,0 +1,111 @@
+import { encodedSize } from "@raftkv/fsm";
+import type { Command, CommandResult, Envelope } from "@raftkv/fsm";
+import type { WireReply } from "@raftkv/protocol";
+import { logIndex, term } from "raft-ts";
+import type { LogIndex, Term } from "raft-ts";
+import { isForwardedUnauthenticated } from "../../auth/before-login.js";
+import { NO_LOGIN } from "../../auth/refusals.js";
+import type { WriteAdmission } from "../writes/admission.js";
+import type { ServingGroup } from "../../group/serving.js";
+import { entryBytes } from "../../group/writes/entry-bodies.js";
+import type { LogProposal } from "../../group/writes/log-proposal.js";
+import type { RequestRefusal } from "../../base/refusals.js";
+import { unavailable } from "../../base/refusals.js";
+
+/** A leader proposes these of its own accord. */
+const LEADERS_OWN: ReadonlySet<Command["kind"]> = new Set([
+  "clock",
+  "settingsChange",
+  "hashCheck",
+  "hashPart",
+  "expire",
+  "streamUpkeep",
+]);
+
+export const NOT_FORWARDED: RequestRefusal = {
+  code: "INVALID_ARGUMENT",
+  message: "this operation is not passed to the leader",
+};
+
+/** The member whose calls the leader answers; it may be the leader itself. */
+export interface ForwardingMember {
+  readonly closed: boolean;
+  result(id: number, result: CommandResult, index: number): void;
+  reply(reply: WireReply): void;
+  refused(id: number, refusal: RequestRefusal): void;
+}
+
+export interface ForwardHandlerOptions {
+  readonly admission: Pick<WriteAdmission, "admit">;
+  /** Serves a frame of native requests in the name of a user. @throws {ProtocolError} the frame is malformed (C6). */
+  readonly serveRequests: (frame: Buffer, member: ForwardingMember, user: number) => void;
+  /** Null while the cluster has not formed, and once this node is broken. */
+  readonly serving: () => ServingGroup | null;
+  readonly whyNot: () => string;
+}
+
+/** Carries out the calls of one member. A node that does not lead refuses them, and never passes them on. */
+export class ForwardHandler {
+  readonly #options: ForwardHandlerOptions;
+  readonly #member: ForwardingMember;
+
+  constructor(options: ForwardHandlerOptions, member: ForwardingMember) {
+    this.#options = options;
+    this.#member = member;
+  }
+
+  write(id: number, command: Command, envelope: Envelope, expiresAtMs: number): void {
+    const { admission, serving, whyNot } = this.#options;
+    const now = serving();
+    const refusal = now === null ? unavailable(whyNot()) : refusalOf(command, envelope, now);
+    if (refusal !== null) this.#member.refused(id, refusal);
+    else admission.admit(new ForwardedProposal(this.#member, { id, command, envelope, expiresAtMs }));
+  }
+
+  serve(frame: Buffer, user: number): void {
+    this.#options.serveRequests(frame, this.#member, user);
+  }
+}
+
+function refusalOf(
+  command: Command,
+  { user = 0 }: Envelope,
+  { data, group }: ServingGroup,
+): RequestRefusal | null {
+  if (LEADERS_OWN.has(command.kind)) return NOT_FORWARDED;
+  return isForwardedUnauthenticated(command, user, data?.replica.users ?? null) && group.leads
+    ? NO_LOGIN
+    : null;
+}
+
+class ForwardedProposal implements LogProposal {
+  bytes: number;
+  command: Command;
+  readonly envelope: Envelope;
+  readonly expiresAtMs: number;
+  readonly isPassedOn = true;
+  term: Term = term(0);
+  index: LogIndex = logIndex(0);
+  readonly #id: number;
+  readonly #member: ForwardingMember;
+
+  constructor(
+    member: ForwardingMember,
+    write: { id: number; command: Command; envelope: Envelope; expiresAtMs: number },
+  ) {
+    this.bytes = entryBytes(encodedSize(write.command, write.envelope));
+    this.command = write.command;
+    this.envelope = write.envelope;
+    this.expiresAtMs = write.expiresAtMs;
+    this.#id = write.id;
+    this.#member = member;
+  }
+
+  applied(result: CommandResult): void {
+    this.#member.result(this.#id, result, this.index);
+  }
+
+  refused(refusal: RequestRefusal): void {
+    this.#member.refused(this.#id, refusal);
+  }
+}

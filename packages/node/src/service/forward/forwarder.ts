@@ -1,0 +1,370 @@
+import { MEMBER_USER, NO_SESSION } from "@raftkv/fsm";
+import type { Command, CommandResult } from "@raftkv/fsm";
+import { ByNumber, REPLY_ERROR } from "@raftkv/protocol";
+import type { LeaderHint, Reply } from "@raftkv/protocol";
+import { performance, setImmediate } from "@raftkv/protocol/timers";
+import type { RequestRefusal } from "../../base/refusals.js";
+import { STOPPING, overloaded, unavailable } from "../../base/refusals.js";
+import type { ForwardLane } from "../../peer/forward-lane.js";
+import { AnsweredWrites } from "./answered-writes.js";
+import { RequestCall, WriteCall, decodedReply, forwardedEnvelope } from "./call.js";
+import type { Call } from "./call.js";
+import { callsFrame, requestFrame } from "./calls-frame.js";
+import { ForwardHandler } from "./forward-handler.js";
+import type { ForwardHandlerOptions } from "./forward-handler.js";
+import { OwnSession } from "./own-session.js";
+
+/** Nothing keeps the session alive but writes: one that has expired is replaced when the next write finds that out. */
+const SESSION_TTL_MS = 30_000;
+/** A frame takes no more writes once it has so many bytes. */
+const FRAME_BYTES = 1024 * 1024;
+/** How often all calls are looked at for those that nobody waits for any more. */
+const EXPIRY_INTERVAL_MS = 50;
+
+const NO_LEADER = unavailable("no leader is known");
+const NO_WAY = unavailable("the leader could not be reached in time");
+const NO_SESSION_LEFT = overloaded(
+  "this node needs a session to pass writes on, and the cluster has --max-sessions",
+);
+const UNKNOWN: RequestRefusal = {
+  code: "OUTCOME_UNKNOWN",
+  message: "it was passed to the leader, and no answer came: it may have been carried out, or may yet be",
+};
+const NOT_APPLIED_HERE: RequestRefusal = {
+  code: "OUTCOME_UNKNOWN",
+  message: "the leader has carried it out, but this node has not applied it in time",
+};
+
+export type LeaderLane = Pick<ForwardLane, "isUnknownThere" | "open" | "send">;
+
+export interface ForwarderOptions extends ForwardHandlerOptions {
+  readonly laneTo: (member: string) => LeaderLane | null;
+}
+
+/**
+ * Takes calls to whichever member leads, this one included, until each has an answer or its time is over. A call whose way broke or whose
+ * leader changed is sent again, a write under the same number of this node's session, so it takes effect once (F3). A write ends with
+ * OUTCOME_UNKNOWN unless it has a result or every copy of it was refused (C1).
+ */
+export class Forwarder {
+  readonly answered: AnsweredWrites;
+  readonly #options: ForwarderOptions;
+  readonly #ownHandler: ForwardHandler;
+  /** Calls that leave as soon as there is a way. */
+  #waiting: Call[] = [];
+  /** Calls that were refused for now, and wait for the next tick or leader. */
+  #resting: Call[] = [];
+  readonly #sent = new ByNumber<Call>();
+  #lastId = 0;
+  #leader: LeaderHint | null = null;
+  #session: OwnSession | null = null;
+  #isOpeningSession = false;
+  #hasLightClients = false;
+  #isFlushWanted = false;
+  #lastExpiryMs = 0;
+  #stopped = false;
+
+  constructor(options: ForwarderOptions) {
+    this.#options = options;
+    this.answered = new AnsweredWrites(options.serving);
+    this.#ownHandler = new ForwardHandler(options, {
+      closed: false,
+      result: (id, result, index) => this.result(id, result, index),
+      reply: (reply) => this.reply(decodedReply(reply)),
+      refused: (id, refusal) => this.#refused(id, refusal),
+    });
+  }
+
+  /** Calls that have left and have no answer. */
+  get underWay(): number {
+    return this.#sent.size;
+  }
+
+  /** `isLight`: its client stays within its share (C5). */
+  add(call: Call, isLight: boolean): void {
+    if (this.#stopped) {
+      call.fail(STOPPING);
+      return;
+    }
+    if (isLight) this.#hasLightClients = true;
+    // At the leader it joins the batch of this very turn.
+    if (this.#leads() && this.#isReady(call)) this.#serveHere(call);
+    else {
+      this.#waiting.push(call);
+      this.wake();
+    }
+  }
+
+  /** Sends what waits at the end of this turn, if there is a way by then. */
+  wake(): void {
+    if (this.#isFlushWanted || this.#waiting.length === 0) return;
+    this.#isFlushWanted = true;
+    setImmediate(this.#flush);
+  }
+
+  leaderChanged(leader: LeaderHint | null): void {
+    this.#leader = leader;
+    if (leader === null) return;
+    // A change of members, which may well cause the new term, still waits for the answer of the member that took it.
+    this.#giveUpCopies((call) => call.term !== leader.term && isRepeatable(call));
+    this.#endRest();
+  }
+
+  /** Nothing that was sent to this member will be answered. */
+  wayLost(member: string): void {
+    this.#giveUpCopies((call) => call.sentTo === member);
+  }
+
+  tick(nowMs: number): void {
+    this.#endRest();
+    this.answered.look(nowMs);
+    if (nowMs - this.#lastExpiryMs < EXPIRY_INTERVAL_MS) return;
+    this.#lastExpiryMs = nowMs;
+    this.#end((call) => call.expiresAtMs <= nowMs, this.#leader === null ? NO_LEADER : NO_WAY);
+  }
+
+  /** Ends every call with what is known of it (C4). */
+  stop(): void {
+    this.#stopped = true;
+    this.#endRest();
+    this.#end(() => true, STOPPING);
+    this.answered.look(Infinity);
+  }
+
+  /** The leader has applied a copy at `index`. */
+  result(id: number, result: CommandResult, index: number): void {
+    const call = this.#sent.take(id);
+    if (call === undefined) return;
+    if (call instanceof RequestCall || result.kind === "notKept") this.#fail(call, UNKNOWN);
+    else if (result.kind === "refused" && result.code === "SESSION_EXPIRED") this.#sessionExpired(call);
+    // The session keeps no note of this refusal, so it says nothing of the other copies.
+    else if (result.kind === "refused" && result.code === "UNAUTHENTICATED" && call.mayBeDone)
+      this.#fail(call, UNKNOWN);
+    else if (isToBeSentAgain(call, result)) this.#resting.push(call);
+    else this.#succeed(call, result, index);
+  }
+
+  reply(reply: Reply): void {
+    if (reply.op === REPLY_ERROR) {
+      this.#refused(reply.requestId, reply as RequestRefusal);
+      return;
+    }
+    const call = this.#sent.take(reply.requestId);
+    if (call instanceof RequestCall) call.succeed(reply);
+    else if (call !== undefined) this.#fail(call, UNKNOWN);
+  }
+
+  #succeed(call: WriteCall, result: CommandResult, index: number): void {
+    this.#session?.remove(call);
+    this.answered.note(index, "revision" in result ? result.revision : 0);
+    if (isToldAtOnce(result)) call.succeed(result);
+    else {
+      const succeed = (): void => call.succeed(result);
+      // A node that stops shows nothing more, so it need not have the write.
+      const late = (): void => (this.#stopped ? succeed() : call.fail(NOT_APPLIED_HERE));
+      this.answered.whenApplied(call.expiresAtMs, succeed, late);
+    }
+  }
+
+  #refused(id: number, refusal: RequestRefusal): void {
+    const call = this.#sent.take(id);
+    if (call === undefined) return;
+    const { code } = refusal;
+    if (code === "OUTCOME_UNKNOWN" && changesSomething(call)) call.mayBeDone = true;
+    const mayPassLater = code === "UNAVAILABLE" || (call.mayBeDone && code !== "UNAUTHENTICATED");
+    if (code === "NOT_LEADER" || (mayPassLater && isRepeatable(call))) this.#resting.push(call);
+    else this.#fail(call, refusal);
+  }
+
+  /** What the session knew is gone, so only a write of which no copy can have been carried out begins again in another one. */
+  #sessionExpired(call: WriteCall): void {
+    if (this.#session?.id === call.session) this.#session = null;
+    this.#waiting.push(call);
+    this.wake();
+  }
+
+  /** `refusal` is true only if no copy can take effect. */
+  #fail(call: Call, refusal: RequestRefusal): void {
+    if (call instanceof WriteCall) this.#session?.remove(call);
+    call.fail(call.mayBeDone ? UNKNOWN : refusal);
+  }
+
+  #giveUpCopies(isLost: (call: Call) => boolean): void {
+    for (const call of this.#sent.values(isLost)) {
+      this.#sent.delete(call.id);
+      call.mayBeDone = changesSomething(call);
+      if (isRepeatable(call)) this.#waiting.push(call);
+      else this.#fail(call, UNKNOWN);
+    }
+    this.wake();
+  }
+
+  #endRest(): void {
+    if (this.#resting.length > 0) this.#waiting = [...this.#resting.splice(0), ...this.#waiting];
+    this.wake();
+  }
+
+  #end(isOver: (call: Call) => boolean, refusal: RequestRefusal): void {
+    for (const call of this.#sent.values(isOver)) {
+      this.#sent.delete(call.id);
+      call.mayBeDone = changesSomething(call);
+      this.#waiting.push(call);
+    }
+    this.#failWaiting(isOver, refusal);
+  }
+
+  #failWaiting(isOver: (call: Call) => boolean, refusal: RequestRefusal): void {
+    const over = this.#waiting.filter(isOver);
+    if (over.length > 0) this.#waiting = this.#waiting.filter((call) => !isOver(call));
+    for (const call of over) this.#fail(call, refusal);
+  }
+
+  readonly #flush = (): void => {
+    this.#isFlushWanted = false;
+    const leader = this.#leader;
+    if (leader === null) return;
+    const nowMs = performance.now();
+    if (this.#leads()) {
+      for (const call of this.#takeReady(nowMs)) this.#serveHere(call);
+      return;
+    }
+    const lane = this.#options.laneTo(leader.name);
+    if (lane?.isUnknownThere === true) {
+      // What was sent to an earlier leader waits on: a later one may still tell what became of it.
+      const message = `the leader, ${leader.name}, runs an older version that takes no writes from other members: upgrade it, or move the leadership`;
+      this.#failWaiting((call) => !call.mayBeDone, unavailable(message));
+    } else if (lane?.open() === true) this.#sendAll(this.#takeReady(nowMs), lane, nowMs);
+  };
+
+  /** Takes the calls that can leave now; those that wait for a session stay. */
+  #takeReady(nowMs: number): Call[] {
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    const ready: Call[] = [];
+    const ended: Call[] = [];
+    for (const call of waiting) {
+      if (call.caller.closed || call.expiresAtMs <= nowMs || this.#hasLostSession(call)) ended.push(call);
+      else if (this.#isReady(call)) ready.push(call);
+      else this.#waiting.push(call);
+    }
+    const latest = this.#waiting.at(-1);
+    if (latest !== undefined) this.#openSession(latest.expiresAtMs);
+    for (const call of ended) this.#fail(call, NO_WAY);
+    return ready;
+  }
+
+  #hasLostSession(call: Call): boolean {
+    return call.mayBeDone && call instanceof WriteCall && call.session !== this.#session?.id;
+  }
+
+  /** Gives a write its number if it needs one; false while there is no session. */
+  #isReady(call: Call): boolean {
+    if (call instanceof RequestCall || !call.needsSession) return true;
+    if (this.#session === null) return false;
+    if (call.session !== this.#session.id) this.#session.add(call);
+    return true;
+  }
+
+  #openSession(expiresAtMs: number): void {
+    if (this.#isOpeningSession) return;
+    this.#isOpeningSession = true;
+    const command: Command = { kind: "sessionOpen", ttlMs: SESSION_TTL_MS };
+    const refused = (refusal: RequestRefusal): void => {
+      // Its own time may be over while that of the writes is not.
+      if (refusal.code !== "UNAVAILABLE") this.#failWaiting(needsSession, refusal);
+    };
+    const done = (result: CommandResult): void => {
+      if (result.kind === "sessionOpen") this.#session = new OwnSession(result.session);
+      else refused(NO_SESSION_LEFT);
+    };
+    const ended = (): void => {
+      this.#isOpeningSession = false;
+      this.wake();
+    };
+    // The session is the member's from its first moment, so that no client can take it (A5).
+    const user = this.#waiting.some((call) => call.user !== 0) ? MEMBER_USER : 0;
+    const from = {
+      user,
+      caller: { closed: false, permitted: ended, ended },
+      expiresAtMs,
+      answer: { done, refused },
+    };
+    this.add(new WriteCall(command, from), false);
+  }
+
+  #leads(): boolean {
+    return this.#options.serving()?.group.leads === true;
+  }
+
+  #noteSent(call: Call, to: string): void {
+    this.#lastId += 1;
+    call.id = this.#lastId;
+    call.sentTo = to;
+    call.term = this.#leader?.term ?? 0;
+    this.#sent.set(call.id, call);
+  }
+
+  #serveHere(call: Call): void {
+    this.#noteSent(call, "");
+    if (call instanceof RequestCall) {
+      this.#ownHandler.serve(requestFrame(call, performance.now()), call.user);
+      return;
+    }
+    const { command, expiresAtMs, id, number, session } = call;
+    const answeredBelow = this.#session?.answeredBelow ?? 0;
+    const place = number === 0 ? NO_SESSION : { session, number, answeredBelow, predecessor: 0 };
+    this.#ownHandler.write(id, command, forwardedEnvelope(call.user, place), expiresAtMs);
+  }
+
+  #sendAll(calls: readonly Call[], lane: LeaderLane, nowMs: number): void {
+    const { answeredBelow = 0, id: session = 0 } = this.#session ?? {};
+    const head = { hasLightClients: this.#hasLightClients, session, answeredBelow };
+    this.#hasLightClients = false;
+    for (let from = 0, to = 0; from < calls.length; from = to) {
+      for (let bytes = 0; to < calls.length && bytes < FRAME_BYTES; to += 1) {
+        const call = calls[to] as Call;
+        this.#noteSent(call, this.#leader?.name ?? "");
+        if (call instanceof WriteCall) bytes += call.commandBytes;
+      }
+      const part = calls.slice(from, to);
+      if (lane.send(callsFrame(part, head, nowMs))) continue;
+      for (const call of part) this.#sent.delete(call.id);
+      this.#resting = this.#resting.concat(calls.slice(from));
+      return;
+    }
+  }
+}
+
+/**
+ * The session keeps no note of OVERLOADED, so that says nothing of the other copies. And a session that has too many unconfirmed results
+ * is this node's matter, not the client's: it has room again soon.
+ */
+function isToBeSentAgain({ mayBeDone }: Call, result: CommandResult): boolean {
+  if (result.kind !== "refused" || result.code !== "OVERLOADED") return false;
+  return mayBeDone || "sessionResultsMax" in result.facts || "allResultsMax" in result.facts;
+}
+
+/** Other results are of leases, the floor or alarms, which are looked up without a read: so they are told once they are applied here. */
+function isToldAtOnce({ kind }: CommandResult): boolean {
+  return (
+    kind === "put" ||
+    kind === "txn" ||
+    kind === "delete" ||
+    kind === "refused" ||
+    kind === "leaseKeepAlive" ||
+    kind === "sessionOpen"
+  );
+}
+
+function isRepeatable(call: Call): boolean {
+  return call instanceof WriteCall || !call.changesMembers;
+}
+
+/** Whether its client must be told when nobody knows what became of it. */
+function changesSomething(call: Call): boolean {
+  return call instanceof WriteCall ? call.needsSession : call.changesMembers;
+}
+
+function needsSession(call: Call): boolean {
+  return call instanceof WriteCall && call.needsSession;
+}

@@ -1,0 +1,125 @@
+import type { Limits, MemberInfo } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
+import { readRefusal, readableData } from "../group/serving.js";
+import type { RequestRefusal } from "../base/refusals.js";
+import { NOT_SHOWN, overloaded } from "../base/refusals.js";
+import type { NodeStatus } from "./status.js";
+import type { Logger } from "../log-lines/logger.js";
+import type { Formation } from "../peer/formation.js";
+import type { Serving } from "../group/serving.js";
+import type { NodeOptions } from "../settings/options.js";
+import { VERSION } from "../base/version.js";
+import { ANONYMOUS } from "../auth/login.js";
+import type { Login } from "../auth/login.js";
+import { snapshotRefusal } from "../auth/snapshot-guard.js";
+import type { Authenticator } from "../auth/authenticator.js";
+import { ClientState, Connection } from "./connection.js";
+import type { ConnectionOptions } from "./connection.js";
+import type { ServiceClient, ServiceConnection, ServiceData, Service } from "./service.js";
+
+export interface NodeServiceOptions extends ConnectionOptions {
+  readonly options: NodeOptions;
+  readonly formation: Formation;
+  readonly logger: Logger;
+  /** What serves; null while the cluster has not formed, and once this node is broken (W1). */
+  readonly serving: () => Serving | null;
+  readonly status: (hash: boolean | number) => Promise<NodeStatus>;
+  readonly onFailed: (error: unknown) => void;
+}
+
+/** Lends this node to another protocol. */
+export class NodeService implements Service {
+  readonly options: NodeOptions;
+  readonly limits: Limits;
+  readonly logger: Logger;
+  readonly auth: Authenticator;
+  readonly #parts: NodeServiceOptions;
+
+  constructor(parts: NodeServiceOptions) {
+    this.options = parts.options;
+    this.limits = parts.limits;
+    this.logger = parts.logger;
+    this.auth = parts.authority;
+    this.#parts = parts;
+  }
+
+  get clusterId(): string | null {
+    return this.#parts.formation.record.clusterId;
+  }
+
+  get serverId(): string {
+    return this.#parts.formation.record.serverId;
+  }
+
+  get term(): number {
+    return this.#parts.serving()?.group.term ?? 0;
+  }
+
+  get revision(): number {
+    const { forwarder, serving, watches } = this.#parts;
+    return Math.max(serving()?.store?.revision ?? watches.publishedRevision, forwarder.answered.revision);
+  }
+
+  get leader(): Service["leader"] {
+    const leader = this.#parts.serving()?.group.leader ?? null;
+    const serverId = leader === null ? null : this.#parts.formation.serverIdOf(leader.name);
+    if (leader === null || serverId === null) return null;
+    // This is asked at every tick, and a spread with a further field costs V8 some 15 µs.
+    return { name: leader.name, address: leader.address, term: leader.term, serverId };
+  }
+
+  get leads(): boolean {
+    return this.#parts.serving()?.group.leads === true;
+  }
+
+  data(): ServiceData | null {
+    return readableData(this.#parts.serving());
+  }
+
+  members(): readonly MemberInfo[] {
+    return this.#parts.serving()?.group.members.list() ?? [];
+  }
+
+  status(hash: boolean | number): Promise<NodeStatus> {
+    return this.#parts.status(hash);
+  }
+
+  async saveSnapshot(
+    write: (bytes: Uint8Array) => Promise<void>,
+    login: Login = ANONYMOUS,
+  ): Promise<RequestRefusal | null> {
+    if (!(await this.#hasAnsweredWrites())) return NOT_SHOWN;
+    const serving = this.#parts.serving();
+    if (serving === null || serving.data === null || serving.store === null)
+      return readRefusal(serving, this.#parts.whyNot);
+    const savedAt = new Date().toISOString();
+    const about = { clusterId: this.clusterId ?? "", node: this.options.name, version: VERSION, savedAt };
+    let refusal: RequestRefusal | null = null;
+    const isAllowed = async (): Promise<boolean> => {
+      refusal = await snapshotRefusal(this.#parts.authority, () => login);
+      return refusal === null;
+    };
+    if (await serving.data.snapshots.save(about, write, isAllowed)) return refusal;
+    return overloaded("this node saves as many snapshots as it may at one time: ask later");
+  }
+
+  connect(client: ServiceClient): ServiceConnection {
+    return new Connection(new ClientState(this.#parts, client), ANONYMOUS);
+  }
+
+  fail(error: unknown): void {
+    this.#parts.onFailed(error);
+  }
+
+  /** Resolves with false if this node does not apply in time the writes that it has answered (C10). */
+  #hasAnsweredWrites(): Promise<boolean> {
+    const { forwarder, requestTimeoutMs } = this.#parts;
+    return new Promise((resolve) => {
+      forwarder.answered.whenApplied(
+        performance.now() + requestTimeoutMs,
+        () => resolve(true),
+        () => resolve(false),
+      );
+    });
+  }
+}

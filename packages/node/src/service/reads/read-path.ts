@@ -1,0 +1,254 @@
+import type { UsersView } from "@raftkv/fsm";
+import { performance } from "@raftkv/protocol/timers";
+import { NOT_SHOWN } from "../../base/refusals.js";
+import type { RequestRefusal } from "../../base/refusals.js";
+import type { Timings } from "../../base/timings.js";
+import { LASTING_PERMIT } from "../../group/pending-reads.js";
+import type { ReadPermit, ReadRequest } from "../../group/pending-reads.js";
+import { readRefusal, readableData } from "../../group/serving.js";
+import type { ServingData, ServingGroup } from "../../group/serving.js";
+import type { ReadSubject } from "../../group/unapplied-entries.js";
+import { isStoreGone } from "../../group/upkeep/store-gone.js";
+import { revisionRefusal } from "../refusals.js";
+import { ReadScheduler } from "./read-scheduler.js";
+
+/** The node runs at most this many queued reads at a time. */
+const CONCURRENCY = 8;
+/** After an answer of LARGE_BYTES, all reads of that client are queued for LARGE_MS. */
+const LARGE_BYTES = 64 * 1024;
+const LARGE_MS = 1_000;
+/** The large answers of one turn may add up to this size, which is about half a millisecond of work. */
+const TURN_BYTES = 512 * 1024;
+
+const TOO_MUCH_UNREAD: RequestRefusal = {
+  code: "OVERLOADED",
+  message: "this client has too many unread replies",
+  retryAfterMs: 20,
+};
+const TOO_MANY_WAIT: RequestRefusal = {
+  code: "OVERLOADED",
+  message: "this client has too many reads waiting",
+  retryAfterMs: 100,
+};
+export const TOO_LATE: RequestRefusal = {
+  code: "TIMEOUT",
+  message: "the deadline passed before the read was served",
+};
+
+/** A client connection of any protocol. */
+export interface Reader {
+  readonly closed: boolean;
+  /** True while the client has so many unread replies that it must not be given more (C7). */
+  readonly isBehind: boolean;
+  /** The time of its last large answer: null before any answer, -Infinity after only small ones. The path maintains it. */
+  largeAnswerAtMs: number | null;
+}
+
+/** The state of a running read. A long one stops once `isWanted` is false: its client has left, or its deadline has passed (C7). */
+export interface ReadContext {
+  readonly permit: ReadPermit;
+  isWanted(): boolean;
+}
+
+/** The part of a read that depends on its protocol. It ends with one call of `send` or `refused`, unless its client has left. */
+export interface PathRead<Result = unknown> {
+  readonly linearizable: boolean;
+  /** Large reads queue behind each other, so that small ones never wait for them (C5). */
+  readonly isLarge: boolean;
+  /** The keys that it reads, if known. It then waits only for entries that could change them (R28). */
+  readonly subject: ReadSubject | null;
+  /** Called in the same turn as `run`, so the permissions are those of the state that is read (A2). */
+  denial(users: UsersView): RequestRefusal | null;
+  run(data: ServingData, context: ReadContext): Result | Promise<Result>;
+  /** Returns the approximate size of the answer. */
+  send(result: Result): number;
+  /** Frees a result that will not be sent. */
+  discard?(result: Result): void;
+  refused(refusal: RequestRefusal): void;
+}
+
+export interface ReadPathOptions {
+  /** The number of reads that one client may have in the queue. */
+  readonly waitingMax: number;
+  readonly serving: () => ServingGroup | null;
+  /** Explains why `serving` returns null. */
+  readonly whyNot: () => string;
+  readonly timings: Pick<Timings, "read">;
+  readonly onFailed: (error: unknown) => void;
+}
+
+/**
+ * Every read of every protocol takes this path: the leader confirms the read index (R18), a large read queues (C5), the
+ * read is authorized and run, and the result is sent only if the leader's lease is still valid afterwards (R19).
+ */
+export class ReadPath {
+  readonly #options: ReadPathOptions;
+  readonly #scheduler: ReadScheduler<Reader>;
+  #smallReads = 0;
+
+  constructor(options: ReadPathOptions) {
+    this.#options = options;
+    this.#scheduler = new ReadScheduler({
+      concurrency: CONCURRENCY,
+      waitingMax: options.waitingMax,
+      turnBytesMax: TURN_BYTES,
+      othersAsked: () => this.#smallReads + (options.serving()?.group.commandsCommitted ?? 0),
+      onFailed: options.onFailed,
+    });
+  }
+
+  get waiting(): number {
+    return this.#scheduler.waiting;
+  }
+
+  serve(read: PathRead, reader: Reader, beganMs: number, expiresAtMs: number): void {
+    if (!read.isLarge) this.#smallReads += 1;
+    const group = this.#options.serving()?.group;
+    const attempt = new Attempt(this.#options, this.#proceed, read, reader, beganMs, expiresAtMs);
+    if (group === undefined || !group.hasData) attempt.refused();
+    else if (read.linearizable) group.read(attempt);
+    else {
+      group.willRead();
+      this.#proceed(attempt);
+    }
+  }
+
+  disconnected(reader: Reader): void {
+    this.#scheduler.remove(reader);
+  }
+
+  readonly #proceed = (attempt: Attempt): void => {
+    const { read, reader } = attempt;
+    if (reader.closed) return;
+    // A small frame of reads could otherwise ask for more than fits into memory (C7).
+    if (reader.isBehind) read.refused(TOO_MUCH_UNREAD);
+    else if (read.isLarge || mayReadMuch(reader)) this.#enqueue(attempt);
+    else this.#run(attempt)?.catch(this.#options.onFailed);
+  };
+
+  #enqueue(attempt: Attempt): void {
+    const { read, reader } = attempt;
+    const added = this.#scheduler.add(reader, async () => {
+      if (reader.closed) return;
+      if (reader.isBehind) read.refused(TOO_MUCH_UNREAD);
+      else if (attempt.isWanted()) await this.#run(attempt);
+      else read.refused(TOO_LATE);
+    });
+    if (!added) read.refused(TOO_MANY_WAIT);
+  }
+
+  /** Returns null if the read has finished, which spares the read of one key a promise. */
+  #run(attempt: Attempt): Promise<void> | null {
+    const { read } = attempt;
+    // The data is looked up each time, since a snapshot may have replaced it (S10).
+    const data = readableData(this.#options.serving());
+    const denial = data === null ? null : read.denial(data.machine.users);
+    if (data === null) attempt.refused();
+    else if (denial !== null) this.#refuse(attempt, denial);
+    else {
+      let result: unknown;
+      try {
+        result = read.run(data, attempt);
+      } catch (error) {
+        this.#failed(attempt, error);
+        return null;
+      }
+      if (result instanceof Promise)
+        return result.then(
+          (found) => this.#send(attempt, found),
+          (error: unknown) => this.#failed(attempt, error),
+        );
+      this.#send(attempt, result);
+    }
+    return null;
+  }
+
+  #send(attempt: Attempt, result: unknown): void {
+    const { read, reader } = attempt;
+    if (!this.#confirm(attempt)) {
+      read.discard?.(result);
+      return;
+    }
+    const bytes = read.send(result);
+    if (bytes < LARGE_BYTES) reader.largeAnswerAtMs ??= -Infinity;
+    else {
+      reader.largeAnswerAtMs = performance.now();
+      this.#scheduler.answered(bytes);
+    }
+  }
+
+  /** A refusal that depends on the state reveals that state, so it needs the same confirmation as an answer. */
+  #refuse(attempt: Attempt, refusal: RequestRefusal): void {
+    if (this.#confirm(attempt)) attempt.read.refused(refusal);
+  }
+
+  /**
+   * Checks the lease after the read, because the process may have been paused in between (R19). If the lease has expired,
+   * the read is repeated with a majority's confirmation, which does not expire.
+   */
+  #confirm(attempt: Attempt): boolean {
+    if (attempt.permit.isValid()) return true;
+    const group = this.#options.serving()?.group;
+    if (group === undefined) attempt.refused();
+    else group.readByMajority(attempt);
+    return false;
+  }
+
+  #failed(attempt: Attempt, error: unknown): void {
+    const refusal = revisionRefusal(error);
+    if (refusal !== null) this.#refuse(attempt, refusal);
+    else if (isStoreGone(error)) attempt.refused();
+    else this.#options.onFailed(error);
+  }
+}
+
+/** A read on its way along the path. It is one object without closures, since every get creates one. */
+class Attempt implements ReadRequest, ReadContext {
+  readonly read: PathRead;
+  readonly reader: Reader;
+  readonly subject: ReadSubject | null;
+  readonly expiresAtMs: number;
+  permit = LASTING_PERMIT;
+  readonly #options: ReadPathOptions;
+  readonly #proceed: (attempt: Attempt) => void;
+  readonly #beganMs: number;
+
+  constructor(
+    options: ReadPathOptions,
+    proceed: (attempt: Attempt) => void,
+    read: PathRead,
+    reader: Reader,
+    beganMs: number,
+    expiresAtMs: number,
+  ) {
+    this.read = read;
+    this.reader = reader;
+    this.subject = read.subject;
+    this.expiresAtMs = expiresAtMs;
+    this.#options = options;
+    this.#proceed = proceed;
+    this.#beganMs = beganMs;
+  }
+
+  isWanted(): boolean {
+    return !this.reader.closed && performance.now() <= this.expiresAtMs;
+  }
+
+  granted(permit: ReadPermit): void {
+    // A read that is repeated after its lease expired was counted the first time.
+    if (this.permit === LASTING_PERMIT) this.#options.timings.read.observe(performance.now() - this.#beganMs);
+    this.permit = permit;
+    this.#proceed(this);
+  }
+
+  refused(isLate = false): void {
+    const { serving, whyNot } = this.#options;
+    this.read.refused(isLate ? NOT_SHOWN : readRefusal(serving(), whyNot));
+  }
+}
+
+/** Returns true if the client had a large answer recently, or no answer yet. */
+function mayReadMuch({ largeAnswerAtMs }: Reader): boolean {
+  if (largeAnswerAtMs === null) return true;
+  return largeAnswerAtMs > 0 && performance.now() - largeAnswerAtMs < LARGE_MS;
+}

@@ -1,0 +1,110 @@
+// A forgotten password of root. Whoever has a member's files leaves a new hash there, and that member puts it through the log at its next
+// start. So all replicas change at the same entry, and nothing over the network can ask for it (A8).
+import { readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { MEMBER_USER, ROOT } from "@raftkv/fsm";
+import type { Command, CommandResult } from "@raftkv/fsm";
+import { nodeFileSystem } from "raft-ts";
+import { checkedJson, parseCheckedJson } from "../data-dir/checked-json.js";
+import { replaceFileDurably, syncDirectory } from "../data-dir/durable-file.js";
+import { demandOwner } from "../offline/force-new-cluster.js";
+import { WriteCall } from "./forward/call.js";
+import type { Forwarder } from "./forward/forwarder.js";
+import type { Logger } from "../log-lines/logger.js";
+import { AUTH_KNOBS } from "../settings/auth-knobs.js";
+import { faultOfPassword } from "../auth/changes.js";
+import { hashWith, newSecret, newSetting } from "../auth/passwords/scrypt.js";
+
+const FILE = "root-reset.json";
+const TRY_MS = 5_000;
+const RETRY_MS = 500;
+
+/**
+ * Leaves a new password for root in a stopped node's directory. A running node would not see it, and would set it at some later start.
+ * @throws {WalLockedError} the node runs.
+ * @throws {DataDirectoryError} NO_DATA: no node is there; FOREIGN_DATA: it is another user's. @throws {RangeError} the password is empty or too long.
+ */
+export async function prepareRootReset(
+  dataDir: string,
+  password: Uint8Array,
+  cost: number = AUTH_KNOBS.passwordCost.default,
+): Promise<void> {
+  demandOwner(dataDir);
+  const fault = faultOfPassword(password);
+  if (fault !== null) throw new RangeError(fault.message);
+  const lock = await nodeFileSystem.lock(join(dataDir, "wal"));
+  try {
+    replaceFileDurably(join(dataDir, FILE), checkedJson({ hash: hashWith(newSetting(cost), password) }));
+  } finally {
+    await lock.release();
+  }
+}
+
+/** Carries out the reset that was found at the start, if there was one. */
+export class RootReset {
+  readonly #dataDir: string;
+  readonly #forwarder: Pick<Forwarder, "add">;
+  readonly #logger: Logger;
+  #command: Command | null;
+  #tryAtMs = 0;
+
+  constructor(dataDir: string, forwarder: Pick<Forwarder, "add">, logger: Logger) {
+    this.#dataDir = dataDir;
+    this.#forwarder = forwarder;
+    this.#logger = logger;
+    this.#command = this.#read();
+  }
+
+  tick(nowMs: number): void {
+    const command = this.#command;
+    if (command === null || nowMs < this.#tryAtMs) return;
+    this.#tryAtMs = Infinity;
+    const ended = (): void => void (this.#tryAtMs = nowMs + RETRY_MS);
+    const from = {
+      caller: { closed: false, permitted: ended, ended },
+      user: MEMBER_USER,
+      expiresAtMs: nowMs + TRY_MS,
+      answer: { done: (result: CommandResult) => this.#done(result), refused: ended },
+    };
+    this.#forwarder.add(new WriteCall(command, from), false);
+  }
+
+  #done(result: CommandResult): void {
+    if (result.kind === "refused" && result.code !== "USER_NOT_FOUND") return;
+    this.#command = null;
+    const outcome =
+      result.kind === "refused" ? "changed nothing: there is no user root" : "gave root a new password";
+    this.#logger.warn({ audit: "rootReset" }, `${FILE} ${outcome}`);
+    try {
+      rmSync(join(this.#dataDir, FILE), { force: true });
+      syncDirectory(this.#dataDir);
+    } catch (error) {
+      this.#logger.error(
+        `remove ${FILE}, or the next start sets that password again: ${(error as Error).message}`,
+      );
+    }
+  }
+
+  #read(): Command | null {
+    try {
+      const { fields } = parseCheckedJson(readFileSync(join(this.#dataDir, FILE), "utf8"));
+      if (!("hash" in fields) || typeof fields.hash !== "string") throw new Error("it has no hash");
+      // Version 0.2.0 may have left such a file.
+      if (hashWith(fields.hash, new Uint8Array()) === fields.hash)
+        return this.#ignore("its password is empty");
+      return {
+        kind: "authChange",
+        change: { kind: "userPassword", name: ROOT, secret: newSecret(fields.hash) },
+      };
+    } catch (error) {
+      // A parser's message may quote the hash.
+      const { code = "it is damaged" } = error as NodeJS.ErrnoException;
+      return code === "ENOENT" ? null : this.#ignore(code);
+    }
+  }
+
+  #ignore(reason: string): null {
+    this.#logger.error(`${FILE} is ignored (${reason}): reset the password once more`);
+    return null;
+  }
+}

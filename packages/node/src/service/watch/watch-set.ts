@@ -1,0 +1,128 @@
+import { queueMicrotask } from "@raftkv/protocol/timers";
+import type { Login } from "../../auth/login.js";
+import type { AnsweredWrites } from "../forward/answered-writes.js";
+import type { RequestRefusal } from "../../base/refusals.js";
+import { STOPPING } from "../../base/refusals.js";
+import type { KeptAccount } from "../../pace/kept-bytes.js";
+import { eventBytes } from "./change-events.js";
+import type { EventForm, EventSink, Watcher } from "./watcher.js";
+import type { Watches } from "./watches.js";
+import type { WatchEvent, WatchSink, WatchSpec, WatchGroup } from "../service.js";
+
+export interface WatchSetOptions {
+  readonly watches: Watches;
+  readonly login: Login;
+  readonly kept: KeptAccount;
+  readonly onDenied: (denial: RequestRefusal) => void;
+  readonly answered: Pick<AnsweredWrites, "revision">;
+  readonly replay: WatchGroup["replay"];
+  /** Why the client may have no more watches over all of its sets; null when it may. */
+  readonly whyNoMore: () => RequestRefusal | null;
+  /** The number of watches has changed by so much. */
+  readonly onCount: (change: 1 | -1) => void;
+  readonly onClosed: (set: WatchSet) => void;
+}
+
+/** The watches of another protocol whose events leave by one way. */
+export class WatchSet implements WatchGroup, EventSink {
+  readonly #options: WatchSetOptions;
+  readonly #sink: WatchSink;
+  /** By the borrower's ids. Each has another id among the node's watches, since a cancelled one stays there for a moment. */
+  readonly #watchers = new Map<number, Watcher>();
+  #lastId = 0;
+  #closed = false;
+
+  constructor(options: WatchSetOptions, sink: WatchSink) {
+    this.#options = options;
+    this.#sink = sink;
+  }
+
+  get unsentBytes(): number {
+    return this.#sink.unsentBytes;
+  }
+
+  get login(): Login {
+    return this.#options.login;
+  }
+
+  get kept(): KeptAccount {
+    return this.#options.kept;
+  }
+
+  replay(): Promise<RequestRefusal | null> | null {
+    return this.#options.replay();
+  }
+
+  open(watchId: number, watch: WatchSpec): number | RequestRefusal {
+    const { answered, onCount, watches, whyNoMore } = this.#options;
+    if (this.#closed) return STOPPING;
+    if (this.#watchers.has(watchId))
+      return { code: "INVALID_ARGUMENT", message: `watch ${watchId} is open already` };
+    const denial = watches.denialOf(watch.range, this.login);
+    if (denial !== null) this.#options.onDenied(denial);
+    const refusal = denial ?? whyNoMore() ?? watches.whyNot() ?? watches.whyNoRoom(watch.range, this);
+    if (refusal !== null) return refusal;
+    this.#lastId += 1;
+    const now = Math.max(watches.publishedRevision, answered.revision);
+    const fromRevision = watch.fromRevision === 0 ? now + 1 : watch.fromRevision;
+    const wish = { ...watch, watchId: this.#lastId, fromRevision, progress: false };
+    this.#watchers.set(watchId, watches.begin(wish, this, this.#formOf(watchId, this.#lastId)));
+    onCount(1);
+    return now;
+  }
+
+  cancel(watchId: number): void {
+    const watcher = this.#watchers.get(watchId);
+    if (watcher === undefined) return;
+    this.#forget(watchId);
+    // The borrower may cancel while it is told events, when the node's lists of watches must not change.
+    queueMicrotask(() => this.#options.watches.cancel(watcher.watchId, this));
+  }
+
+  seenThrough(watchId: number): number | null {
+    const watcher = this.#watchers.get(watchId);
+    return watcher === undefined ? null : this.#options.watches.seenThrough(watcher);
+  }
+
+  syncedRevision(): number | null {
+    const { watches } = this.#options;
+    if (watches.isTelling) return null;
+    for (const { state } of this.#watchers.values()) if (state !== "live") return null;
+    return watches.publishedRevision;
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const watchId of this.#watchers.keys()) this.cancel(watchId);
+    this.#options.onClosed(this);
+  }
+
+  #forget(watchId: number): void {
+    this.#watchers.delete(watchId);
+    this.#options.onCount(-1);
+  }
+
+  #formOf(watchId: number, ownId: number): EventForm<WatchEvent> {
+    const isOpen = (): boolean => this.#watchers.get(watchId)?.watchId === ownId;
+    return {
+      takesFloor: true,
+      eventOf: (change, events, wantPrevious) => events.decoded(change, wantPrevious),
+      bytesOf: eventBytes,
+      tell: (events, moreOfRevision) => {
+        if (isOpen()) this.#sink.tell(watchId, events, moreOfRevision);
+      },
+      // The borrower makes its own marks, of `seenThrough` and `syncedRevision`.
+      progress: () => undefined,
+      denied: (denial) => {
+        if (!isOpen()) return;
+        this.#forget(watchId);
+        this.#sink.denied?.(watchId, denial);
+      },
+      compacted: (floor) => {
+        if (!isOpen()) return;
+        this.#forget(watchId);
+        this.#sink.compacted(watchId, floor);
+      },
+    };
+  }
+}

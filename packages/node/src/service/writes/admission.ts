@@ -1,0 +1,170 @@
+import type { LeaderHint } from "@raftkv/protocol";
+import { STOPPING, noSpace, notLeader, overloaded } from "../../base/refusals.js";
+import type { RequestRefusal } from "../../base/refusals.js";
+import type { Group } from "../../group/group.js";
+import type { ServingGroup } from "../../group/serving.js";
+import { ClientProposal } from "../../group/writes/client-proposal.js";
+import type { WriteOrigin } from "../../group/writes/client-proposal.js";
+import { detachFromFrame } from "../../group/writes/log-proposal.js";
+import type { LogProposal } from "../../group/writes/log-proposal.js";
+import { ByteBudget } from "../../pace/byte-budget.js";
+import type { WriteCall } from "../forward/call.js";
+import { CalendarGate } from "./calendar-gate.js";
+import { FormatGate } from "./format-gate.js";
+import { growsStore } from "./grows-store.js";
+
+/** A client's write holds a permit for its bytes at the node that received it, until it is answered (C2). */
+type PermitHolder = ClientProposal | WriteCall;
+
+/** What may wait beside as much again as may be in flight: so that a small budget still has a queue. */
+const WAITING_BYTES = 16 * 1024 * 1024;
+
+export interface WriteAdmissionOptions {
+  /** Bytes that may be in flight over the whole node; at least the largest single write (C2). */
+  readonly limitBytes: number;
+  /** The group that takes the writes; null while there is none. */
+  readonly group: () => Group | null;
+  readonly serving: () => ServingGroup | null;
+  readonly space: WriteSpace;
+}
+
+/** The disk's room, as far as a client's write needs it (W12). */
+export interface WriteSpace {
+  readonly admits: boolean;
+  /** Whether what a client's write may not take has room left: for what grows nothing. */
+  readonly takesEntries: boolean;
+  readonly freeBytes: number;
+  readonly neededBytes: number;
+  spend(bytes: number): void;
+}
+
+/**
+ * Every write of a client is admitted once, at the leader: it waits for the log format (F10) and the cluster's time (F11), and
+ * is refused if the disk is full (W12). Reads and replicated entries never pass here.
+ */
+export class WriteAdmission {
+  readonly budget: ByteBudget<PermitHolder>;
+  readonly #group: () => Group | null;
+  readonly #space: WriteSpace;
+  readonly #formatGate: FormatGate;
+  readonly #calendarGate: CalendarGate;
+  #closed = false;
+  #proposed = 0;
+
+  constructor({ limitBytes, group, serving, space }: WriteAdmissionOptions) {
+    this.#group = group;
+    this.#space = space;
+    this.#formatGate = new FormatGate(serving, (proposal) => this.#calendarGate.pass(proposal));
+    this.#calendarGate = new CalendarGate(serving, (proposal) => this.#accept(proposal));
+    this.budget = new ByteBudget<PermitHolder>({
+      limitBytes,
+      waitingBytesMax: limitBytes + WAITING_BYTES,
+      onGranted: (write) => this.#permitted(write),
+    });
+  }
+
+  /** The number of writes that were proposed since the start. */
+  get proposed(): number {
+    return this.#proposed;
+  }
+
+  /** Proposes the write now or later, or refuses it. */
+  admit(proposal: LogProposal): void {
+    this.#formatGate.pass(proposal);
+  }
+
+  /** Gets the permit for a write that this node will forward to the leader. */
+  reserve(call: WriteCall): void {
+    if (this.#closed) call.fail(STOPPING);
+    else this.#takePermit(call);
+  }
+
+  tick(nowMs: number): void {
+    for (const write of this.budget.expire(nowMs)) refuse(write, full(this.budget));
+    this.#formatGate.tick(nowMs);
+    this.#calendarGate.tick(nowMs);
+  }
+
+  /** Redirects the waiting writes. Those that are in the log already wait for their outcome. */
+  leadershipLost(leader: LeaderHint | null): void {
+    this.#refuseWaiting((write) => write.needsLeader, notLeader(leader));
+  }
+
+  /** Refuses the waiting writes for which the disk has no room any more (W12). */
+  spaceLost(): void {
+    const refusal = noSpace(this.#space.freeBytes, this.#space.neededBytes);
+    this.#refuseWaiting((write) => write.needsLeader && !this.#hasRoomFor(write), refusal);
+  }
+
+  /** Drops the waiting writes of a closed connection. Those in the log keep their permits until they are decided. */
+  disconnected(origin: WriteOrigin): void {
+    this.#refuseWaiting((write) => write.needsLeader && write.origin === origin, STOPPING);
+  }
+
+  /** Refuses all waiting writes, none of which has had any effect (C4). */
+  close(): void {
+    this.#closed = true;
+    this.#refuseWaiting(() => true, STOPPING);
+  }
+
+  #accept(proposal: LogProposal): void {
+    const group = this.#group();
+    const space = this.#space;
+    if (this.#closed || group === null) proposal.refused(STOPPING);
+    else if (!group.leads) proposal.refused(notLeader(group.leader));
+    else if (!this.#hasRoomFor(proposal)) proposal.refused(noSpace(space.freeBytes, space.neededBytes));
+    else {
+      space.spend(proposal.bytes);
+      // A forwarded write has its permit already. With a second one, two members could wait for each other (C2).
+      if (proposal instanceof ClientProposal) this.#takePermit(proposal);
+      else this.#propose(proposal);
+    }
+  }
+
+  #hasRoomFor({ command }: LogProposal): boolean {
+    const { admits, takesEntries } = this.#space;
+    return admits || (takesEntries && !growsStore(command, this.#hasStream));
+  }
+
+  readonly #hasStream = (name: Uint8Array): boolean => {
+    const replica = this.#group()?.data?.replica;
+    return replica?.damage === null && replica.machine.streams.has(name);
+  };
+
+  #takePermit(write: PermitHolder): void {
+    const answer = this.budget.take(write);
+    if (answer === "granted") this.#permitted(write);
+    else if (answer === "waiting") detachFromFrame(write);
+    else refuse(write, full(this.budget));
+  }
+
+  #permitted(write: PermitHolder): void {
+    if (write.needsLeader) this.#propose(write);
+    else if (this.#closed) write.fail(STOPPING);
+    else write.caller.permitted(write);
+  }
+
+  #propose(proposal: LogProposal): void {
+    const group = this.#group();
+    if (this.#closed || group === null) proposal.refused(STOPPING);
+    else {
+      this.#proposed += 1;
+      group.propose(proposal);
+    }
+  }
+
+  #refuseWaiting(matches: (write: PermitHolder) => boolean, refusal: RequestRefusal): void {
+    for (const write of this.budget.remove(matches)) refuse(write, refusal);
+  }
+}
+
+function refuse(write: PermitHolder, refusal: RequestRefusal): void {
+  if (write.needsLeader) write.refused(refusal);
+  else write.fail(refusal);
+}
+
+function full({ inflightBytes, limitBytes, waiting }: ByteBudget<PermitHolder>): RequestRefusal {
+  return overloaded(
+    `${inflightBytes} of ${limitBytes} bytes of writes are in flight, and ${waiting} writes wait`,
+  );
+}

@@ -1,0 +1,120 @@
+import { encodedSize } from "@raftkv/fsm";
+import type { Command, Op } from "@raftkv/fsm";
+import type { NestedTxn, TxnAppend } from "@raftkv/protocol/model";
+import { detachFromFrame } from "../../group/writes/log-proposal.js";
+import type { LogProposal } from "../../group/writes/log-proposal.js";
+import { entryBytes } from "../../group/writes/entry-bodies.js";
+import { overloaded } from "../../base/refusals.js";
+import type { ServingGroup } from "../../group/serving.js";
+
+/** Writes that wait hold no permit yet, so they have a bound of their own (C2). */
+const WAITING_BYTES_MAX = 32 * 1024 * 1024;
+
+/**
+ * Gives writes the cluster's time (F11). A new leader needs a round trip to learn it, and until then a write that depends on it waits. Writes
+ * behind such a one wait too, so that they keep their order.
+ */
+export class CalendarGate {
+  readonly #serving: () => ServingGroup | null;
+  readonly #admit: (proposal: LogProposal) => void;
+  #waiting: LogProposal[] = [];
+  #waitingBytes = 0;
+
+  constructor(serving: () => ServingGroup | null, admit: (proposal: LogProposal) => void) {
+    this.#serving = serving;
+    this.#admit = admit;
+  }
+
+  pass(proposal: LogProposal): void {
+    const { command } = proposal;
+    if (this.#waiting.length === 0 ? !needsCalendar(command) : isRenewal(command)) this.#admit(proposal);
+    else if (this.#waiting.length === 0 && this.#isOpen()) this.#release(proposal);
+    else if (this.#waitingBytes > WAITING_BYTES_MAX)
+      proposal.refused(overloaded("too many writes wait for the leader to learn the time"));
+    else {
+      detachFromFrame(proposal);
+      this.#waiting.push(proposal);
+      this.#waitingBytes += proposal.bytes;
+    }
+  }
+
+  tick(nowMs: number): void {
+    if (this.#waiting.length === 0) return;
+    const isOpen = this.#isOpen();
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const proposal of waiting) {
+      if (!isOpen && nowMs < proposal.expiresAtMs) {
+        this.#waiting.push(proposal);
+        continue;
+      }
+      this.#waitingBytes -= proposal.bytes;
+      if (isOpen) this.#release(proposal);
+      else proposal.refused(overloaded("the leader has not learned the time yet"));
+    }
+  }
+
+  /** Admission refuses at a node that does not lead, and names the leader. */
+  #isOpen(): boolean {
+    const group = this.#serving()?.group;
+    return group === undefined || !group.leads || !group.hasData || group.time.isSettled;
+  }
+
+  #release(proposal: LogProposal): void {
+    const { command, envelope } = proposal;
+    if (needsCalendar(command)) {
+      proposal.command = stamped(command, this.#serving()?.group.time.nowMs() ?? 0);
+      proposal.bytes = entryBytes(encodedSize(proposal.command, envelope));
+    }
+    this.#admit(proposal);
+  }
+}
+
+/** A renewal never waits, or a wall clock could end a lease (F5). */
+function isRenewal({ kind }: Command): boolean {
+  return kind === "leaseKeepAlive" || kind === "sessionKeepAlive";
+}
+
+function needsCalendar(command: Command | Op): boolean {
+  switch (command.kind) {
+    case "put":
+      return command.extra !== undefined && command.extra.ttlMs !== 0;
+    case "increment":
+      return command.ttlMs !== 0;
+    case "txn":
+      return command.then.some(needsCalendar) || command.else.some(needsCalendar);
+    case "append":
+    case "streamChange":
+      return true;
+    default:
+      return false;
+  }
+}
+
+/** The time travels in the command, so that all replicas give the same timestamp (F1). */
+function stamped(command: Command, nowMs: number): Command {
+  if (command.kind === "streamChange") return { ...command, nowMs };
+  if (command.kind === "append") return stampedAppend(command, nowMs);
+  return command.kind === "txn" ? stampedTxn(command, nowMs) : command;
+}
+
+function stampedOp(op: Op, nowMs: number): Op {
+  return op.kind === "append" ? stampedAppend(op, nowMs) : op.kind === "txn" ? stampedTxn(op, nowMs) : op;
+}
+
+function stampedTxn(txn: NestedTxn, nowMs: number): NestedTxn {
+  const all = (ops: readonly Op[]): Op[] => ops.map((op) => stampedOp(op, nowMs));
+  return { kind: "txn", compares: txn.compares, then: all(txn.then), else: all(txn.else) };
+}
+
+/** A literal keeps the shape that the encoder is optimized for, which a spread would not. */
+function stampedAppend({ name, records, matchSeq, fence, timestampMs }: TxnAppend, nowMs: number): TxnAppend {
+  return {
+    kind: "append",
+    name,
+    records,
+    matchSeq,
+    fence,
+    timestampMs: Math.min(timestampMs ?? nowMs, nowMs),
+  };
+}

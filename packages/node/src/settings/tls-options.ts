@@ -1,0 +1,85 @@
+import { filePath } from "./given-path.js";
+import { ConfigurationError, flagOf } from "./settings.js";
+import type { Settings } from "./settings.js";
+import { readCertificates } from "./certificates.js";
+import type { CertificateFiles, NamedFile } from "./certificates.js";
+
+export type TlsFileName =
+  | "certFile"
+  | "keyFile"
+  | "trustedCaFile"
+  | "peerCertFile"
+  | "peerKeyFile"
+  | "peerTrustedCaFile";
+
+/** Each of a node's two addresses speaks TLS when it has certificates, and is in the clear without. */
+export interface TlsOptions {
+  readonly clientCertificates: CertificateFiles | null;
+  /** Also for what this node dials: members always show each other theirs. */
+  readonly peerCertificates: CertificateFiles | null;
+}
+
+/**
+ * Reads the files too, so that what is wrong with them is told before anything starts.
+ * @throws {ConfigurationError} a file is missing, cannot be used, or does not go with the others.
+ */
+export function readTlsOptions(settings: Settings): TlsOptions {
+  const clientCertificates = clientFiles(settings);
+  const peerCertificates = peerFiles(settings);
+  for (const files of [clientCertificates, peerCertificates]) if (files !== null) readCertificates(files);
+  return { clientCertificates, peerCertificates };
+}
+
+function clientFiles(settings: Settings): CertificateFiles | null {
+  const cert = fileOf(settings, "certFile");
+  const key = fileOf(settings, "keyFile");
+  const ca = fileOf(settings, "trustedCaFile");
+  const isAuthOn = settings.isOn("clientCertAuth");
+  const wanting = isAuthOn ? settings.nameOf("clientCertAuth") : ca?.setting;
+  if (cert === null && key === null) {
+    if (wanting === undefined) return null;
+    throw missing("certFile", `without TLS there is nothing that ${wanting} could do`);
+  }
+  if (isAuthOn && ca === null)
+    throw missing("trustedCaFile", `the CA of which ${wanting} wants clients to show a certificate`);
+  // Whoever names a CA means to keep others out: that the switch was forgotten must not let everybody in.
+  if (ca !== null && settings.given("clientCertAuth") === null)
+    throw missing("clientCertAuth", `true or false, whether clients must show one of ${ca.setting}`);
+  return { who: "clients", ...pairOf("certFile", cert, "keyFile", key), ca: isAuthOn ? ca : null };
+}
+
+function peerFiles(settings: Settings): CertificateFiles | null {
+  const cert = fileOf(settings, "peerCertFile");
+  const key = fileOf(settings, "peerKeyFile");
+  const ca = fileOf(settings, "peerTrustedCaFile");
+  if (cert === null && key === null && ca === null) return null;
+  const pair = pairOf("peerCertFile", cert, "peerKeyFile", key);
+  if (ca === null) throw missing("peerTrustedCaFile", "the CA of all members' certificates");
+  return { who: "members", ...pair, ca };
+}
+
+function fileOf(settings: Settings, option: TlsFileName): NamedFile | null {
+  const given = settings.given(option);
+  if (given === null) return null;
+  const { setting, text } = given;
+  // It may be a private key, and what is said here ends up in logs.
+  if (text.includes("-----BEGIN "))
+    throw new ConfigurationError(setting, "-----BEGIN …", "the name of a file, not what is in it");
+  // The process may change its own directory.
+  return { setting, path: filePath(given) };
+}
+
+function pairOf(
+  certOption: TlsFileName,
+  cert: NamedFile | null,
+  keyOption: TlsFileName,
+  key: NamedFile | null,
+): { readonly cert: NamedFile; readonly key: NamedFile } {
+  if (cert === null) throw missing(certOption, `a certificate, to which ${flagOf(keyOption)} belongs`);
+  if (key === null) throw missing(keyOption, `the private key of the certificate in ${cert.path}`);
+  return { cert, key };
+}
+
+function missing(option: string, wanted: string): ConfigurationError {
+  return new ConfigurationError(flagOf(option), null, wanted);
+}

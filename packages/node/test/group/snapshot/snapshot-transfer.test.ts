@@ -1,0 +1,487 @@
+import { readdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "chai";
+import { temporaryDirectory, until } from "@raftkv/kit";
+import { decodeSnapshotMessage, encodeSnapshotMessage } from "@raftkv/protocol";
+import type { SnapshotMessage } from "@raftkv/protocol";
+import { Store, installSnapshot } from "@raftkv/store";
+import { groupId, logIndex, serverId, term } from "raft-ts";
+import type { InstallSnapshot, LogBase, ServerId } from "raft-ts";
+import { createLogger } from "../../../dist/log-lines/logger.js";
+import { Bandwidth } from "../../../dist/group/snapshot/bandwidth.js";
+import { CpuThrottle } from "../../../dist/pace/cpu-throttle.js";
+import { SnapshotReceiver } from "../../../dist/group/snapshot/receiver.js";
+import type { ReceivedSnapshot } from "../../../dist/group/snapshot/receiver.js";
+import { SnapshotSender } from "../../../dist/group/snapshot/sender.js";
+import type { SnapshotSenderOptions } from "../../../dist/group/snapshot/sender.js";
+
+const LEADER = serverId("leader");
+const FOLLOWER = serverId("follower");
+const GROUP = groupId(1);
+const TERM = term(7);
+const IDLE_MS = 10_000;
+/** Test time goes faster than the disk. */
+const NEVER_IDLE_MS = 1e9;
+const CONFIGURATION = {
+  lease: null,
+  voters: [LEADER, FOLLOWER],
+  outgoing: [],
+  learners: [],
+  witnesses: [],
+  autoLeave: false,
+};
+const VALUE = Buffer.alloc(4_000, "v");
+
+const baseAt = (index: number): LogBase => ({
+  index: logIndex(index),
+  term: term(1),
+  configuration: CONFIGURATION,
+});
+
+interface OnTheWay {
+  readonly to: ServerId;
+  readonly message: SnapshotMessage;
+}
+
+/** Without rests; counts how often it is told to hurry. */
+class CountingThrottle extends CpuThrottle {
+  hurried = 0;
+
+  override pauseMs(): number {
+    return 0;
+  }
+
+  override hurry(): void {
+    this.hurried += 1;
+  }
+}
+
+/** A leader and a follower with real stores, and a connection between them that a test can cut, damage and read. */
+class Link {
+  readonly root = temporaryDirectory();
+  readonly directory = join(this.root, "target");
+  readonly sender: SnapshotSender;
+  receiver: SnapshotReceiver;
+  nowMs = 1;
+  readonly cpuThrottle = new CountingThrottle();
+  readonly carried: SnapshotMessage[] = [];
+  readonly reports: { readonly peer: ServerId; readonly ok: boolean }[] = [];
+  readonly announcements: InstallSnapshot[] = [];
+  readonly received: ReceivedSnapshot[] = [];
+  opened = 0;
+  hasRoom: (bytes: number) => boolean = () => true;
+  expects = (from: ServerId, ofTerm: number): boolean => from === LEADER && ofTerm === TERM;
+  /** Returns what arrives; null loses it. */
+  onWay: (sent: OnTheWay) => SnapshotMessage | null = ({ message }) => message;
+
+  #store: Store | null = null;
+
+  /** From now on the leader gives up a follower that is silent for so long. */
+  readonly givesUpAfter: (idleMs: number) => void;
+
+  private constructor() {
+    const options = {
+      bandwidth: new Bandwidth(1e12),
+      idleMs: NEVER_IDLE_MS,
+      openSnapshot: () => {
+        this.opened += 1;
+        return this.store.openSnapshot();
+      },
+      baseAt,
+      announce: (message) => this.announcements.push(message),
+      send: (to, message) => this.carry(to, { group: GROUP, ...message }),
+      reported: (peer, ok) => this.reports.push({ peer, ok }),
+      logger: createLogger("silent", "n1", () => ({ group: 1, term: 1 })),
+    } satisfies SnapshotSenderOptions;
+    this.givesUpAfter = (idleMs) => void (options.idleMs = idleMs);
+    this.sender = new SnapshotSender(options);
+    this.receiver = this.newReceiver();
+  }
+
+  get store(): Store {
+    if (this.#store === null) throw new Error("the store is open once the link was created");
+    return this.#store;
+  }
+
+  static async create(entries = 200): Promise<Link> {
+    const link = new Link();
+    link.#store = await Store.open(join(link.root, "source"));
+    link.store.attachGroup({ smallState: () => new Map() });
+    await link.apply(entries);
+    return link;
+  }
+
+  async apply(entries: number): Promise<void> {
+    const batch = this.store.beginBatch();
+    for (let i = 0; i < entries; i += 1) {
+      batch.beginEntry(this.store.applied.index + 1, 1);
+      batch.put(Buffer.from(`k${this.store.applied.index}`), VALUE);
+    }
+    await this.store.applyMutationsRaft(batch);
+  }
+
+  newReceiver(): SnapshotReceiver {
+    return new SnapshotReceiver({
+      directory: this.directory,
+      storeOptions: {},
+      expects: (from, ofTerm) => this.expects(from, ofTerm),
+      hasRoom: (bytes) => this.hasRoom(bytes),
+      cpuThrottle: this.cpuThrottle,
+      send: (to, message) => this.carry(to, { group: GROUP, ...message }),
+      onReceived: (received) => this.received.push(received),
+      logger: createLogger("silent", "n2", () => ({ group: 1, term: 1 })),
+    });
+  }
+
+  carry(to: ServerId, message: SnapshotMessage): void {
+    const arriving = this.onWay({ to, message: decodeSnapshotMessage(encodeSnapshotMessage(message)) });
+    if (arriving === null) return;
+    this.carried.push(arriving);
+    setImmediate(() => {
+      if (to === LEADER) this.sender.received(FOLLOWER, arriving, this.nowMs);
+      else this.receiver.message(LEADER, arriving, this.nowMs);
+    });
+  }
+
+  announce(base = baseAt(100)): void {
+    const to = { kind: "installSnapshot", from: LEADER, to: FOLLOWER, term: TERM } as const;
+    this.sender.announced([{ ...to, base, withData: true }], this.nowMs);
+    this.receiver.begin({ kind: "receive", from: LEADER, term: TERM, base }, this.nowMs);
+  }
+
+  /** Time passes for both ends until `done`. */
+  async passes(what: string, done: () => boolean): Promise<void> {
+    const look = (): true | null => {
+      if (done()) return true;
+      this.#tick();
+      return null;
+    };
+    // A second here takes four looks, so a slow link needs ten seconds of real time on any machine.
+    await until(what, look);
+  }
+
+  /** So much time passes at once, while nothing waits for a disk. */
+  async skip(ms: number): Promise<void> {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
+      this.#tick();
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+  }
+
+  #tick(): void {
+    this.nowMs += 250;
+    this.sender.tick(this.nowMs);
+    this.receiver.tick(this.nowMs);
+  }
+
+  async installs(): Promise<void> {
+    await this.passes("the snapshot is there", () => this.received.length > 0);
+    await this.receiver.install(async () => {
+      await installSnapshot(this.directory);
+      return true;
+    });
+    const store = await Store.open(this.directory);
+    expect(store.applied.index).to.equal(this.received[0]?.base.index);
+    expect((await store.hash()).hash).to.equal((await this.store.hash(store.revision)).hash);
+    await store.close();
+  }
+
+  kinds(): Map<string, number> {
+    const counts = new Map<string, number>();
+    for (const { kind } of this.carried) counts.set(kind, (counts.get(kind) ?? 0) + 1);
+    return counts;
+  }
+
+  async close(): Promise<void> {
+    this.sender.stop();
+    await this.receiver.stop();
+    await this.store.close();
+    rmSync(this.root, { recursive: true, force: true });
+  }
+}
+
+describe("a snapshot on its way (S10, R23)", () => {
+  let link: Link;
+
+  beforeEach(async () => {
+    link = await Link.create();
+  });
+  afterEach(() => link.close());
+
+  it("is fetched, taken in, installed, and reported as done; the leader then keeps nothing open", async () => {
+    link.announce();
+    expect(link.sender.coveredFor(FOLLOWER)).to.equal(100);
+    await link.installs();
+    expect(link.received).to.deep.equal([{ from: LEADER, term: TERM, base: baseAt(200) }]);
+    await link.passes("it is reported", () => link.reports.length > 0);
+    expect(link.reports).to.deep.equal([{ peer: FOLLOWER, ok: true }]);
+    expect(link.sender.coveredFor(FOLLOWER)).to.equal(null);
+    expect(link.sender.sent).to.equal(1);
+    expect(link.receiver.received).to.equal(1);
+    // Asked for twice before it was there, it is begun twice.
+    const chunks = new Map(
+      link.carried.flatMap((sent) => (sent.kind === "chunk" ? [[sent.number, sent.bytes.length]] : [])),
+    );
+    const bytes = [...chunks.values()].reduce((sum, length) => sum + length, 0);
+    expect(link.receiver.receivedBytes)
+      .to.equal(bytes)
+      .and.to.be.above(200 * VALUE.length);
+    expect(link.sender.sentBytes).to.be.at.least(bytes);
+    expect(chunks.size).to.be.above(5);
+  });
+
+  it("goes on at the chunk where its connection was cut, out of the same stream, whatever was lost", async () => {
+    // Each message is lost the first two times that it is sent, except what must only come once.
+    const seen = new Map<string, number>();
+    link.onWay = ({ message }) => {
+      const name = `${message.kind} ${"number" in message ? message.number : "next" in message ? message.next : ""}`;
+      const count = (seen.get(name) ?? 0) + 1;
+      seen.set(name, count);
+      if (message.kind === "begin" || message.kind === "done") return message;
+      // A further question for a new stream could cross its beginning, which would be told twice then.
+      if (message.kind === "fetch" && message.transfer === 0 && count > 3) return null;
+      return count <= 2 && (message.kind === "chunk" || message.kind === "fetch") ? null : message;
+    };
+    link.announce();
+    await link.passes("it is begun", () => link.kinds().has("begin"));
+    await link.apply(50);
+    await link.installs();
+    expect(link.opened, "streams").to.equal(1);
+    expect(link.kinds().get("begin")).to.equal(1);
+    // What is written meanwhile is not in it.
+    expect(link.received[0]?.base.index).to.equal(link.store.applied.index - 50);
+  });
+
+  it("is thrown away when a chunk is damaged, and fetched again from the start", async () => {
+    let damaged = 0;
+    link.onWay = ({ message }) => {
+      if (message.kind !== "chunk" || message.number !== 3 || damaged > 0) return message;
+      damaged += 1;
+      const bytes = Buffer.from(message.bytes);
+      bytes[bytes.length - 1] = (bytes.at(-1) ?? 0) ^ 1;
+      return { ...message, bytes };
+    };
+    link.announce();
+    await link.installs();
+    expect(damaged).to.equal(1);
+    expect(link.opened, "streams").to.equal(2);
+  });
+
+  it("W12: gives back what it has taken in when the disk has no room for the rest, and tries again later", async () => {
+    const hasRoom = link.hasRoom;
+    let asked = 0;
+    link.onWay = ({ message }) => {
+      if (message.kind === "chunk" && message.number === 2) link.hasRoom = () => ((asked += 1), false);
+      return message;
+    };
+    link.announce();
+    await until("it is gone", () => asked > 0 && readdirSync(link.directory).length === 0);
+    link.hasRoom = hasRoom;
+    link.onWay = ({ message }) => message;
+    const before = link.kinds().get("fetch");
+    await link.skip(30_250);
+    expect(link.kinds().get("fetch"), "each try fills what room there is").to.equal(before);
+    await link.skip(29_000);
+    await link.installs();
+  });
+
+  it("W12: says how much it takes from the disk: a fast one could fill that between two looks at it", async () => {
+    let bytes = 0;
+    link.hasRoom = (more) => {
+      bytes += more;
+      return true;
+    };
+    link.announce();
+    await link.installs();
+    expect(bytes).to.equal(link.receiver.receivedBytes);
+  });
+
+  it("is not sent again with each question over a link that takes a second for a chunk: the same would be on its way ever more often, before what is new", async () => {
+    await link.apply(400);
+    const onLink: SnapshotMessage[] = [];
+    const numbers = new Set<number>();
+    let sent = 0;
+    let nextMs = 0;
+    link.onWay = ({ message }) => {
+      if (message.kind !== "chunk") return message;
+      onLink.push(message);
+      numbers.add(message.number);
+      sent += 1;
+      return null;
+    };
+    link.announce();
+    await link.passes("the snapshot is there", () => {
+      const arriving = link.nowMs < nextMs ? undefined : onLink.shift();
+      if (arriving !== undefined) {
+        nextMs = link.nowMs + 1_000;
+        link.receiver.message(LEADER, arriving, link.nowMs);
+      }
+      return link.received.length > 0;
+    });
+    expect(numbers.size, "more than the leader has out at one time").to.be.above(16);
+    // Until it knows how long a chunk takes.
+    expect(sent - numbers.size, "sent again").to.be.below(60);
+  });
+
+  it("takes no chunk of another leader, term or transfer (R23)", async () => {
+    const chunks: SnapshotMessage[] = [];
+    link.onWay = ({ message }) => {
+      if (message.kind === "chunk") chunks.push(message);
+      return message.kind === "chunk" ? null : message;
+    };
+    link.announce();
+    await link.passes("chunks are sent", () => chunks.length >= 8);
+    // On a busy machine it may have been asked for twice before it was there.
+    const begun = link.kinds().get("begin");
+    // Were one of these taken in, the stream would be damaged, and begun again.
+    const first = { ...(chunks[0] as SnapshotMessage & { kind: "chunk" }), bytes: Buffer.from("another's") };
+    link.receiver.message(serverId("another"), first, link.nowMs);
+    link.receiver.message(LEADER, { ...first, term: term(TERM + 1) }, link.nowMs);
+    link.receiver.message(LEADER, { ...first, term: term(TERM - 1) }, link.nowMs);
+    link.receiver.message(LEADER, { ...first, transfer: first.transfer + 1 }, link.nowMs);
+    const { expects } = link;
+    link.expects = () => false;
+    link.receiver.message(LEADER, first, link.nowMs);
+    link.expects = expects;
+    link.onWay = ({ message }) => message;
+    await link.installs();
+    expect(link.kinds().get("begin"), "streams").to.equal(begun);
+  });
+
+  it("is given up when the follower is silent, and announced to it again before that", async () => {
+    link.onWay = ({ to, message }) => (to === LEADER && message.kind !== "fetch" ? null : message);
+    link.announce();
+    await link.passes("chunks arrive", () => link.receiver.receivedBytes > 0);
+    link.givesUpAfter(IDLE_MS);
+    link.onWay = () => null;
+    await link.passes("it is announced again", () => link.announcements.length > 2);
+    expect(link.reports).to.deep.equal([]);
+    await link.passes("it is given up", () => link.reports.length > 0);
+    expect(link.reports).to.deep.equal([{ peer: FOLLOWER, ok: false }]);
+    // Announced anew, it comes through, however long the follower's disk takes.
+    link.givesUpAfter(NEVER_IDLE_MS);
+    link.onWay = ({ message }) => message;
+    link.announce();
+    await link.installs();
+  });
+
+  it("is begun anew for a follower that was restarted, and knows nothing of it", async () => {
+    let count = 0;
+    link.onWay = ({ message }) => (message.kind === "chunk" && (count += 1) > 4 ? null : message);
+    link.announce();
+    await link.passes("some of it is there", () => link.receiver.receivedBytes > 0);
+    await link.receiver.stop();
+    link.receiver = link.newReceiver();
+    link.onWay = ({ message }) => message;
+    await link.passes("the leader asks whether it still wants it", () => link.announcements.length > 0);
+    link.receiver.begin({ kind: "receive", from: LEADER, term: TERM, base: baseAt(100) }, link.nowMs);
+    await link.installs();
+    expect(link.opened, "streams").to.equal(2);
+  });
+
+  it("leaves nothing on the disk when the core discards it, in the middle or when it is whole", async () => {
+    link.announce();
+    await link.passes("the snapshot is there", () => link.received.length > 0);
+    expect(readdirSync(link.directory)).to.include("checkpoint.incoming");
+    link.receiver.discard();
+    link.announce();
+    let chunks = 0;
+    link.onWay = ({ message }) => {
+      if (message.kind === "chunk") chunks += 1;
+      return message.kind === "chunk" && chunks > 3 ? null : message;
+    };
+    await link.passes("some of it is there again", () => chunks > 3);
+    link.receiver.discard();
+    await link.receiver.stop();
+    expect(readdirSync(link.directory)).to.deep.equal([]);
+  });
+
+  it("S10: is not discarded for a newer one once it is being installed: that one waits, and comes through as well", async () => {
+    link.announce();
+    await link.passes("the snapshot is there", () => link.received.length > 0);
+    let intentIsDurable = (): void => undefined;
+    const durable = new Promise<void>((resolve) => (intentIsDurable = resolve));
+    const installed = link.receiver.install(async () => {
+      await durable;
+      await installSnapshot(link.directory);
+      return true;
+    });
+    // The log took the base, its sync takes time; a leader whose log begins further on announces its own.
+    await link.apply(50);
+    link.announce(baseAt(201));
+    // Its beginning is told again when the follower asks once more before it heard of it.
+    const isNewer = (message: SnapshotMessage): boolean =>
+      message.kind === "begin" && message.base.index > 201;
+    await link.passes("the newer one is begun", () => link.carried.some(isNewer));
+    for (let turn = 0; turn < 100; turn += 1) await new Promise((resolve) => setImmediate(resolve));
+    intentIsDurable();
+    expect(await installed).to.equal(true);
+    await link.passes("the newer one is there", () => link.received.length > 1);
+    expect(link.received[1]?.base.index).to.equal(250);
+  });
+
+  it("S10: stays for the next start when its installation is given up, whatever the core has discarded behind it: the log may name it", async () => {
+    link.announce();
+    await link.passes("the snapshot is there", () => link.received.length > 0);
+    let stops = (): void => undefined;
+    const stopped = new Promise<void>((resolve) => (stops = resolve));
+    const installed = link.receiver.install(async () => {
+      await stopped;
+      return false;
+    });
+    // A newer one was announced meanwhile, by a leader that is none any more.
+    link.receiver.discard();
+    stops();
+    expect(await installed).to.equal(false);
+    await link.receiver.stop();
+    expect(readdirSync(link.directory)).to.include("checkpoint.incoming");
+  });
+
+  it("is throttled less the longer it takes", async () => {
+    await link.apply(2_000);
+    // How many are sent twice depends on the machine, so each counts once.
+    const numbers = new Set<number>();
+    link.onWay = ({ message }) => {
+      if (message.kind !== "chunk" || numbers.has(message.number)) return message;
+      numbers.add(message.number);
+      link.nowMs += 400;
+      return message;
+    };
+    link.announce();
+    await link.installs();
+    const chunks = numbers.size;
+    expect(chunks).to.be.above(60);
+    expect(link.cpuThrottle.hurried)
+      .to.be.at.least(Math.floor(chunks / 25) - 1)
+      .and.below(chunks / 2);
+  });
+
+  it("stops with the leadership", async () => {
+    link.onWay = ({ message }) => (message.kind === "ack" ? null : message);
+    link.announce();
+    await link.passes("chunks arrive", () => link.receiver.receivedBytes > 0);
+    link.sender.stop();
+    const { sentBytes } = link.sender;
+    await link.passes("the follower asks again", () => (link.kinds().get("fetch") ?? 0) > 3);
+    expect(link.sender.sentBytes).to.equal(sentBytes);
+    expect(link.reports).to.deep.equal([]);
+  });
+});
+
+describe("the bandwidth of snapshots (C7)", () => {
+  it("spreads what is sent over time, whoever sends it, and does not save up what was not used", () => {
+    const bandwidth = new Bandwidth(1_000_000);
+    let nowMs = 5_000;
+    let sentBytes = 0;
+    for (let i = 0; i < 1_000; i += 1) {
+      nowMs += bandwidth.take(10_000, nowMs);
+      sentBytes += 10_000;
+      expect(sentBytes / ((nowMs - 5_000 + 60) / 1_000)).to.be.at.most(1_000_001);
+    }
+    expect(nowMs - 5_000).to.be.within(9_900, 10_000);
+    nowMs += 60_000;
+    let burst = 0;
+    while (bandwidth.take(10_000, nowMs) === 0) burst += 1;
+    expect(burst).to.be.at.most(6);
+  });
+});

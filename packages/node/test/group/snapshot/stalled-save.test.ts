@@ -1,0 +1,78 @@
+import { EventEmitter, once } from "node:events";
+import { createServer, get } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
+import { expect } from "chai";
+import type { SnapshotAbout, SnapshotReader } from "@raftkv/store";
+import type { Bandwidth } from "../../../dist/group/snapshot/bandwidth.js";
+import { sendSaved } from "../../../dist/group/snapshot/save.js";
+
+const IDLE_MS = 800;
+/** More than the system's buffers take, so the node has to wait for the receiver. */
+const CHUNK = Buffer.alloc(32 * 2 ** 20);
+
+/** A response of HTTP/2 on an idle socket. Its reader takes `step` bytes between any two looks. */
+class WindowedResponse extends EventEmitter {
+  readonly req = { socket: new EventEmitter() };
+  outcome = "open";
+  #queued = 20;
+  readonly #step: number;
+
+  constructor(step: number) {
+    super();
+    this.#step = step;
+  }
+
+  get writableLength(): number {
+    this.#queued -= this.#step;
+    if (this.#queued <= 0) setImmediate(() => this.emit("drain"));
+    return this.#queued;
+  }
+
+  writeHead(): void {}
+  write = (): boolean => false;
+  end = (): string => (this.outcome = "whole");
+  destroy = (): string => (this.outcome = "cut");
+}
+
+describe("a snapshot that is being saved (C7)", () => {
+  it("goes on over HTTP/2 while its reader takes anything, and is cut when it takes nothing", async () => {
+    const reader = {
+      chunk: (number: number) => Promise.resolve(number === 0 ? Buffer.alloc(20) : null),
+      release: () => undefined,
+      close: () => Promise.resolve(),
+    } as unknown as SnapshotReader;
+    const bandwidth = { take: () => 0 } as unknown as Bandwidth;
+    const responses = [new WindowedResponse(1), new WindowedResponse(0)];
+    const options = { about: {} as SnapshotAbout, reader, bandwidth, idleMs: 4 };
+    for (const response of responses) await sendSaved(options, response as unknown as ServerResponse);
+    expect(responses.map(({ outcome }) => outcome)).to.deep.equal(["whole", "cut"]);
+  });
+
+  it("is not cut because the node itself stood still for longer than the receiver may be idle", async () => {
+    const reader = {
+      chunk: (number: number) => {
+        // This runs once the chunk is written and the node waits.
+        if (number === 0)
+          setImmediate(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, IDLE_MS + 50));
+        return Promise.resolve(number === 0 ? CHUNK : null);
+      },
+      release: () => undefined,
+      close: () => Promise.resolve(),
+    } as unknown as SnapshotReader;
+    const bandwidth = { take: () => 0 } as unknown as Bandwidth;
+    const options = { about: {} as SnapshotAbout, reader, bandwidth, idleMs: IDLE_MS };
+    const server = createServer((_, response) => void sendSaved(options, response)).listen(0, "127.0.0.1");
+    try {
+      await once(server, "listening");
+      const { port } = server.address() as AddressInfo;
+      const [response] = (await once(get({ host: "127.0.0.1", port }), "response")) as [IncomingMessage];
+      let bytes = 0;
+      for await (const part of response) bytes += (part as Buffer).length;
+      expect(bytes).to.be.above(CHUNK.length);
+    } finally {
+      server.closeAllConnections();
+      server.close();
+    }
+  });
+});

@@ -1,0 +1,76 @@
+import { metricOf, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import { DEFAULT_LIMITS, decodeClientFrame, encodeRequests, getRequest, putRequest } from "@raftkv/protocol";
+import type { ClientRequest, WireRequest } from "@raftkv/protocol";
+import { expect } from "chai";
+import { Inbox } from "../../dist/native/inbox.js";
+import { KeptRequests } from "../../dist/native/kept-requests.js";
+import { RequestScheduler } from "../../dist/service/scheduling/request-scheduler.js";
+import { KeptBytes } from "../../dist/pace/kept-bytes.js";
+
+const KIB = 1024;
+const frameOf = (...requests: WireRequest[]): Buffer => Buffer.from(encodeRequests(requests));
+const largePut = putRequest(99, 0, Buffer.from("key"), Buffer.alloc(512 * KIB));
+
+function get(id: number, keyBytes: number): ClientRequest & { readonly key: Buffer } {
+  const frame = frameOf(getRequest(id, 0, Buffer.alloc(keyBytes, "k"), true), largePut);
+  return decodeClientFrame(frame, DEFAULT_LIMITS).requests[0] as ReturnType<typeof get>;
+}
+
+describe("what a request of the node's own protocol makes it keep (C7)", () => {
+  it("is not the large frame that it came in", () => {
+    const request = get(1, 3);
+    expect(new KeptRequests(new KeptBytes(0).account()).keep(request)).to.equal(null);
+    expect(request.key.toString()).to.equal("kkk");
+    expect(request.key.buffer.byteLength).to.be.below(128 * KIB);
+  });
+
+  it("is copied out of a large frame unless that holds nothing but writes", () => {
+    const pinsOf = (frame: Buffer): boolean[] => {
+      const pins: boolean[] = [];
+      const inbox = new Inbox({
+        limits: DEFAULT_LIMITS,
+        scheduler: new RequestScheduler({ requests: 1_000, bytes: 1e9 }),
+        serve: (_request, _session, pinsFrame) => pins.push(pinsFrame),
+        refuse: () => undefined,
+        onFull: () => undefined,
+        owner: { goOn: () => undefined },
+      });
+      inbox.add(frame);
+      inbox.close();
+      return pins;
+    };
+    const small = getRequest(1, 0, Buffer.from("key"), true);
+    expect(pinsOf(frameOf(small))).to.deep.equal([false]);
+    expect(pinsOf(frameOf(largePut))).to.deep.equal([false]);
+    expect(pinsOf(frameOf(small, largePut))[0]).to.equal(true);
+  });
+
+  it("is counted until its answer or the end of its connection, also under a number that is given twice", () => {
+    const all = new KeptBytes(512 * KIB);
+    const kept = new KeptRequests(all.account());
+    for (const id of [1, 2, 2, 3]) expect(kept.keep(get(id, 64 * KIB))).to.equal(null);
+    expect(kept.keep(get(4, 2 * KIB))?.code).to.equal("OVERLOADED");
+    expect(kept.keep(get(5, 10))).to.equal(null);
+    kept.answered(2);
+    expect(all.bytes).to.equal(192 * KIB);
+    kept.close();
+    expect(all.bytes).to.equal(0);
+  });
+
+  it("is counted for a watch until that ends", async () => {
+    const cluster = await startCluster({
+      nodes: 1,
+      settings: { maxKeptBytes: "8MiB", maxFrameBytes: "2MiB" },
+    });
+    const client = await cluster.connect();
+    const keptBytes = (): Promise<number> => metricOf(cluster.endpoint("n1"), "raftkv_kept_bytes");
+    const key = "k".repeat(64 * KIB);
+    for (let count = 0; count < 64; count += 1) await client.watch(key).started;
+    expect(await keptBytes()).to.equal(4096 * KIB);
+    const refusal: unknown = await client.watch(key).started.catch((error: unknown) => error);
+    expect(refusal).to.have.property("code", "TOO_LARGE");
+    await client.close();
+    await until("nothing is kept", async () => (await keptBytes()) === 0);
+  });
+});

@@ -1,0 +1,78 @@
+import { expect } from "chai";
+import type { Command } from "@raftkv/fsm";
+import { decodeForwardAnswers, decodeForwardCalls, encodeForwardCalls } from "@raftkv/protocol";
+import type { PackedFrame } from "@raftkv/protocol";
+import { RequestThrottle } from "../../../dist/service/scheduling/request-throttle.js";
+import { ForwardConnection } from "../../../dist/service/forward/forward-connection.js";
+import type { ForwardConnectionOptions } from "../../../dist/service/forward/forward-connection.js";
+import { WriteCall, repliesIn } from "../../../dist/service/forward/call.js";
+import { callsFrame } from "../../../dist/service/forward/calls-frame.js";
+import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
+import { put } from "../../support/service-nodes.js";
+
+/** Where the command's format stands in the writes of `frameOf`, behind four varints of one byte. */
+const FORMAT_AT = 4;
+
+function frameOf(command: Command, hasLightClients = false): PackedFrame {
+  const from = { expiresAtMs: 100 } as ConstructorParameters<typeof WriteCall>[1];
+  const call = Object.assign(new WriteCall(command, from), {
+    id: 9,
+    number: 3,
+  });
+  return callsFrame([call], { hasLightClients, session: 7, answeredBelow: 2 }, 0);
+}
+
+describe("the leader's end of the lane forward (C6, C10)", () => {
+  let proposals: LogProposal[];
+  let sent: PackedFrame[];
+  let lightClients: number;
+  let member: ForwardConnection;
+
+  beforeEach(() => {
+    proposals = [];
+    sent = [];
+    lightClients = 0;
+    const options = {
+      admission: { admit: (proposal: LogProposal) => proposals.push(proposal) },
+      serving: () => ({}),
+      throttle: Object.assign(new RequestThrottle(), { otherBegan: () => (lightClients += 1) }),
+      onAnswers: () => undefined,
+    } as unknown as ForwardConnectionOptions;
+    member = new ForwardConnection(options, { closed: false, send: (frame) => void sent.push(frame) });
+  });
+
+  function refusals(): unknown[] {
+    member.flush();
+    return sent.flatMap((frame) => decodeForwardAnswers(frame).replies.flatMap(repliesIn));
+  }
+
+  it("proposes a write in the member's session, and tells the throttle of light clients behind it (C5)", () => {
+    member.received(frameOf(put("k")));
+    expect(proposals[0]?.envelope).to.deep.equal({ session: 7, number: 3, answeredBelow: 2, predecessor: 0 });
+    expect(lightClients).to.equal(0);
+    member.received(frameOf(put("k"), true));
+    expect(lightClients).to.equal(1);
+  });
+
+  it("refuses what only a leader proposes, and what only a newer version knows", () => {
+    member.received(frameOf({ kind: "hashCheck" }));
+    const calls = decodeForwardCalls(frameOf(put("k")));
+    calls.writes[FORMAT_AT] = 99;
+    member.received(encodeForwardCalls(calls));
+    const [own, newer] = refusals();
+    expect(own).to.include({ requestId: 9, code: "INVALID_ARGUMENT" });
+    expect(newer).to.include({ requestId: 9, code: "UNAVAILABLE" });
+    expect(proposals).to.deep.equal([]);
+  });
+
+  it("proposes nothing of a write that is cut short, and throws an error with a code", () => {
+    const calls = decodeForwardCalls(frameOf(put("k")));
+    for (let bytes = 1; bytes < calls.writes.length; bytes += 1) {
+      const frame = encodeForwardCalls({ ...calls, writes: calls.writes.subarray(0, bytes) });
+      expect(() => member.received(frame), `${bytes} bytes`)
+        .to.throw()
+        .with.property("code");
+    }
+    expect(proposals).to.deep.equal([]);
+  });
+});

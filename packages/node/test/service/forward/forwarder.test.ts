@@ -1,0 +1,206 @@
+import { expect } from "chai";
+import { ByteReader, decode } from "@raftkv/fsm";
+import type { Command, CommandResult } from "@raftkv/fsm";
+import { Op, decodeForwardCalls } from "@raftkv/protocol";
+import type { PackedFrame } from "@raftkv/protocol";
+import { refusalReply } from "../../../dist/service/refusals.js";
+import { RequestCall, WriteCall, decodedReply } from "../../../dist/service/forward/call.js";
+import { Forwarder } from "../../../dist/service/forward/forwarder.js";
+import type { ForwarderOptions } from "../../../dist/service/forward/forwarder.js";
+import type { RequestRefusal } from "../../../dist/base/refusals.js";
+import { put } from "../../support/service-nodes.js";
+
+const PUT: CommandResult = { kind: "put", revision: 5, previous: null };
+const EXPIRED: CommandResult = { kind: "refused", code: "SESSION_EXPIRED", facts: {} };
+const FAR_MS = 1e12;
+const CALLER = { closed: false, permitted: () => undefined, ended: () => undefined };
+
+interface Copy {
+  readonly id: number;
+  readonly to: string;
+  readonly kind: string;
+  readonly session: number;
+  readonly number: number;
+  readonly answeredBelow: number;
+}
+
+/** A follower's forwarder, whose leaders the test plays. */
+class Follower {
+  readonly outcomes: string[] = [];
+  isLeaderOld = false;
+  requestsSent = 0;
+  #copies: Copy[] = [];
+  readonly forwarder = new Forwarder({
+    serving: () => null,
+    laneTo: (to) => ({
+      isUnknownThere: this.isLeaderOld,
+      open: () => true,
+      send: (frame) => this.#take(to, frame),
+    }),
+  } as Pick<ForwarderOptions, "serving" | "laneTo"> as ForwarderOptions);
+
+  constructor() {
+    this.elect("n1", 1);
+  }
+
+  elect(name: string, term: number): void {
+    this.forwarder.leaderChanged({ name, address: "", term });
+  }
+
+  write(command: Command = put("k")): void {
+    const answer = {
+      done: ({ kind }: CommandResult) => void this.outcomes.push(kind),
+      refused: ({ code }: RequestRefusal) => void this.outcomes.push(code),
+    };
+    const from = { caller: CALLER, expiresAtMs: FAR_MS, answer };
+    this.forwarder.add(new WriteCall(command, from), true);
+  }
+
+  /** What has left since the last look. */
+  async sent(): Promise<Copy[]> {
+    for (let turns = 0; turns < 3; turns += 1) await new Promise(setImmediate);
+    return this.#copies.splice(0);
+  }
+
+  async one(): Promise<Copy> {
+    const copies = await this.sent();
+    expect(copies).to.have.length(1);
+    return copies[0] as Copy;
+  }
+
+  async grantSession(session: number): Promise<void> {
+    const { id, kind } = await this.one();
+    expect(kind).to.equal("sessionOpen");
+    this.forwarder.result(id, { kind: "sessionOpen", session, ttlMs: 1 }, 1);
+  }
+
+  refuse({ id }: Pick<Copy, "id">, code: RequestRefusal["code"]): void {
+    this.forwarder.reply(decodedReply(refusalReply(id, { code, message: "" })));
+  }
+
+  #take(to: string, frame: PackedFrame): boolean {
+    const { answeredBelow, requests, session, writes } = decodeForwardCalls(frame);
+    const reader = new ByteReader((message) => new Error(message));
+    for (reader.open(writes); reader.at < writes.length;) {
+      const [id, number] = [reader.varint(), reader.varint(), reader.varint()];
+      this.#copies.push({ id, to, kind: decode(reader.blob()).command.kind, session, number, answeredBelow });
+    }
+    this.requestsSent += requests.length;
+    return true;
+  }
+}
+
+describe("passing calls to the leader (C10)", () => {
+  let follower: Follower;
+  let forwarder: Forwarder;
+  let first: Copy;
+
+  beforeEach(async () => {
+    follower = new Follower();
+    ({ forwarder } = follower);
+    follower.write();
+    await follower.grantSession(7);
+    first = await follower.one();
+  });
+
+  it("sends a write again under its number when the way breaks, and when the leader changes", async () => {
+    forwarder.wayLost("n1");
+    expect(await follower.one()).to.include({ to: "n1", session: 7, number: 1 });
+    follower.elect("n2", 2);
+    const third = await follower.one();
+    expect(third).to.include({ to: "n2", session: 7, number: 1 });
+    follower.refuse(first, "NO_SPACE");
+    forwarder.result(third.id, PUT, 9);
+    expect(follower.outcomes).to.deep.equal(["put"]);
+  });
+
+  it("confirms results with the next frame, but none behind a write that still waits", async () => {
+    follower.write();
+    forwarder.result((await follower.one()).id, PUT, 9);
+    follower.write();
+    expect(await follower.one()).to.include({ number: 3, answeredBelow: 1 });
+    follower.refuse(first, "NO_SPACE");
+    follower.write();
+    expect(await follower.one()).to.include({ number: 4, answeredBelow: 3 });
+    expect(follower.outcomes).to.deep.equal(["put", "NO_SPACE"]);
+  });
+
+  it("begins a write again in a new session when its only copy met an expired one", async () => {
+    forwarder.result(first.id, EXPIRED, 9);
+    await follower.grantSession(8);
+    expect(await follower.one()).to.include({ session: 8, number: 1 });
+  });
+
+  it("does not when an earlier copy may have been carried out", async () => {
+    forwarder.wayLost("n1");
+    forwarder.result((await follower.one()).id, EXPIRED, 9);
+    expect(await follower.sent()).to.deep.equal([]);
+    expect(follower.outcomes).to.deep.equal(["OUTCOME_UNKNOWN"]);
+  });
+
+  it("takes no refusal of a later copy for the fate of an earlier one (C1)", async () => {
+    follower.refuse(first, "OUTCOME_UNKNOWN");
+    forwarder.tick(0);
+    forwarder.result((await follower.one()).id, { kind: "refused", code: "OVERLOADED", facts: {} }, 9);
+    forwarder.tick(0);
+    follower.refuse(await follower.one(), "NO_SPACE");
+    expect(follower.outcomes).to.deep.equal([]);
+    forwarder.tick(FAR_MS);
+    expect(follower.outcomes).to.deep.equal(["OUTCOME_UNKNOWN"]);
+  });
+
+  for (const [when, end] of [
+    ["at the deadline", () => forwarder.tick(FAR_MS)],
+    ["when the node stops", () => forwarder.stop()],
+  ] as const) {
+    it(`tells ${when} which writes were surely not done`, async () => {
+      follower.write();
+      follower.refuse(await follower.one(), "NOT_LEADER");
+      end();
+      expect(follower.outcomes).to.deep.equal(["UNAVAILABLE", "OUTCOME_UNKNOWN"]);
+    });
+  }
+
+  it("refuses at once while a member of an older version leads, but for what may be done", async () => {
+    follower.isLeaderOld = true;
+    follower.elect("n2", 2);
+    follower.write();
+    expect(await follower.sent()).to.deep.equal([]);
+    expect(follower.outcomes).to.deep.equal(["UNAVAILABLE"]);
+    follower.isLeaderOld = false;
+    follower.elect("n3", 3);
+    expect(await follower.one()).to.include({ to: "n3", number: 1 });
+  });
+
+  it("refuses writes when the cluster has no session left, and still passes keep-alives", async () => {
+    forwarder.result(first.id, EXPIRED, 9);
+    forwarder.result((await follower.one()).id, { kind: "refused", code: "OVERLOADED", facts: {} }, 10);
+    follower.write({ kind: "leaseKeepAlive", leases: [3] });
+    expect(await follower.one()).to.include({ kind: "leaseKeepAlive", number: 0 });
+    expect(follower.outcomes).to.deep.equal(["OVERLOADED"]);
+  });
+
+  it("sends a write again that its session had no room for", async () => {
+    forwarder.result(first.id, { kind: "refused", code: "OVERLOADED", facts: { sessionResultsMax: 1 } }, 9);
+    forwarder.tick(0);
+    expect(await follower.one()).to.include({ session: 7, number: 1 });
+  });
+
+  it("never sends a change of members twice", async () => {
+    const replies: unknown[] = [];
+    const from = {
+      caller: CALLER,
+      expiresAtMs: FAR_MS,
+      onReply: (reply: unknown) => void replies.push(reply),
+    };
+    forwarder.add(new RequestCall([1, Op.leaderTransfer, 0, "n2"], from), true);
+    await follower.sent();
+    follower.elect("n2", 2);
+    await follower.sent();
+    expect(replies).to.deep.equal([]);
+    forwarder.wayLost("n1");
+    await follower.sent();
+    expect(replies[0]).to.include({ code: "OUTCOME_UNKNOWN" });
+    expect(follower.requestsSent).to.equal(1);
+  });
+});

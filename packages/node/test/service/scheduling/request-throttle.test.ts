@@ -1,0 +1,146 @@
+import { expect } from "chai";
+import type { ServerResponse } from "node:http";
+import { until } from "@raftkv/kit";
+import { RequestScheduler } from "../../../dist/service/scheduling/request-scheduler.js";
+import { RequestThrottle } from "../../../dist/service/scheduling/request-throttle.js";
+import { HttpThrottle } from "../../../dist/net/http-throttle.js";
+
+/** Others count as there for 100 ms after a request. With this time they stay, also when the process stands still. */
+const ALWAYS = Infinity;
+
+/** A connection that has more to send than it may. */
+class Sender {
+  begun = 0;
+  readonly #throttle: RequestThrottle;
+
+  readonly #max: number;
+
+  constructor(throttle: RequestThrottle, max = 1_000) {
+    this.#throttle = throttle;
+    this.#max = max;
+  }
+
+  goOn(): void {
+    while (this.#throttle.isOpen && this.begun < this.#max) {
+      this.begun += 1;
+      this.#throttle.began(100, 1);
+    }
+    this.#throttle.wait(this);
+  }
+}
+
+describe("those who send more than their share (C5, C7)", () => {
+  const other = {};
+
+  it("are not held up when nobody else is there", () => {
+    const sender = new Sender(new RequestThrottle());
+    sender.goOn();
+    expect(sender.begun).to.equal(1_000);
+  });
+
+  it("do not wait for what a slice before has left unanswered", async () => {
+    const throttle = new RequestThrottle();
+    const slow = new Sender(throttle);
+    const quick = new Sender(throttle, 10_000);
+    const there = setInterval(() => throttle.otherBegan(other, performance.now()), 10);
+    try {
+      throttle.otherBegan(other, performance.now());
+      slow.goOn();
+      throttle.leave(slow);
+      throttle.wait(quick);
+      await until("the slice is over without an answer", () => quick.begun > 0);
+      // By the timer, half a second each, they would take longer than this waits.
+      let answered = 0;
+      await until("sixty more slices", () => {
+        if (quick.begun >= answered + 64) {
+          answered += 64;
+          throttle.ended(64);
+        }
+        return answered === 60 * 64;
+      });
+    } finally {
+      clearInterval(there);
+    }
+  });
+
+  it("come in slices beside others, all together, and each slice waits for the one before to be answered", async () => {
+    const throttle = new RequestThrottle();
+    const [one, two] = [new Sender(throttle), new Sender(throttle)];
+    throttle.otherBegan(other, ALWAYS);
+    one.goOn();
+    two.goOn();
+    expect([one.begun, two.begun]).to.deep.equal([64, 0]);
+    throttle.ended(64);
+    expect(two.begun, "it pauses first").to.equal(0);
+    await until("the next slice", () => one.begun + two.begun > 64);
+    // Their slices would go on for many seconds behind the test, since the others stay.
+    for (const sender of [one, two]) throttle.leave(sender);
+    expect(one.begun + two.begun).to.equal(128);
+  });
+
+  it("go on after a while also when their slice is never answered, and at once when the others are gone", async () => {
+    const throttle = new RequestThrottle();
+    const sender = new Sender(throttle);
+    throttle.otherBegan(other, performance.now());
+    sender.goOn();
+    await until("a slice beyond the first", () => {
+      throttle.otherBegan(other, performance.now());
+      return sender.begun > 64;
+    });
+    await until("all of it", () => sender.begun === 1_000);
+  });
+
+  it("are told by bytes as well: one large request is a slice", () => {
+    const throttle = new RequestThrottle();
+    throttle.otherBegan(other, ALWAYS);
+    throttle.began(1024 * 1024, 1);
+    expect(throttle.isOpen).to.equal(false);
+  });
+
+  it("are those who are busy and have sent on: their own first requests are no sign of others", () => {
+    const scheduler = new RequestScheduler({ requests: 100, bytes: 1e9 });
+    const window = scheduler.window();
+    const owner = { goOn: () => undefined };
+    for (let i = 0; i < 100; i += 1) window.began(100, performance.now(), 1);
+    expect(window.hasRoom).to.equal(false);
+    window.more(owner);
+    expect(scheduler.throttle.othersAreThere).to.equal(false);
+    const modest = scheduler.window();
+    modest.began(100, ALWAYS, 1);
+    expect(scheduler.throttle.othersAreThere).to.equal(true);
+    window.ended(100);
+    for (let i = 0; i < 64 && window.hasRoom; i += 1) window.began(100, performance.now(), 1);
+    expect(window.hasRoom, "its slice is used up").to.equal(false);
+    window.close(owner);
+    const calm = scheduler.window();
+    expect(calm.hasRoom).to.equal(true);
+  });
+
+  it("is not throttled any more once all that it sent is answered", () => {
+    const scheduler = new RequestScheduler({ requests: 1_000, bytes: 1e9 });
+    const window = scheduler.window();
+    for (let i = 0; i < 1_000; i += 1) window.began(100, performance.now(), 1);
+    window.more({ goOn: () => undefined });
+    window.ended(1_000);
+    window.noMore();
+    scheduler.window().began(100, performance.now(), 1);
+    for (let i = 0; i < 65; i += 1) {
+      expect(window.hasRoom).to.equal(true);
+      window.began(100, performance.now(), 1);
+    }
+  });
+});
+
+describe("HTTP requests (C5, C7)", () => {
+  it("are answered one by one, with a pause between; whoever is gone by then is passed over", async () => {
+    const throttle = new HttpThrottle();
+    const answered: number[] = [];
+    const response = (destroyed: boolean): ServerResponse => ({ destroyed }) as ServerResponse;
+    for (let i = 0; i < 4; i += 1) throttle.add(response(i === 2), () => answered.push(i));
+    expect(answered).to.deep.equal([0]);
+    await until("the others", () => answered.length === 3);
+    expect(answered).to.deep.equal([0, 1, 3]);
+    throttle.add(response(false), () => answered.push(4));
+    await until("one that comes later", () => answered.includes(4));
+  });
+});

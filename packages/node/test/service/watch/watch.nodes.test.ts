@@ -1,0 +1,212 @@
+import { expect } from "chai";
+import { byTier, itLong, metricOf, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import {
+  compactRequest,
+  deleteRequest,
+  prefixRange,
+  putRequest,
+  singleKey,
+  txnRequest,
+  watchCancelRequest,
+  watchRequest,
+} from "@raftkv/protocol";
+import type { WireRequest } from "@raftkv/protocol";
+import { RawClient } from "../../support/raw-client.js";
+import { WatchLog, WatchingClient } from "../../support/watching-client.js";
+
+const bytes = (text: string): Buffer => Buffer.from(text);
+const KEYS = byTier(1_400, 10_000);
+
+describe("watches (F6)", () => {
+  let nodes: LocalNodes;
+  const open: { close(): void }[] = [];
+
+  afterEach(() => {
+    for (const client of open.splice(0)) client.close();
+  });
+
+  async function start(count: number, settings: Readonly<Record<string, string>> = {}): Promise<void> {
+    nodes = await startCluster({ nodes: count, settings });
+  }
+  async function watching(name: string): Promise<WatchingClient> {
+    const client = await WatchingClient.open(nodes.endpoint(name));
+    open.push(client);
+    return client;
+  }
+  async function toLeader(): Promise<RawClient> {
+    const client = await RawClient.greeted(nodes.endpoint((await nodes.leader()).name));
+    open.push(client);
+    return client;
+  }
+  /** The revision of each put, in the order of `keys`. */
+  async function putAll(keys: readonly string[], value = bytes("v")): Promise<number[]> {
+    const client = await toLeader();
+    const revisions: number[] = [];
+    for (let at = 0; at < keys.length; at += 2_000) {
+      const part = keys.slice(at, at + 2_000);
+      const replies = await client.ask(part.map((key, i) => putRequest(i + 1, 0, bytes(key), value)));
+      for (let i = 1; i <= part.length; i += 1) {
+        const reply = replies.get(i);
+        if (reply?.op !== 1) throw new Error(`refused: ${JSON.stringify(reply)}`);
+        revisions.push(reply.revision);
+      }
+    }
+    return revisions;
+  }
+
+  it(`${KEYS} on keys and 100 on a prefix see each event once and in order, over a leader change and a compaction`, async () => {
+    await start(3);
+    const names = Array.from({ length: KEYS }, (_, i) => `key/${String(i).padStart(5, "0")}`);
+    const onKeys = names.map((name) => new WatchLog(singleKey(bytes(name)), 1));
+    const onPrefix = Array.from({ length: 100 }, () => new WatchLog(prefixRange(bytes("key/012")), 1));
+    const logs = [...onKeys, ...onPrefix];
+    const leader = (await nodes.leader()).name;
+    const [follower = "", other = ""] = ["n1", "n2", "n3"].filter((name) => name !== leader);
+    const isMoved = (_log: WatchLog, at: number): boolean => at % 2 === 0;
+    const stays = await watching(follower);
+    const leaves = await watching(leader);
+    await stays.watch(logs.filter((log, at) => !isMoved(log, at)));
+    await leaves.watch(logs.filter(isMoved));
+    expect(await metricOf(nodes.endpoint(leader), "raftkv_watches")).to.equal((KEYS + 100) / 2);
+
+    const revisions = names.map((): number[] => []);
+    const round = async (): Promise<void> => {
+      for (const [at, revision] of (await putAll(names)).entries()) revisions[at]?.push(revision);
+    };
+    const inPrefix = (): number[] =>
+      revisions
+        .filter((_, at) => names[at]?.startsWith("key/012"))
+        .flat()
+        .sort((a, b) => a - b);
+    const whenAllSaw = async (): Promise<void> => {
+      const events = revisions.flat().length + 100 * inPrefix().length;
+      await until(
+        "every watch saw all",
+        () => logs.reduce((sum, log) => sum + log.revisions.length, 0) >= events,
+      );
+    };
+    // A watch that has not looked at a revision yet when that is compacted would end.
+    const whenNoneIsBehind = async (): Promise<void> => {
+      for (const name of [follower, other]) {
+        const behind = (): Promise<number> => metricOf(nodes.endpoint(name), "raftkv_watches_behind");
+        await until(`none is behind at ${name}`, async () => (await behind()) === 0);
+      }
+    };
+    await round();
+    // Whatever of it is still on the way.
+    await nodes.stop(leader);
+    await leaves.raw.closed;
+    await nodes.leader();
+    // What comes while nobody watches for them.
+    await round();
+    const back = await watching(other);
+    await back.watch(logs.filter(isMoved));
+    await whenAllSaw();
+    await whenNoneIsBehind();
+    const compacted = await (await toLeader()).one(compactRequest(1, 0, revisions.flat().length));
+    expect(compacted).to.deep.include({ op: 14 });
+    await round();
+    await whenAllSaw();
+    await whenNoneIsBehind();
+    const wrong = onKeys.filter((log, at) => log.revisions.join() !== revisions[at]?.join());
+    expect(
+      wrong.map((log) => log.revisions),
+      "of watches that saw something else",
+    ).to.deep.equal([]);
+    expect([...new Set(onPrefix.map((log) => log.revisions.join()))]).to.deep.equal([inPrefix().join()]);
+    const late = new WatchLog(prefixRange(bytes("key/012")), 1);
+    await back.watch([late]);
+    const end = await until("it ends", () => late.end);
+    expect(end).to.deep.include({ code: "COMPACTED", floor: 2 * KEYS });
+  });
+
+  itLong(
+    "of a client that stops reading cost bounded memory, hold nobody up, and go on when it reads again",
+    async () => {
+      // A client that does not read answers no ping either, and must not be cut for that however long the puts take.
+      await start(1, { watchUnreadBytes: "64KiB", clientSilenceMs: "3600000" });
+      const [slow, quick] = [await watching("n1"), await watching("n1")];
+      const [slowLog, quickLog] = [0, 1].map(() => new WatchLog(prefixRange(bytes("k")), 1)) as [
+        WatchLog,
+        WatchLog,
+      ];
+      await slow.watch([slowLog]);
+      await quick.watch([quickLog]);
+      slow.raw.socket.pause();
+      const PUTS = 300;
+      const value = Buffer.alloc(100_000, "v");
+      const expected: number[] = [];
+      for (let i = 0; i < PUTS; i += 20) {
+        expected.push(
+          ...(await putAll(
+            Array.from({ length: 20 }, (_, j) => `k${i + j}`),
+            value,
+          )),
+        );
+      }
+      await until("who reads sees all", () => quickLog.revisions.length === PUTS);
+      expect(await metricOf(nodes.endpoint("n1"), "raftkv_watches_behind")).to.equal(1);
+      // Beside what the node holds, the kernel's buffers take some.
+      const sent = (await metricOf(nodes.endpoint("n1"), "raftkv_watch_events_total")) - PUTS;
+      expect(sent).to.be.below(PUTS / 2);
+      slow.raw.socket.resume();
+      await until("it sees the rest", () => slowLog.revisions.length >= PUTS);
+      expect(slowLog.revisions).to.deep.equal(expected);
+      expect(quickLog.revisions).to.deep.equal(expected);
+    },
+  );
+
+  it("show what was before, in their filter, transactions in one piece, and marks when it is quiet", async () => {
+    await start(1, { watchProgressMs: "50", maxConnectionWatches: "4" });
+    const client = await watching("n1");
+    const range = prefixRange(bytes("k"));
+    const [all, puts, deletes] = [0, 1, 2].map(() => new WatchLog(range, 0)) as [
+      WatchLog,
+      WatchLog,
+      WatchLog,
+    ];
+    await client.watch([all], { wantPrevious: true, progress: true });
+    await client.watch([puts], { noDelete: true });
+    await client.watch([deletes], { noPut: true });
+    const leader = await toLeader();
+    await leader.one(putRequest(1, 0, bytes("k1"), bytes("one")));
+    await leader.one(putRequest(2, 0, bytes("k1"), bytes("two")));
+    const put = { kind: "put", key: bytes("k2"), value: bytes("2"), lease: 0, wantPrevious: false } as const;
+    const gone = { kind: "delete", range: singleKey(bytes("k1")), wantPrevious: false } as const;
+    const txn = await leader.one(txnRequest(3, 0, { compares: [], then: [put, gone], else: [] }));
+    const last = txn.op === 5 ? txn.revision : 0;
+    await leader.one(putRequest(4, 0, bytes("another"), bytes("v")));
+    await until("a mark comes", () => all.marks.at(-1) === last + 1);
+    const shown = (log: WatchLog): string[] =>
+      log.events.map(({ kind, key, previous }) => {
+        const before = previous === null ? "" : ` was ${Buffer.from(previous.value).toString()}`;
+        return `${kind} ${Buffer.from(key).toString()}${before}`;
+      });
+    expect(shown(all)).to.deep.equal(["put k1", "put k1 was one", "put k2", "delete k1 was two"]);
+    expect(all.revisions).to.deep.equal([last - 2, last - 1, last, last]);
+    expect(shown(puts)).to.deep.equal(["put k1", "put k1", "put k2"]);
+    expect(shown(deletes)).to.deep.equal(["delete k1"]);
+    expect([puts.marks, deletes.marks]).to.deep.equal([[], []]);
+
+    const flags = { wantPrevious: false, noPut: false, noDelete: false, progress: false };
+    const again = (id: number, watchId: number): WireRequest =>
+      watchRequest(id, 0, { watchId, range, fromRevision: 0, ...flags });
+    const [reused, fourth, fifth] = await client.ask([again(91, 1), again(92, 94), again(93, 95)]);
+    expect(reused).to.deep.include({ op: 0, code: "INVALID_ARGUMENT" });
+    expect(fourth).to.deep.include({ op: 17, revision: last + 1 });
+    expect(fifth).to.deep.include({ op: 0, code: "TOO_LARGE", limit: 4 });
+    const [cancelled] = await client.ask([watchCancelRequest(96, 0, 1)]);
+    expect(cancelled).to.deep.include({ op: 18 });
+    await leader.one(deleteRequest(5, 0, bytes("k2")));
+    await until("another sees it", () => deletes.events.length === 2);
+    expect(all.events, "cancelled").to.have.length(4);
+    client.close();
+    const endpoint = nodes.endpoint("n1");
+    await until(
+      "they go with their connection",
+      async () => (await metricOf(endpoint, "raftkv_watches")) === 0,
+    );
+  });
+});

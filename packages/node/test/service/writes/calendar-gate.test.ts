@@ -1,0 +1,47 @@
+import { expect } from "chai";
+import { NO_SESSION } from "@raftkv/fsm";
+import type { Command } from "@raftkv/fsm";
+import { CalendarGate } from "../../../dist/service/writes/calendar-gate.js";
+import type { ServingGroup } from "../../../dist/group/serving.js";
+import type { ClientProposal } from "../../../dist/group/writes/client-proposal.js";
+
+const NAME = Buffer.from("name");
+const PUT: Command = { kind: "put", key: NAME, value: NAME, lease: 0, wantPrevious: false };
+const APPEND: Command = {
+  kind: "append",
+  name: NAME,
+  records: NAME,
+  matchSeq: null,
+  fence: NAME,
+  timestampMs: null,
+};
+
+describe("writes at a leader that does not know the time yet (F11)", () => {
+  it("wait in their order until their deadline, but for renewals (F5)", () => {
+    const time = { isSettled: false, nowMs: () => 7 };
+    const serving = { group: { leads: true, hasData: true, time } } as unknown as ServingGroup;
+    const [admitted, refused]: [Command[], string[]] = [[], []];
+    const gate = new CalendarGate(
+      () => serving,
+      ({ command }) => void admitted.push(command),
+    );
+    const pass = (command: Command, expiresAtMs = 100): void => {
+      const hooks = { refused: ({ code }: { code: string }) => refused.push(code) };
+      gate.pass({
+        command,
+        envelope: NO_SESSION,
+        bytes: 1,
+        expiresAtMs,
+        ...hooks,
+      } as unknown as ClientProposal);
+    };
+    const renewal: Command = { kind: "leaseKeepAlive", leases: [1] };
+    for (const command of [PUT, APPEND, PUT, renewal]) pass(command);
+    pass(APPEND, 10);
+    gate.tick(50);
+    expect([admitted.splice(0), refused]).to.deep.equal([[PUT, renewal], ["OVERLOADED"]]);
+    time.isSettled = true;
+    gate.tick(60);
+    expect(admitted).to.deep.equal([{ ...APPEND, timestampMs: 7 }, PUT]);
+  });
+});

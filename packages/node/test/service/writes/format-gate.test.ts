@@ -1,0 +1,72 @@
+import { expect } from "chai";
+import { NO_SESSION, rangeOfKey } from "@raftkv/fsm";
+import type { Command } from "@raftkv/fsm";
+import { FormatGate } from "../../../dist/service/writes/format-gate.js";
+import type { ServingGroup } from "../../../dist/group/serving.js";
+import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
+
+const NEW: Command = { kind: "increment", key: Buffer.from("n"), by: 1, ttlMs: 0 };
+const OLD: Command = { kind: "delete", range: rangeOfKey(Buffer.from("n")), wantPrevious: false };
+const HOUR_MS = 3_600_000;
+
+describe("the gate of log format 6 (F10)", () => {
+  let group: { leads: boolean; formatOfAll: number | null };
+  let settings: { logFormat: number };
+  let gate: FormatGate;
+  const names = new Map<LogProposal, string>();
+  let seen: string[];
+
+  beforeEach(() => {
+    group = { leads: true, formatOfAll: 6 };
+    settings = { logFormat: 5 };
+    seen = [];
+    gate = new FormatGate(
+      () => ({ group, store: {}, data: { replica: { machine: { settings } } } }) as unknown as ServingGroup,
+      (proposal) => seen.push(names.get(proposal) ?? ""),
+    );
+  });
+
+  function pass(name: string, command: Command): void {
+    const refused: LogProposal["refused"] = ({ code }) => seen.push(`${name} ${code}`);
+    const proposal = {
+      command,
+      envelope: NO_SESSION,
+      bytes: 1,
+      expiresAtMs: Infinity,
+      refused,
+    } as LogProposal;
+    names.set(proposal, name);
+    gate.pass(proposal);
+  }
+
+  it("holds new commands for a raise that is about to come, and lets them go in order", () => {
+    pass("first", NEW);
+    pass("old", OLD);
+    gate.tick(performance.now() + HOUR_MS);
+    expect(seen).to.deep.equal(["old"]);
+    settings.logFormat = 6;
+    pass("second", NEW);
+    expect(seen).to.deep.equal(["old", "first", "second"]);
+  });
+
+  it("refuses at once while a member is older", () => {
+    group.formatOfAll = 5;
+    pass("new", NEW);
+    expect(seen).to.deep.equal(["new NOT_UPGRADED"]);
+  });
+
+  it("refuses after a wait while a member has not told its format", () => {
+    group.formatOfAll = null;
+    pass("new", NEW);
+    expect(seen).to.deep.equal([]);
+    gate.tick(performance.now() + HOUR_MS);
+    expect(seen).to.deep.equal(["new NOT_UPGRADED"]);
+  });
+
+  it("leaves it to admission to name the leader", () => {
+    pass("new", NEW);
+    group.leads = false;
+    gate.tick(performance.now());
+    expect(seen).to.deep.equal(["new"]);
+  });
+});

@@ -1,0 +1,31 @@
+import { expect } from "chai";
+import { layerProblems } from "./layers.mjs";
+
+const problemsOf = (file, line) => layerProblems(`packages/node/src/${file}`, ["", line]);
+
+describe("the layers of the node", () => {
+  it("allow imports from the same folder and from lower rows", () => {
+    expect(problemsOf("service/reads/a.ts", 'import { a } from "../refusals.js";')).to.deep.equal([]);
+    expect(problemsOf("service/reads/a.ts", 'import { a } from "../../group/a.js";')).to.deep.equal([]);
+    expect(problemsOf("node.ts", 'import { a } from "./native/a.js";')).to.deep.equal([]);
+  });
+
+  for (const line of [
+    'import { a } from "../service/a.js";',
+    'import type { A } from "../node.js";',
+    '} from "../auth/a.js";',
+    'export * from "../native/a.js";',
+    'import "../http/a.js";',
+    'await import("../metrics/a.js");',
+  ])
+    it(`forbid this in group/: ${line}`, () => {
+      expect(problemsOf("group/a.ts", line)).to.have.length(1);
+    });
+
+  it("forbid imports within a row, and folders without a row", () => {
+    expect(problemsOf("native/a.ts", 'import { a } from "../http/a.js";')).to.deep.equal([
+      "packages/node/src/native/a.ts:2 imports ../http/a.js, but http/ is not below native/",
+    ]);
+    expect(problemsOf("misc/a.ts", "")[0]).to.include("has no row");
+  });
+});
